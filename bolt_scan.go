@@ -4,6 +4,10 @@ import (
 	"context"
 	"iter"
 	"runtime"
+	"sync"
+
+	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/item"
 )
 
 // scanPageSize and scanPageBytes are how many records and bytes of them a scan reads in
@@ -11,75 +15,128 @@ import (
 // large values. The first transaction reads firstScanPage records: often nobody wants more.
 const (
 	firstScanPage = 32
-	scanPageSize  = 1024
-	scanPageBytes = 1 << 20
+	scanPageSize  = 4096
+	scanPageBytes = 2 << 20
 	// scanStretch is after how many records a scan lets the callers of its service go first. Go would leave it the
 	// processor for 10 ms, which they would wait for.
 	scanStretch = 128
+	// A page of more than longScanPage records shows that the scan is long and its records are small.
+	longScanPage = 512
+	// Up to scanCopyBytes, copying a stored record is cheaper than decoding it.
+	scanCopyBytes = 4 << 10
 )
 
 // Scan implements Store.
 func (s *BoltStore) Scan(ctx context.Context, q Query) iter.Seq2[Record, error] {
-	return scanPages(q, func(p *scannedPage) error { return s.scanPage(ctx, q, p) })
+	return scanPages(q, true, func(p *scannedPage) error { return s.scanPage(ctx, q, p) })
 }
 
-// scanPages yields page after page until one is the last.
-func scanPages(q Query, read func(*scannedPage) error) iter.Seq2[Record, error] {
+// scanPages yields page after page until one is the last. With readAhead, a long scan reads the next page meanwhile.
+func scanPages(q Query, readAhead bool, read func(*scannedPage) error) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		page := scannedPage{after: q.After, more: true, limit: firstScanPage}
-		for ; page.more; page.limit = min(4*page.limit, scanPageSize) {
-			page.records, page.more = page.records[:0], false
-			if err := read(&page); err != nil {
-				yield(Record{}, err)
-				return
+		var reading sync.WaitGroup
+		defer reading.Wait()
+		page, spare := &scannedPage{after: q.After, limit: firstScanPage}, &scannedPage{}
+		err := read(page)
+		for err == nil {
+			ahead := readAhead && page.more && len(page.records) > longScanPage
+			if ahead {
+				spare.follow(page)
+				reading.Go(func() { err = read(spare) })
 			}
-			for i := range page.records {
-				if i%scanStretch == scanStretch-1 {
-					runtime.Gosched() // what is done with them takes time, too
-				}
-				if !yield(page.records[i].rec, page.records[i].err) {
-					return
-				}
+			switch {
+			case !page.yield(!q.OmitValues, yield) || !page.more:
+				return
+			case ahead:
+				reading.Wait()
+				page, spare = spare, page
+			default:
+				page.follow(page)
+				err = read(page)
 			}
 		}
+		yield(Record{}, err)
 	}
 }
 
 // scannedPage is what one transaction has read.
 type scannedPage struct {
 	records []scanned
+	copies  []byte // backs the keys and values of records
 	after   string // the key that it has come to
 	more    bool   // it ended because it was full
 	limit   int    // of records
 }
 
-// scanned is one record of a page, or what kept it from being read.
+// scanned is one record of a page. Most are decoded after the transaction, from a copy of their stored form.
 type scanned struct {
-	rec Record
-	err error
+	key, value []byte
+	counts     keyCounts
+	decoded    *Record // if not nil, it and err replace key and value
+	err        error
+}
+
+// follow empties the page, so that it receives the records after those of last.
+func (p *scannedPage) follow(last *scannedPage) {
+	clear(p.records) // releases large values
+	*p = scannedPage{records: p.records[:0], copies: p.copies[:0], after: last.after, limit: min(4*last.limit, scanPageSize)}
+}
+
+func (p *scannedPage) yield(withValues bool, yield func(Record, error) bool) bool {
+	var rec Record
+	for i := range p.records {
+		if i%scanStretch == scanStretch-1 {
+			runtime.Gosched() // what is done with them takes time, too
+		}
+		s := &p.records[i]
+		if s.decoded != nil {
+			rec = *s.decoded
+		} else {
+			s.err = rec.decodeScanned(s.key, s.value, withValues)
+		}
+		if s.counts.fill(&rec); !yield(rec, s.err) {
+			return false
+		}
+	}
+	return true
+}
+
+func (p *scannedPage) copy(b []byte) []byte {
+	if len(p.copies)+len(b) > cap(p.copies) { // earlier copies stay where they are
+		p.copies = make([]byte, 0, min(4*(cap(p.copies)+len(b)), scanPageBytes+scanCopyBytes))
+	}
+	p.copies = append(p.copies, b...)
+	return p.copies[len(p.copies)-len(b):]
+}
+
+// decodeScanned leaves only the key in r if it fails.
+func (r *Record) decodeScanned(key, value []byte, withValue bool) (err error) {
+	if *r, err = decodeRecord(key, value, withValue); len(value) == 0 {
+		err = damaged(key, "it is in a range of lost records; see idemctl check")
+	}
+	if err != nil {
+		r.Key = storedKey(key)
+	}
+	return err
 }
 
 func (s *BoltStore) scanPage(ctx context.Context, q Query, page *scannedPage) error {
-	seen, size := 0, 0
+	seen, size, now := 0, 0, clock.Micros(s.Now())
 	return s.err(s.db.Scan(ctx, []byte(q.Prefix), []byte(page.after), func(key, value, counts []byte) bool {
 		if seen%scanStretch == scanStretch-1 {
 			runtime.Gosched()
 		}
-		rec, err := decodeRecord(key, value, !q.OmitValues)
-		if len(value) == 0 {
-			err = damaged(key, "it is in a range of lost records; see idemctl check")
+		found := scanned{counts: decodeKeyCounts(counts).plus(s.events.pending(key))}
+		if len(value) <= scanCopyBytes && (q.Expired || item.Expires(value) > now) {
+			found.key, found.value = page.copy(key), page.copy(value)
+		} else {
+			found.decoded = new(Record)
+			found.err = found.decoded.decodeScanned(key, value, !q.OmitValues)
 		}
-		if err != nil {
-			rec.Key = storedKey(key)
+		if found.decoded == nil || found.err != nil || q.Expired || !s.expired(found.decoded) {
+			page.records = append(page.records, found)
 		}
-		if err != nil || q.Expired || !s.expired(&rec) {
-			if counts != nil {
-				fillCounts(&rec, counts)
-			}
-			s.events.addTo(&rec)
-			page.records = append(page.records, scanned{rec, err})
-		}
-		seen, size = seen+1, size+len(value)
+		seen, size = seen+1, size+len(key)+len(value)
 		if page.more = seen == page.limit || size >= scanPageBytes; page.more {
 			page.after = string(key)
 		}

@@ -343,7 +343,7 @@ func (s *BoltStore) stored(ctx context.Context, key Key) (Record, error) {
 			return ErrNotFound
 		}
 		rec, err := decodeRecord(text, value, true)
-		fillCounts(&rec, counts)
+		decodeKeyCounts(counts).fill(&rec)
 		found = &rec
 		return err
 	})

@@ -1,6 +1,7 @@
 package idem
 
 import (
+	"bytes"
 	"encoding/binary"
 	"maps"
 	"sync"
@@ -144,6 +145,19 @@ func (c *eventCounts) addTo(r *Record) {
 	}
 }
 
+// pending returns the counts that addTo would add, given the text form of a key.
+func (c *eventCounts) pending(key []byte) keyCounts {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.keys) > 0 {
+		scope, id, _ := bytes.Cut(key, []byte("/"))
+		if n := c.keys[Key{string(scope), string(id)}]; n != nil {
+			return *n
+		}
+	}
+	return keyCounts{}
+}
+
 // moveTo hands over everything that has gathered to another one, which must be new.
 func (c *eventCounts) moveTo(other *eventCounts) {
 	c.mu.Lock()
@@ -156,12 +170,15 @@ func (c *eventCounts) moveTo(other *eventCounts) {
 
 // AddKey implements engine.Counter. Counts that are damaged begin anew.
 func (c *eventCounts) AddKey(sum, delta []byte) []byte {
-	a, b := decodeKeyCounts(sum), decodeKeyCounts(delta)
+	return decodeKeyCounts(sum).plus(decodeKeyCounts(delta)).encode()
+}
+
+func (n keyCounts) plus(other keyCounts) keyCounts {
 	return keyCounts{
-		replays:    a.replays + b.replays,
-		lastReplay: max(a.lastReplay, b.lastReplay),
-		mismatches: mismatches{a.mismatches.count + b.mismatches.count, a.mismatches.seen | b.mismatches.seen},
-	}.encode()
+		replays:    n.replays + other.replays,
+		lastReplay: max(n.lastReplay, other.lastReplay),
+		mismatches: mismatches{n.mismatches.count + other.mismatches.count, n.mismatches.seen | other.mismatches.seen},
+	}
 }
 
 // AddHour implements engine.Counter. Counts that are damaged begin anew.
@@ -201,9 +218,11 @@ func decodeKeyCounts(b []byte) keyCounts {
 	}
 }
 
-// fillCounts copies stored counts into the record that they belong to.
-func fillCounts(r *Record, stored []byte) {
-	n := decodeKeyCounts(stored)
+// fill copies counts into the record that they belong to.
+func (n keyCounts) fill(r *Record) {
+	if n == (keyCounts{}) {
+		return
+	}
 	r.Replays, r.LastReplayAt = n.replays, clock.FromMicros(n.lastReplay)
 	r.Mismatches, r.DistinctMismatches = n.mismatches.count, n.mismatches.distinct()
 }

@@ -234,7 +234,7 @@ func (t *TransientStore) Get(ctx context.Context, key Key) (rec Record, err erro
 
 // Scan implements Store. The file is not locked while the caller works on a record.
 func (t *TransientStore) Scan(ctx context.Context, q Query) iter.Seq2[Record, error] {
-	return scanPages(q, func(p *scannedPage) error {
+	return scanPages(q, false, func(p *scannedPage) error {
 		empty := *p
 		return t.call(ctx, access{readOnly: true}, func(s *BoltStore) error {
 			*p = empty

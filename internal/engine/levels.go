@@ -155,9 +155,7 @@ func (db *DB) scan(prefix, after []byte, fn func(key, value, counts []byte) bool
 				if !isTombstone(key, value) {
 					more = fn(key, value, counts.of(key))
 				}
-				if db.config.Visitor && len(value) >= directBytes {
-					db.file.Release(tx) // a command streams large output in constant memory
-				}
+				db.file.Touched(tx, len(value))
 				after = append(after[:0], key...)
 			}
 			return nil

@@ -31,9 +31,12 @@ var (
 // Update returns nil.
 var ErrRollback = errors.New("nothing to commit")
 
-// viewsKept is after how many calls of View the memory of the pages is released by those who may read all records and go: visitors and
-// who only reads. A service needs them again.
-const viewsKept = 8
+// Visitors and read-only openers release the mapped pages after reading touchedBytes; a service needs them again. A call of View counts
+// as viewBytes, because the kernel also maps the neighbours of each page.
+const (
+	touchedBytes = 4 << 20
+	viewBytes    = touchedBytes / 8
+)
 
 // longFreelist is the number of free pages whose list does not fit into one page.
 const longFreelist = 500
@@ -48,13 +51,13 @@ type File struct {
 	mode    fs.FileMode  // the permission bits
 	largest atomic.Int64 // size seen since it was last cut: bbolt never makes a file smaller
 	cutting sync.RWMutex // held to read by KeepSize
-	views   atomic.Int64
+	touched atomic.Int64 // since the pages were last released
 
 	integrity integrity
 
 	unlocked bool          // see Unlock
 	left     pagewalk.Meta // the header at that time
-	resident int64         // see trim
+	resident atomic.Int64  // see trim
 
 	// durable is the id of the newest transaction known to be on disk. bbolt shows a new
 	// meta page to readers before it has synced it; View does not.
@@ -80,9 +83,7 @@ func (f *File) View(fn func(*bolt.Tx) error) error {
 			if int64(tx.ID()) > f.durable.Load() {
 				return errNotYet
 			}
-			if (f.config.Visitor || f.config.ReadOnly) && f.views.Add(1)%viewsKept == 0 {
-				defer f.trim(tx)
-			}
+			defer f.Touched(tx, viewBytes)
 			return fn(tx)
 		})
 		if err != errNotYet { //nolint:errorlint // it is passed on as it is
@@ -91,6 +92,14 @@ func (f *File) View(fn func(*bolt.Tx) error) error {
 		if err := f.Settle(); err != nil {
 			return err
 		}
+	}
+}
+
+// Touched notes that a read transaction has read so many bytes. It keeps the memory of a command constant.
+func (f *File) Touched(tx *bolt.Tx, bytes int) {
+	if (f.config.Visitor || f.config.ReadOnly) && f.touched.Add(int64(bytes)) >= touchedBytes {
+		f.touched.Store(0)
+		f.trim(tx)
 	}
 }
 

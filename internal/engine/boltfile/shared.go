@@ -83,9 +83,9 @@ func (f *File) trim(tx *bolt.Tx) {
 	case f.left.TxID == 0: // never unlocked
 		f.Release(tx)
 	case tx.Size() > keptBytes:
-		if now := residentBytes(); now == 0 || now > f.resident+keptBytes {
+		if now := residentBytes(); now == 0 || now > f.resident.Load()+keptBytes {
 			f.Release(tx)
-			f.resident = residentBytes()
+			f.resident.Store(residentBytes())
 		}
 	}
 }

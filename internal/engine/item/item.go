@@ -65,6 +65,6 @@ func Expires(value []byte) int64 {
 
 // sum is the checksum over the key and both sides of the checksum's own four bytes.
 func sum(key, value []byte) uint32 {
-	sum := crc32.Update(crc32.Checksum(key, castagnoli()), castagnoli(), value[:4])
-	return crc32.Update(sum, castagnoli(), value[8:])
+	table := castagnoli()
+	return crc32.Update(crc32.Update(crc32.Checksum(key, table), table, value[:4]), table, value[8:])
 }

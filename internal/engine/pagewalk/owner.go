@@ -19,14 +19,18 @@ func (b Bucket) verifyOwner(n *node) error {
 	return nil
 }
 
-// Reaches reports whether a nested bucket leads to the page of an item. An unreadable bucket leads nowhere.
-func (b Bucket) Reaches(it Item, path ...[]byte) bool {
+// Readable returns a nested bucket, or the zero Bucket if it is absent or unreadable.
+func (b Bucket) Readable(path ...[]byte) Bucket {
 	defer func() { _ = recover() }() // a bad sector faults, but must not fail the keys of other buckets
 	for _, name := range path {
-		if b, _ = b.Bucket(name); !b.Exists() {
-			return false
-		}
+		b, _ = b.Bucket(name)
 	}
+	return b
+}
+
+// Reaches reports whether the bucket leads to the page of an item. An unreadable bucket leads nowhere.
+func (b Bucket) Reaches(it Item) bool {
+	defer func() { _ = recover() }() // as in Readable
 	n, _, err := b.descend(func(n node) int { return n.route(it.Key) })
-	return err == nil && n.id == it.Page
+	return err == nil && b.Exists() && n.id == it.Page
 }

@@ -1,6 +1,9 @@
 package run
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
@@ -28,13 +31,13 @@ func (s Set) Publish() {
 
 // TreeOwns is the pagewalk.Owner for reading the tree.
 func (s Set) TreeOwns(root pagewalk.Bucket, first pagewalk.Item) bool {
-	rival := s.reaching(root, first, nil)
+	rival := new(rivals).reaching(s, root, first, nil)
 	return !inNotes(root, first) && (rival == nil || !rival.isIntact(root))
 }
 
 // OnlyTreeReaches is the pagewalk.Owner for writing to the tree. Moving a leaf would hide that a table points to it.
 func (s Set) OnlyTreeReaches(root pagewalk.Bucket, first pagewalk.Item) bool {
-	return !inNotes(root, first) && s.reaching(root, first, nil) == nil
+	return !inNotes(root, first) && new(rivals).reaching(s, root, first, nil) == nil
 }
 
 // NotesOwn is the pagewalk.Owner of the notes.
@@ -44,12 +47,36 @@ func NotesOwn(_ pagewalk.Bucket, first pagewalk.Item) bool {
 
 // Owns is the pagewalk.Owner of a table. If it mistakes a leaf of the tree for its own, the tree supersedes every key in both.
 func (t *Table) Owns(root pagewalk.Bucket, first pagewalk.Item) bool {
+	o := tableOwner{table: t}
+	return o.owns(root, first)
+}
+
+// tableOwner is Table.Owns within one transaction. It reuses for the next leaves what it has looked up for the first.
+type tableOwner struct {
+	table    *Table
+	accepted uint64          // the last such leaf
+	tree     pagewalk.Bucket // if it exists
+	rivals   rivals
+}
+
+func (o *tableOwner) owns(root pagewalk.Bucket, first pagewalk.Item) bool {
+	t := o.table
+	if first.Page == o.accepted {
+		return true
+	}
 	if runs := t.among.Load(); runs != nil {
-		if rival := runs.reaching(root, first, t); rival != nil {
+		if rival := o.rivals.reaching(*runs, root, first, t); rival != nil {
 			return t.isIntact(root) && !rival.isIntact(root)
 		}
 	}
-	return !inNotes(root, first) && (!root.Reaches(first, TreeBucket) || t.isIntact(root))
+	if !o.tree.Exists() {
+		o.tree = root.Readable(TreeBucket)
+	}
+	if inNotes(root, first) || o.tree.Reaches(first) && !t.isIntact(root) {
+		return false
+	}
+	o.accepted = first.Page
+	return true
 }
 
 // ownsCached is Owns for lookups. A table's pages are mostly adjacent, so each slot of the cache holds the number of a group of
@@ -71,24 +98,47 @@ func (t *Table) ownsCached(root pagewalk.Bucket, first pagewalk.Item) bool {
 }
 
 func inNotes(root pagewalk.Bucket, first pagewalk.Item) bool {
-	return len(first.Value) < maxNoteBytes && !item.IsWhole(first.Key, first.Value) && root.Reaches(first, NotesBucket)
+	return len(first.Value) < maxNoteBytes && !item.IsWhole(first.Key, first.Value) && root.Readable(NotesBucket).Reaches(first)
+}
+
+// rivals are the only tables that can span the keys of an interval: at most one of each run.
+type rivals struct {
+	tables []*Table
+	from   []byte
+	to     string
+}
+
+// seek moves the interval so that it starts at a key, unless it includes that key.
+func (r *rivals) seek(runs Set, key []byte) {
+	if len(r.tables) > 0 && bytes.Compare(r.from, key) <= 0 && string(key) <= r.to {
+		return
+	}
+	r.tables, r.from = slices.Grow(r.tables[:0], len(runs)), key
+	for _, run := range runs {
+		if t := run.notBefore(key); t != nil {
+			if len(r.tables) == 0 || t.Last < r.to {
+				r.to = t.Last
+			}
+			r.tables = append(r.tables, t)
+		}
+	}
 }
 
 // reaching returns a table that leads to a leaf, or nil. It includes the parts of tables that have been merged.
-func (s Set) reaching(root pagewalk.Bucket, first pagewalk.Item, except *Table) *Table {
+func (r *rivals) reaching(runs Set, root pagewalk.Bucket, first pagewalk.Item, except *Table) *Table {
+	r.seek(runs, first.Key)
 	h := hash(first.Key)
-	for _, r := range s {
-		t := r.spanning(first.Key)
-		if t == nil || except != nil && t.ID == except.ID {
+	for _, t := range r.tables {
+		f := t.filter.Load()
+		if f != nil && !f.has(h) || except != nil && t.ID == except.ID || string(first.Key) < t.First {
 			continue
 		}
-		f := t.filter.Load()
 		if f == nil {
 			if f = t.readFilter(root); len(f.words) > 0 { // else the table may be newer than the transaction
 				t.filter.Store(f)
 			}
 		}
-		if f.has(h) && root.Reaches(first, bucketItems, idKey(t.ID)) {
+		if f.has(h) && root.Readable(bucketItems, idKey(t.ID)).Reaches(first) {
 			return t
 		}
 	}

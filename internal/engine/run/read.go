@@ -42,7 +42,7 @@ func (t *Table) Pages(tx *bolt.Tx) (pagewalk.Bucket, error) { return t.Below(che
 // Below returns the bucket of the table's items, given the root of the file.
 func (t *Table) Below(root pagewalk.Bucket) (pagewalk.Bucket, error) {
 	b, err := t.bucket(root)
-	b.Owns = t.Owns
+	b.Owns = (&tableOwner{table: t}).owns
 	return b, err
 }
 

@@ -8,11 +8,11 @@
 package run
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"slices"
+	"sort"
 	"sync/atomic"
 
 	bolt "go.etcd.io/bbolt"
@@ -97,13 +97,16 @@ func (r *Run) table(key []byte) *Table {
 	if string(key) <= r.After {
 		return nil
 	}
-	return r.spanning(key)
+	if t := r.notBefore(key); t != nil && t.First <= string(key) {
+		return t
+	}
+	return nil
 }
 
-// spanning returns the table whose bounds include the key, or nil.
-func (r *Run) spanning(key []byte) *Table {
-	i, _ := slices.BinarySearchFunc(r.Tables, key, func(t *Table, key []byte) int { return cmp.Compare(t.Last, string(key)) })
-	if i == len(r.Tables) || string(key) < r.Tables[i].First {
+// notBefore returns the first table that does not end before the key, or nil.
+func (r *Run) notBefore(key []byte) *Table {
+	i := sort.Search(len(r.Tables), func(i int) bool { return string(key) <= r.Tables[i].Last }) // cmp.Compare would copy the key
+	if i == len(r.Tables) {
 		return nil
 	}
 	return r.Tables[i]
