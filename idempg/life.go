@@ -17,12 +17,12 @@ const (
 	// comeBack is how long the lock of a process must be free before others take the process for dead: a broken
 	// connection is no death.
 	comeBack = 700 * time.Millisecond
-	// giveUp is how long a process without its lock tries to get it back. It is less than comeBack.
+	// giveUp is how long a process without its lock tries to get it back. Even with probeEvery it is less than comeBack.
 	giveUp = 500 * time.Millisecond
 	// steady is how long a regained lock must be held before giveUp starts afresh. Others look twice, comeBack apart, and
 	// would take two outages in quick succession for one.
 	steady = 2 * comeBack
-	// unconfirmedFor is how long a life can outlast its last heartbeat. It is less than the 10 seconds for which nobody is taken
+	// unconfirmedFor is how long a life can outlast its last probe. It is less than the 10 seconds for which nobody is taken
 	// for dead after a restart, a failover or a dismissal, see statements.present.
 	unconfirmedFor = 9 * time.Second
 )
@@ -79,7 +79,7 @@ func (l *life) lost(err error, confirmed time.Time, dismissed bool) {
 	l.locked, l.dismissed = false, dismissed
 	left := time.Until(confirmed.Add(unconfirmedFor))
 	if !dismissed {
-		left = min(left, time.Until(l.giveUpAt))
+		left = min(time.Until(confirmed.Add(probeEvery+giveUp)), time.Until(l.giveUpAt))
 	}
 	if left <= 0 || pgconn.Timeout(err) {
 		l.over(err)

@@ -29,8 +29,9 @@ func TestLifeAfterLoss(t *testing.T) {
 	}{
 		"forwarder down":          {false, syscall.ECONNREFUSED, 0, giveUp},
 		"cut in a smart shutdown": {false, starting, 0, giveUp},
-		"cut after a silence":     {false, context.DeadlineExceeded, unconfirmedFor - time.Millisecond, time.Millisecond},
-		"restart":                 {true, syscall.ECONNREFUSED, heartbeat, sessionTimeout},
+		"cut after a silence":     {false, context.DeadlineExceeded, giveUp, probeEvery},
+		"cut heard late":          {false, nil, comeBack, 0},
+		"restart":                 {true, syscall.ECONNREFUSED, probeEvery, unconfirmedFor - probeEvery},
 		"recovery":                {true, starting, 0, unconfirmedFor},
 		"dismissal heard late":    {true, io.EOF, time.Minute, 0},
 		"locked out":              {true, rejected, 0, giveUp},

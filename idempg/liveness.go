@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -70,10 +71,16 @@ func (s *Store) Alive(owner string) bool {
 // present reports whether a process has a session, or may have one.
 func (s *Store) present(identity uint64) bool {
 	present := true
-	err := s.ask(context.Background(), func(ctx context.Context, conn *pgxpool.Conn) error {
-		return conn.QueryRow(ctx, s.sql.present, int64(identity>>32), int64(identity&0xffffffff)).Scan(&present)
+	err := s.ask(context.Background(), func(ctx context.Context, conn *pgxpool.Conn) (err error) {
+		present, err = s.presentOn(ctx, conn.Conn(), identity)
+		return err
 	})
 	return present || err != nil
+}
+
+func (s *Store) presentOn(ctx context.Context, conn *pgx.Conn, identity uint64) (present bool, err error) {
+	err = conn.QueryRow(ctx, s.sql.present, int64(identity>>32), int64(identity&0xffffffff)).Scan(&present)
+	return present, err
 }
 
 // knownFor is how long an answer about an owner is good for: a crowd that waits for one does not ask for each of its keys.

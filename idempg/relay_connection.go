@@ -64,9 +64,7 @@ func (r *relayRun) disconnect() {
 	if r.conn == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_ = r.conn.Close(ctx) // the server notices in any case
+	hangUp(context.Background(), r.conn)
 	r.conn = nil
 	close(r.lost)
 	for _, a := range r.ready {

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// heartbeat is how often the connection is asked whether it is still there, and waiters look for themselves.
+	// heartbeat is how often the session notes dismissals, and waiters look for themselves.
 	heartbeat = 2 * time.Second
 	// sessionTimeout is how long the server may then take.
 	sessionTimeout = unconfirmedFor - heartbeat
@@ -36,6 +36,8 @@ type session struct {
 	signals signals
 	beaten  time.Time // when the last answered heartbeat was sent
 	log     *slog.Logger
+
+	confirmed atomic.Pointer[time.Time] // when the last answered probe was sent
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -129,11 +131,7 @@ func (n *session) serve(ctx context.Context, ready func()) error {
 		n.life.unreachable(err)
 		return err
 	}
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		_ = conn.Close(ctx) // the server notices in any case
-	}()
+	defer hangUp(ctx, conn)
 	if err := n.claim(ctx, conn); err != nil {
 		return err
 	}
@@ -141,11 +139,24 @@ func (n *session) serve(ctx context.Context, ready func()) error {
 	n.store.results.Resume()
 	defer n.store.results.Suspend()
 	ready()
+	ctx, end := context.WithCancelCause(ctx)
+	n.done.Go(func() {
+		if n.awaitHalfOpen(ctx) {
+			end(errHalfOpen)
+		}
+	})
 	for err == nil && ctx.Err() == nil {
 		err = n.exchange(ctx, conn)
 	}
-	n.life.lost(err, n.beaten, dismissed.Load())
-	return err
+	end(err)
+	n.life.lost(context.Cause(ctx), *n.confirmed.Load(), dismissed.Load())
+	return context.Cause(ctx)
+}
+
+func hangUp(ctx context.Context, conn *pgx.Conn) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_ = conn.Close(ctx) // the server notices in any case
 }
 
 // settleDown readies a connection that is to last, and holds locks while it does.
@@ -192,16 +203,23 @@ func (n *session) claim(ctx context.Context, conn *pgx.Conn) error {
 	if err := n.beat(ctx, conn); err != nil {
 		return err
 	}
+	if err := n.probe(ctx, conn); err != nil {
+		return err
+	}
 	return n.life.held(identity)
 }
 
 // exchange sends what is to be signalled, and listens to others: for a moment after it has sent something, in which further
 // signals gather, else until there is something to send.
 func (n *session) exchange(ctx context.Context, conn *pgx.Conn) error {
-	if time.Since(n.beaten) >= heartbeat {
+	due := n.confirmed.Load().Add(probeEvery)
+	switch {
+	case time.Since(n.beaten) >= heartbeat:
 		return n.beat(ctx, conn)
+	case !time.Now().Before(due):
+		return n.probe(ctx, conn)
 	}
-	idle, cancel := context.WithDeadline(ctx, n.beaten.Add(heartbeat))
+	idle, cancel := context.WithDeadline(ctx, due)
 	defer cancel()
 	payload := n.signals.take(cancel)
 	if payload == "" {
@@ -239,7 +257,7 @@ func (n *session) listen(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// beat finds out whether the connection is still there, and has all who wait look for themselves.
+// beat notes dismissals, and has all who wait look for themselves.
 func (n *session) beat(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
 	defer cancel()
