@@ -55,6 +55,8 @@ func (m *middleware) importedFailure(rec idem.Record) bool {
 		return false
 	case status >= 400:
 		return m.accepted == nil || !m.accepted(status, rec.Value)
+	case status != 0 && rec.Value != nil && m.accepted != nil && !m.accepted(status, rec.Value): // such as 200 with "fail"
+		return true
 	}
 	return rec.State == idem.Failed
 }

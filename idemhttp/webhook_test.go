@@ -104,25 +104,29 @@ func TestWebhookAcknowledgesWithoutStoredResponse(t *testing.T) {
 
 func TestWebhookRetriesImportedFailures(t *testing.T) {
 	t.Parallel()
-	accepted := func(status int, _ []byte) bool { return status == 200 || status == 409 }
+	accepted := func(status int, body []byte) bool { return (status == 200 || status == 409) && string(body) != "fail" }
 	for _, c := range []struct {
 		state idem.State
 		note  string
 		runs  bool
+		body  []byte
 	}{
-		{idem.Failed, imported.Note(0), true},
-		{idem.Failed, imported.Note(500), true},
-		{idem.Completed, imported.Note(429), true},
-		{idem.Completed, imported.Note(0), false},
-		{idem.Completed, imported.Note(201), false},
-		{idem.Completed, imported.Note(409), false},
-		{idem.Failed, imported.Note(504), false},
-		{idem.Failed, "resolved: refunded", false},
-		{idem.Interrupted, imported.Note(0), false},
+		{idem.Failed, imported.Note(0), true, nil},
+		{idem.Failed, imported.Note(500), true, nil},
+		{idem.Completed, imported.Note(429), true, nil},
+		{idem.Completed, imported.Note(0), false, nil},
+		{idem.Completed, imported.Note(201), false, nil},
+		{idem.Completed, imported.Note(409), false, nil},
+		{idem.Failed, imported.Note(504), false, nil},
+		{idem.Failed, "resolved: refunded", false, nil},
+		{idem.Completed, imported.Note(200), true, []byte("fail")},
+		{idem.Completed, imported.Note(200), false, []byte("success")},
+		{idem.Completed, imported.Note(0), false, []byte("fail")}, // without a status, the value may not be a response
+		{idem.Interrupted, imported.Note(0), false, nil},
 	} {
 		g, now, calls := newGuard(t), time.Now().UTC().Truncate(time.Second), 0
 		_, err := g.Store().Create(t.Context(), idem.Record{
-			Key: idem.Key{Scope: "hooks", ID: "1"}, State: c.state, Kind: imported.Kind, Note: c.note, Attempt: 1,
+			Key: idem.Key{Scope: "hooks", ID: "1"}, State: c.state, Kind: imported.Kind, Note: c.note, Value: c.body, Attempt: 1,
 			CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(time.Hour),
 		})
 		require.NoError(t, err)
