@@ -1,13 +1,9 @@
 package idemredis_test
 
 import (
-	"fmt"
-	"math/rand/v2"
-	"net"
 	"os/exec"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -30,7 +26,7 @@ func startCluster(t *testing.T, nodes, replicas int, settings ...string) *cluste
 	t.Helper()
 	c := &cluster{}
 	for range nodes * (1 + replicas) {
-		port, bus := freePort(t), freePort(t)
+		port, bus := needs.Port(t), needs.Port(t)
 		c.nodes = append(c.nodes, startServer(t, append([]string{"--port", port, "--bind", "127.0.0.1", "--cluster-enabled", "yes",
 			"--cluster-port", bus, "--cluster-node-timeout", "2000", "--repl-diskless-sync-delay", "0"}, settings...)...))
 		c.addresses = append(c.addresses, "127.0.0.1:"+port)
@@ -49,27 +45,6 @@ func startCluster(t *testing.T, nodes, replicas int, settings ...string) *cluste
 		return true
 	}, time.Minute, 50*time.Millisecond, "the cluster does not come up")
 	return c
-}
-
-// ports has those that freePort has returned.
-var ports sync.Map
-
-// freePort returns a port that nobody else gets before the server listens on it, or while the server is down: the system gives only higher ones
-// to those who ask for any.
-func freePort(t *testing.T) string {
-	t.Helper()
-	for range 1000 {
-		port := fmt.Sprint(10_000 + rand.N(20_000))
-		if _, given := ports.LoadOrStore(port, true); given {
-			continue
-		}
-		if l, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
-			require.NoError(t, l.Close())
-			return port
-		}
-	}
-	t.Fatal("no port is free")
-	return ""
 }
 
 func (c *cluster) client(t *testing.T) rueidis.Client {

@@ -20,12 +20,13 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // startPair starts a primary and its replica, and returns their ports too.
 func startPair(t *testing.T) (primary, replica *server, ports [2]string) {
 	t.Helper()
-	ports = [2]string{freePort(t), freePort(t)}
+	ports = [2]string{needs.Port(t), needs.Port(t)}
 	listen := func(port string) []string {
 		return []string{"--port", port, "--bind", "127.0.0.1", "--repl-diskless-sync-delay", "0"}
 	}
@@ -201,7 +202,7 @@ func TestFailoverBySentinel(t *testing.T) {
 // command. It takes nobody for dead who only stands still for a while.
 func sentinelClient(t *testing.T, primary string) (client rueidis.Client, run func(command ...string) string) {
 	t.Helper()
-	port, dir := freePort(t), t.TempDir()
+	port, dir := needs.Port(t), t.TempDir()
 	config := filepath.Join(dir, "sentinel.conf")
 	require.NoError(t, os.WriteFile(config, []byte(strings.Join([]string{
 		"port " + port, "bind 127.0.0.1", "dir " + dir,

@@ -39,6 +39,9 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, log *slog.
 	}
 	options.Password = cmp.Or(options.Password, query.Get("password"), os.Getenv("REDISCLI_AUTH"))
 	options.Sentinel.TLSConfig, options.DisableCache = options.TLSConfig, true
+	if options.Username == "" && options.Password != "" { // a Sentinel without a password accepts any for this user
+		options.Sentinel.Username, options.Sentinel.Password = "default", options.Password
+	}
 	client, err := rueidis.NewClient(options)
 	if err != nil {
 		message, _, _ := strings.Cut(err.Error(), ", with args") // Redis quotes the arguments of a disabled AUTH

@@ -87,10 +87,9 @@ func startPostgres(t *testing.T) string {
 	return "postgres://idem:" + password + "@/postgres?host=" + dir + "&port=5432&schema="
 }
 
-// startRedis is like startPostgres. Redis cannot pick a free port, so the test forwards one to its socket.
-func startRedis(t *testing.T) string {
+func redisProgram(t *testing.T) string {
 	t.Helper()
-	program, dir := "redis-server", socketDir(t)
+	program := "redis-server"
 	if bin := os.Getenv("IDEM_SERVERS"); bin != "" {
 		program = filepath.Join(bin, "valkey-server")
 		if _, err := os.Stat(program); err != nil {
@@ -98,6 +97,13 @@ func startRedis(t *testing.T) string {
 		}
 	}
 	needs.Programs(t, program)
+	return program
+}
+
+// startRedis is like startPostgres. Redis cannot pick a free port, so the test forwards one to its socket.
+func startRedis(t *testing.T) string {
+	t.Helper()
+	program, dir := redisProgram(t), socketDir(t)
 	var forwarding sync.WaitGroup
 	t.Cleanup(forwarding.Wait)
 	serve(t, exec.Command(program, "--port", "0", "--unixsocket", dir+"/socket", "--dir", dir, "--requirepass", password,

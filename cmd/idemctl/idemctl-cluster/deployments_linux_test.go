@@ -1,0 +1,77 @@
+package main
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
+)
+
+func writeFile(t *testing.T, dir, name string, content []byte) string {
+	t.Helper()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	return filepath.Join(dir, name)
+}
+
+// redisWith runs a server in dir until it prints ready.
+func redisWith(t *testing.T, dir, config, ready string, args ...string) {
+	t.Helper()
+	file := writeFile(t, dir, "redis.conf", []byte("bind 127.0.0.1\ndir "+dir+"\n"+config))
+	serve(t, exec.Command(redisProgram(t), append([]string{file}, args...)...), ready)
+}
+
+const protected = "requirepass " + password + "\n"
+
+func runsOnce(t *testing.T, db string) {
+	t.Helper()
+	job := []string{"run", "-q", "--key", "job", "--", "sh", "-c", "echo $$"}
+	assert.Equal(t, run(t, 0, db, job...), run(t, 0, db, job...))
+	assert.Contains(t, run(t, 0, db, "ls"), "job")
+}
+
+func TestRedisTLS(t *testing.T) {
+	web := httptest.NewTLSServer(nil) // for its certificate
+	web.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(web.TLS.Certificates[0].PrivateKey)
+	require.NoError(t, err)
+	dir, port := t.TempDir(), needs.Port(t)
+	certificate := writeFile(t, dir, "cert", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}))
+	writeFile(t, dir, "key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+	redisWith(t, dir, fmt.Sprintf("%sport 0\ntls-port %s\ntls-cert-file cert\ntls-key-file key\ntls-auth-clients no", protected, port), "to accept connections")
+
+	db := fmt.Sprintf("rediss://:%s@127.0.0.1:%s", password, port)
+	assert.Contains(t, run(t, 1, db, "ls"), "certificate")
+	runsOnce(t, db+"?skip_verify=true&prefix=unverified")
+	t.Setenv("SSL_CERT_FILE", certificate)
+	runsOnce(t, db)
+}
+
+func TestRedisSentinel(t *testing.T) {
+	primary := needs.Port(t)
+	redisWith(t, t.TempDir(), fmt.Sprintf("%sport %s", protected, primary), "to accept connections")
+	for name, auth := range map[string]string{"open": "", "protected": protected} {
+		t.Run(name, func(t *testing.T) {
+			port := needs.Port(t)
+			redisWith(t, t.TempDir(), fmt.Sprintf("%sport %s\nsentinel monitor jobs 127.0.0.1 %s 1\nsentinel auth-pass jobs %s", auth, port, primary, password),
+				"+monitor", "--sentinel")
+			runsOnce(t, fmt.Sprintf("redis://:%s@127.0.0.1:%s?master_set=jobs&prefix=%s", password, port, name))
+		})
+	}
+}
+
+func TestRedisCluster(t *testing.T) {
+	dir, port, bus := t.TempDir(), needs.Port(t), needs.Port(t)
+	writeFile(t, dir, "nodes.conf", fmt.Appendf(nil, "%s 127.0.0.1:%s@%s myself,master - 0 0 1 connected 0-16383\n", strings.Repeat("a", 40), port, bus))
+	redisWith(t, dir, fmt.Sprintf("%sport %s\ncluster-enabled yes\ncluster-port %s", protected, port, bus), "Cluster state changed: ok")
+	runsOnce(t, fmt.Sprintf("redis://:%s@127.0.0.1:%s", password, port))
+}
