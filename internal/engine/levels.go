@@ -155,7 +155,9 @@ func (db *DB) scan(prefix, after []byte, fn func(key, value, counts []byte) bool
 				if !isTombstone(key, value) {
 					more = fn(key, value, counts.of(key))
 				}
-				db.file.Touched(tx, len(value))
+				if db.file.Touched(tx, len(value)); db.config.Visitor && len(value) >= directBytes {
+					db.file.Release(tx) // a command streams large output in constant memory
+				}
 				after = append(after[:0], key...)
 			}
 			return nil
