@@ -75,7 +75,7 @@ func (p Policy) Validate() error {
 	case p.Retention <= 0:
 		return broken("Retention", "must be positive, it is %s", p.Retention)
 	case p.Retention > MaxRetention:
-		return broken("Retention", "must be at most %s, it is %s: records are never kept indefinitely", MaxRetention, p.Retention)
+		return broken("Retention", "must be at most %d days, it is %s: records are never kept indefinitely", MaxRetention/(24*time.Hour), p.Retention)
 	case p.RetryWindow < 0:
 		return broken("RetryWindow", "must not be negative, it is %s", p.RetryWindow)
 	case p.Retention <= p.RetryWindow:

@@ -60,7 +60,7 @@ func runWhileMoving(ctx context.Context, pool *pgxpool.Pool) error {
 	go func() {
 		defer close(moved)
 		if err := moveRecords(ctx, records); err != nil {
-			slog.Error("not all records have moved, the next start goes on with it", "error", err)
+			slog.Error("not all records have moved, the next start resumes the copy", "error", err)
 		}
 	}()
 	err = servePayments(ctx, guard) // until ctx ends

@@ -67,7 +67,7 @@ func run(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	logged := outbox.WithLogger(slog.Default().Handler()) // says why something waits
+	logged := outbox.WithLogger(slog.Default().Handler()) // logs why events are delayed
 	relay, err := outbox.NewRelay(events, idemkafka.Publisher(client, func(outbox.Event) string { return "orders" }), logged)
 	if err != nil {
 		return err

@@ -62,7 +62,7 @@ func run(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	logged := outbox.WithLogger(slog.Default().Handler()) // says why something waits
+	logged := outbox.WithLogger(slog.Default().Handler()) // logs why events are delayed
 	relay, err := outbox.NewRelay(events, idemnats.Publisher(js, func(e outbox.Event) string { return "orders." + e.Type }), logged)
 	if err != nil {
 		return err

@@ -130,7 +130,7 @@ func content(ctx context.Context, p *prober, f *finding) error {
 	if before.limited() || again.limited() {
 		f.rateLimited()
 	} else if again.status != before.status || p.compare(before, again).content() && p.config.Effects == nil {
-		f.add(Likely, "after that a repeat of the first request gets another answer", "Never overwrite the stored response of a key.")
+		f.add(Likely, "after that a duplicate of the first request gets another answer", "Never overwrite the stored response of a key.")
 	}
 	return err
 }

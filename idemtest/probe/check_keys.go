@@ -172,7 +172,7 @@ func (p *prober) judgeTwo(f *finding, sent pair, distinct bool, fault, advice st
 	case p.config.Effects != nil && p.times(sent.done) < 2, saysReplayed(second.header):
 		f.add(Wrong, fault, advice)
 	case p.config.Effects != nil || !same:
-		f.add(OK, "kept apart", "")
+		f.add(OK, "treated as distinct", "")
 	case distinct:
 		f.add(Likely, fault, advice)
 	default:

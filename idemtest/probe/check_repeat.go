@@ -61,7 +61,7 @@ func restart(ctx context.Context, p *prober, f *finding) error {
 func (p *prober) judgeRepeats(f *finding, first answer, again []answer, done int64) {
 	f.add(OK, summary(append([]answer{first}, again...)...), "")
 	if n := p.times(done); n > 0 {
-		f.add(Wrong, "a repeat did the work again", reserveKey)
+		f.add(Wrong, "a duplicate ran the work again", reserveKey)
 	}
 	if done < 0 {
 		f.add(Unclear, "the count of effects decreased", "Count effects that persist, also across a restart.")

@@ -22,7 +22,7 @@ type check struct {
 	run    func(context.Context, *prober, *finding) error
 }
 
-const notSaid = "says nothing of it"
+const notSaid = "unspecified"
 
 // checks are all there are, in the order in which they are made: those that may take a service down come last.
 func checks() []check {
@@ -56,7 +56,7 @@ func checks() []check {
 			name: "cut-off", sent: says("half a request, and then all of it"), requests: number(2), waits: true, works: 1, run: cutOff,
 			lacks:  lacksIf(func(c *Config) bool { return len(c.Request.Body) < 2 }, "needs a request with a body"),
 			draft:  notSaid,
-			stripe: "what did not begin to execute is not stored",
+			stripe: "a request rejected before execution is not stored",
 		},
 		{
 			name: "no-key", sent: says("2 requests without a key"), requests: number(2), works: 2, lacks: nothing, run: noKey,
@@ -98,13 +98,13 @@ func checks() []check {
 			name: "refused", sent: says("a request without its credentials, and then with them"), requests: number(2), waits: true, works: 1, run: refused,
 			lacks:  lacksIf(func(c *Config) bool { return len(c.credentials()) == 0 }, "the request has no credentials"),
 			draft:  "401, 403 and 429 are for the service to document",
-			stripe: "what did not begin to execute is not stored",
+			stripe: "a request rejected before execution is not stored",
 		},
 		{
 			name: "outage", sent: says("a request while the service fails, and its retry afterwards"), requests: number(2), waits: true, works: 1, run: outage,
 			lacks:  lacksIf(func(c *Config) bool { return c.Outage == nil }, "needs a way to make the service fail"),
 			draft:  "429 and 5xx are for the service to document",
-			stripe: "a 500 is stored and repeated; what did not begin to execute is not",
+			stripe: "a 500 is stored and replayed; a request rejected before execution is not",
 		},
 		{
 			name: "restart", sent: says("the same request before and after a restart"), requests: number(3), waits: true, works: 1, run: restart,

@@ -30,5 +30,5 @@ func ExampleRun() {
 	}
 	// Output:
 	// repeat: wrong
-	// 201 ×3; a repeat did the work again; the answers differ in /id
+	// 201 ×3; a duplicate ran the work again; the answers differ in /id
 }

@@ -53,7 +53,7 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	logged := outbox.WithLogger(slog.Default().Handler()) // says why something waits
+	logged := outbox.WithLogger(slog.Default().Handler()) // logs why events are delayed
 	once, err := idemwatermill.Middleware(idemwatermill.DeadLetters(broker, "dead-orders"), logged)
 	if err != nil {
 		return err

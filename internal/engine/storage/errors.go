@@ -35,7 +35,7 @@ var (
 	// ErrFormat: a later build has written it.
 	ErrFormat = errors.New("unknown format")
 	// ErrJournal: the write-ahead log beside the file is missing, or does not continue it.
-	ErrJournal = errors.New("the journal does not continue the file")
+	ErrJournal = errors.New("the journal does not match the file")
 	// ErrNotIdem: it is something else than a store.
 	ErrNotIdem = errors.New("not an idem store")
 	// ErrInsecure: other users can read or write the file.

@@ -51,7 +51,7 @@ func ExitCodes() []ExitCode {
 		{ExitNotFound, "no record for the key, no such token, no such parked event"},
 		{ExitProblems, "problems: check or verify found corruption, doctor found a problem, or probe found a fault in the service"},
 		{ExitPartial, "partial: some records or events were skipped because they were missing, changed or in use; or recorded output is incomplete"},
-		{ExitLocked, "the file is locked by another process, or the command requires a running service and there is none"},
+		{ExitLocked, "the file is locked by another process, or a required service is not running or rejects the token"},
 		{ExitInterrupt, "interrupted by SIGINT (Ctrl-C)"},
 		{exitTerminated, "terminated by SIGTERM"},
 	}

@@ -53,8 +53,8 @@ IDEM_TOKEN_FILE    file with its bearer token, unless --token-file is given
 XDG_STATE_HOME     the default store is $XDG_STATE_HOME/idem/idem.db; without it,
                    ~/.local/state/idem/idem.db
 IDEM_COLOR         auto, always or never, unless --color is given
-NO_COLOR           not empty: no colour
-CLICOLOR_FORCE,    not empty and not 0: colour, in a pipe too, where the output is
+NO_COLOR           not empty: no color
+CLICOLOR_FORCE,    not empty and not 0: color, in a pipe too, where the output is
 FORCE_COLOR        human-readable
 COLUMNS            width of a terminal that does not report its own
 
@@ -75,8 +75,8 @@ Human-readable output escapes invisible and bidirectional characters, as in
 \u202e. -o json and -o name preserve keys exactly.`
 
 const formattingText = `On a terminal, output has aligned columns, rounded numbers, relative times and
-colour. In a pipe, it has one tab-separated record per line, exact numbers, RFC
-3339 times in UTC, no truncation and no colour.
+color. In a pipe, it has one tab-separated record per line, exact numbers, RFC
+3339 times in UTC, no truncation and no color.
 
   -o table   the default
   -o wide    more columns

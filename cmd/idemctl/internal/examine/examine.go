@@ -89,7 +89,7 @@ func (c *probeCommand) run(ctx context.Context, args []string) error {
 	if err := c.consent(ctx, plan); err != nil {
 		return err
 	}
-	shown := app.NewProgress(c.App, "made", int64(len(plan.Checks)), func(n int64) string { return app.Plural(int(n), "check") })
+	shown := app.NewProgress(c.App, "checked", int64(len(plan.Checks)), render.Count)
 	made := int64(0)
 	c.config.OnCheck = func(string) {
 		shown.Step(made)

@@ -56,10 +56,9 @@ the outcome first, then specify it:
                      the body, with --status and --header. Without the flags
                      duplicates learn that the work was done but its result was
                      not kept.
-  --failed MESSAGE   the work failed permanently: duplicates get the message,
-                     those of idemctl run with exit code 1, those of an HTTP
-                     request with 409 and without the message. No finished step
-                     is undone.
+  --failed MESSAGE   the work failed permanently: duplicates get the message.
+                     idemctl run exits with 1; HTTP returns 409 without the
+                     message. No finished step is undone.
   --retry            nothing happened: the key is released and the next call
                      runs, or resumes after the last finished step if there are
                      any.

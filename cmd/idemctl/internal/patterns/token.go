@@ -62,7 +62,7 @@ func newTokenConsumeCommand(a *app.App) *cobra.Command {
 		Long: `Consumes a token. Exactly one caller gets exit code 0.
 
 Exit code 1 means that the token was used before, has expired or was issued to
-another subject, 3 that it is unknown in this scope. The message says which.`,
+another subject, 3 that it is unknown in this scope. The message explains why.`,
 		Example: `  idemctl token consume - --scope signup < token.txt && ./sign-up.sh
   idemctl token consume "$TOKEN" --scope invite --subject ada@example.com`,
 		Args:              cobra.MinimumNArgs(1),

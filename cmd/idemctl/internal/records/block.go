@@ -39,7 +39,7 @@ func Block(e *Entry, pr app.Printer, now time.Time, format string) *app.Block {
 	b.Line("Trace", e.TraceID)
 	b.Line("Fingerprint", fingerprintText(e.Fingerprint))
 	if e.Mismatches > 0 {
-		b.Add("Mismatches", render.Yellow.Text(fmt.Sprintf("%s with different input, about %d different", render.Count(int64(e.Mismatches)), e.DistinctMismatches)))
+		b.Add("Mismatches", render.Yellow.Text(fmt.Sprintf("%s (distinct inputs: about %d)", render.Count(int64(e.Mismatches)), e.DistinctMismatches)))
 	}
 	b.Line("Replays", replaysText(e, pr, now))
 	b.Line("Steps", stepsText(e))
