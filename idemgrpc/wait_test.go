@@ -71,12 +71,9 @@ func TestWaitingEndsBeforeTheDeadline(t *testing.T) {
 	ctx := keyed(t, "k", "prefer", "wait=30")
 	go func() { _, _ = client.Charge(ctx, order("17", 1)) }()
 	<-began
-	err := context.DeadlineExceeded
-	for limit := 2 * time.Second; status.Code(err) != codes.Aborted && limit < 2*time.Minute; limit *= 4 { // the machine may stand still at the end of it
-		ctx, cancel := context.WithTimeout(ctx, limit)
-		_, err = client.Charge(ctx, order("17", 1))
-		cancel()
-	}
+	short, cancel := context.WithTimeout(ctx, 20*time.Second) // the answer is due 2 s before
+	defer cancel()
+	_, err := client.Charge(short, order("17", 1))
 	requireReason(t, err, codes.Aborted, idemrpc.ReasonInProgress)
 }
 

@@ -3,6 +3,7 @@ package migrate_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,6 +14,10 @@ import (
 
 func TestInboxIsNeverStranded(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testInboxIsNeverStranded) // each switch waits for other guards to notice
+}
+
+func testInboxIsNeverStranded(t *testing.T) {
 	deliver := func(store idem.Store, id string) inbox.Outcome {
 		t.Helper()
 		g, err := idem.New(store)

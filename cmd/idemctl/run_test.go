@@ -231,11 +231,9 @@ func TestRunHeldFile(t *testing.T) {
 	_, err = bufio.NewReader(stdout).ReadString('\n')
 	require.NoError(t, err)
 
-	require.NoError(t, within(1500*time.Millisecond, func() {
-		code, _, errOut := s.run("run", "--lock-timeout", "1s", "--key", "k", "--", "true")
-		require.Equal(t, 6, code)
-		require.Contains(t, errOut, "is locked")
-	}))
+	code, _, errOut := s.run("run", "--lock-timeout", "1s", "--key", "k", "--", "true")
+	require.Equal(t, 6, code)
+	require.Contains(t, errOut, "is locked")
 	require.NoError(t, stdin.Close())
 	require.NoError(t, holder.Wait())
 }

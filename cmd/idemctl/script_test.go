@@ -119,52 +119,17 @@ func serve(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Fatalf("the proxy has ended")
 }
 
-// startup is a generous measure of how long a process takes here and now to begin
-// and end, which is no part of what a test wants to bound.
-func startup() time.Duration {
-	began := time.Now()
-	_ = exec.Command("idemctl", "version").Run() // its failure shows elsewhere
-	return 10 * time.Since(began)
-}
-
-// exitCode runs a program and fails unless it ends with the code, and within the
-// duration beside its start-up. Its output is there for stdout and stderr. See within.
+// exitCode runs a program and fails unless it ends with the code. Its output is there for stdout and stderr.
 //
-//	exitcode [-within DURATION] CODE PROGRAM [ARG…]
+//	exitcode CODE PROGRAM [ARG…]
 func exitCode(ts *testscript.TestScript, neg bool, args []string) {
-	limit := time.Hour
-	if len(args) > 2 && args[0] == "-within" {
-		var err error
-		limit, err = time.ParseDuration(args[1])
-		ts.Check(err)
-		args = args[2:]
-	}
 	if neg || len(args) < 2 {
-		ts.Fatalf("usage: exitcode [-within DURATION] CODE PROGRAM [ARG…]")
+		ts.Fatalf("usage: exitcode CODE PROGRAM [ARG…]")
 	}
 	want, err := strconv.Atoi(args[0])
 	ts.Check(err)
-	ts.Check(within(limit, func() {
-		if got := runCode(ts, args[1:]); got != want {
-			ts.Fatalf("exit code %d, want %d", got, want)
-		}
-	}))
-}
-
-// within fails if what run does takes longer than the limit beside the start-up of a
-// process, each of many times: a busy machine is late now and then, a command that hangs
-// always.
-func within(limit time.Duration, run func()) error {
-	for tries := 1; ; tries++ {
-		allowed, began := limit+startup(), time.Now()
-		run()
-		took := time.Since(began)
-		if took <= allowed {
-			return nil
-		}
-		if tries == 20 {
-			return fmt.Errorf("it took %s, more than %s", took, allowed)
-		}
+	if got := runCode(ts, args[1:]); got != want {
+		ts.Fatalf("exit code %d, want %d", got, want)
 	}
 }
 

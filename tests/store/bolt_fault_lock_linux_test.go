@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -75,16 +76,13 @@ func TestLocked(t *testing.T) {
 	pid := h.cmd.Process.Pid
 	for _, readOnly := range []bool{false, true} {
 		for _, timeout := range []time.Duration{-1, time.Millisecond, time.Second} {
-			var err error
-			var took time.Duration
-			require.Eventually(t, func() bool { // the machine may stand still meanwhile
+			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
-				_, err = idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{LockTimeout: timeout, ReadOnly: readOnly})
-				took = time.Since(began)
-				return took < max(timeout, 0)+time.Second
-			}, time.Minute, time.Millisecond)
-			requireLocked(t, err, path, pid)
-			require.GreaterOrEqual(t, took, timeout)
+				_, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{LockTimeout: timeout, ReadOnly: readOnly})
+				requireLocked(t, err, path, pid)
+				require.InDelta(t, max(timeout, 0), time.Since(began), float64(20*time.Millisecond))
+				require.GreaterOrEqual(t, time.Since(began), timeout)
+			})
 		}
 	}
 	transient, err := idem.OpenTransient(t.Context(), path, idem.BoltConfig{LockTimeout: -1})

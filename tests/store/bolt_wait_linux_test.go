@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -127,13 +128,12 @@ func TestStoppedAndKilledWaiters(t *testing.T) {
 		}
 		require.NoError(t, holder.Close())
 		for i, timeout := range []time.Duration{10 * time.Second, time.Second, 50 * time.Millisecond} {
-			require.Eventually(t, func() bool { // the machine may stand still for longer than 50 ms
+			synctest.Test(t, func(t *testing.T) {
 				s, err := idem.OpenTransient(t.Context(), path, idem.BoltConfig{LockTimeout: timeout})
-				if err == nil {
-					_, err = s.Create(t.Context(), completed(fmt.Sprint(sign, i), "v"))
-				}
-				return err == nil || errors.Is(err, idem.ErrConflict)
-			}, time.Minute, time.Millisecond)
+				require.NoError(t, err)
+				_, err = s.Create(t.Context(), completed(fmt.Sprint(sign, i), "v"))
+				require.NoError(t, errors.Join(err, s.Close()))
+			})
 		}
 		if sign == syscall.SIGSTOP {
 			require.NoError(t, waiter.Process.Signal(syscall.SIGCONT))

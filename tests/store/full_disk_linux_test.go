@@ -21,6 +21,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -186,6 +187,7 @@ func (d *smallDisk) compact() {
 // TestTortureFullDisk fills a disk repeatedly. Without a janitor, the store must accept new keys whenever the old ones have expired.
 func TestTortureFullDisk(t *testing.T) {
 	if !isFaultChild(t) {
+		needs.Time(t)
 		t.Parallel()
 		runDiskFull(t)
 		return
@@ -234,6 +236,7 @@ func TestTortureFullDisk(t *testing.T) {
 
 func TestFullDiskMaintenance(t *testing.T) {
 	if !isFaultChild(t) {
+		needs.Time(t)
 		t.Parallel()
 		runDiskFull(t)
 		return

@@ -1,0 +1,46 @@
+package cli_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
+)
+
+// TestLockTimeout measures in a bubble how long commands wait for a locked file.
+func TestLockTimeout(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "idem.db")
+	holder, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, holder.Close()) })
+	_, stop := app.WithSignals(t.Context()) // the runtime starts its signal goroutine once, and must do so outside a bubble
+	stop()
+	token := strings.Repeat("A", 32) + " --scope form"
+	for _, command := range []string{
+		"ls", "get charge/1", "stats", "report", "metrics", "info", "check", "purge --expired --yes", "tail", "top", "fsm show orders/1",
+		"outbox ls", "outbox stats", "outbox retry 1", "outbox drop 1 -y", "token issue --scope form", "token consume " + token,
+		"token inspect " + token, "proxy --to http://127.0.0.1:1 --scope shop", "run --key k -- true",
+	} {
+		for flag, want := range map[string]time.Duration{"0": 0, "7s": 7 * time.Second} {
+			t.Run(command+" "+flag, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					var out strings.Builder
+					args, began := append([]string{"--db", path, "--lock-timeout", flag}, strings.Fields(command)...), time.Now()
+					code := cli.Run(t.Context(), args, strings.NewReader(""), &out, &out, func(string) string { return "" })
+					require.Equal(t, app.ExitLocked, code, out.String())
+					if command == "tail" || command == "top" { // they need the service, not the file
+						want = 0
+					}
+					require.InDelta(t, want, time.Since(began), float64(300*time.Millisecond))
+				})
+			})
+		}
+	}
+}
