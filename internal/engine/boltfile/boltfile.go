@@ -51,7 +51,7 @@ type File struct {
 	mode    fs.FileMode  // the permission bits
 	largest atomic.Int64 // size seen since it was last cut: bbolt never makes a file smaller
 	cutting sync.RWMutex // held to read by KeepSize
-	touched atomic.Int64 // since the pages were last released
+	allowed atomic.Int64 // bytes to read until the next release; 0 at first, because opening touches many pages
 
 	integrity integrity
 
@@ -97,8 +97,8 @@ func (f *File) View(fn func(*bolt.Tx) error) error {
 
 // Touched notes that a read transaction has read so many bytes. It keeps the memory of a command constant.
 func (f *File) Touched(tx *bolt.Tx, bytes int) {
-	if (f.config.Visitor || f.config.ReadOnly) && f.touched.Add(int64(bytes)) >= touchedBytes {
-		f.touched.Store(0)
+	if (f.config.Visitor || f.config.ReadOnly) && f.allowed.Add(-int64(bytes)) <= 0 {
+		f.allowed.Store(touchedBytes)
 		f.trim(tx)
 	}
 }
