@@ -45,7 +45,6 @@ func longScanStore(t *testing.T) (s *BoltStore, keys []Key) {
 	t.Helper()
 	s, err := OpenBoltStore(t.Context(), filepath.Join(t.TempDir(), "idem.db"), BoltConfig{})
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = s.Close() })
 	var writers sync.WaitGroup
 	for i := range 3 * scanPageSize {
 		key := Key{"a", fmt.Sprintf("%05d", i)}
@@ -71,6 +70,16 @@ func TestLongScan(t *testing.T) {
 	s, keys := longScanStore(t)
 	replayed := keys[len(keys)-2]
 	s.RecordEvent(Event{Kind: EventReplayed, Key: replayed})
+	checkLongScan(t, s, keys, replayed)
+	s, err := OpenBoltStore(t.Context(), s.Path(), BoltConfig{ReadOnly: true})
+	require.NoError(t, err)
+	checkLongScan(t, s, keys, replayed)
+}
+
+// checkLongScan closes the store.
+func checkLongScan(t *testing.T, s *BoltStore, keys []Key, replayed Key) {
+	t.Helper()
+	defer func() { _ = s.Close() }()
 	var found []Record
 	for rec, err := range s.Scan(t.Context(), Query{}) {
 		require.NoError(t, err)
