@@ -9,7 +9,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20261225195844-4260b83097c8
 	github.com/idembolt/idem/idempg v0.0.0-20261225122359-48f70090ee7d
-	github.com/idembolt/idem/idemredis v0.0.0-20261225122359-9c3c029337d6
+	github.com/idembolt/idem/idemredis v0.0.0-20261225195844-9c21e75c235e
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
