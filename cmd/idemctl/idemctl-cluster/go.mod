@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261225195844-4260b83097c8
-	github.com/idembolt/idem/idempg v0.0.0-20261225122359-48f70090ee7d
+	github.com/idembolt/idem/idempg v0.0.0-20261225195844-a13d59f28112
 	github.com/idembolt/idem/idemredis v0.0.0-20261225195844-9c21e75c235e
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
