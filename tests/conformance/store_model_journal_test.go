@@ -75,7 +75,7 @@ func (m *journalMachine) burst(rt *rapid.T) {
 	for i := range n {
 		key := idem.Key{Scope: "burst", ID: fmt.Sprintf("%03d", i)}
 		model := modelRecord{state: idem.Completed, value: strings.Repeat("b", size)}
-		rec := idem.Record{Key: key, State: model.state, Value: []byte(model.value), ExpiresAt: time.Now().Add(time.Hour)}
+		rec := idem.Record{Key: key, State: model.state, Value: []byte(model.value), ExpiresAt: time.Now().Add(modelRetention)}
 		var stored idem.Record
 		var err error
 		if old, ok := m.current(key); ok {

@@ -24,6 +24,9 @@ type modelRecord struct {
 	leaseRunning bool
 }
 
+// modelRetention outlasts what store time can gain in one test: up to 40 minutes at each opening, see journalMachine.step.
+const modelRetention = 30 * 24 * time.Hour
+
 func (r modelRecord) live() bool { return !r.expired || r.state == idem.Processing && r.leaseRunning }
 
 // boltMachine compares a BoltStore, closed and opened at any time, with a map.
@@ -98,7 +101,7 @@ func drawRecord(rt *rapid.T, key idem.Key) (idem.Record, modelRecord) {
 		if past {
 			return time.Now().Add(-time.Hour)
 		}
-		return time.Now().Add(time.Hour)
+		return time.Now().Add(modelRetention)
 	}
 	rec := idem.Record{Key: key, State: model.state, Value: []byte(model.value), ExpiresAt: at(model.expired)}
 	if model.state == idem.Processing {
