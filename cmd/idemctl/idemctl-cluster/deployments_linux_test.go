@@ -39,14 +39,33 @@ func runsOnce(t *testing.T, db string) {
 	assert.Contains(t, run(t, 0, db, "ls"), "job")
 }
 
-func TestRedisTLS(t *testing.T) {
-	web := httptest.NewTLSServer(nil) // for its certificate
+// writeCertificate writes "key" and "cert", which is self-signed for 127.0.0.1. It returns the path of the latter.
+func writeCertificate(t *testing.T, dir string) string {
+	t.Helper()
+	web := httptest.NewTLSServer(nil)
 	web.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(web.TLS.Certificates[0].PrivateKey)
 	require.NoError(t, err)
-	dir, port := t.TempDir(), needs.Port(t)
-	certificate := writeFile(t, dir, "cert", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}))
 	writeFile(t, dir, "key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+	return writeFile(t, dir, "cert", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}))
+}
+
+func TestPostgresTLS(t *testing.T) {
+	dir, port := socketDir(t), needs.Port(t)
+	certificate := writeCertificate(t, dir)
+	access := writeFile(t, dir, "hba", []byte("hostssl all all 127.0.0.1/32 password\n"))
+	postgresWith(t, dir, "--port="+port, "--listen_addresses=127.0.0.1", "--hba_file="+access,
+		"--ssl=on", "--ssl_cert_file=../cert", "--ssl_key_file=../key")
+
+	db := fmt.Sprintf("postgres://idem:%s@127.0.0.1:%s/postgres?sslmode=", password, port)
+	assert.Contains(t, run(t, 1, db+"disable", "ls"), "no encryption")
+	assert.Contains(t, run(t, 1, db+"verify-full", "ls"), "certificate")
+	runsOnce(t, db+"verify-full&sslrootcert="+certificate)
+}
+
+func TestRedisTLS(t *testing.T) {
+	dir, port := t.TempDir(), needs.Port(t)
+	certificate := writeCertificate(t, dir)
 	redisWith(t, dir, fmt.Sprintf("%sport 0\ntls-port %s\ntls-cert-file cert\ntls-key-file key\ntls-auth-clients no", protected, port), "to accept connections")
 
 	db := fmt.Sprintf("rediss://:%s@127.0.0.1:%s", password, port)

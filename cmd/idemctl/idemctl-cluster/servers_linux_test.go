@@ -61,9 +61,17 @@ func socketDir(t *testing.T) string {
 // startPostgres returns a URL that lacks only the name of a store.
 func startPostgres(t *testing.T) string {
 	t.Helper()
+	dir := socketDir(t)
+	postgresWith(t, dir, "--port=5432", "--listen_addresses=")
+	return "postgres://idem:" + password + "@/postgres?host=" + dir + "&port=5432&schema="
+}
+
+// postgresWith runs a server that owns dir and the files in it.
+func postgresWith(t *testing.T, dir string, settings ...string) {
+	t.Helper()
 	installed, err := filepath.Glob("/usr/lib/postgresql/*/bin")
 	require.NoError(t, err)
-	bin, dir := cmp.Or(os.Getenv("IDEM_SERVERS"), slices.Max(append(installed, "/usr/bin"))), socketDir(t)
+	bin := cmp.Or(os.Getenv("IDEM_SERVERS"), slices.Max(append(installed, "/usr/bin")))
 	needs.File(t, bin+"/initdb", "postgresql")
 	require.NoError(t, os.WriteFile(dir+"/password", []byte(password), 0o600))
 	var as syscall.SysProcAttr
@@ -72,8 +80,11 @@ func startPostgres(t *testing.T) string {
 		require.NoError(t, err)
 		uid, err := strconv.Atoi(account.Uid)
 		require.NoError(t, err)
-		require.NoError(t, os.Chown(dir, uid, uid))
-		require.NoError(t, os.Chown(dir+"/password", uid, uid))
+		files, err := filepath.Glob(dir + "/*")
+		require.NoError(t, err)
+		for _, file := range append(files, dir) {
+			require.NoError(t, os.Chown(file, uid, uid))
+		}
 		as.Credential = &syscall.Credential{Uid: uint32(uid), Gid: uint32(uid)}
 	}
 	program := func(name string, args ...string) *exec.Cmd {
@@ -83,8 +94,7 @@ func startPostgres(t *testing.T) string {
 	}
 	out, err := program("initdb", "-D", "data", "-A", "password", "-U", "idem", "--pwfile", "password", "--no-sync", "-E", "UTF8", "--locale", "C").CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	serve(t, program("postgres", "-D", "data", "-k", dir, "-p", "5432", "-c", "listen_addresses="), "ready to accept connections")
-	return "postgres://idem:" + password + "@/postgres?host=" + dir + "&port=5432&schema="
+	serve(t, program("postgres", append([]string{"-D", "data", "-k", dir}, settings...)...), "ready to accept connections")
 }
 
 func redisProgram(t *testing.T) string {
