@@ -28,11 +28,15 @@ func TestLockTimeout(t *testing.T) {
 		"outbox ls", "outbox stats", "outbox retry 1", "outbox drop 1 -y", "token issue --scope form", "token consume " + token,
 		"token inspect " + token, "proxy --to http://127.0.0.1:1 --scope shop", "run --key k -- true",
 	} {
-		for flag, want := range map[string]time.Duration{"0": 0, "7s": 7 * time.Second} {
+		byDefault := time.Second
+		if strings.HasPrefix(command, "run ") {
+			byDefault = 5 * time.Second
+		}
+		for flag, want := range map[string]time.Duration{"": byDefault, "--lock-timeout=0": 0, "--lock-timeout=7s": 7 * time.Second} {
 			t.Run(command+" "+flag, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					var out strings.Builder
-					args, began := append([]string{"--db", path, "--lock-timeout", flag}, strings.Fields(command)...), time.Now()
+					args, began := append([]string{"--db", path}, strings.Fields(flag+" "+command)...), time.Now()
 					code := cli.Run(t.Context(), args, strings.NewReader(""), &out, &out, func(string) string { return "" })
 					require.Equal(t, app.ExitLocked, code, out.String())
 					if command == "tail" || command == "top" { // they need the service, not the file
