@@ -218,20 +218,20 @@ func TestOutboxIdle(t *testing.T) {
 	s := ownServer(t)
 	pool, err := s.connect("")
 	require.NoError(t, err)
-	defer pool.Close()
+	t.Cleanup(pool.Close) // after the relays have stopped
 	require.NoError(t, idempg.Migrate(t.Context(), pool, ""))
 	o := newOutbox(t, open(t, pool, idempg.Config{}))
 	transactions := func() (n int) {
-		// Not with the context of the test: Never may end while this runs. pool.Close waits for it.
-		require.NoError(t, pool.QueryRow(context.Background(), "SELECT xact_commit FROM pg_stat_database WHERE datname = 'postgres'").Scan(&n))
+		require.NoError(t, pool.QueryRow(t.Context(), "SELECT xact_commit FROM pg_stat_database WHERE datname = 'postgres'").Scan(&n))
 		return n
 	}
 	before := transactions()
 	for range 3 {
 		startRelay(t, o, func(context.Context, outbox.Event) error { return nil })
 	}
+	time.Sleep(3 * time.Second) // the server reports its counters once a second
 	// To connect takes each of them some ten; one that searched without a pause would make thousands.
-	require.Never(t, func() bool { return transactions() > before+300 }, 3*time.Second, time.Second/2)
+	require.LessOrEqual(t, transactions()-before, 300)
 }
 
 // TestOutboxExecModes: events arrive whole in each of the modes that pgx needs behind a pooler.
