@@ -22,9 +22,9 @@ type BoltConfig struct {
 	// 0 means no limit.
 	MaxRecords int64
 	// MaxBytes refuses new keys with ErrFull when this much of the file is in
-	// use. What has expired does not count, though its space may be free only
-	// later, and attempts that were let in may still finish, so the file can grow
-	// beyond it. 0 means no limit.
+	// use. An expired record stops counting within a minute, though its space may
+	// be free only later, and attempts that were let in may still finish, so the
+	// file can grow beyond it. 0 means no limit.
 	MaxBytes int64
 	// Grace is how long after an open records stay that ran out while no service
 	// had the file open, so that clients which could not retry then still can.
