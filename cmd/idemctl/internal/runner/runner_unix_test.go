@@ -213,7 +213,7 @@ func TestRunLeftover(t *testing.T) {
 
 // What the command printed last is there although idemctl stood still for longer than it waits for others.
 func TestRunStoodStill(t *testing.T) {
-	t.Parallel()
+	// Not parallel: another test's child would hold the pipe open between fork and exec, which delays the EOF.
 	s, err := newStream(Stdout, nil, nil)
 	require.NoError(t, err)
 	defer s.close()
