@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"runtime"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -25,6 +26,9 @@ const (
 	OutputKind = "run.chunk"
 	// StoringTime bounds the storing of a large output on a slow disk.
 	StoringTime = 10 * time.Minute
+	// partsPerCollection is how many parts are printed between garbage collections. On a busy machine the background collector
+	// falls behind the copying of parts, and the heap triples.
+	partsPerCollection = 8
 )
 
 // OutputOf names the records that hold the output of an attempt.
@@ -41,11 +45,12 @@ func StoreOutput(ctx context.Context, store idem.Store, value chunks.Value, rete
 		return nil, err
 	}
 	w := chunks.NewWriter(store, value, math.MaxInt64, retention+StoringTime)
-	buf := make([]byte, 64<<10)
+	buf := make([]byte, chunks.Size)
 	for err == nil {
 		var n int
 		n, err = from.Read(buf)
 		w.Add(buf[:n])
+		runtime.GC() // see partsPerCollection; writing a part leaves several times the garbage of reading it
 		err = cmp.Or(context.Cause(ctx), err)
 	}
 	if !errors.Is(err, io.EOF) {
@@ -109,7 +114,9 @@ func PrintOutput(ctx context.Context, store idem.Store, key idem.Key, res *runne
 		if _, err := to.Write(part); err != nil {
 			return fmt.Errorf("%w: %w", ErrIncomplete, err)
 		}
-		n++
+		if n++; n%partsPerCollection == 0 {
+			runtime.GC()
+		}
 	}
 	if n != res.Stored.Records || !to.Whole() {
 		return ErrIncomplete
