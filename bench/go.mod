@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261225195844-4260b83097c8
+	github.com/idembolt/idem v0.0.0-20261226044819-cf8e75ca653e
 	github.com/idembolt/idem/idempg v0.0.0-20261225195844-a13d59f28112
 	github.com/idembolt/idem/idemredis v0.0.0-20261225195844-9c21e75c235e
 	github.com/jackc/pgx/v5 v5.13.0

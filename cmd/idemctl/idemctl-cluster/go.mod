@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261225195844-4260b83097c8
+	github.com/idembolt/idem v0.0.0-20261226044819-cf8e75ca653e
 	github.com/idembolt/idem/idempg v0.0.0-20261225195844-a13d59f28112
 	github.com/idembolt/idem/idemredis v0.0.0-20261225195844-9c21e75c235e
 	github.com/jackc/pgx/v5 v5.12.0
