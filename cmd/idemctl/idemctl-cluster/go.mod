@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/idembolt/idem v0.0.0-20261226044819-cf8e75ca653e
 	github.com/idembolt/idem/idempg v0.0.0-20261225195844-a13d59f28112
-	github.com/idembolt/idem/idemredis v0.0.0-20261225195844-9c21e75c235e
+	github.com/idembolt/idem/idemredis v0.0.0-20261226055213-521e72e32133
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
 	github.com/stretchr/testify v1.12.1
