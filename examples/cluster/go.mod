@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261226044819-cf8e75ca653e
-	github.com/idembolt/idem/idempg v0.0.0-20261225195844-a13d59f28112
+	github.com/idembolt/idem/idempg v0.0.0-20261226055213-27d7cea3e6bb
 	github.com/idembolt/idem/idemredis v0.0.0-20261226055213-521e72e32133
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
