@@ -1,4 +1,7 @@
-// Package needs is for tests that need more than Go.
+// Package needs is for tests that need more than Go. Two environment variables prevent skips:
+//
+//   - IDEM_NEEDS_PROGRAMS makes a missing program, file or privilege a failure.
+//   - IDEM_NEEDS_ALL does the same, and also runs slow tests under -short.
 package needs
 
 import (
@@ -9,8 +12,7 @@ import (
 )
 
 // Programs skips the test where one of the programs is missing, so that the tests
-// run on a machine that has only Go. Where IDEM_NEEDS_ALL is set, as .ci/run does
-// after it has installed them, the test fails instead.
+// run on a machine that has only Go. In CI, which installs them, the test fails instead.
 func Programs(t testing.TB, names ...string) {
 	t.Helper()
 	var missing []string
@@ -50,7 +52,7 @@ func Time(t testing.TB) {
 
 func leaveOut(t testing.TB, format string, args ...any) {
 	t.Helper()
-	if os.Getenv("IDEM_NEEDS_ALL") != "" {
+	if os.Getenv("IDEM_NEEDS_PROGRAMS") != "" || os.Getenv("IDEM_NEEDS_ALL") != "" {
 		t.Fatalf(format, args...)
 	}
 	t.Skipf(format, args...)
