@@ -46,7 +46,7 @@ func newFuzzed(f *testing.F) *fuzzed {
 	require.NoError(f, s.Update(f.Context(), func(tx *idem.Tx) error {
 		return errors.Join(tx.Bucket("orders").Put([]byte("1"), []byte("row")), events.Append(tx, outbox.Event{AggregateType: "order", AggregateID: "1", Type: "placed"}))
 	}))
-	api := New(g, Config{trusted: true})
+	api := New(g, Config{trusted: true, ServeBuckets: true})
 	_ = api.Close() // so that a stream of events ends at once
 	return &fuzzed{guard: g, api: api, codes: codes}
 }

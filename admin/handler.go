@@ -35,12 +35,15 @@ const (
 	pageBytes   = 4 << 20
 )
 
-// Config configures a Handler. The zero value serves everything but the secret of the store, and logs nothing.
+// Config configures a Handler. The zero value serves everything but the store's secret and buckets, and logs nothing.
 type Config struct {
 	// ReadOnly refuses everything that changes the store.
 	ReadOnly bool
 	// Log is told of every change, with who asked for it as far as that is known. Nil logs nothing.
 	Log slog.Handler
+	// ServeBuckets lets callers read every bucket of the store, including the application's own, and write them unless
+	// ReadOnly is set. idemctl export and import need it to move buckets through --addr. Socket always serves them.
+	ServeBuckets bool
 
 	// trusted says that whoever gets through may do all that the service could.
 	trusted bool

@@ -129,7 +129,7 @@ func TestOpenAPI(t *testing.T) {
 		_, _ = idem.Do(t.Context(), g, idem.Key{Scope: "order", ID: fmt.Sprint(i)}, nil, func(context.Context, *idem.Attempt) (string, error) { return "made", answer })
 	}
 	parkEvents(t, g, "mails", "e-1", "e-2")
-	h := admin.New(g, admin.Config{})
+	h := admin.New(g, admin.Config{ServeBuckets: true})
 	s := httptest.NewServer(h)
 	defer s.Close()
 	defer h.Close()
@@ -160,7 +160,7 @@ func TestOpenAPI(t *testing.T) {
 		{"post", "/v1/outbox/drop", "bucket=mails&id=e-2", ""},
 		{"get", "/v1/snapshot", "", ""},
 		{"post", "/v1/compact", "", ""},
-		{"get", "/v1/transfer", "", ""},
+		{"get", "/v1/transfer", "partial=true", ""},
 		{"get", "/v1/transfer/dump", "", ""},
 		{"post", "/v1/transfer", "", `{"entries": [{"bucket": "YQ==", "key": "YQ==", "value": ""}]}`},
 		{"post", "/v1/versions", "above=10", ""},

@@ -61,7 +61,7 @@ func serveSocket(g *idem.Guard, path string, c Config) (*socketServer, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.trusted = true
+	c.trusted, c.ServeBuckets = true, true
 	h := New(g, c)
 	s := &socketServer{path: path, api: h, server: &http.Server{
 		Handler:           noteCalls(onlyLocal(h)),

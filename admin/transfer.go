@@ -5,14 +5,34 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/idembolt/idem/internal/transfer"
 	"github.com/idembolt/idem/internal/transfer/dump"
 )
 
+const bucketsWithheld = "this admin API does not serve buckets: use the admin socket on the service's host, or set admin.Config.ServeBuckets"
+
+var errBucketsWithheld = refuse(http.StatusForbidden, "socket_only", bucketsWithheld)
+
+// visible returns the part of the store's inventory that callers may see.
+func (h *Handler) visible(ctx context.Context) (transfer.Inventory, error) {
+	has, err := dump.Files{Store: h.guard.Store()}.Inventory(ctx)
+	if !h.config.ServeBuckets {
+		has.Buckets, has.Withheld = nil, len(has.Buckets) > 0
+	}
+	return has, err
+}
+
+// inventory omits buckets only for a client that accepts a partial answer. Any other client would conclude that the store has
+// none, whereas "unsupported" makes every release of idemctl mark its export as incomplete.
 func (h *Handler) inventory(r *http.Request) (any, error) {
-	return dump.Files{Store: h.guard.Store()}.Inventory(r.Context())
+	has, err := h.visible(r.Context())
+	if has.Withheld && !isSet(r.URL.Query(), "partial") {
+		return nil, refuse(http.StatusNotImplemented, "unsupported", bucketsWithheld)
+	}
+	return has, err
 }
 
 // merge has a separate body limit, because an entry can be larger than any record.
@@ -22,6 +42,9 @@ func (h *Handler) merge(w http.ResponseWriter, r *http.Request) {
 		var b transfer.Batch
 		if err := bodyOf(r, &b); err != nil {
 			return nil, err
+		}
+		if !h.config.ServeBuckets && !b.OnlyLost() { // even a dry run confirms a guessed value
+			return nil, errBucketsWithheld
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), callTime)
 		defer cancel()
@@ -38,6 +61,10 @@ type dumpLine struct {
 }
 
 func (h *Handler) dump(w http.ResponseWriter, r *http.Request) {
+	if has, err := h.visible(r.Context()); err == nil && has.Withheld { // an error recurs below, in the last line
+		answer(w, nil, errBucketsWithheld)
+		return
+	}
 	if !h.snapshots.TryLock() {
 		answer(w, nil, errSnapshotRead)
 		return
@@ -48,7 +75,12 @@ func (h *Handler) dump(w http.ResponseWriter, r *http.Request) {
 	lines, last := json.NewEncoder(&patientWriter{w, control}), dumpLine{End: true}
 	err := func() error {
 		defer h.snapshots.Unlock() // before the client sees the end
-		return dump.Read(r.Context(), h.guard.Store(), func() {}, func(f transfer.Frame) error { return lines.Encode(f) })
+		return dump.Read(r.Context(), h.guard.Store(), func() {}, func(f transfer.Frame) error {
+			if f.Record == nil && !h.config.ServeBuckets { // the store got its first bucket after the check above
+				return errBucketsWithheld
+			}
+			return lines.Encode(f)
+		})
 	}()
 	if err != nil {
 		problem, _ := problemOf(err)
@@ -64,7 +96,7 @@ type transferClient struct{ client *Client }
 
 // Inventory implements transfer.Store. It returns errors.ErrUnsupported for a service that predates the route.
 func (t transferClient) Inventory(ctx context.Context) (has transfer.Inventory, err error) {
-	err = t.client.call(ctx, http.MethodGet, "v1/transfer", nil, nil, &has)
+	err = t.client.call(ctx, http.MethodGet, "v1/transfer", url.Values{"partial": {"true"}}, nil, &has)
 	if problem := (*Error)(nil); errors.As(err, &problem) && problem.Code == "unknown_path" {
 		err = errors.ErrUnsupported
 	}

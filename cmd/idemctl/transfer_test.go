@@ -58,7 +58,7 @@ func newSite(t *testing.T, how string) *site {
 	t.Cleanup(func() { require.NoError(t, g.Close()) })
 	s.served, _ = g.Store().(*idem.BoltStore)
 	if strings.HasSuffix(how, "addr") {
-		api := admin.New(g, admin.Config{})
+		api := admin.New(g, admin.Config{ServeBuckets: how != "default-addr"})
 		service := httptest.NewServer(api)
 		t.Cleanup(func() { service.Close(); _ = api.Close() })
 		s.flags = []string{"--addr", service.URL}
@@ -216,6 +216,32 @@ func TestTransferBucketsRejected(t *testing.T) {
 	require.Equal(t, to.run(0, "outbox stats -o json"), next.run(0, "outbox stats -o json"))
 }
 
+func TestTransferBucketsWithheld(t *testing.T) {
+	t.Parallel()
+	const omits = "the export omits outbox events and application buckets"
+	service, to := newSite(t, "default-addr"), newSite(t, "closed")
+	service.record(idem.Key{Scope: "a", ID: "1"}, "")
+	require.NotContains(t, service.run(0, "export"), `"omits"`)
+
+	service.sell("0", "a")
+	export, warning := service.pipe(0, nil, "export")
+	require.Contains(t, warning, omits)
+	require.Contains(t, warning, "ServeBuckets")
+	require.NotContains(t, export, "bucket_name")
+	require.Contains(t, to.load(0, export, ""), omits)
+	to.run(0, "get a/1")
+	require.Contains(t, service.run(0, "export --records-only"), `"omits":["outbox events and application buckets"]`)
+
+	to.sell("0", "b")
+	export, empty := to.run(0, "export"), newSite(t, "default-addr")
+	require.Contains(t, empty.load(1, export, ""), "--records-only")
+	require.Contains(t, empty.load(1, without(export, `"entry"`), "--filtered"), "nothing was imported")
+	empty.run(3, "get a/1")
+	empty.load(0, export, "--records-only")
+	empty.run(0, "get a/1")
+	require.Empty(t, empty.shop())
+}
+
 func without(export, text string) string {
 	return strings.Join(slices.DeleteFunc(strings.SplitAfter(export, "\n"), func(line string) bool { return strings.Contains(line, text) }), "")
 }
@@ -367,6 +393,10 @@ func TestTransferLostRanges(t *testing.T) {
 		for key, code := range map[string]int{"a/1": 1, "b/2": 1, "d/1": 1, "d/2": 3, "b/own": 0, "z/1": 0} {
 			to.run(code, "get "+key)
 		}
+		withheld := newSite(t, "default-addr")
+		withheld.sell("0", "a")
+		withheld.load(0, export, "")
+		require.Contains(t, withheld.run(5, "export"), `"lost":`)
 		server := newSite(t, "memory-addr")
 		require.Contains(t, server.load(1, export, ""), "--accept-loss")
 		require.Contains(t, server.load(0, export, "--accept-loss"), "will run again")

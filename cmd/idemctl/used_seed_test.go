@@ -103,7 +103,7 @@ func usedService(t *testing.T, path string) {
 	require.NoError(t, err)
 	_, err = idem.Do(ctx, g, idem.Key{Scope: "new", ID: "last"}, nil, func(context.Context, *idem.Attempt) (int, error) { return 1, nil })
 	require.NoError(t, err)
-	api := admin.New(g, admin.Config{})
+	api := admin.New(g, admin.Config{ServeBuckets: true})
 	server := httptest.NewServer(api)
 	fmt.Println(server.URL)
 	_, err = io.Copy(io.Discard, os.Stdin)

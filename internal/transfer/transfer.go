@@ -36,6 +36,8 @@ type Inventory struct {
 	File    bool     `json:"file"` // the store accepts a Batch
 	Buckets []Bucket `json:"buckets,omitempty"`
 	Lost    []byte   `json:"lost,omitempty"` // the lost ranges in their stored form
+	// Withheld reports that the store has buckets, which the service does not serve.
+	Withheld bool `json:"buckets_withheld,omitempty"`
 }
 
 // Bucket is a bucket and the last number that Append has issued in it.
@@ -62,6 +64,11 @@ type Batch struct {
 	// Unused names buckets whose sequence must still be zero.
 	Unused [][]byte `json:"unused,omitempty"`
 	Lost   []byte   `json:"lost,omitempty"` // ranges to add
+}
+
+// OnlyLost reports whether the batch has lost ranges and nothing else.
+func (b *Batch) OnlyLost() bool {
+	return len(b.Lost) > 0 && len(b.Entries)+len(b.Buckets)+len(b.Unused) == 0
 }
 
 // Found is what a store had under the key of an entry.

@@ -20,6 +20,9 @@ import (
 	"github.com/idembolt/idem/internal/transfer/dump"
 )
 
+// omitsWithheld describes an export from a service that does not serve its buckets.
+const omitsWithheld = "outbox events and application buckets: the service serves them only through its socket, or with admin.Config.ServeBuckets"
+
 type exportCommand struct {
 	*app.App
 	filter      records.Filter
@@ -37,7 +40,9 @@ func newExportCommand(a *app.App) *cobra.Command {
 output, for idemctl import. Keys that were lost to corruption stay blocked.
 
 With a filter, only the matching records are written, each with its chunks and
-unique entries, and no buckets.
+unique entries, and no buckets. Through an HTTP --addr, buckets and outbox
+events are written only if the service sets admin.Config.ServeBuckets. The
+export records what it omits, and export, import and verify warn of it.
 
 Fingerprints are keyed with the store's secret, which a new store needs to
 recognize duplicates. --with-secret writes it to the header. Anyone with the
@@ -140,7 +145,7 @@ func (c *exportCommand) write(ctx context.Context, w io.Writer) (end archive.End
 	if err != nil {
 		return end, err
 	}
-	if after.Buckets != header.Buckets {
+	if after.Buckets != header.Buckets || slices.Contains(after.Omits, omitsWithheld) != slices.Contains(header.Omits, omitsWithheld) {
 		return end, app.Fail(app.ExitFailure, "run it again", "the store got its first bucket during the export")
 	}
 	return out.Close(max(newest, r.Info.Version))
@@ -166,12 +171,14 @@ func (c *exportCommand) describe(ctx context.Context, s app.Store, h *archive.He
 		return nil
 	case err != nil:
 		return err
-	case len(has.Buckets) > 0 && (c.recordsOnly || !c.filter.Empty()):
+	case (len(has.Buckets) > 0 || has.Withheld) && (c.recordsOnly || !c.filter.Empty()):
 		h.Omits = append(h.Omits, "outbox events and application buckets")
+	case has.Withheld:
+		h.Omits = append(h.Omits, omitsWithheld)
 	default:
 		h.Buckets = len(has.Buckets) > 0
 	}
-	if h.Lost = has.Lost; has.File {
+	if h.Lost = has.Lost; has.File || has.Withheld {
 		return nil
 	}
 	outboxes, err := app.Outboxes(s).OutboxStats(ctx)

@@ -3,11 +3,13 @@ package maintain
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/transfer"
 )
@@ -54,6 +56,9 @@ func (l *loader) planBuckets(ctx context.Context, predicted *tally) (*bucketImpo
 			b.unwritten.add(f, entryName(e))
 		}
 	})
+	if rejected := (*admin.Error)(nil); errors.As(err, &rejected) && rejected.Code == "socket_only" {
+		return nil, app.Fail(app.ExitFailure, "--db PATH on the service's host, or --records-only", "%w: nothing was imported", err)
+	}
 	for _, name := range slices.Sorted(maps.Keys(b.queues)) {
 		if q := b.queues[name]; q.omitted {
 			l.Warn("bucket %q cannot be imported: %s", name, q.closed)
