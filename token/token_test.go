@@ -155,6 +155,7 @@ func TestSubjectAndScope(t *testing.T) {
 			require.NoError(t, tokens.Consume(t.Context(), alice, "alice"))
 			require.NoError(t, tokens.Consume(t.Context(), nobody, ""))
 			require.ErrorIs(t, tokens.Consume(t.Context(), alice, "bob"), token.ErrSubject, "who is told nothing else")
+			require.ErrorIs(t, tokens.Consume(t.Context(), alice, ""), token.ErrSubject, "nor is a caller without a subject")
 		})
 	}
 }
