@@ -1,0 +1,49 @@
+name: release
+
+# GitHub starts no workflow for a push of more than three tags. Push the root module's tag separately, after those of the nested
+# modules, or start this workflow manually on that tag.
+on:
+  push:
+    tags: ["v[0-9]+.[0-9]+.[0-9]+*"]
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  full:
+    uses: ./.github/workflows/script.yml
+    with:
+      path: .ci/full
+
+  govulncheck:
+    uses: ./.github/workflows/govulncheck.yml
+
+  publish:
+    needs: [full, govulncheck]
+    if: startsWith(github.ref, 'refs/tags/v')
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: write # creates the release and uploads its files
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0 # goreleaser reads the previous tag
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false # a release uses nothing that another run compiled
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - name: Install the tools that .ci/packages tests with
+        run: |
+          micromamba create -qy -p "$RUNNER_TEMP/release" -c conda-forge goreleaser syft
+          echo "$RUNNER_TEMP/release/bin" >>"$GITHUB_PATH"
+      - run: goreleaser release --clean
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
+          GORELEASER_CURRENT_TAG: ${{ github.ref_name }} # the nested modules have tags on the same commit

@@ -1,0 +1,38 @@
+# Runs .ci/run or .ci/full for the other workflows.
+name: script
+
+on:
+  workflow_call:
+    inputs:
+      path:
+        description: The script to run
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  linux:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    # The scripts run as root and install Debian 12's packages.
+    container:
+      image: golang:1.26-bookworm
+      # Tests wait for orphaned processes to be reaped, one mounts a small file system, and Chromium needs shared memory.
+      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0 # the lint and compatibility checks read released commits
+          persist-credentials: false
+      - name: Take ownership of the checkout, as git requires
+        run: chown -R root:root .
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - name: Run ${{ inputs.path }}
+        run: '"$SCRIPT"'
+        env:
+          SCRIPT: ${{ inputs.path }}
+          DEBIAN_FRONTEND: noninteractive
