@@ -9,7 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/bench/internal/dbserver"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestStores runs every store and looks whether the data is really there.
@@ -21,7 +22,7 @@ func TestStores(t *testing.T) {
 			s := c.open()
 			err := s.Setup(target{Dir: openDir(t), Records: 50, Callers: 4})
 			if errors.Is(err, dbserver.ErrNotInstalled) {
-				t.Skip(err)
+				needs.Missing(t, "%v", err)
 			}
 			require.NoError(t, err)
 			defer func() { require.NoError(t, s.Close()) }()

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/idembolt/idem/bench/internal/dbserver"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 // plan is what is measured.

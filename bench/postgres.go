@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/idembolt/idem/bench/internal/dbserver"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 // postgresStore is a PostgreSQL of its own on a unix socket, with its defaults.
@@ -34,7 +34,11 @@ func (s *postgresStore) Setup(t target) (err error) {
 	if s.pool, err = pgxpool.NewWithConfig(context.Background(), config); err != nil {
 		return err
 	}
-	if s.server, err = dbserver.Postgres(t.Dir); err != nil {
+	s.server = dbserver.Postgres(t.Dir)
+	if err := dbserver.InitPostgres(t.Dir, ""); err != nil {
+		return err
+	}
+	if err := s.server.Start(); err != nil {
 		return err
 	}
 	return s.load(t.Records)

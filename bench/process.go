@@ -10,7 +10,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/idembolt/idem/bench/internal/dbserver"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 // process is a worker seen from the program that measures.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/idembolt/idem/bench/internal/dbserver"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 // redisStore is a redis-server of its own on a unix socket, with the append-only
@@ -27,8 +27,12 @@ func (s *redisStore) Setup(t target) (err error) {
 	s.client = redis.NewClient(&redis.Options{
 		Network: "unix", Addr: dbserver.RedisSocket(t.Dir), PoolSize: t.Callers, MaxRetries: -1,
 	})
+	s.server = dbserver.Redis(t.Dir)
 	// appendfsync is no while loading only.
-	if s.server, err = dbserver.Redis(t.Dir, "no"); err != nil {
+	if err := dbserver.InitRedis(t.Dir, "appendonly yes", "appendfsync no"); err != nil {
+		return err
+	}
+	if err := s.server.Start(); err != nil {
 		return err
 	}
 	if err := s.load(t.Records); err != nil {

@@ -10,7 +10,7 @@ import (
 	"runtime/pprof"
 	"time"
 
-	"github.com/idembolt/idem/bench/internal/dbserver"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 // Every store works in a process of its own, so that neither its memory, nor its

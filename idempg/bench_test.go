@@ -22,9 +22,7 @@ import (
 // it is there, and updated with the result. The two take short turns, so that what else the machine does hits both; an
 // iteration is a turn of each. The server writes every commit to disk.
 func BenchmarkNewKey(b *testing.B) {
-	s, err := newServer(postgres(b, "initdb"), "-c", "fsync=on")
-	require.NoError(b, err)
-	defer s.remove()
+	s := ownServer(b, "fsync=on")
 	pool, err := s.connect("pool_max_conns=32")
 	require.NoError(b, err)
 	defer pool.Close()

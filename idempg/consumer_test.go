@@ -68,7 +68,7 @@ func TestConsumer(t *testing.T) {
 		if err := <-waits; !errors.Is(err, idem.ErrUnavailable) {
 			t.Error(err)
 		}
-		started <- s.start()
+		started <- s.Start()
 	}()
 	outcome, verdict = deliver("away", func() {})
 	require.Equal(t, inbox.Verdict{}, verdict)

@@ -77,9 +77,8 @@ func (o *outage) cut(t *testing.T) {
 
 func restartWith(signal syscall.Signal) func(*testing.T, *outage) {
 	return func(t *testing.T, o *outage) {
-		require.NoError(t, o.server.cmd.Process.Signal(signal))
-		require.NoError(t, o.server.cmd.Wait())
-		require.NoError(t, o.server.start())
+		require.NoError(t, o.server.End(signal))
+		require.NoError(t, o.server.Start())
 	}
 }
 
@@ -107,7 +106,7 @@ func TestHolderLearnsFirst(t *testing.T) {
 			require.NoError(t, err)
 		}},
 		{"smart shutdown", false, func(t *testing.T, o *outage) { // last: the server stays down
-			require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
+			require.NoError(t, s.Signal(syscall.SIGTERM))
 			o.cut(t)
 		}},
 	} {

@@ -3,8 +3,6 @@ package idempg_test
 import (
 	"context"
 	"errors"
-	"os"
-	"os/exec"
 	"strconv"
 	"sync"
 	"testing"
@@ -15,22 +13,15 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // standby returns a server that follows s.
 func (s *server) standby(t *testing.T) *server {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "idempg")
+	other, err := newServer(func(dir string) error { return dbserver.InitStandby(dir, s.Dir) })
 	require.NoError(t, err)
-	other := &server{dir: dir, bin: s.bin}
-	as, err := unprivileged(dir)
-	require.NoError(t, err)
-	backup := exec.Command(postgres(t, "pg_basebackup"), "-h", s.dir, "-U", "idem", "-D", dir+"/data", "-R", "-c", "fast", "--no-sync")
-	backup.Dir, backup.SysProcAttr = dir, as
-	out, err := backup.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	require.NoError(t, other.start())
 	t.Cleanup(other.remove)
 	return other
 }
@@ -40,7 +31,7 @@ func startPair(t *testing.T) (primary, standby *server, pool *pgxpool.Pool) {
 	t.Helper()
 	primary = ownServer(t)
 	standby = primary.standby(t)
-	pool, err := pgxpool.New(t.Context(), "host="+primary.dir+","+standby.dir+" user=idem dbname=postgres target_session_attrs=read-write pool_max_conns=8")
+	pool, err := pgxpool.New(t.Context(), "host="+primary.Dir+","+standby.Dir+" user=idem dbname=postgres target_session_attrs=read-write pool_max_conns=8")
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	return primary, standby, pool
@@ -117,7 +108,7 @@ func TestFailover(t *testing.T) {
 		})
 	}
 	time.Sleep(300 * time.Millisecond)
-	primary.kill()
+	primary.Kill()
 	standby.run(t, "SELECT pg_promote()")
 	mu.Lock()
 	before := len(acknowledged)

@@ -19,6 +19,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemtest"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -237,11 +238,7 @@ func TestPooler(t *testing.T) {
 	needs.Time(t)
 	needs.File(t, "/usr/sbin/pgbouncer", "pgbouncer")
 	direct := sharedPool(t)
-	dir, err := os.MkdirTemp("", "pgbouncer")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	as, err := unprivileged(dir)
-	require.NoError(t, err)
+	dir := dbserver.TempDir(t)
 	program, err := os.ReadFile("/usr/sbin/pgbouncer")
 	require.NoError(t, err)
 	unprepared := ""
@@ -259,9 +256,9 @@ auth_type = any
 pool_mode = transaction
 default_pool_size = 8
 %s
-`, shared.server.dir, dir, unprepared), 0o644))
-	bouncer := exec.Command("/usr/sbin/pgbouncer", "-q", dir+"/ini")
-	bouncer.SysProcAttr, bouncer.Dir = as, dir
+`, shared.server.Dir, dir, unprepared), 0o644))
+	require.NoError(t, dbserver.Disown(dir))
+	bouncer := dbserver.Unprivileged(exec.Command("/usr/sbin/pgbouncer", "-q", dir+"/ini"), dir)
 	var out bytes.Buffer
 	bouncer.Stdout, bouncer.Stderr = &out, &out
 	require.NoError(t, bouncer.Start())
@@ -269,7 +266,7 @@ default_pool_size = 8
 		_ = bouncer.Process.Kill()
 		_ = bouncer.Wait()
 	})
-	pool, err := (&server{dir: dir}).connect("default_query_exec_mode=exec")
+	pool, err := connectTo(dir, "default_query_exec_mode=exec")
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	require.Eventually(t, func() bool { return pool.Ping(t.Context()) == nil }, time.Minute, 10*time.Millisecond)
@@ -285,7 +282,7 @@ default_pool_size = 8
 	settled(t, direct, schema)
 	require.True(t, session.Alive(store.Owner()), "a process without a session does not look dead")
 
-	preparing, err := (&server{dir: dir}).connect("dbname=single")
+	preparing, err := connectTo(dir, "dbname=single")
 	require.NoError(t, err)
 	t.Cleanup(preparing.Close)
 	require.NoError(t, idempg.Migrate(t.Context(), preparing, schema))

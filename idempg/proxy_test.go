@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 // proxy stands between a pool and the server, and cuts a connection when it is told to.
@@ -26,8 +28,8 @@ type proxy struct {
 // newProxy returns a proxy before the server and a pool on it.
 func newProxy(t *testing.T, s *server) (*proxy, *pgxpool.Pool) {
 	t.Helper()
-	p := &proxy{dir: t.TempDir(), target: s.dir + "/.s.PGSQL.5432"}
-	listener, err := net.Listen("unix", p.dir+"/.s.PGSQL.5432")
+	p := &proxy{dir: t.TempDir(), target: s.Dir + "/" + dbserver.PostgresSocketName}
+	listener, err := net.Listen("unix", p.dir+"/"+dbserver.PostgresSocketName)
 	require.NoError(t, err)
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -39,7 +41,7 @@ func newProxy(t *testing.T, s *server) (*proxy, *pgxpool.Pool) {
 			running.Go(func() { p.serve(client) })
 		}
 	})
-	pool, err := (&server{dir: p.dir}).connect("")
+	pool, err := connectTo(p.dir, "")
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		pool.Close()

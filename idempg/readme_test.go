@@ -36,13 +36,13 @@ func TestReadmeProgram(t *testing.T) {
 	binary := readme.Program(t)
 	run := func(role string) string {
 		program := exec.Command(binary)
-		program.Env = append(os.Environ(), "DATABASE_URL=host="+shared.server.dir+" dbname=readme user="+role)
+		program.Env = append(os.Environ(), "DATABASE_URL=host="+shared.server.Dir+" dbname=readme user="+role)
 		out, err := program.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}
 	require.Equal(t, "charged false <nil>\n", run("idem"))
-	owner, err := pgx.Connect(t.Context(), "host="+shared.server.dir+" dbname=readme user=idem")
+	owner, err := pgx.Connect(t.Context(), "host="+shared.server.Dir+" dbname=readme user=idem")
 	require.NoError(t, err)
 	defer owner.Close(t.Context())
 	_, err = owner.Exec(t.Context(), readme.Block(t, "sql"))

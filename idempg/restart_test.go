@@ -25,7 +25,7 @@ import (
 // processes returns the server's process and its children.
 func (s *server) processes(t *testing.T) []int {
 	t.Helper()
-	all := []int{s.cmd.Process.Pid}
+	all := []int{s.Pid()}
 	stats, err := filepath.Glob("/proc/[0-9]*/stat")
 	require.NoError(t, err)
 	for _, file := range stats {
@@ -34,7 +34,7 @@ func (s *server) processes(t *testing.T) []int {
 			continue // it has ended
 		}
 		fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-		if fields[1] == strconv.Itoa(s.cmd.Process.Pid) {
+		if fields[1] == strconv.Itoa(s.Pid()) {
 			pid, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))
 			require.NoError(t, err)
 			all = append(all, pid)
@@ -45,7 +45,7 @@ func (s *server) processes(t *testing.T) []int {
 
 func (s *server) signal(t *testing.T, sig syscall.Signal) {
 	t.Helper()
-	_ = s.cmd.Process.Signal(sig) // first: one that stands still makes no new children
+	_ = s.Signal(sig) // first: one that stands still makes no new children
 	for _, pid := range s.processes(t) {
 		_ = syscall.Kill(pid, sig) // it may have ended
 	}
@@ -55,7 +55,7 @@ func (s *server) signal(t *testing.T, sig syscall.Signal) {
 func (s *server) crash(t *testing.T) {
 	t.Helper()
 	all := s.processes(t)
-	s.kill()
+	s.Kill()
 	for _, pid := range all[1:] {
 		require.Eventually(t, func() bool { return syscall.Kill(pid, 0) != nil }, time.Minute, 5*time.Millisecond)
 	}
@@ -64,7 +64,7 @@ func (s *server) crash(t *testing.T) {
 func (s *server) restart(t *testing.T) {
 	t.Helper()
 	s.crash(t)
-	require.NoError(t, s.start())
+	require.NoError(t, s.Start())
 }
 
 // TestServerKilled: the server crashes three times while two stores work on it. No function runs twice, and one that has

@@ -18,10 +18,8 @@ import (
 // largeServer is one with room for many records.
 func largeServer(t testing.TB) *pgxpool.Pool {
 	t.Helper()
-	s, err := newServer(postgres(t, "initdb"), "-c", "shared_buffers=512MB", "-c", "max_wal_size=2GB", "-c", "autovacuum_naptime=1s",
-		"-c", "autovacuum_vacuum_scale_factor=0.02") // or it may leave as many dead rows as TestMassExpiry does not want
-	require.NoError(t, err)
-	t.Cleanup(s.remove)
+	s := ownServer(t, "shared_buffers=512MB", "max_wal_size=2GB", "autovacuum_naptime=1s",
+		"autovacuum_vacuum_scale_factor=0.02") // or it may leave as many dead rows as TestMassExpiry does not want
 	pool, err := s.connect("pool_max_conns=8")
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)

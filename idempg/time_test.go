@@ -49,8 +49,8 @@ func TestClientClocksDoNotMatter(t *testing.T) {
 func TestServerClockSetBack(t *testing.T) {
 	needs.Time(t)
 	s := ownServer(t)
-	clock := setclock.New(t, s.dir)
-	s.env = clock.Env()
+	clock := setclock.New(t, s.Dir)
+	s.Env = clock.Env()
 	s.restart(t)
 	pool, err := s.connect("pool_max_conns=16")
 	require.NoError(t, err)

@@ -2,11 +2,11 @@ package idempg_test
 
 import (
 	"bytes"
-	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/stored"
 )
 
@@ -15,8 +15,8 @@ func TestReleasedSchemasReplay(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			dir := "testdata/upgrade/" + release + "/"
 			dump := stored.Fixture(t, dir+"dump.sql.gz")
-			address := "host=" + ownServer(t).dir + " user=idem dbname=postgres"
-			restore := exec.Command(postgres(t, "psql"), "-X", "-v", "ON_ERROR_STOP=1", address)
+			address := dbserver.PostgresAddress(ownServer(t).Dir)
+			restore := dbserver.PostgresProgram("psql", "-X", "-v", "ON_ERROR_STOP=1", address)
 			restore.Stdin = bytes.NewReader(dump)
 			out, err := restore.CombinedOutput()
 			require.NoError(t, err, "%s", out)

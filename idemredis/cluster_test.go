@@ -1,7 +1,6 @@
 package idemredis_test
 
 import (
-	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem/idemredis"
 	"github.com/idembolt/idem/idemtest"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -27,13 +27,13 @@ func startCluster(t *testing.T, nodes, replicas int, settings ...string) *cluste
 	c := &cluster{}
 	for range nodes * (1 + replicas) {
 		port, bus := needs.Port(t), needs.Port(t)
-		c.nodes = append(c.nodes, startServer(t, append([]string{"--port", port, "--bind", "127.0.0.1", "--cluster-enabled", "yes",
-			"--cluster-port", bus, "--cluster-node-timeout", "2000", "--repl-diskless-sync-delay", "0"}, settings...)...))
+		c.nodes = append(c.nodes, startServer(t, append([]string{"--port", port, "--cluster-enabled", "yes",
+			"--cluster-port", bus, "--cluster-node-timeout", "2000"}, settings...)...))
 		c.addresses = append(c.addresses, "127.0.0.1:"+port)
 	}
 	create := append([]string{"--cluster", "create"}, c.addresses...)
 	create = append(create, "--cluster-replicas", strconv.Itoa(replicas), "--cluster-yes")
-	output, err := exec.Command(program("cli"), create...).CombinedOutput()
+	output, err := dbserver.RedisProgram("cli", create...).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	require.Eventually(t, func() bool {
 		for _, node := range c.nodes {
@@ -77,7 +77,7 @@ func TestSlotsMovedUnderLoad(t *testing.T) {
 		require.NoError(t, err)
 		ids[i] = id
 	}
-	output, err := exec.Command(program("cli"), "--cluster", "reshard", c.addresses[0],
+	output, err := dbserver.RedisProgram("cli", "--cluster", "reshard", c.addresses[0],
 		"--cluster-from", ids[0], "--cluster-to", ids[1], "--cluster-slots", "1500", "--cluster-yes").CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	calls.progress(t, 500)
@@ -95,7 +95,7 @@ func TestNodeOfClusterKilled(t *testing.T) {
 	store := open(t, c.client(t), config)
 	stop := calls.load(t, store, open(t, c.client(t), config))
 	calls.progress(t, 300)
-	c.nodes[0].kill() // the first ones are the primaries
+	c.nodes[0].Kill() // the first ones are the primaries
 	require.Eventually(t, func() bool {
 		role, err := c.nodes[1].command("CLUSTER", "NODES")
 		return err == nil && strings.Count(role, "master") == 4 // with the one that failed

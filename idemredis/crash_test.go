@@ -123,7 +123,7 @@ func TestServerKilledUnderLoad(t *testing.T) {
 	stop := calls.load(t, store, open(t, server.client(), config))
 	for range 5 {
 		calls.progress(t, 300)
-		server.kill()
+		server.Kill()
 		server.start()
 	}
 	calls.progress(t, 300)
@@ -156,7 +156,7 @@ func TestServerStopped(t *testing.T) { // not parallel: it counts goroutines
 	handler := protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the request was let through") }))
 
 	goroutines := runtime.NumGoroutine()
-	require.NoError(t, server.process.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, server.Signal(syscall.SIGSTOP))
 	var running sync.WaitGroup
 	for i := range 500 { // more than fit into the client's queue
 		running.Go(func() {
@@ -183,7 +183,7 @@ func TestServerStopped(t *testing.T) { // not parallel: it counts goroutines
 	running.Wait()
 	require.Eventually(t, func() bool { return runtime.NumGoroutine() < goroutines+50 }, 10*time.Second, time.Millisecond, "calls leave goroutines behind")
 	waitOn(t, store)
-	require.NoError(t, server.process.Process.Signal(syscall.SIGCONT))
+	require.NoError(t, server.Signal(syscall.SIGCONT))
 	require.Eventually(t, func() bool {
 		_, err := store.Create(t.Context(), record(store, "after"))
 		return err == nil || errors.Is(err, idem.ErrConflict)

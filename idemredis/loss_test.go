@@ -31,7 +31,7 @@ func TestWipedServerIsNoticed(t *testing.T) {
 			require.NoError(t, err)
 		},
 		"restarted without its data": func(t *testing.T, s *server) {
-			s.kill()
+			s.Kill()
 			s.start()
 		},
 	} {

@@ -38,11 +38,11 @@ func TestClaimMadeLate(t *testing.T) {
 		return err
 	}
 
-	require.NoError(t, server.process.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, server.Signal(syscall.SIGSTOP))
 	ctx, hangUp := context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, hangUp)
 	require.ErrorIs(t, do(ctx), context.Canceled)
-	require.NoError(t, server.process.Process.Signal(syscall.SIGCONT))
+	require.NoError(t, server.Signal(syscall.SIGCONT))
 
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		assert.NoError(t, do(context.Background()))

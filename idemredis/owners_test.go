@@ -28,7 +28,7 @@ func TestRestartLosesHeartbeat(t *testing.T) {
 	server := startServer(t, "--appendfsync", "always")
 	holder := open(t, server.client(), idemredis.Config{Heartbeat: time.Hour})
 	require.Equal(t, "1", server.must("DEL", "{idem:"+holder.Owner()+"}alive"))
-	server.kill()
+	server.Kill()
 	server.start()
 	other := open(t, server.client(), idemredis.Config{})
 	require.NoError(t, holder.OwnerContext(holder.Owner()).Err())

@@ -31,7 +31,7 @@ func TestChangesShareScripts(t *testing.T) {
 	_, err = server.command("CONFIG", "RESETSTAT")
 	require.NoError(t, err)
 
-	require.NoError(t, server.process.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, server.Signal(syscall.SIGSTOP))
 	const callers = 100
 	errs := make([]error, callers)
 	var running, brief sync.WaitGroup
@@ -58,7 +58,7 @@ func TestChangesShareScripts(t *testing.T) {
 		})
 	}
 	brief.Wait()
-	require.NoError(t, server.process.Process.Signal(syscall.SIGCONT))
+	require.NoError(t, server.Signal(syscall.SIGCONT))
 	running.Wait()
 
 	for _, err := range errs {
@@ -85,8 +85,8 @@ func TestChangesShareScripts(t *testing.T) {
 func TestNamesAreDropped(t *testing.T) {
 	t.Parallel()
 	server := newServer(t)
-	clock := setclock.New(t, server.dir)
-	server.env = clock.Env()
+	clock := setclock.New(t, server.Dir)
+	server.Env = clock.Env()
 	server.start()
 	store := open(t, server.client(), idemredis.Config{Heartbeat: -1})
 	create := func(id string, life time.Duration) idem.Record {

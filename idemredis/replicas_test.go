@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +17,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -27,11 +25,8 @@ import (
 func startPair(t *testing.T) (primary, replica *server, ports [2]string) {
 	t.Helper()
 	ports = [2]string{needs.Port(t), needs.Port(t)}
-	listen := func(port string) []string {
-		return []string{"--port", port, "--bind", "127.0.0.1", "--repl-diskless-sync-delay", "0"}
-	}
-	primary = startServer(t, listen(ports[0])...)
-	replica = startServer(t, append(listen(ports[1]), "--replicaof", "127.0.0.1 "+ports[0])...)
+	primary = startServer(t, "--port", ports[0])
+	replica = startServer(t, "--port", ports[1], "--replicaof", "127.0.0.1 "+ports[0])
 	awaitReplica(t, primary)
 	return primary, replica, ports
 }
@@ -63,7 +58,7 @@ func TestReplicas(t *testing.T) {
 		require.Equal(t, "1", found, "the replica does not have what was acknowledged")
 	}
 
-	require.NoError(t, replica.process.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, replica.Signal(syscall.SIGSTOP))
 	refused := func(call func() error) {
 		t.Helper()
 		require.Eventually(t, func() bool { // a machine that stands still leaves it no time to find out
@@ -83,7 +78,7 @@ func TestReplicas(t *testing.T) {
 	_, err := alone.Get(t.Context(), record(store, "late").Key)
 	require.NoError(t, err, "it was written, however")
 
-	require.NoError(t, replica.process.Process.Signal(syscall.SIGCONT))
+	require.NoError(t, replica.Signal(syscall.SIGCONT))
 	rec, err := store.Get(t.Context(), record(store, "late").Key)
 	require.NoError(t, err)
 	require.NoError(t, store.Delete(t.Context(), rec.Key, rec.Version))
@@ -110,7 +105,7 @@ func TestReplicaAway(t *testing.T) {
 		})
 		return err
 	}
-	require.NoError(t, replica.process.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, replica.Signal(syscall.SIGSTOP))
 	var calling sync.WaitGroup
 	for i := range keys {
 		calling.Go(func() {
@@ -120,7 +115,7 @@ func TestReplicaAway(t *testing.T) {
 		})
 	}
 	calling.Wait()
-	require.NoError(t, replica.process.Process.Signal(syscall.SIGCONT))
+	require.NoError(t, replica.Signal(syscall.SIGCONT))
 	for i := range keys {
 		require.EventuallyWithT(t, func(t *assert.CollectT) {
 			assert.NoError(t, call(patient, i))
@@ -135,7 +130,7 @@ func TestPrimaryStopped(t *testing.T) {
 	primary, _, _ := startPair(t)
 	store := openImpatient(t, primary.clientWith(slowToConnect), idemredis.Config{Replicas: 1, Timeout: time.Second})
 	patient := open(t, primary.client(), idemredis.Config{})
-	require.NoError(t, primary.process.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, primary.Signal(syscall.SIGSTOP))
 	began := time.Now()
 	var waiting sync.WaitGroup
 	for i := range 50 {
@@ -149,7 +144,7 @@ func TestPrimaryStopped(t *testing.T) {
 	waiting.Wait()
 	require.Less(t, time.Since(began), 20*time.Second, "a new connection takes 30 s")
 	waitOn(t, store)
-	require.NoError(t, primary.process.Process.Signal(syscall.SIGCONT))
+	require.NoError(t, primary.Signal(syscall.SIGCONT))
 	require.Eventually(t, func() bool {
 		_, err := store.Create(t.Context(), record(store, "after"))
 		return err == nil || errors.Is(err, idem.ErrConflict)
@@ -177,7 +172,7 @@ func TestFailoverBySentinel(t *testing.T) {
 		require.NoError(t, err)
 		kept = append(kept, rec)
 	}
-	primary.kill()
+	primary.Kill()
 	require.Contains(t, sentinel("SET", "main", "down-after-milliseconds", "500"), "OK")
 	require.Eventually(t, func() bool {
 		return strings.Contains(sentinel("GET-MASTER-ADDR-BY-NAME", "main"), ports[1])
@@ -202,21 +197,12 @@ func TestFailoverBySentinel(t *testing.T) {
 // command. It takes nobody for dead who only stands still for a while.
 func sentinelClient(t *testing.T, primary string) (client rueidis.Client, run func(command ...string) string) {
 	t.Helper()
-	port, dir := needs.Port(t), t.TempDir()
-	config := filepath.Join(dir, "sentinel.conf")
-	require.NoError(t, os.WriteFile(config, []byte(strings.Join([]string{
-		"port " + port, "bind 127.0.0.1", "dir " + dir,
-		"sentinel monitor main 127.0.0.1 " + primary + " 1",
-		"sentinel down-after-milliseconds main 30000", "sentinel failover-timeout main 2000",
-	}, "\n")), 0o600))
-	sentinel := exec.Command(program("server"), config, "--sentinel")
-	require.NoError(t, sentinel.Start())
-	t.Cleanup(func() {
-		_ = sentinel.Process.Kill()
-		_ = sentinel.Wait()
-	})
+	port, sentinel := needs.Port(t), dbserver.Redis(dbserver.TempDir(t), "--sentinel")
+	require.NoError(t, dbserver.InitRedis(sentinel.Dir, "port "+port, "sentinel monitor main 127.0.0.1 "+primary+" 1",
+		"sentinel down-after-milliseconds main 30000", "sentinel failover-timeout main 2000"))
+	sentinel.Run(t)
 	run = func(command ...string) string {
-		answer, _ := exec.Command(program("cli"), append([]string{"-p", port, "SENTINEL"}, command...)...).Output() // nothing if it fails
+		answer, _ := dbserver.RedisProgram("cli", append([]string{"-p", port, "SENTINEL"}, command...)...).Output() // nothing if it fails
 		return string(answer)
 	}
 	require.Eventually(t, func() bool { // it has to know the replica before the primary dies

@@ -90,7 +90,7 @@ func TestWarnings(t *testing.T) {
 		require.NoError(t, err)
 		says(t, store, c.warning)
 	}
-	server.kill()
+	server.Kill()
 	brief, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	require.Contains(t, strings.Join(store.Warnings(brief), "\n"), "does not answer")
@@ -104,9 +104,9 @@ func TestReplicaWarnings(t *testing.T) {
 	primary.must("CONFIG", "SET", "appendfsync", "always")
 	store := open(t, primary.client(), idemredis.Config{Replicas: 1})
 	require.Empty(t, store.Warnings(t.Context()))
-	require.NoError(t, replica.process.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, replica.Signal(syscall.SIGSTOP))
 	says(t, store, "a failover would lose what came since")
-	replica.kill()
+	replica.Kill()
 	says(t, store, "has 0 replicas, and Config.Replicas waits for 1")
 }
 
@@ -115,10 +115,10 @@ func TestDiskOfServerFull(t *testing.T) {
 	needs.Root(t) // to mount a small disk that only the server sees
 	t.Parallel()
 	server := newServer(t)
-	disk := filepath.Join(server.dir, "disk")
+	disk := filepath.Join(server.Dir, "disk")
 	require.NoError(t, os.Mkdir(disk, 0o700))
-	server.within = []string{"unshare", "--mount", "sh", "-c", `mount -t tmpfs -o size=4m tmpfs "$0" && exec "$@"`, disk}
-	server.args = append(server.args, "--dir", disk)
+	server.Within = []string{"unshare", "--mount", "sh", "-c", `mount -t tmpfs -o size=4m tmpfs "$0" && exec "$@"`, disk}
+	server.Args = append(server.Args, "--dir", disk)
 	server.start()
 	store := open(t, server.client(), idemredis.Config{})
 	small, err := store.Create(t.Context(), record(store, "small"))

@@ -52,7 +52,7 @@ func TestTieredServerLost(t *testing.T) {
 				return err == nil && keys == "0"
 			}, time.Minute, 10*time.Millisecond)
 		},
-		server.kill,
+		server.Kill,
 	} {
 		trouble()
 		for range 2 {

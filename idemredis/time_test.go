@@ -47,8 +47,8 @@ func TestClientClocksDoNotMatter(t *testing.T) {
 func TestServerClockSetBack(t *testing.T) {
 	t.Parallel()
 	server := newServer(t)
-	clock := setclock.New(t, server.dir)
-	server.env = clock.Env()
+	clock := setclock.New(t, server.Dir)
+	server.Env = clock.Env()
 	server.start()
 	store := open(t, server.client(), idemredis.Config{})
 	guard, err := idem.New(store)

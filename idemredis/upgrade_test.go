@@ -16,7 +16,7 @@ func TestReleasedLayoutsReplay(t *testing.T) {
 			dir := "testdata/upgrade/" + release + "/"
 			dump := stored.Fixture(t, dir+"dump.rdb.gz")
 			s := newServer(t, "--appendonly", "no") // otherwise Redis ignores the dump
-			require.NoError(t, os.WriteFile(filepath.Join(s.dir, "dump.rdb"), dump, 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(s.Dir, "dump.rdb"), dump, 0o600))
 			s.start()
 			stored.Records().Verify(t, upgradeGuard(t, s.socket()), dir+"answers.json")
 		})

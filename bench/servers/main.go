@@ -17,21 +17,23 @@ import (
 	"strings"
 	"time"
 
-	"github.com/idembolt/idem/bench/internal/dbserver"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 // engine is a server and the ways to use it. The first one is idem's.
 type engine struct {
-	name  string
-	start func(dir string) (*dbserver.Server, error)
-	ways  []way
+	name   string
+	create func(dir string) (*dbserver.Server, error)
+	ways   []way
 }
 
 func engines() []engine {
 	return []engine{
-		{"Redis", func(dir string) (*dbserver.Server, error) { return dbserver.Redis(dir, "always") }, redisWays()},
+		{"Redis", func(dir string) (*dbserver.Server, error) {
+			return dbserver.Redis(dir), dbserver.InitRedis(dir, "appendonly yes", "appendfsync always")
+		}, redisWays()},
 		{"PostgreSQL", func(dir string) (*dbserver.Server, error) {
-			return dbserver.Postgres(dir, "max_connections="+strconv.Itoa(2*len(postgresWays())*postgresConns))
+			return dbserver.Postgres(dir, "max_connections="+strconv.Itoa(2*len(postgresWays())*postgresConns)), dbserver.InitPostgres(dir, "")
 		}, postgresWays()},
 	}
 }
@@ -97,7 +99,10 @@ func run(ctx context.Context, p plan, engines []engine, dir string, out io.Write
 		if err := os.Mkdir(home, 0o755); err != nil {
 			return err
 		}
-		server, err := e.start(home)
+		server, err := e.create(home)
+		if err == nil {
+			err = server.Start()
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", e.name, err)
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/bench/internal/dbserver"
 	"github.com/idembolt/idem/idempg"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 // postgresConns is how many connections a way may have; further callers wait in its pool. With 90 none was faster.

@@ -12,8 +12,8 @@ import (
 	"github.com/redis/rueidis/rueidisaside"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/bench/internal/dbserver"
 	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 const (

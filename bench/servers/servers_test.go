@@ -11,7 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/bench/internal/dbserver"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestWays lets many callers ask for the same key at once: whatever is measured does the work once, and has its result afterwards.
@@ -19,12 +20,12 @@ func TestWays(t *testing.T) {
 	for _, e := range engines() {
 		t.Run(e.name, func(t *testing.T) {
 			dir := openDir(t)
-			server, err := e.start(dir)
+			server, err := e.create(dir)
 			if errors.Is(err, dbserver.ErrNotInstalled) {
-				t.Skip(err)
+				needs.Missing(t, "%v", err)
 			}
 			require.NoError(t, err)
-			defer server.Stop()
+			server.Run(t)
 			for _, w := range e.ways {
 				r, err := open(t.Context(), e.name, w, dir)
 				defer r.close()
@@ -50,7 +51,7 @@ func TestRun(t *testing.T) {
 	require.NoError(t, err)
 	err = run(t.Context(), p, redis, openDir(t), io.Discard)
 	if errors.Is(err, dbserver.ErrNotInstalled) {
-		t.Skip(err)
+		needs.Missing(t, "%v", err)
 	}
 	require.NoError(t, err)
 }

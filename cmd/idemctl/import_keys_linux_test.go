@@ -8,53 +8,33 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
 // startPostgres starts a private server and returns a function that runs psql on it.
 func startPostgres(t *testing.T) func(args ...string) string {
-	needs.File(t, "/usr/lib/postgresql", "postgresql")
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
-	require.NotEmpty(t, found)
-	bin := slices.Max(found)
-	needs.File(t, filepath.Join(bin, "initdb"), "postgresql")
-	dir, err := os.MkdirTemp("", "psql") // t.TempDir is too long for a socket
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
-	as := new(syscall.SysProcAttr)
-	if os.Geteuid() == 0 { // the server does not run as root
-		account, err := user.Lookup("postgres")
-		require.NoError(t, err)
-		uid, uidErr := strconv.Atoi(account.Uid)
-		gid, gidErr := strconv.Atoi(account.Gid)
-		require.NoError(t, errors.Join(uidErr, gidErr, os.Chown(dir, uid, gid)))
-		as.Credential = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
-	}
-	run := func(name string, args ...string) string {
-		cmd := exec.Command(filepath.Join(bin, name), args...)
-		cmd.Dir, cmd.SysProcAttr = dir, as
-		cmd.Env = []string{"PGDATA=data", "PGHOST=" + dir, "PGUSER=idem", "PGDATABASE=postgres", "PGTZ=Asia/Kolkata"}
-		out, err := cmd.CombinedOutput()
+	dbserver.NeedPostgres(t)
+	dir := dbserver.TempDir(t)
+	require.NoError(t, dbserver.InitPostgres(dir, ""))
+	dbserver.Postgres(dir, "fsync=off").Run(t)
+	return func(args ...string) string {
+		psql := dbserver.PostgresProgram("psql", append(args, "-X", "-d", dbserver.PostgresAddress(dir))...)
+		psql.Env = []string{"PGTZ=Asia/Kolkata"}
+		out, err := psql.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}
-	run("initdb", "-A", "trust", "-U", "idem", "--no-sync", "-E", "UTF8", "--locale", "C")
-	run("pg_ctl", "start", "-l", "log", "-o", "-F -h '' -k "+dir)
-	t.Cleanup(func() { run("pg_ctl", "stop", "-m", "immediate") })
-	return func(args ...string) string { return run("psql", append(args, "-X")...) }
 }
 
 func (s *shop) importKeys(text string, flags ...string) {

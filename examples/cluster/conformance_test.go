@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
 	"github.com/idembolt/idem/idemtest"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/migrate"
 )
@@ -32,7 +33,7 @@ func startStores(t *testing.T) *stores {
 	s := new(stores)
 	postgresql, redis := startPair(t, "postgresql"), startPair(t, "redis")
 	var err error
-	s.pool, err = pgxpool.New(t.Context(), postgresAddress(postgresql.leader().dir))
+	s.pool, err = pgxpool.New(t.Context(), dbserver.PostgresAddress(postgresql.leader().dir))
 	require.NoError(t, err)
 	t.Cleanup(s.pool.Close)
 	s.client, err = redisClient(redis.leader().dir)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/migrate"
 )
 
@@ -23,8 +24,8 @@ type engine struct {
 }
 
 var engines = map[string]engine{
-	"postgresql": {".s.PGSQL.5432", preparePostgres, followPostgres, postgres, postgresInStep, promotePostgres, openPostgres},
-	"redis":      {"redis.sock", prepareRedis, followRedis, redis, redisInStep, promoteRedis, openRedis},
+	"postgresql": {dbserver.PostgresSocketName, preparePostgres, followPostgres, postgres, postgresInStep, promotePostgres, openPostgres},
+	"redis":      {dbserver.RedisSocketName, prepareRedis, followRedis, redis, redisInStep, promoteRedis, openRedis},
 	"file":       {open: openFile},
 }
 

@@ -6,19 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
-	"path/filepath"
 
 	"github.com/redis/rueidis"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
 func redisClient(dir string) (rueidis.Client, error) {
 	return rueidis.NewClient(rueidis.ClientOption{
-		InitAddress: []string{filepath.Join(dir, "redis.sock")}, ForceSingleClient: true, DisableCache: true,
+		InitAddress: []string{dbserver.RedisSocket(dir)}, ForceSingleClient: true, DisableCache: true,
 		DialCtxFn: func(ctx context.Context, path string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
 			return dialer.DialContext(ctx, "unix", path)
 		},
@@ -34,48 +33,21 @@ func openRedis(ctx context.Context, dir string, secret []byte) (idem.Store, erro
 	return idemredis.Open(ctx, client, idemredis.Config{Timeout: storeTimeout, Heartbeat: lease, Replicas: 1, Secret: secret})
 }
 
-// redisProgram returns the server in IDEM_SERVERS, preferring Valkey, or else the one in PATH.
-func redisProgram() string {
-	dir := os.Getenv("IDEM_SERVERS")
-	if valkey, err := exec.LookPath(filepath.Join(dir, "valkey-server")); dir != "" && err == nil {
-		return valkey
-	}
-	return filepath.Join(dir, "redis-server")
-}
+func redis(dir string) *exec.Cmd { return dbserver.Redis(dir).Command() }
 
-func redis(dir string) *exec.Cmd {
-	return exec.Command(redisProgram(), filepath.Join(dir, "redis.conf"))
-}
+func prepareRedis(dir string) error { return configureRedis(dir) }
 
-// prepareRedis has the server write every change to disk before it acknowledges it. The port is for the server that follows.
-func prepareRedis(dir string) error {
-	if _, err := exec.LookPath(redisProgram()); err != nil {
-		return fmt.Errorf("Redis is missing: apt-get install redis-server: %w", err)
-	}
+// configureRedis has the server write every change to disk before it acknowledges it. The port is for the server that follows.
+func configureRedis(dir string, lines ...string) error {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
 	defer free.Close()
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(dir, "redis.conf"), fmt.Appendf(nil, `dir %s
-unixsocket %[1]s/redis.sock
-unixsocketperm 600
-bind 127.0.0.1
-port %d
-save ""
-appendonly yes
-appendfsync always
-repl-diskless-sync-delay 0
-`, dir, free.Addr().(*net.TCPAddr).Port), 0o600)
+	return dbserver.InitRedis(dir, append(lines, fmt.Sprint("port ", free.Addr().(*net.TCPAddr).Port), "appendonly yes", "appendfsync always")...)
 }
 
 func followRedis(ctx context.Context, dir, leader string) error {
-	if err := prepareRedis(dir); err != nil {
-		return err
-	}
 	answer, err := askRedis(ctx, leader, "CONFIG", "GET", "port")
 	if err != nil {
 		return err
@@ -84,12 +56,7 @@ func followRedis(ctx context.Context, dir, leader string) error {
 	if err != nil {
 		return err
 	}
-	config, err := os.OpenFile(filepath.Join(dir, "redis.conf"), os.O_APPEND|os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(config, "replicaof 127.0.0.1 %s\n", port["port"])
-	return errors.Join(err, config.Close())
+	return configureRedis(dir, "replicaof 127.0.0.1 "+port["port"])
 }
 
 // redisInStep writes something, and waits until the server that follows has it.

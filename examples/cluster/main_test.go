@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -25,14 +26,11 @@ func TestMain(m *testing.M) {
 
 func needServer(t testing.TB, engine string) {
 	t.Helper()
-	if os.Getenv("IDEM_SERVERS") != "" {
-		return // a missing program fails the test
-	}
 	switch engine {
 	case "postgresql":
-		needs.File(t, "/usr/lib/postgresql", "postgresql")
+		dbserver.NeedPostgres(t)
 	case "redis":
-		needs.Programs(t, "redis-server")
+		dbserver.NeedRedis(t)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/lock"
 	"github.com/idembolt/idem/migrate"
@@ -174,7 +175,7 @@ func TestMovingGuide(t *testing.T) {
 		require.Contains(t, string(source), code)
 	}
 
-	pool, err := pgxpool.New(t.Context(), postgresAddress(startPair(t, "postgresql").leader().dir))
+	pool, err := pgxpool.New(t.Context(), dbserver.PostgresAddress(startPair(t, "postgresql").leader().dir))
 	require.NoError(t, err)
 	defer pool.Close()
 	t.Chdir(t.TempDir())

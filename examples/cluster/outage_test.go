@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/promise"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
@@ -50,7 +51,7 @@ func postgresOutages(t *testing.T) promise.System {
 }
 
 func postgresStore(t *testing.T, dir string) idem.Store {
-	pool, err := pgxpool.New(t.Context(), postgresAddress(dir)+" pool_max_conns=8")
+	pool, err := pgxpool.New(t.Context(), dbserver.PostgresAddress(dir)+" pool_max_conns=8")
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	require.NoError(t, idempg.Migrate(t.Context(), pool, ""))

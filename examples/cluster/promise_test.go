@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/promise"
 	"github.com/idembolt/idem/internal/testkit/torture"
@@ -74,7 +75,7 @@ func TestTorturePromise(t *testing.T) {
 }
 
 func startPostgres(t *testing.T) connect {
-	address := postgresAddress(startPair(t, "postgresql").leader().dir)
+	address := dbserver.PostgresAddress(startPair(t, "postgresql").leader().dir)
 	return func(t *testing.T) idem.Store {
 		config, err := pgxpool.ParseConfig(address + " pool_max_conns=16")
 		require.NoError(t, err)

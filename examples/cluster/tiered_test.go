@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/linear"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tiered"
@@ -21,7 +22,7 @@ func TestTieredIsLinearizable(t *testing.T) {
 	redis, postgresql := startPair(t, "redis"), startPair(t, "postgresql")
 	var processes []idem.Store
 	for range 3 {
-		pool, err := pgxpool.New(t.Context(), postgresAddress(postgresql.leader().dir))
+		pool, err := pgxpool.New(t.Context(), dbserver.PostgresAddress(postgresql.leader().dir))
 		require.NoError(t, err)
 		t.Cleanup(pool.Close)
 		require.NoError(t, idempg.Migrate(t.Context(), pool, ""))

@@ -95,6 +95,7 @@ var layout = map[string]string{
 	"interleave":  "idem",
 	"stored":      "debounce fsm idem idemhttp inbox lock outbox saga table token",
 	"setclock":    "needs",
+	"dbserver":    "needs",
 	"promise":     "idem ledger migrate",
 	"hook":        "engine idem readcache",
 	"linear":      "idem",

@@ -6,14 +6,15 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -21,13 +22,6 @@ func writeFile(t *testing.T, dir, name string, content []byte) string {
 	t.Helper()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	return filepath.Join(dir, name)
-}
-
-// redisWith runs a server in dir until it prints ready.
-func redisWith(t *testing.T, dir, config, ready string, args ...string) {
-	t.Helper()
-	file := writeFile(t, dir, "redis.conf", []byte("bind 127.0.0.1\ndir "+dir+"\n"+config))
-	serve(t, exec.Command(redisProgram(t), append([]string{file}, args...)...), ready)
 }
 
 const protected = "requirepass " + password + "\n"
@@ -51,11 +45,11 @@ func writeCertificate(t *testing.T, dir string) string {
 }
 
 func TestPostgresTLS(t *testing.T) {
-	dir, port := socketDir(t), needs.Port(t)
+	dir, port := dbserver.TempDir(t), needs.Port(t)
 	certificate := writeCertificate(t, dir)
 	access := writeFile(t, dir, "hba", []byte("hostssl all all 127.0.0.1/32 password\n"))
-	postgresWith(t, dir, "--port="+port, "--listen_addresses=127.0.0.1", "--hba_file="+access,
-		"--ssl=on", "--ssl_cert_file=../cert", "--ssl_key_file=../key")
+	postgresWith(t, dir, "port="+port, "listen_addresses=127.0.0.1", "hba_file="+access,
+		"ssl=on", "ssl_cert_file=../cert", "ssl_key_file=../key")
 
 	db := fmt.Sprintf("postgres://idem:%s@127.0.0.1:%s/postgres?sslmode=", password, port)
 	assert.Contains(t, run(t, 1, db+"disable", "ls"), "no encryption")
@@ -64,9 +58,9 @@ func TestPostgresTLS(t *testing.T) {
 }
 
 func TestRedisTLS(t *testing.T) {
-	dir, port := t.TempDir(), needs.Port(t)
+	dir, port := dbserver.TempDir(t), needs.Port(t)
 	certificate := writeCertificate(t, dir)
-	redisWith(t, dir, fmt.Sprintf("%sport 0\ntls-port %s\ntls-cert-file cert\ntls-key-file key\ntls-auth-clients no", protected, port), "to accept connections")
+	redisWith(t, dir, fmt.Sprintf("%sport 0\ntls-port %s\ntls-cert-file cert\ntls-key-file key\ntls-auth-clients no", protected, port))
 
 	db := fmt.Sprintf("rediss://:%s@127.0.0.1:%s", password, port)
 	assert.Contains(t, run(t, 1, db, "ls"), "certificate")
@@ -77,20 +71,21 @@ func TestRedisTLS(t *testing.T) {
 
 func TestRedisSentinel(t *testing.T) {
 	primary := needs.Port(t)
-	redisWith(t, t.TempDir(), fmt.Sprintf("%sport %s", protected, primary), "to accept connections")
+	redisWith(t, dbserver.TempDir(t), fmt.Sprintf("%sport %s", protected, primary))
 	for name, auth := range map[string]string{"open": "", "protected": protected} {
 		t.Run(name, func(t *testing.T) {
 			port := needs.Port(t)
-			redisWith(t, t.TempDir(), fmt.Sprintf("%sport %s\nsentinel monitor jobs 127.0.0.1 %s 1\nsentinel auth-pass jobs %s", auth, port, primary, password),
-				"+monitor", "--sentinel")
+			redisWith(t, dbserver.TempDir(t), fmt.Sprintf("%sport %s\nsentinel monitor jobs 127.0.0.1 %s 1\nsentinel auth-pass jobs %s", auth, port, primary, password),
+				"--sentinel")
 			runsOnce(t, fmt.Sprintf("redis://:%s@127.0.0.1:%s?master_set=jobs&prefix=%s", password, port, name))
 		})
 	}
 }
 
 func TestRedisCluster(t *testing.T) {
-	dir, port, bus := t.TempDir(), needs.Port(t), needs.Port(t)
+	dir, port, bus := dbserver.TempDir(t), needs.Port(t), needs.Port(t)
 	writeFile(t, dir, "nodes.conf", fmt.Appendf(nil, "%s 127.0.0.1:%s@%s myself,master - 0 0 1 connected 0-16383\n", strings.Repeat("a", 40), port, bus))
-	redisWith(t, dir, fmt.Sprintf("%sport %s\ncluster-enabled yes\ncluster-port %s", protected, port, bus), "Cluster state changed: ok")
+	node := redisWith(t, dir, fmt.Sprintf("%sport %s\ncluster-enabled yes\ncluster-port %s", protected, port, bus))
+	require.Eventually(t, func() bool { return strings.Contains(node.Log(), "Cluster state changed: ok") }, time.Minute, 10*time.Millisecond)
 	runsOnce(t, fmt.Sprintf("redis://:%s@127.0.0.1:%s", password, port))
 }

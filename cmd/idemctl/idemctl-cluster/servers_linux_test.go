@@ -2,22 +2,16 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"io"
-	"net"
 	"os"
 	"os/exec"
-	"os/user"
-	"path/filepath"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -49,92 +43,43 @@ func serve(t *testing.T, cmd *exec.Cmd, ready string) string {
 	return ""
 }
 
-// socketDir is short enough for a socket's path.
-func socketDir(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "idem")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return dir
-}
-
 // startPostgres returns a URL that lacks only the name of a store.
 func startPostgres(t *testing.T) string {
 	t.Helper()
-	dir := socketDir(t)
-	postgresWith(t, dir, "--port=5432", "--listen_addresses=")
+	dir := dbserver.TempDir(t)
+	postgresWith(t, dir, "port=5432")
 	return "postgres://idem:" + password + "@/postgres?host=" + dir + "&port=5432&schema="
 }
 
 // postgresWith runs a server that owns dir and the files in it.
 func postgresWith(t *testing.T, dir string, settings ...string) {
 	t.Helper()
-	installed, err := filepath.Glob("/usr/lib/postgresql/*/bin")
-	require.NoError(t, err)
-	bin := cmp.Or(os.Getenv("IDEM_SERVERS"), slices.Max(append(installed, "/usr/bin")))
-	needs.File(t, bin+"/initdb", "postgresql")
-	require.NoError(t, os.WriteFile(dir+"/password", []byte(password), 0o600))
-	var as syscall.SysProcAttr
-	if os.Geteuid() == 0 { // PostgreSQL rejects root
-		account, err := user.Lookup("nobody")
-		require.NoError(t, err)
-		uid, err := strconv.Atoi(account.Uid)
-		require.NoError(t, err)
-		files, err := filepath.Glob(dir + "/*")
-		require.NoError(t, err)
-		for _, file := range append(files, dir) {
-			require.NoError(t, os.Chown(file, uid, uid))
-		}
-		as.Credential = &syscall.Credential{Uid: uint32(uid), Gid: uint32(uid)}
-	}
-	program := func(name string, args ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(bin, name), args...)
-		cmd.Dir, cmd.SysProcAttr = dir, &as
-		return cmd
-	}
-	out, err := program("initdb", "-D", "data", "-A", "password", "-U", "idem", "--pwfile", "password", "--no-sync", "-E", "UTF8", "--locale", "C").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	serve(t, program("postgres", append([]string{"-D", "data", "-k", dir}, settings...)...), "ready to accept connections")
+	dbserver.NeedPostgres(t)
+	require.NoError(t, dbserver.InitPostgres(dir, password))
+	runServer(t, dbserver.Postgres(dir, settings...))
 }
 
-func redisProgram(t *testing.T) string {
-	t.Helper()
-	program := "redis-server"
-	if bin := os.Getenv("IDEM_SERVERS"); bin != "" {
-		program = filepath.Join(bin, "valkey-server")
-		if _, err := os.Stat(program); err != nil {
-			program = filepath.Join(bin, "redis-server")
-		}
-	}
-	needs.Programs(t, program)
-	return program
-}
-
-// startRedis is like startPostgres. Redis cannot pick a free port, so the test forwards one to its socket.
+// startRedis is like startPostgres.
 func startRedis(t *testing.T) string {
 	t.Helper()
-	program, dir := redisProgram(t), socketDir(t)
-	var forwarding sync.WaitGroup
-	t.Cleanup(forwarding.Wait)
-	serve(t, exec.Command(program, "--port", "0", "--unixsocket", dir+"/socket", "--dir", dir, "--requirepass", password,
-		"--appendonly", "yes", "--appendfsync", "always"), "to accept connections")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	forwarding.Go(func() {
-		for {
-			client, err := l.Accept()
-			if err != nil {
-				return
-			}
-			server, err := net.Dial("unix", dir+"/socket")
-			if err != nil {
-				_ = client.Close()
-				continue
-			}
-			forwarding.Go(func() { _, _ = io.Copy(server, client); _ = server.Close() })
-			forwarding.Go(func() { _, _ = io.Copy(client, server); _ = client.Close() })
-		}
-	})
-	return "redis://:" + password + "@" + l.Addr().String() + "?prefix="
+	port := needs.Port(t)
+	redisWith(t, dbserver.TempDir(t), protected+"appendonly yes\nappendfsync always\nport "+port)
+	return "redis://:" + password + "@127.0.0.1:" + port + "?prefix="
+}
+
+// redisWith runs a server or Sentinel in dir.
+func redisWith(t *testing.T, dir, config string, args ...string) *dbserver.Server {
+	t.Helper()
+	dbserver.NeedRedis(t)
+	require.NoError(t, dbserver.InitRedis(dir, config))
+	server := dbserver.Redis(dir, args...)
+	runServer(t, server)
+	return server
+}
+
+// runServer runs a server until the test ends, and then checks that the password is not in its log.
+func runServer(t *testing.T, server *dbserver.Server) {
+	t.Helper()
+	t.Cleanup(func() { require.NotContains(t, server.Log(), password) })
+	server.Run(t)
 }

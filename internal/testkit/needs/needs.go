@@ -22,7 +22,7 @@ func Programs(t testing.TB, names ...string) {
 		}
 	}
 	if len(missing) > 0 {
-		leaveOut(t, "this test needs %s: apt-get install %s", strings.Join(missing, " and "), strings.Join(missing, " "))
+		Missing(t, "this test needs %s: apt-get install %s", strings.Join(missing, " and "), strings.Join(missing, " "))
 	}
 }
 
@@ -30,7 +30,7 @@ func Programs(t testing.TB, names ...string) {
 func File(t testing.TB, path, pkg string) {
 	t.Helper()
 	if _, err := os.Stat(path); err != nil {
-		leaveOut(t, "this test needs %s: apt-get install %s", path, pkg)
+		Missing(t, "this test needs %s: apt-get install %s", path, pkg)
 	}
 }
 
@@ -38,7 +38,7 @@ func File(t testing.TB, path, pkg string) {
 func Root(t testing.TB) {
 	t.Helper()
 	if os.Getuid() != 0 {
-		leaveOut(t, "this test needs root, to become another user")
+		Missing(t, "this test needs root, to become another user")
 	}
 }
 
@@ -50,7 +50,8 @@ func Time(t testing.TB) {
 	}
 }
 
-func leaveOut(t testing.TB, format string, args ...any) {
+// Missing is Programs for a caller that has looked for the program itself.
+func Missing(t testing.TB, format string, args ...any) {
 	t.Helper()
 	if os.Getenv("IDEM_NEEDS_PROGRAMS") != "" || os.Getenv("IDEM_NEEDS_ALL") != "" {
 		t.Fatalf(format, args...)

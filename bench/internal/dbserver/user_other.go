@@ -1,7 +1,0 @@
-//go:build !linux
-
-package dbserver
-
-import "syscall"
-
-func unprivileged(string) (*syscall.SysProcAttr, error) { return nil, nil }
