@@ -44,6 +44,8 @@ func (p *prober) judgeRetry(f *finding, retry answer, done int64) {
 		p.judgeOnce(f, []answer{retry}, done)
 	case saysReplayed(retry.header):
 		f.add(OK, "marked as a replay", "")
+	case p.config.SkipUncounted:
+		f.skip("needs a count of effects", countThem)
 	default:
 		f.add(Unclear, "it is unknown whether the first request also did the work", countThem)
 	}

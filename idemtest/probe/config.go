@@ -38,6 +38,9 @@ type Config struct {
 	// Effects counts what the service has done, such as the rows of a table. Nobody else may use the service meanwhile. With
 	// nil the answers have to tell.
 	Effects func(context.Context) (int64, error)
+	// SkipUncounted reports "hang-up", "cut-off" and "outage" as Skipped instead of Unclear if only Effects could judge them.
+	// They still run, and report the faults that the responses reveal.
+	SkipUncounted bool
 	// Settle is how long after an answer Effects is asked, for a service that does its work later. Zero is at once.
 	Settle time.Duration
 

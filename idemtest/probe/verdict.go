@@ -67,6 +67,13 @@ func (f *finding) rateLimited() {
 	f.add(Unclear, "a rate limit interfered", "Raise the rate limit during the probe, or run fewer checks at a time.")
 }
 
+// skip records that the check cannot be concluded, unless it has already found something.
+func (f *finding) skip(saw, advice string) {
+	if f.add(Skipped, saw, advice); f.verdict == OK {
+		f.verdict, f.advice = Skipped, advice
+	}
+}
+
 func (f *finding) add(v Verdict, saw, advice string) {
 	if f.saw != "" {
 		saw = f.saw + "; " + saw

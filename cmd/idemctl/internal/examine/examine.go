@@ -65,7 +65,7 @@ func (c *probeCommand) register(cmd *cobra.Command) {
 	flags.Var(app.NewDurationFlag(&c.config.Timeout, 10*time.Second), "timeout", "time limit for a response, and for a key to remain in progress")
 	flags.StringSliceVar(&c.config.Ignore, "ignore", nil, "`NAMES` of headers and JSON fields that may differ between responses, a,b")
 	flags.StringSliceVar(&c.config.Checks, "only", nil, "`NAMES` of the checks to run, a,b")
-	flags.BoolVar(&c.strict, "strict", false, "also fail on inconclusive checks")
+	flags.BoolVar(&c.strict, "strict", false, "also fail on inconclusive checks; without --effects, skip those that only it can decide")
 	flags.BoolVarP(&c.dryRun, "dry-run", "n", false, "show what would be sent without sending it")
 	flags.BoolVarP(&c.yes, "yes", "y", false, "do not prompt for confirmation")
 	_ = cmd.RegisterFlagCompletionFunc("only", cobra.FixedCompletions(probe.Checks(), cobra.ShellCompDirectiveNoFileComp))
@@ -128,6 +128,7 @@ func (c *probeCommand) configure(args []string) error {
 	if line.insecure {
 		c.config.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // it was asked for
 	}
+	c.config.SkipUncounted = c.strict
 	if c.effects != "" {
 		c.config.Effects = func(ctx context.Context) (int64, error) { return count(ctx, c.effects) }
 	}
