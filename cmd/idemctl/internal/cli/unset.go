@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 )
 
@@ -18,6 +19,14 @@ func destructive() []string {
 // mayBeEmpty reports whether a command changes no more with an empty value for the flag than with any other value.
 func mayBeEmpty(flag string) bool {
 	return slices.Contains([]string{"--output", "--color", "--time", "--confirm"}, flag)
+}
+
+// isIdleFilter reports whether the flag is a condition of a purge of expired records. That purge rejects every other
+// condition, so an empty value cannot stand for one that would have deleted less.
+func isIdleFilter(cmd *cobra.Command, flag string) bool {
+	is := func(name, value string) bool { return cmd.Flag(name).Value.String() == value }
+	return cmd.Name() == "purge" && (is("expired", "true") || is("state", admin.StateExpired) && flag != "--state") &&
+		slices.Contains([]string{"--prefix", "--match", "--state", "--kind"}, flag)
 }
 
 // rejectUnset stops a destructive command that shows signs of an unset shell variable. Quoted, the variable leaves an
@@ -40,7 +49,7 @@ func rejectUnset(a *app.App, cmd *cobra.Command, args []string) error {
 				return app.Usage("%s has no value before %q: check for an unset shell variable, or write %[1]s=VALUE", flag, value)
 			}
 		}
-		if strings.Trim(value, "\r\n") == "" && !mayBeEmpty(flag) {
+		if strings.Trim(value, "\r\n") == "" && !mayBeEmpty(flag) && !isIdleFilter(cmd, flag) {
 			return app.Usage("%s is empty: check for an unset shell variable", flag)
 		}
 	}
