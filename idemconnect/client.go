@@ -47,7 +47,8 @@ func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 			return nil, connect.NewError(connect.CodeInvalidArgument, err)
 		}
 		if header == nil {
-			return next(ctx, request)
+			reply, err = next(ctx, request)
+			return reply, withSingleMeta(err)
 		}
 		for name, values := range header {
 			request.Header()[name] = made(values[0])
@@ -62,7 +63,7 @@ func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		}
 		err = c.rpc.Try(ctx, func() error {
 			reply, err = next(ctx, request)
-			return err
+			return withSingleMeta(err)
 		})
 		return reply, err
 	}
@@ -93,7 +94,7 @@ func (c *Client) WrapStreamingClient(next connect.StreamingClientFunc) connect.S
 		}
 		conn := next(ctx, spec)
 		maps.Copy(conn.RequestHeader(), header)
-		return conn
+		return singleMetaConn{conn}
 	}
 }
 

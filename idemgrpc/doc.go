@@ -38,7 +38,8 @@
 //	no key, or a bad one         ignored       INVALID_ARGUMENT
 //	store cannot be used         ignored       UNAVAILABLE with RetryInfo
 //
-// The middle column is the metadata idempotency-status: a header, or a trailer if the call fails or the handler has sent its header.
+// The middle column is the metadata idempotency-status: a header, or a trailer if the handler has sent its header. An error has it
+// in the trailer, and also in the header if it is final, which means that a retry cannot get another answer.
 // Answers that are not the handler's have a google.rpc.ErrorInfo with the domain "idem" and a reason of package idemrpc.
 // docs/rpc.md in the repository has all of the rules, and what the error of a handler means for the key.
 //

@@ -78,12 +78,48 @@ func TestServiceConfigRetries(t *testing.T) {
 			"maxBackoff":"0.001s","backoffMultiplier":1,"retryableStatusCodes":["ABORTED","INVALID_ARGUMENT"]}}]}`)))
 	_, err := client.Charge(t.Context(), order("17", 1))
 	requireReason(t, err, codes.InvalidArgument, idemrpc.ReasonKeyMissing)
-	require.Len(t, n.keys, 3)
+	require.Len(t, n.keys, 1, "a final error is not retried")
 	_, err = client.Charge(keyed(t, "k"), order("17", 1))
 	require.Equal(t, codes.Aborted, status.Code(err))
 	require.EqualValues(t, 3, p.runs.Load())
 	require.Error(t, chargeAll(keyed(t, "k"), t, client, order("17", 1)).err)
 	require.EqualValues(t, 6, p.runs.Load())
+}
+
+func TestOnlyFinalErrorsHaveAHeader(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		err      error
+		key      string
+		statuses []string
+		final    []bool
+	}{
+		"stored":      {status.Error(codes.FailedPrecondition, "declined"), "k", []string{"executed", "replayed"}, []bool{true, true}},
+		"released":    {status.Error(codes.Aborted, "conflict"), "k", []string{"released", "released"}, []bool{false, false}},
+		"interrupted": {status.Error(codes.Unavailable, "lost"), "k", []string{"interrupted", "interrupted"}, []bool{false, true}},
+		"invalid key": {nil, `"`, []string{"ignored"}, []bool{true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			config := idemgrpc.Config{Methods: map[string]idemrpc.Mode{paymentspb.Payments_ChargeAll_FullMethodName: idemrpc.Require}}
+			unary, stream := guarded(t, failing(tt.err), boltGuard(t), config), guarded(t, failing(tt.err), boltGuard(t), config)
+			for i, want := range tt.statuses {
+				var one streamed
+				_, one.err = unary.Charge(keyed(t, tt.key), order("17", 1), grpc.Header(&one.header), grpc.Trailer(&one.trailer))
+				for _, got := range []streamed{one, chargeAll(keyed(t, tt.key), t, stream, order("17", 1))} {
+					require.Error(t, got.err)
+					require.Equal(t, []string{want}, got.trailer["idempotency-status"])
+					if !tt.final[i] {
+						require.Empty(t, got.header)
+						continue
+					}
+					for _, name := range []string{"idempotency-status", "idempotency-expires", "idempotent-replayed"} {
+						require.Equal(t, got.trailer[name], got.header[name], name)
+					}
+				}
+			}
+		})
+	}
 }
 
 func TestInvalidUTF8ErrorReplays(t *testing.T) {

@@ -49,7 +49,7 @@ func (s *Server) Unary(ctx context.Context, request any, info *grpc.UnaryServerI
 		return idemrpc.ReplyOf(reply, header, trailer), err
 	})
 	if answer.Ran {
-		sendAbout(ctx, answer.About, err != nil)
+		sendAbout(ctx, answer, err != nil)
 		return reply, withoutMark(err)
 	}
 	if err := finish(ctx, answer); err != nil {
@@ -60,7 +60,7 @@ func (s *Server) Unary(ctx context.Context, request any, info *grpc.UnaryServerI
 
 // finish sends what an answer without a handler has beside its messages, and returns its error.
 func finish(ctx context.Context, answer idemrpc.Answer) error {
-	sendAbout(ctx, answer.About, answer.Reply.Status.GetCode() != 0 && len(answer.Messages) == 0)
+	sendAbout(ctx, answer, answer.Reply.Status.GetCode() != 0)
 	if len(answer.Reply.Header) > 0 {
 		sendHeader(ctx, toMetadata(answer.Reply.Header))
 	}
@@ -73,14 +73,18 @@ func finish(ctx context.Context, answer idemrpc.Answer) error {
 	return status.ErrorProto(answer.Reply.Status)
 }
 
-// sendAbout reports the key's outcome. An error carries it in the trailer, because gRPC never retries a call that has
-// received a header.
-func sendAbout(ctx context.Context, about []string, failed bool) {
-	if failed {
-		_ = grpc.SetTrailer(ctx, metadata.Pairs(about...))
+// sendAbout reports the key's outcome. An error carries it in the trailer, and in the header too only if it is final, because
+// gRPC never retries a call that has received a header.
+func sendAbout(ctx context.Context, answer idemrpc.Answer, failed bool) {
+	about := metadata.Pairs(answer.About...)
+	if !failed {
+		sendHeader(ctx, about)
 		return
 	}
-	sendHeader(ctx, metadata.Pairs(about...))
+	_ = grpc.SetTrailer(ctx, about)
+	if answer.Final {
+		_ = grpc.SetHeader(ctx, about) // fails if the handler has sent its header
+	}
 }
 
 // sendHeader sends the header as a trailer if the handler has sent one itself. A client that is gone cannot be told.

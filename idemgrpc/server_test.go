@@ -245,6 +245,7 @@ func TestStoreUnavailable(t *testing.T) {
 		requireReason(t, err, codes.Unavailable, idemrpc.ReasonUnavailable)
 		require.Equal(t, 5*time.Second, detail[*errdetails.RetryInfo](err).GetRetryDelay().AsDuration())
 		require.Equal(t, []string{"5000"}, trailer["grpc-retry-pushback-ms"])
+		require.Empty(t, header, "a header would prevent the retry")
 		require.Zero(t, p.runs.Load())
 	}
 }

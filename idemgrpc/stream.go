@@ -23,7 +23,7 @@ func (s *Server) Stream(server any, stream grpc.ServerStream, info *grpc.StreamS
 		return idemrpc.ReplyOf(nil, header, trailer), err
 	})
 	if answer.Ran {
-		sendAbout(ctx, answer.About, err != nil)
+		sendAbout(ctx, answer, err != nil)
 		return withoutMark(err)
 	}
 	status := finish(ctx, answer)

@@ -102,7 +102,11 @@ func TestStreamIsGuardedByItsFirstMessage(t *testing.T) {
 				require.Equal(t, tt.code, status.Code(got.err))
 				require.Equal(t, []string{"eu"}, metadata.Join(got.header, got.trailer)["region"])
 				require.Equal(t, []string{fmt.Sprint(len(tt.orders))}, got.trailer["cost"])
-				require.Equal(t, []string{said}, metadata.Join(got.header, got.trailer)["idempotency-status"])
+				if got.err != nil {
+					require.Equal(t, []string{said}, got.trailer["idempotency-status"])
+				} else {
+					require.Equal(t, []string{said}, metadata.Join(got.header, got.trailer)["idempotency-status"])
+				}
 				if i == 0 {
 					first = got
 				}

@@ -30,7 +30,8 @@ func (s *Server) executed(ctx context.Context, call *Call, rec *idem.Record, err
 	if !stored {
 		rec = nil
 	}
-	return Answer{Ran: true, About: s.answered(ctx, call, idemhttp.Status(status), rec)}
+	final := stored && idemhttp.Status(status) == idemhttp.StatusExecuted
+	return Answer{Ran: true, Final: final, About: s.answered(ctx, call, idemhttp.Status(status), rec)}
 }
 
 // unprotected runs the handler as if there were no guard.
@@ -42,7 +43,7 @@ func (s *Server) unprotected(ctx context.Context, call *Call, handler func(conte
 
 // replay answers from a finished record.
 func (s *Server) replay(ctx context.Context, call *Call, rec *idem.Record) Answer {
-	a := Answer{Reply: new(Reply), About: s.answered(ctx, call, idemhttp.StatusReplayed, rec)}
+	a := Answer{Reply: new(Reply), Final: true, About: s.answered(ctx, call, idemhttp.StatusReplayed, rec)}
 	instead := func(why refusal.Refusal) Answer {
 		a.Reply, a.Messages = &Reply{Status: statusOf(why)}, nil
 		return a
@@ -75,5 +76,5 @@ func (r *Reply) fits(call *Call) bool {
 
 func (s *Server) refuse(ctx context.Context, call *Call, why refusal.Refusal) Answer {
 	status := idemhttp.Status(why.Code.KeyStatus())
-	return Answer{Reply: &Reply{Status: statusOf(why)}, About: s.answered(ctx, call, status, nil)}
+	return Answer{Reply: &Reply{Status: statusOf(why)}, Final: !why.Retryable, About: s.answered(ctx, call, status, nil)}
 }

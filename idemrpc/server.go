@@ -56,6 +56,8 @@ type Answer struct {
 	Ran bool
 	// About is metadata that says what became of the key, canonical names and values in turn. It is to be sent in either case.
 	About []string
+	// Final means that a retry under the same key cannot get another answer: the result is stored, or the call is rejected for good.
+	Final bool
 	// Reply is the answer if no handler was called. Its header is to be sent, then Messages, then its trailer and its status.
 	Reply *Reply
 	// Messages are those of the Reply. For a unary call there is one, unless the status is an error.
