@@ -22,7 +22,8 @@ key: backup becomes run/backup@2026-11-30@UTC, or with hours, weeks and months
 run/backup@2026-11-30T23+00:00@UTC, run/backup@2026-W49@UTC,
 run/backup@2026-11@UTC. The result is replayed until 24 hours after the period
 ends; a --retention that ends before the period does is rejected. While the run
-of another period is in progress, the call exits with 75 or waits (--wait).
+of another period is in progress, the call waits for it, at most until its own
+period ends or for --wait, and then exits with 75; --wait 0 does not wait.
 --once-per boot adds the boot ID instead (Linux and macOS).
 
 A non-zero exit code releases the key, so a retry runs the command again, unless

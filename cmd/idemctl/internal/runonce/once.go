@@ -27,6 +27,7 @@ type onceRun struct {
 	argv    []string
 	signals *runner.Signals
 	store   *app.SharedStore
+	waited  bool           // for the run of another period
 	ran     *runner.Result // of the command, with what is not stored; nil if it did not run
 }
 

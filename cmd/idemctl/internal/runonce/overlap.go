@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/internal/platform/procid"
@@ -17,23 +18,57 @@ import (
 // overlapPoll is the longest pause between two checks of another period's run.
 const overlapPoll = 500 * time.Millisecond
 
-// callInTurn is call, but also applies --wait to the run of another period.
+// errPeriodEnded ends a call whose period is over before its turn has come.
+var errPeriodEnded = errors.New("the period ended while the call waited for the run of another period")
+
+// callInTurn is call, but waits for the run of another period: until this period ends, or for --wait if that is given and shorter.
 func (r *onceRun) callInTurn(ctx context.Context, g *idem.Guard, parts idem.Parts) (idem.Result[runner.Result], error) {
-	deadline := time.Now().Add(r.flags.wait)
+	deadline, limit := time.Now().Add(r.flags.wait), r.flags.periodEnd
+	if r.flags.waitSet && deadline.Before(limit) {
+		limit = deadline
+	}
 	for {
 		res, err := r.call(ctx, g, parts, max(0, time.Until(deadline)))
 		var other *idem.InProgressError
 		if !errors.As(err, &other) || other.Record.Key == r.key {
 			return res, err
 		}
-		// Check again even without --wait: if two calls yielded to each other, the last to withdraw must run.
+		// Check again even with --wait 0: if two calls yielded to each other, the last to withdraw must run.
 		for ctx.Err() != nil || errors.Is(r.excludeOtherPeriods(ctx), idem.ErrInProgress) {
-			if left := time.Until(deadline); left <= 0 || !app.Sleep(ctx, min(left, rand.N(overlapPoll))) {
-				res.Record = other.Record
+			if !r.pause(ctx, other.Record.Key, limit) {
+				if res.Record = other.Record; r.outwaitedPeriod() {
+					err = errPeriodEnded
+				}
 				return res, err
 			}
 		}
 	}
+}
+
+// pause sleeps until the next check of the other run. It reports false if the limit has passed or ctx ends.
+func (r *onceRun) pause(ctx context.Context, other idem.Key, limit time.Time) bool {
+	left := time.Until(limit)
+	if left <= 0 || ctx.Err() != nil {
+		return false
+	}
+	if !r.waited {
+		r.waited = true
+		r.app.Note("idemctl: %s is in progress: waiting up to %s for it to finish", render.Printable(other.String()), render.Age(left))
+	}
+	return app.Sleep(ctx, min(left, rand.N(overlapPoll)))
+}
+
+// outwaitedPeriod reports whether the period ended while the call waited. A call that did not wait keeps the period in which it
+// started, so that one at the last moment is not lost.
+func (r *onceRun) outwaitedPeriod() bool { return r.waited && !time.Now().Before(r.flags.periodEnd) }
+
+// admit returns an error if the command may not start now.
+func (r *onceRun) admit(ctx context.Context) error {
+	err := r.excludeOtherPeriods(ctx)
+	if r.outwaitedPeriod() {
+		return errPeriodEnded
+	}
+	return err
 }
 
 // excludeOtherPeriods returns an *idem.InProgressError if the job is running under the key of another period.

@@ -89,6 +89,8 @@ func (r *onceRun) judge(res idem.Result[runner.Result], err error) runOutcome {
 		return r.inProgress(&res.Record)
 	case r.signals.Caught() != nil:
 		return r.refuse(outcomeError, r.signals.Caught().ExitCode(), r.signals.Caught(), "")
+	case errors.Is(err, errPeriodEnded):
+		return r.refuse(outcomeInProgress, app.ExitRunInProgress, fmt.Errorf("%s did not run: %w", r.key, errPeriodEnded), "again, to run it for the current period")
 	case errors.As(err, &interrupted):
 		return r.interrupted(&interrupted.Record)
 	case errors.Is(err, idem.ErrMismatch):
@@ -187,9 +189,7 @@ func (r *onceRun) replay(res runner.Result, rec *idem.Record) runOutcome {
 		what = rec.Note
 	}
 	r.app.Note("idemctl: replayed %s (%s, exit %d)", render.Printable(r.key.String()), render.Printable(what), res.ExitCode)
-	if res.Merged && res.OutputBytes() > 0 && !runner.SameOutput(r.app.Out, r.app.Err) {
-		r.app.Note("idemctl: the run wrote both streams to one terminal or file, so both were replayed on standard output")
-	}
+	runlog.WarnMerged(r.app, &res)
 	if to.Err() != nil || err == nil && res.NotKept == 0 {
 		return o
 	}

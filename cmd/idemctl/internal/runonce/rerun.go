@@ -18,7 +18,7 @@ const (
 // call runs, replays or marks the key, as the flags specify.
 func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wait time.Duration) (idem.Result[runner.Result], error) {
 	staleOutput := false
-	job := &jobInput{Input: parts, Admit: r.excludeOtherPeriods, Supersedes: func(rec idem.Record, changed bool) bool {
+	job := &jobInput{Input: parts, Admit: r.admit, Supersedes: func(rec idem.Record, changed bool) bool {
 		_, staleOutput = runlog.RefersToOutput(rec)
 		if changed {
 			return r.flags.force || r.flags.onChange == rerunChange

@@ -39,6 +39,8 @@ type runFlags struct {
 	maxOutput     int64
 	incomplete    bool // a replay may be
 	retentionSet  bool // by the user
+	waitSet       bool
+	periodEnd     time.Time // zero without a calendar period
 }
 
 const (
@@ -77,7 +79,7 @@ func newRunCommand(a *app.App) *cobra.Command {
   idemctl run --key backup --once-per day --tz Europe/Berlin -- ./backup.sh
   idemctl run --key import-42 --input data.csv --wait 10m -- ./import.sh data.csv`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.retentionSet = cmd.Flags().Changed("retention")
+			f.retentionSet, f.waitSet = cmd.Flags().Changed("retention"), cmd.Flags().Changed("wait")
 			if !cmd.Flags().Changed("lock-timeout") {
 				a.Flags.LockTimeout = runLockTimeout
 			}
@@ -108,7 +110,7 @@ func (f *runFlags) register(a *app.App, cmd *cobra.Command) {
 	flags.StringArrayVar(&f.envs, "env", nil, "`NAME` of a variable whose value must be the same in duplicates; may be repeated")
 	flags.Var(app.NewDurationFlag(&f.retention, app.DefaultRetention), "retention", "how long to keep the result after the run; with --once-per, defaults to 24h past the end of the period; with --once-per boot or --on-change rerun, to 5 years")
 	flags.Var(app.NewDurationFlag(&f.timeout, 0), "timeout", "send SIGTERM after this time, then SIGKILL 5s later")
-	flags.Var(app.NewDurationFlag(&f.wait, 0), "wait", "wait this long for a run in progress elsewhere, and replay its result")
+	flags.Var(app.NewDurationFlag(&f.wait, 0), "wait", "wait this long for a run in progress elsewhere, and replay its result; for the run of another period, defaults to the end of this period")
 	app.AddChoice(cmd, "on-failure", &f.onFailure, retryFailure, "`WHAT` a duplicate of a failed command does: retry or replay", retryFailure, replayFailure)
 	app.AddChoice(cmd, "on-interrupted", &f.onInterrupted, failInterrupted, "`WHAT` to do about an interrupted run: fail, or rerun if running twice does no harm",
 		failInterrupted, rerunInterrupted)
@@ -170,7 +172,8 @@ func idemKey(a *app.App, f *runFlags, now time.Time) (idem.Key, error) {
 			return key, err
 		}
 		key.ID += "@" + p.key(now, z)
-		if err := f.cover(p, p.end(now, z).Sub(now)); err != nil {
+		f.periodEnd = p.end(now, z)
+		if err := f.cover(p, f.periodEnd.Sub(now)); err != nil {
 			return key, err
 		}
 	}
