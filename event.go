@@ -38,7 +38,7 @@ const (
 	// key it is about the upkeep of the store, or says that it has no journal.
 	EventStoreError
 	// EventUnprotected: work was done without a key, or while the store could not
-	// be used, because the caller asked for that; or its key was ignored, see UnroutedScope.
+	// be used, because the caller asked for that; or its key or body was ignored, see UnroutedScope and ConsumedBodyScope.
 	EventUnprotected
 
 	eventKinds = int(EventUnprotected)

@@ -111,7 +111,8 @@ type job = revised.Job[Parts, Record]
 // setInput fingerprints the input of a call.
 func (c *call) setInput(secret []byte, input any) (err error) {
 	if in, ok := input.(*revised.Input[Parts, Record]); ok {
-		input, c.earlier, c.whole, c.unverified, c.retries = in.Current, in.Earlier, in.Whole, in.Unverified, in.Retries
+		input, c.earlier, c.others, c.uncompared = in.Current, in.Earlier, in.Others, in.Uncompared
+		c.unverified, c.retries = in.Unverified, in.Retries
 	}
 	if in, ok := input.(*job); ok {
 		input, c.job = in.Input, in
@@ -120,10 +121,10 @@ func (c *call) setInput(secret []byte, input any) (err error) {
 		if input, err = chosenParts(whole, c.choice); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalidInput, err)
 		}
-		c.whole = func(Record) Parts {
+		c.others = append(c.others, func(Record) Parts {
 			parts, _ := splitInput(whole) // an invalid input cannot have written a record
 			return parts
-		}
+		})
 	}
 	c.fp, err = NewFingerprint(secret, input)
 	return err
@@ -134,18 +135,40 @@ func (c *call) fingerprintFor(secret []byte, rec *Record) Fingerprint {
 	if c.unverified && rec.Kind == c.kind && rec.State != Completed && rec.State != Failed {
 		return rec.Fingerprint
 	}
-	if c.whole != nil && !rec.Fingerprint.Equal(c.fp) {
-		if fp, err := NewFingerprint(secret, c.whole(*rec)); err == nil && !fp.IsZero() && fp.Equal(rec.Fingerprint) {
+	current := c.aligned(c.fp, rec)
+	if current.Equal(rec.Fingerprint) {
+		return current
+	}
+	under := func(rules func(Record) Parts) Fingerprint {
+		fp, err := NewFingerprint(secret, rules(*rec))
+		if err != nil || fp.IsZero() { // an input that the rules reject cannot have written rec
+			return current
+		}
+		return c.aligned(fp, rec)
+	}
+	for _, other := range c.others {
+		if fp := under(other); fp.Equal(rec.Fingerprint) {
 			return fp
 		}
 	}
-	if c.earlier == nil || rec.Fingerprint.Equal(c.fp) {
-		return c.fp
+	if c.earlier == nil {
+		return current
 	}
-	fp, err := NewFingerprint(secret, c.earlier(*rec))
-	if err != nil || fp.IsZero() { // an input that the earlier rules reject cannot have written rec
-		return c.fp
+	return under(c.earlier)
+}
+
+// aligned returns fp with the record's parts in place of those that the call does not compare.
+func (c *call) aligned(fp Fingerprint, rec *Record) Fingerprint {
+	if c.uncompared == nil || rec.Kind != c.kind || fp.Equal(rec.Fingerprint) {
+		return fp
 	}
+	fp.parts = slices.DeleteFunc(slices.Clone(fp.parts), func(p partSum) bool { return c.uncompared(*rec, p.name) })
+	for _, p := range rec.Fingerprint.parts {
+		if c.uncompared(*rec, p.name) {
+			fp.parts = append(fp.parts, p)
+		}
+	}
+	slices.SortFunc(fp.parts, func(a, b partSum) int { return strings.Compare(a.name, b.name) })
 	return fp
 }
 

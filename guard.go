@@ -264,11 +264,12 @@ type call struct {
 	key        Key
 	holds      *holds // of a DoTx: where its key is held in place of a record
 	fp         Fingerprint
-	earlier    func(Record) Parts // see revised.Input; nil for other inputs
-	whole      func(Record) Parts // see revised.Input
-	retries    func(Record) bool  // see revised.Input
-	unverified bool               // see revised.Input
-	job        *job               // nil for other inputs
+	earlier    func(Record) Parts        // see revised.Input; nil for other inputs
+	others     []func(Record) Parts      // see revised.Input
+	uncompared func(Record, string) bool // see revised.Input
+	retries    func(Record) bool         // see revised.Input
+	unverified bool                      // see revised.Input
+	job        *job                      // nil for other inputs
 	traceID    string
 	began      time.Time // zero until the call has to wait
 	waited     time.Duration

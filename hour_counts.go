@@ -45,7 +45,7 @@ func (h hourCounts) record(e *Event) {
 	counts, known := h[e.Key.Scope]
 	if !known {
 		scope := e.Key.clone().Scope
-		if len(h) >= countedScopes && scope != UnroutedScope || (Key{Scope: scope, ID: "any"}).Validate() != nil {
+		if len(h) >= countedScopes && !isDiagnostic(scope) || (Key{Scope: scope, ID: "any"}).Validate() != nil {
 			scope = OtherScopes
 		}
 		counts = h.of(scope)
@@ -120,9 +120,9 @@ func (h hourCounts) encode() []byte {
 func (h hourCounts) byWeight() []string {
 	weights := make(map[string]uint64, len(h))
 	for scope, c := range h {
-		switch scope {
-		case OtherScopes:
-		case UnroutedScope:
+		switch {
+		case scope == OtherScopes:
+		case isDiagnostic(scope):
 			weights[scope] = math.MaxUint64
 		default:
 			weights[scope] = c.Calls() + 9*c.Failed()

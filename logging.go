@@ -17,7 +17,8 @@ func logEvent(l *slog.Logger, e Event) {
 	case EventMismatch, EventInterrupted, EventLeaseLost, EventStoreError:
 		level = slog.LevelWarn
 	}
-	if e.expiredUnresolved() {
+	explained := e.expiredUnresolved() || e.Kind == EventUnprotected && e.Key.Scope == ConsumedBodyScope && e.Err != nil
+	if explained {
 		level = slog.LevelWarn
 	}
 	ctx := context.Background()
@@ -40,7 +41,7 @@ func logEvent(l *slog.Logger, e Event) {
 	add(slog.Int("count", e.Count), e.Count != 0)
 	add(slog.String("reason", string(e.Reason)), e.Reason != "")
 	add(slog.Any("parts", e.Parts), len(e.Parts) > 0)
-	if e.Kind == EventStoreError && e.Err != nil || e.expiredUnresolved() {
+	if e.Kind == EventStoreError && e.Err != nil || explained {
 		attrs = append(attrs, slog.String("error", StoreCause(e.Err).Error()))
 	}
 	l.LogAttrs(ctx, level, "idem", attrs...)

@@ -33,6 +33,8 @@ type spooled struct {
 	size   int64
 	sum    hash.Hash // of all of it; nil if the body is in memory
 	parsed []byte    // the form that other code parsed from the body, or nil: see parsedForm
+	// consumed means that other code has read some or all of the body, and this is the remainder.
+	consumed bool
 }
 
 // spool reads the body. Up to memory bytes stay in memory; up to limit go to a

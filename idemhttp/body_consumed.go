@@ -11,32 +11,39 @@ import (
 	"mime/multipart"
 	"net/http"
 	"slices"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
 
 var errBodyConsumed = errors.New("outer middleware or the scope function consumed the request body: " +
 	"restore Request.Body after reading it, or read it inside the idempotency middleware")
 
 // readBody spools the request body. If other code has already read it, the remainder does not
-// identify the request: the parsed form takes its place, and without one the error is errBodyConsumed.
+// identify the request: the parsed form takes its place, and without one the body is marked as consumed.
 func (m *middleware) readBody(r *http.Request) (*spooled, error) {
-	wire := wireBodyOf(r.Body)
-	started := r.ContentLength < 0 && wire.started()
 	body, err := spool(r, m.bodyMemory, m.maxBody, m.spoolDir)
-	if errors.Is(err, http.ErrBodyReadAfterClose) {
-		body, started, err = &spooled{}, true, nil
+	closed := errors.Is(err, http.ErrBodyReadAfterClose)
+	if closed {
+		body, err = &spooled{}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	body.parsed, err = parsedForm(r, body)
-	if err == nil && body.parsed == nil && isRemainder(r, body, wire, started) {
-		err = errBodyConsumed
-	}
-	if err != nil {
+	if errors.Is(err, errSpool) {
 		body.close()
 		return nil, err
 	}
+	body.consumed = err != nil || body.parsed == nil && (closed || isRemainder(r, body))
 	return body, nil
+}
+
+// countConsumed counts a request under idem.ConsumedBodyScope.
+func (m *middleware) countConsumed(r *http.Request) {
+	m.guard.RecordEvent(idem.Event{
+		Kind: idem.EventUnprotected, RecordKind: kind, Key: reqheader.RequestKey(idem.ConsumedBodyScope, r), Err: errBodyConsumed,
+	})
 }
 
 // compared returns the body by which duplicates are compared.
@@ -48,19 +55,29 @@ func (s *spooled) compared() *spooled {
 }
 
 // isRemainder reports whether body is known to be less than the client sent.
-func isRemainder(r *http.Request, body *spooled, wire wireBody, started bool) bool {
-	switch {
-	case r.ContentLength < 0:
-		return started || body.size < wire.received()
-	case body.size >= r.ContentLength:
+// Without a Content-Length, a consumed body cannot be distinguished from an empty one.
+func isRemainder(r *http.Request, body *spooled) bool {
+	if body.size >= r.ContentLength {
 		return false
-	case body.size == 0 || wire.IsValid():
-		return true
 	}
 	// Middleware that decompresses or rewrites a body often leaves ContentLength unchanged,
 	// so a replaced body may be short and still complete.
-	return body.file == nil && contentOf(r.Header).form == asJSON && !json.Valid(body.memory)
+	return body.isBlank() || body.file == nil && contentOf(r.Header).form == asJSON && !json.Valid(body.memory)
 }
+
+// mayBeRemainder reports whether a body that is not known to be a remainder could still have lost a field to other code.
+func mayBeRemainder(r *http.Request, body *spooled) bool {
+	switch {
+	case body.parsed != nil:
+		return false
+	case r.ContentLength < 0:
+		return body.isBlank() && r.Header.Get("Content-Type") != ""
+	}
+	return body.size < r.ContentLength && contentOf(r.Header).form == asFields // the end of a form is a valid form
+}
+
+// isBlank reports whether the body has only white space, which decoders leave unread.
+func (s *spooled) isBlank() bool { return s.file == nil && len(bytes.TrimSpace(s.memory)) == 0 }
 
 // parsedForm encodes the form that net/http parsed from the body. It returns nil if there is
 // none, or if the body was restored afterwards. Stored fingerprints depend on this encoding.
@@ -75,11 +92,7 @@ func parsedForm(r *http.Request, body *spooled) ([]byte, error) {
 		if bytes.Contains(head, []byte("--"+boundary)) {
 			return nil, nil
 		}
-		encoded, err := encodeMultipart(form, boundary)
-		if err != nil {
-			return nil, fmt.Errorf("%w (parsed form: %w)", errBodyConsumed, err)
-		}
-		return encoded, nil
+		return encodeMultipart(form, boundary)
 	}
 	if len(r.PostForm) > 0 && body.size == 0 {
 		return []byte(r.PostForm.Encode()), nil
@@ -102,8 +115,10 @@ func encodeMultipart(form *multipart.Form, boundary string) ([]byte, error) {
 			err = errors.Join(err, writeFileDigest(w, file))
 		}
 	}
-	err = errors.Join(err, w.Close())
-	return b.Bytes(), err
+	if err = errors.Join(err, w.Close()); err != nil {
+		return nil, err
+	}
+	return b.Bytes(), nil
 }
 
 // writeFileDigest writes a file's headers and its SHA-256, so that uploads are not copied into memory.

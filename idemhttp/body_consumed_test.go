@@ -1,11 +1,11 @@
 package idemhttp_test
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 )
 
@@ -110,40 +111,120 @@ func TestParsedMultipartIsCompared(t *testing.T) {
 	}
 }
 
-func TestConsumedBodyIsRejected(t *testing.T) {
-	t.Parallel()
-	for name, read := range map[string]func(*http.Request){
-		"drained": func(r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) },
+func drain(r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }
+
+// consumers read a JSON body without restoring it.
+func consumers() map[string]func(*http.Request) {
+	return map[string]func(*http.Request){
+		"drained": drain,
 		"decoded": func(r *http.Request) { _ = json.NewDecoder(r.Body).Decode(new(struct{})) },
 		"partly":  func(r *http.Request) { _, _ = io.CopyN(io.Discard, r.Body, 11) },
-		"closed":  func(r *http.Request) { _, _ = io.Copy(io.Discard, r.Body); _ = r.Body.Close() },
+		"closed":  func(r *http.Request) { drain(r); _ = r.Body.Close() },
 		"limited": func(r *http.Request) {
 			r.Body = http.MaxBytesReader(nil, r.Body, 100)
 			_, _ = io.CopyN(io.Discard, r.Body, 11)
 		},
-	} {
+	}
+}
+
+func TestConsumedBodyRunsOnce(t *testing.T) {
+	t.Parallel()
+	for name, read := range consumers() {
 		t.Run(name, func(t *testing.T) {
 			afterReading(t, read, func(t *testing.T, send sendFunc) {
-				for _, contentType := range []string{"application/json", "text/plain", urlencoded} {
-					p := send(contentType, `{"amount":5}`).problem(t)
-					require.Equal(t, "Request body already consumed", p.Title, contentType)
-					require.Equal(t, http.StatusInternalServerError, p.Status)
-				}
+				require.Equal(t, idemhttp.StatusExecuted, send("application/json", `{"amount":5}`).said())
+				require.Equal(t, idemhttp.StatusReplayed, send("application/json", `{"amount":5}`).said())
 			})
 		})
 	}
 }
 
-func TestConsumedBodyBehindAnotherReaderIsRejected(t *testing.T) {
+// serveAfter passes a request with the key "k" to read and then to h.
+func serveAfter(read func(*http.Request), h http.Handler, target, contentType string, body io.Reader) answer {
+	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, target, body)
+	r.Header = http.Header{"Content-Type": {contentType}, idemhttp.HeaderKey: {"k"}}
+	read(r)
+	h.ServeHTTP(w, r)
+	return answer{status: w.Code, header: w.Header(), body: w.Body.String()}
+}
+
+func leaveUnread(*http.Request) {}
+
+func TestConsumedBodyIsReportedAndNotCompared(t *testing.T) {
 	t.Parallel()
-	h := protect(t, newGuard(t), func(http.ResponseWriter, *http.Request) { t.Error("the handler ran") })
-	for _, n := range []int64{11, 12} {
-		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(`{"amount":5}`))
-		r.Header = http.Header{"Content-Type": {"application/json"}, idemhttp.HeaderKey: {"k"}}
-		_, err := io.CopyN(io.Discard, r.Body, n)
-		require.NoError(t, err)
-		h.ServeHTTP(w, r)
-		require.Contains(t, w.Body.String(), "already consumed")
+	for name, read := range consumers() {
+		var guardLog, httpLog bytes.Buffer
+		guard := boltGuard(t, idem.WithLogger(slog.NewTextHandler(&guardLog, nil)))
+		h := protect(t, guard, http.NotFound, idemhttp.Logger(slog.New(slog.NewTextHandler(&httpLog, nil))))
+		send := func(target, body string) answer {
+			return serveAfter(read, h, target, "application/json", strings.NewReader(body))
+		}
+		require.Equal(t, idemhttp.StatusExecuted, send("/private", `{"amount":5}`).said(), name)
+		require.Equal(t, idemhttp.StatusReplayed, send("/private", `{"amount":500}`).said(), name)
+		require.Equal(t, []string{"query"}, send("/private?a=1", `{"amount":5}`).problem(t).Parts, name)
+		require.EqualValues(t, 3, guard.Counters().Unprotected, name)
+		for _, log := range []string{guardLog.String(), httpLog.String()} {
+			require.Equal(t, 3, strings.Count(log, "restore Request.Body"), log)
+			require.NotContains(t, log, "/private")
+		}
+	}
+}
+
+func TestConsumedBodyThatIsNeverComparedIsNotReported(t *testing.T) {
+	t.Parallel()
+	guard := newGuard(t)
+	h := protect(t, guard, http.NotFound, idemhttp.CompareFields())
+	require.Equal(t, idemhttp.StatusExecuted, serveAfter(drain, h, "/", urlencoded, strings.NewReader("a=1")).said())
+	require.Zero(t, guard.Counters().Unprotected)
+}
+
+func TestRetryReplaysWhenEitherBodyWasConsumed(t *testing.T) {
+	t.Parallel()
+	emptied := func(r *http.Request) { r.ContentLength = 0 } // all that ad5e184 saw of a consumed body
+	multipartType, multipartBody := invoiceForm(t, "5", "a")
+	for name, reads := range map[string][2]func(*http.Request){
+		"stored as empty": {emptied, drain}, "stored whole": {leaveUnread, drain},
+		"stored parsed": {parseForm, drain}, "middleware repaired": {drain, leaveUnread},
+	} {
+		for contentType, body := range map[string]string{
+			"application/json": `{"amount":5}`, "text/plain": "5", urlencoded: "amount=5", multipartType: multipartBody,
+		} {
+			for _, opts := range [][]idemhttp.Option{nil, {idemhttp.IgnoreFields("sign")}} {
+				h := protect(t, newGuard(t), http.NotFound, opts...)
+				send := func(read func(*http.Request), target string) answer {
+					return serveAfter(read, h, target, contentType, strings.NewReader(body))
+				}
+				require.Equal(t, idemhttp.StatusExecuted, send(reads[0], "/").said(), "%s, %s", name, contentType)
+				require.Equal(t, idemhttp.StatusReplayed, send(reads[1], "/").said(), "%s, %s", name, contentType)
+				require.Equal(t, []string{"path"}, send(reads[1], "/other").problem(t).Parts, "%s, %s", name, contentType)
+			}
+		}
+	}
+}
+
+func TestKeyInAConsumedBodyIsRejected(t *testing.T) {
+	t.Parallel()
+	skip := func(r *http.Request) { _, _ = io.CopyN(io.Discard, r.Body, 8) }
+	for _, missing := range []idemhttp.Missing{idemhttp.Require, idemhttp.Allow} {
+		h := protect(t, newGuard(t), func(http.ResponseWriter, *http.Request) { t.Error("the handler ran") },
+			idemhttp.KeyFields("id"), idemhttp.MissingKey(missing))
+		for name, a := range map[string]answer{
+			"sized":          serveAfter(drain, h, "/", "application/json", strings.NewReader(`{"id":1}`)),
+			"chunked":        serveAfter(drain, h, "/", "application/json", io.MultiReader(strings.NewReader(`{"id":1}`))),
+			"a newline left": serveAfter(skip, h, "/", "text/xml", strings.NewReader("<a></a> \n")),
+			"a field left":   serveAfter(skip, h, "/", urlencoded, strings.NewReader("id=1234&amount=5")),
+		} {
+			require.Equal(t, http.StatusInternalServerError, a.status, name)
+			require.Equal(t, "Request body already consumed", a.problem(t).Title, name)
+		}
+	}
+}
+
+func TestKeyOutsideAConsumedBodyProtects(t *testing.T) {
+	t.Parallel()
+	h := protect(t, newGuard(t), http.NotFound, idemhttp.KeyFields("query:id"))
+	for _, want := range []idemhttp.Status{idemhttp.StatusExecuted, idemhttp.StatusReplayed} {
+		require.Equal(t, want, serveAfter(drain, h, "/?id=1", "application/json", strings.NewReader("{}")).said())
 	}
 }
 
@@ -167,22 +248,6 @@ func TestEmptyBodyIsNotConsumed(t *testing.T) {
 		require.Equal(t, idemhttp.StatusReplayed, send("application/json", "").said())
 		require.Equal(t, idemhttp.StatusMismatch, send("application/json", `{"amount":5}`).said())
 	})
-}
-
-func TestBodyConsumedUpToAChunkBoundaryIsRejected(t *testing.T) {
-	t.Parallel()
-	h := protect(t, newGuard(t), func(http.ResponseWriter, *http.Request) { t.Error("the handler ran") })
-	const head = "POST / HTTP/1.1\r\nHost: shop\r\nIdempotency-Key: k\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n5"
-	const tail = "\r\n0\r\n\r\n"
-	for i := range len(tail) + 1 { // how much has arrived when the body is read
-		r, err := http.ReadRequest(bufio.NewReader(io.MultiReader(strings.NewReader(head+tail[:i]), strings.NewReader(tail[i:]))))
-		require.NoError(t, err)
-		_, err = io.CopyN(io.Discard, r.Body, 1)
-		require.NoError(t, err)
-		w := httptest.NewRecorder()
-		h.ServeHTTP(w, r)
-		require.Contains(t, w.Body.String(), "already consumed", i)
-	}
 }
 
 func TestParsedFormReplaysARecordWithoutItsFields(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/protocol/refusal"
 	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
 
@@ -52,7 +53,7 @@ func newConfig(opts []Option) (config, error) {
 	c := config{
 		methods: []string{http.MethodPost, http.MethodPatch}, keyHeader: HeaderKey,
 		route: func(r *http.Request) string { return r.Pattern }, compareRoute: true, compareHost: true, traceID: func(r *http.Request) string { return reqheader.TraceID(r.Header) },
-		freeOn: freeingStatuses(), writeProblem: func(w http.ResponseWriter, _ *http.Request, p *Problem) { p.WriteTo(w) },
+		freeOn: refusal.FreeingStatuses(), writeProblem: func(w http.ResponseWriter, _ *http.Request, p *Problem) { p.WriteTo(w) },
 		maxWait: 30 * time.Second, bodyMemory: 64 << 10, loading: make(chan struct{}, maxLoading), maxBody: 10 << 20, bodyTimeout: 2 * time.Minute,
 		maxResponse: 1 << 20, maxStored: 16 << 20, handlerTimeout: 5 * time.Minute, onAnswer: func(*http.Request, Status) {},
 	}

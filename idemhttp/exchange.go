@@ -136,15 +136,6 @@ func (x *exchange) early() Status {
 	return StatusExecuted
 }
 
-// freeingStatuses are those that say that a request was turned away before any work
-// was done: see FreeOn.
-func freeingStatuses() []int {
-	return []int{
-		http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired, http.StatusRequestTimeout,
-		http.StatusTooEarly, http.StatusTooManyRequests, http.StatusServiceUnavailable,
-	}
-}
-
 // frees reports whether the response says that nothing was done. That somebody gave up
 // says so only with a time to come back that the handler itself has set, and not if its
 // own time was over.

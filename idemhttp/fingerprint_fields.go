@@ -9,7 +9,6 @@ import (
 	"github.com/idembolt/idem/internal/canonjson"
 	"github.com/idembolt/idem/internal/fields"
 	"github.com/idembolt/idem/internal/protocol/payload"
-	"github.com/idembolt/idem/internal/revised"
 )
 
 // choice is what CompareFields and IgnoreFields select. The zero value selects the whole request.
@@ -32,6 +31,9 @@ func (m *middleware) appendChosen(ctx context.Context, parts idem.Parts, h http.
 	if c.None() {
 		return parts, nil
 	}
+	if body.consumed {
+		return append(parts, idem.Part{Name: consumedPart}), nil
+	}
 	if !c.All() {
 		held := make(map[string][]byte)
 		err := m.withDocument(ctx, h, body, func(_ []byte, doc *fields.Field) error {
@@ -46,22 +48,4 @@ func (m *middleware) appendChosen(ctx context.Context, parts idem.Parts, h http.
 		}
 	}
 	return m.appendBody(ctx, parts, contentOf(h), body)
-}
-
-// chosenInput is the input of the call. Records written before fields were chosen still match an identical request.
-func (x *exchange) chosenInput(ctx context.Context) (*revised.Input[idem.Parts, idem.Record], error) {
-	parts, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), x.m.choice)
-	if err != nil {
-		return nil, err
-	}
-	if x.m.bodyChoice.All() && x.m.queryChoice.All() {
-		return x.input(ctx, parts), nil
-	}
-	return &revised.Input[idem.Parts, idem.Record]{Current: parts, Whole: func(rec idem.Record) idem.Parts {
-		whole, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), choice{})
-		if err != nil {
-			return nil
-		}
-		return x.input(ctx, whole).Earlier(rec)
-	}}, nil
 }

@@ -40,7 +40,8 @@
 // What does not parse, is in a content coding, or has several Content-Type lines is
 // compared byte by byte. All of the body is read before anything is claimed; the
 // handler reads it again. If outer middleware has parsed a form, the parsed form is
-// compared. A body that was consumed in any other way, and not restored, gets a 500.
+// compared. A body that was consumed in any other way, and not restored, is not compared;
+// the request is logged and counted under idem.ConsumedBodyScope.
 //
 // # What a client gets
 //
@@ -252,6 +253,10 @@ func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, key idem.Key
 // protect runs the request under its key and answers it.
 func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.Handler, key idem.Key, body *spooled) {
 	x := &exchange{m: m, w: w, r: r, key: key, next: next, body: body, route: m.route(r)}
+	if body.consumed && !m.bodyChoice.None() {
+		m.countConsumed(r)
+		logConsumed(m.logger, r, x.route, key)
+	}
 	opts := m.call
 	if wait := reqheader.Wait(r.Header, m.maxWait); wait > 0 {
 		opts = append(slices.Clip(opts), idem.WithWait(wait))
@@ -269,7 +274,7 @@ func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.H
 	}
 	defer x.detach()
 
-	input, err := x.chosenInput(ctx)
+	input, err := x.input(ctx)
 	if err != nil {
 		m.refuse(w, r, key, bodyProblem(err), err)
 		return

@@ -17,14 +17,13 @@ import (
 
 // protectByFields is protect for a key that KeyFields names.
 func (m *middleware) protectByFields(w http.ResponseWriter, r *http.Request, next http.Handler, scope string, body *spooled) {
-	id, err := m.fieldKey(r, body.compared())
-	var bad *idem.KeyError
+	id, err := m.fieldKey(r, body)
 	switch {
 	case err == nil:
 		m.protect(w, r, next, idem.Key{Scope: scope, ID: id}, body)
-	case errors.Is(err, errSpool), errors.Is(err, errBodyTooLarge):
+	case errors.Is(err, errSpool), errors.Is(err, errBodyTooLarge), errors.Is(err, errBodyConsumed):
 		m.refuse(w, r, idem.Key{Scope: scope}, bodyProblem(err), err)
-	case m.missing == Allow && errors.As(err, &bad) && bad.Reason == idem.RejectMissing:
+	case m.missing == Allow && isMissing(err):
 		restored := r.WithContext(r.Context())
 		restored.Body = body.reader()
 		defer removeUploads(restored)
@@ -35,22 +34,35 @@ func (m *middleware) protectByFields(w http.ResponseWriter, r *http.Request, nex
 	}
 }
 
+func isMissing(err error) bool {
+	var bad *idem.KeyError
+	return errors.As(err, &bad) && bad.Reason == idem.RejectMissing
+}
+
+// fieldKey returns errBodyConsumed if other code may have read the key: under Allow, every duplicate would run.
 func (m *middleware) fieldKey(r *http.Request, body *spooled) (id string, err error) {
 	inBody := func(name string) bool { return !strings.HasPrefix(name, inQuery) && !strings.HasPrefix(name, inHeader) }
 	if !slices.ContainsFunc(m.keyFields, inBody) {
 		return m.keyIn(r, nil)
 	}
+	if body.consumed {
+		m.countConsumed(r)
+		return "", errBodyConsumed
+	}
 	ctx := r.Context()
 	if m.webhook {
 		ctx = context.WithoutCancel(ctx)
 	}
-	err = m.withDocument(ctx, r.Header, body, func(data []byte, doc *fields.Field) (err error) {
+	err = m.withDocument(ctx, r.Header, body.compared(), func(data []byte, doc *fields.Field) (err error) {
 		id, err = m.keyIn(r, doc)
 		if strings.Contains(strings.ToLower(contentOf(r.Header).raw), "urlencoded") && m.formDisagrees(data, doc) {
 			return errors.New("the body is labeled as a form but has no unambiguous key when read as one")
 		}
 		return err
 	})
+	if isMissing(err) && mayBeRemainder(r, body) {
+		return "", errBodyConsumed
+	}
 	return id, err
 }
 

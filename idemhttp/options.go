@@ -151,6 +151,7 @@ func FailOpen(on bool) Option { return func(c *config) { c.failOpen = on } }
 func OnAnswer(f func(*http.Request, Status)) Option { return func(c *config) { c.onAnswer = f } }
 
 // Logger writes a line, at level Warn, for each request that the middleware has
-// refused and for each response that broke off: method, route, status, reason, and
-// the key with its id hashed as in the lines of idem.WithLogger. The default is none.
+// refused or whose body was consumed before it, and for each response that broke off:
+// method, route, status, reason, and the key with its id hashed as in the lines of
+// idem.WithLogger. The default is none.
 func Logger(l *slog.Logger) Option { return func(c *config) { c.logger = l } }

@@ -9,9 +9,11 @@ type Input[Parts, Record any] struct {
 	// Earlier returns the request under the rules that wrote a record, or nil if those are the current rules.
 	// The guard calls it only for a record that does not match Current.
 	Earlier func(Record) Parts
-	// Whole is set if Current holds only chosen fields. It returns the whole request, which matches a record written
-	// before they were chosen. Unlike Earlier, it does not affect which parts a mismatch names.
-	Whole func(Record) Parts
+	// Others return further forms of the request that match a record, such as the whole request for a record written
+	// before fields were chosen. Unlike Earlier, they do not affect which parts a mismatch names.
+	Others []func(Record) Parts
+	// Uncompared, if set, reports whether a part may differ from the record's, or be missing on either side.
+	Uncompared func(rec Record, part string) bool
 	// Unverified means that only the function can tell a genuine request from a forged one. The input of an unfinished
 	// attempt then does not bind the key.
 	Unverified bool

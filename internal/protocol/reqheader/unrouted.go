@@ -17,9 +17,13 @@ func CountUnrouted(g *idem.Guard, r *http.Request, keyHeaders ...string) bool {
 	if !slices.ContainsFunc(keyHeaders, func(name string) bool { return len(r.Header.Values(name)) > 0 }) {
 		return false
 	}
-	const maxID = 255
-	id := r.Method + " " + r.URL.EscapedPath() // as an ID, the path is hashed in logs and never stored
-	key := idem.Key{Scope: idem.UnroutedScope, ID: id[:min(len(id), maxID)]}
-	g.RecordEvent(idem.Event{Kind: idem.EventUnprotected, RecordKind: "http", Key: key})
+	g.RecordEvent(idem.Event{Kind: idem.EventUnprotected, RecordKind: "http", Key: RequestKey(idem.UnroutedScope, r)})
 	return true
+}
+
+// RequestKey identifies a request by method and path in an event. As an ID, the path is hashed in logs and never stored.
+func RequestKey(scope string, r *http.Request) idem.Key {
+	const maxID = 255
+	id := r.Method + " " + r.URL.EscapedPath()
+	return idem.Key{Scope: scope, ID: id[:min(len(id), maxID)]}
 }

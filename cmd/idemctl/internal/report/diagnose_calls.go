@@ -84,7 +84,17 @@ func diagnoseClients(a *app.App, f *findings, s *statistics) {
 			})
 	}
 	for _, scope := range s.callScopes(math.MaxInt) {
-		if n := scope.Sum.Events[idem.EventUnprotected]; scope.Name == idem.UnroutedScope && n > 0 {
+		switch n := scope.Sum.Events[idem.EventUnprotected]; {
+		case n == 0:
+		case scope.Name == idem.ConsumedBodyScope:
+			f.add(severityWarning, "consumed-bodies",
+				fmt.Sprintf("%s reached idemhttp with the body already consumed in 14 days", app.Plural(int(n), "request")),
+				advice{
+					why:      "A key that is reused with another body gets the first response. A request whose key is in its body is rejected.",
+					fix:      "Make outer middleware and the scope function restore Request.Body after reading it.",
+					commands: []string{a.Hint("tail " + idem.ConsumedBodyScope + "/")},
+				})
+		case scope.Name == idem.UnroutedScope:
 			f.add(severityWarning, "unrouted-keys",
 				fmt.Sprintf("%s with an idempotency key matched no protected route in 14 days", app.Plural(int(n), "request")),
 				advice{

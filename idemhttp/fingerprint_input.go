@@ -1,0 +1,108 @@
+package idemhttp
+
+import (
+	"context"
+	"slices"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/revised"
+)
+
+// These parts have no data. They record how a fingerprint was made.
+const (
+	// emptyFormPart marks a form that was parsed and had no fields. Releases up to ad5e184
+	// stored every parsed form as an empty body; their records lack this part.
+	emptyFormPart = "empty form"
+	// consumedPart replaces a body that other code consumed.
+	consumedPart = "consumed body"
+	// allFieldsPart marks a route with "compare-fields: all". The records of 92833ef lack this part: see allAsField.
+	allFieldsPart = "all fields"
+)
+
+// input is the request under the current rules and under those of earlier records. Its functions parse the body again
+// rather than keep the parts, which can be much larger than a compressed body, for as long as the call lasts.
+func (x *exchange) input(ctx context.Context) (*revised.Input[idem.Parts, idem.Record], error) {
+	parts, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), x.m.choice)
+	if err != nil {
+		return nil, err
+	}
+	in := &revised.Input[idem.Parts, idem.Record]{Current: parts, Uncompared: x.uncompared}
+	whole := func(rec idem.Record) idem.Parts { return x.wholeParts(ctx, rec) }
+	switch {
+	case !x.m.bodyChoice.All() || !x.m.queryChoice.All():
+		in.Others = append(in.Others, whole) // a record written before fields were chosen
+	case x.isEmptyForm():
+		in.Current, in.Earlier = append(parts, idem.Part{Name: emptyFormPart}), whole
+	default:
+		in.Earlier = func(rec idem.Record) idem.Parts {
+			if x.body.parsed == nil && !fromFirstRelease(&rec) && !hasPart(rec, emptyFormPart) {
+				return nil
+			}
+			return whole(rec)
+		}
+	}
+	if revised.AllWasField(ctx) {
+		in.Current = append(in.Current, idem.Part{Name: allFieldsPart})
+		in.Others = append(in.Others, func(rec idem.Record) idem.Parts { return x.allAsField(ctx, rec) })
+	}
+	return in, nil
+}
+
+func hasPart(rec idem.Record, name string) bool {
+	return slices.Contains(rec.Fingerprint.Names(), name)
+}
+
+func (x *exchange) isEmptyForm() bool {
+	if x.r.PostForm == nil || x.body.size > 0 || x.body.parsed != nil || x.body.consumed {
+		return false
+	}
+	form := contentOf(x.r.Header).form
+	return form == asFields || form == asMultipart
+}
+
+// wholeParts splits the whole request under the rules that wrote rec. A record that holds nothing of a parsed
+// form is compared without the form: a mismatch would invite the client to pay again under a new key.
+func (x *exchange) wholeParts(ctx context.Context, rec idem.Record) idem.Parts {
+	if fromFirstRelease(&rec) {
+		return x.firstParts(rec)
+	}
+	body, emptyForm := x.body.compared(), hasPart(rec, emptyFormPart)
+	if !emptyForm && hasPart(rec, "body") {
+		body = x.body
+	}
+	parts, err := x.m.requestParts(ctx, x.r, x.route, body, choice{})
+	if err != nil {
+		return nil
+	}
+	if emptyForm {
+		parts = append(parts, idem.Part{Name: emptyFormPart})
+	}
+	return parts
+}
+
+// allAsField splits the request as 92833ef did under "compare-fields: all", which it read as the name of a field.
+// It returns nil for a later record.
+func (x *exchange) allAsField(ctx context.Context, rec idem.Record) idem.Parts {
+	if hasPart(rec, allFieldsPart) {
+		return nil
+	}
+	former := x.m.config
+	CompareFields("all")(&former)
+	parts, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), former.choice)
+	if err != nil {
+		return nil
+	}
+	return parts
+}
+
+// uncompared reports whether a part is left out of the comparison with rec. Bodies are, if either was consumed.
+func (x *exchange) uncompared(rec idem.Record, part string) bool {
+	switch part {
+	case "method", "route", "host", refusal.Credentials, "path", "query":
+		return false
+	case allFieldsPart:
+		return true
+	}
+	return x.body.consumed || hasPart(rec, consumedPart)
+}
