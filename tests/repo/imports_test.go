@@ -44,7 +44,7 @@ var layout = map[string]string{
 	"runlog":   "admin chunks idem idemhttp kinds runner",
 	"app":      "admin capability engine idem outfile render sleep spell spelling",
 
-	"proxy":      "capability fields idem idemhttp payload reqheader sleep spell spelling",
+	"proxy":      "capability fields idem idemhttp payload refusal reqheader revised sleep spell spelling",
 	"archive":    "admin engine idem keylist render transfer",
 	"keylist":    "idem imported items",
 	"htmlreport": "chart render",

@@ -69,12 +69,13 @@ type Route struct {
 	Policy  string // a name; "" means Config.Policy
 	Scope   string // in place of Config.Scope, if it is not ""
 
-	options   []idemhttp.Option
-	keyHeader string // "" means the default
-	keyFields bool   // key-fields is set
-	freeOn    bool   // free-on is set
-	webhook   webhook
-	at        place
+	options    []idemhttp.Option
+	keyHeader  string // "" means the default
+	compareAll bool   // compare-fields is written as "all"
+	keyFields  bool   // key-fields is set
+	freeOn     bool   // free-on differs from the default
+	webhook    webhook
+	at         place
 }
 
 // NewConfig returns a configuration with the defaults, which lacks the service

@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/revised"
 )
 
 const (
@@ -52,7 +53,11 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 		if err != nil {
 			return nil, fmt.Errorf("route %s: %w", r.Pattern, err)
 		}
-		if err := register(f.mux, r.Pattern, protected{protect(f.upstream)}); err != nil {
+		h := protect(f.upstream)
+		if r.compareAll {
+			h = withAllWasField(h)
+		}
+		if err := register(f.mux, r.Pattern, protected{h}); err != nil {
 			return nil, fmt.Errorf("route %s: %w", r.Pattern, err)
 		}
 	}
@@ -60,6 +65,13 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 		return pages.handler(f), nil
 	}
 	return f, nil
+}
+
+// withAllWasField keeps the records replaying that 92833ef stored under "compare-fields: all".
+func withAllWasField(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next.ServeHTTP(w, r.WithContext(revised.WithAllWasField(r.Context())))
+	})
 }
 
 // routes are those of the configuration, or the one that stands for every path.

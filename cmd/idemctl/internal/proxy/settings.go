@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/protocol/refusal"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -70,7 +71,7 @@ func policySettings() []setting[idem.Policy] {
 	return []setting[idem.Policy]{
 		{"retention", func(p *idem.Policy, v string) (err error) { p.Retention, err = duration(v); return err }},
 		{"lease", func(p *idem.Policy, v string) (err error) { p.Lease, err = duration(v); return err }},
-		{"retry-window", func(p *idem.Policy, v string) (err error) { p.RetryWindow, err = duration(v); return err }},
+		{"retry-window", func(p *idem.Policy, v string) (err error) { p.RetryWindow, err = durationOrNone(v); return err }},
 		{"interrupted", func(p *idem.Policy, v string) (err error) { p.OnInterrupted, err = interrupted(v); return err }},
 		{"durability", func(p *idem.Policy, v string) (err error) { p.Durability, err = durability(v); return err }},
 	}
@@ -95,10 +96,15 @@ func routeSettings() []setting[Route] {
 		{"store-headers", func(r *Route, v string) error { return r.use(idemhttp.StoreHeaders(spelling.List(v)...)) }},
 		{"free-on", func(r *Route, v string) error {
 			codes, err := statuses(v)
-			r.freeOn = true
+			r.freeOn = !slices.Equal(slices.Sorted(slices.Values(codes)), refusal.FreeingStatuses())
 			return cmp.Or(err, r.use(idemhttp.FreeOn(codes...)))
 		}},
-		{"key-header", func(r *Route, v string) error { r.keyHeader = v; return r.use(idemhttp.KeyHeader(v)) }},
+		{"key-header", func(r *Route, v string) error {
+			if !strings.EqualFold(v, idemhttp.HeaderKey) {
+				r.keyHeader = v
+			}
+			return r.use(idemhttp.KeyHeader(v))
+		}},
 		{"scope", func(r *Route, v string) error { r.Scope = v; return checkScopeName(v) }},
 	}, webhookSettings()...)
 }
@@ -162,6 +168,13 @@ func duration(text string) (time.Duration, error) {
 		err = fmt.Errorf("invalid duration %q: it is negative", text)
 	}
 	return d, err
+}
+
+func durationOrNone(text string) (time.Duration, error) {
+	if _, none := spelling.Word(text, "none"); none {
+		return 0, nil
+	}
+	return duration(text)
 }
 
 func boolean(text string) (bool, error) {

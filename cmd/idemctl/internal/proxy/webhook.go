@@ -25,7 +25,11 @@ func webhookSettings() []setting[Route] {
 			return r.use(idemhttp.KeyFields(spelling.List(v)...))
 		}},
 		{"compare-fields", func(r *Route, v string) error {
-			if strings.EqualFold(v, "none") {
+			switch word, _ := spelling.Word(v, "all", "none"); word {
+			case "all":
+				r.compareAll = true
+				return nil
+			case "none":
 				return r.use(idemhttp.CompareFields())
 			}
 			return r.use(idemhttp.CompareFields(spelling.List(v)...))
