@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
@@ -44,7 +45,7 @@ func (c JanitorConfig) withDefaults() (JanitorConfig, error) {
 }
 
 // Janitor removes expired records of a store in the background. A round that
-// finds nothing writes nothing.
+// finds nothing writes nothing. It leaves a file of an earlier format alone until a write has converted it.
 type Janitor struct {
 	store  Store
 	config JanitorConfig
@@ -98,7 +99,7 @@ func (j *Janitor) run(ctx context.Context) {
 func (j *Janitor) round(ctx context.Context) (removed int, err error) {
 	for {
 		began := time.Now()
-		n, err := j.store.Expire(ctx, j.config.Batch)
+		n, err := j.store.Expire(housekeeping.Mark(ctx), j.config.Batch)
 		removed += n
 		if err != nil || n < j.config.Batch || !sleep.For(ctx, max(j.config.Pause, time.Since(began))) {
 			return removed, err
@@ -139,7 +140,7 @@ func (g *Guard) expireFor(ctx context.Context, budget time.Duration) {
 	j := g.janitor
 	for end, more := time.Now().Add(budget), true; more; {
 		batch, cancel := context.WithTimeout(ctx, closingWait)
-		removed, err := g.store.Expire(batch, j.config.Batch)
+		removed, err := g.store.Expire(housekeeping.Mark(batch), j.config.Batch)
 		more = err == nil && removed == j.config.Batch && time.Now().Before(end)
 		if batch.Err() != nil || errors.Is(err, ErrLocked) || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrClosed) {
 			err = nil // left to the next process
@@ -159,7 +160,7 @@ func withExpiry(ctx context.Context, fn func(*BoltStore) error) func(*BoltStore)
 		if turns := min(file.db.Version()/every-before/every, mostTurns); turns > 0 || errors.Is(err, ErrFull) {
 			ctx, cancel := context.WithTimeout(ctx, closingTime)
 			defer cancel()
-			_, _ = file.Expire(ctx, 2*every*max(1, int(turns))) // must not change fn's outcome; a later write tries again
+			_, _ = file.Expire(housekeeping.Mark(ctx), 2*every*max(1, int(turns))) // must not change fn's outcome; a later write tries again
 		}
 		return err
 	}

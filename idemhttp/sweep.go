@@ -2,9 +2,11 @@ package idemhttp
 
 import (
 	"context"
+	"errors"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 // ChunkKind is the kind of the records that hold parts of a body, which is too large
@@ -25,6 +27,14 @@ func Sweep(ctx context.Context, store idem.Store) error {
 		err := r.UnmarshalBinary(rec.Value)
 		return r.ChunkSet, err == nil && r.Omitted == InChunks
 	})
+}
+
+// sweepUnasked is Sweep for the janitor.
+func sweepUnasked(ctx context.Context, store idem.Store) error {
+	if err := Sweep(housekeeping.Mark(ctx), store); !errors.Is(err, housekeeping.ErrPostponed) {
+		return err
+	}
+	return nil
 }
 
 // newChunks returns where the response of an attempt goes if it is large, or nil. They

@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 // Op is one change of one key.
@@ -76,6 +77,9 @@ type write struct {
 //
 // If ctx ends before anybody has begun to write, nothing is written and its error is returned.
 func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte, err error) {
+	if db.postpones(ctx) {
+		return 0, nil, housekeeping.ErrPostponed
+	}
 	w := &opWrite{op: op, write: write{
 		size: len(op.Key) + len(op.Value), relaxed: op.Relaxed && !db.isShort(), // on a full disk the caller must learn the outcome
 		direct: int64(len(op.Value)) >= min(directBytes, db.config.SegmentBytes/4) || op.If.kind == damaged, // damage is in the file

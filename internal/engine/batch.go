@@ -132,6 +132,7 @@ func (b *batch) change(st *staged) {
 
 // full refuses new items when a limit is reached.
 func (b *batch) full(added int64) error {
+	b.db.keepsFormat.Store(false)        // even if the write is rejected: housekeeping has to make room for the next one
 	if b.logged && b.db.file.IsShort() { // a claim would fit into the log, but its outcome might fit nowhere
 		if err := b.db.file.CheckRoom(); err != nil {
 			return full(err)

@@ -60,7 +60,7 @@ func (db *DB) Check(ctx context.Context, to Checker) (c Checked, err error) {
 				return err
 			}
 			k := &check{Checker: to, ctx: ctx, tx: tx, file: db.file}
-			err := errors.Join(k.items(l, memory), k.tree(), k.runs(l))
+			err := errors.Join(k.items(l, memory), k.tree(l), k.runs(l))
 			k.values()
 			c.IndexEntries = k.entries
 			return err
@@ -95,7 +95,7 @@ func (k *check) goOn(read int) error {
 }
 
 // tree compares the tree, its index and its totals.
-func (k *check) tree() error {
+func (k *check) tree(l *levels) error {
 	_, s, err := readMeta(k.tx)
 	if err != nil {
 		k.Report(AreaTotals, nil, err)
@@ -112,7 +112,7 @@ func (k *check) tree() error {
 		if v := item.Version(value); v > s.version {
 			k.Report(AreaTotals, key, fmt.Errorf("its version %d is above the store's highest, %d", v, s.version))
 		}
-		if expiry.Get(due{item.Expires(value), key}.encode()) == nil {
+		if expiry.Get(due{item.Expires(value), key}.encode()) == nil && !l.inLog(key) { // format 1 flushes the index last
 			k.Report(AreaIndex, key, errors.New("it has no entry and would never expire"))
 		}
 		return k.goOn(len(value))

@@ -39,6 +39,7 @@ type group = []*groupcommit.Op[*write]
 
 // writeGroup writes the operations of a group in one batch, if that can be. See groupcommit.Queue.
 func (db *DB) writeGroup(ops group) (busy <-chan struct{}) {
+	defer db.resumeHousekeeping()
 	logged := !slices.ContainsFunc(ops, func(op *groupcommit.Op[*write]) bool { return op.Value.direct }) && db.useLog()
 	if d := db.deferred; d != nil && d.logged != logged {
 		db.deferred = nil
@@ -93,8 +94,8 @@ func (db *DB) plan(b *batch, ops group) error {
 	if err := db.usable(); err != nil {
 		return err
 	}
-	if err := db.file.CheckIdentity(); err != nil {
-		return db.poison(err)
+	if err := db.checkIdentity(); err != nil {
+		return err
 	}
 	b.now = db.clock.Now()
 	for _, op := range ops {
@@ -255,6 +256,13 @@ func (db *DB) commitTree(b *batch) error {
 	}
 	if len(b.order)+len(b.user.list) == 0 && !b.skips {
 		return nil
+	}
+	if len(b.order)+len(b.user.list) == 0 && db.keepsFormat.Load() {
+		err := db.updateClock(func(s *state) { s.follow(b.state) })
+		if err == nil {
+			db.planned = b.state
+		}
+		return db.readError(err)
 	}
 	var counts Counts
 	if db.log == nil { // else they may be about items that the file does not have yet

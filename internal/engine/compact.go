@@ -123,7 +123,7 @@ func (c *compactor) letRead() bool {
 
 // step makes the next step of what there is to do, and reports whether there was anything.
 func (c *compactor) step() (worked bool, err error) {
-	if !c.db.merging.TryRLock() {
+	if c.db.keepsFormat.Load() || !c.db.merging.TryRLock() {
 		return false, nil
 	}
 	defer c.db.merging.RUnlock()

@@ -121,6 +121,8 @@ type DB struct {
 	savedMachine atomic.Pointer[clock.Machine] // as of the opening or the last commit of the file
 	graceTries   atomic.Int64                  // see recordGrace
 
+	keepsFormat atomic.Bool // the file has an earlier format, and no caller has tried to change it
+
 	rewrites  atomic.Uint32 // see rewriteCopies
 	tolerated error         // corruption that the opening found and could do without
 
@@ -141,7 +143,9 @@ type DB struct {
 	logAfter  int      // commits that are still made without it
 	logConfig wal.Config
 	flushing  *flush // the last one, or nil
-	leftover  bool   // the log of an earlier holder is still there, for lack of space; flushing is about it
+	leftover  bool   // the log of an earlier holder is still there, for lack of space or until the conversion; flushing is about it
+
+	awaitsConversion bool // see resumeHousekeeping
 
 	logging   atomic.Bool // there is a log
 	compactor *compactor  // nil for those who have none
@@ -334,6 +338,14 @@ func (db *DB) poison(cause error) error {
 	return db.poisoned.Load()
 }
 
+// checkIdentity poisons the store if the file at its path is not the one that is open.
+func (db *DB) checkIdentity() error {
+	if err := db.file.CheckIdentity(); err != nil {
+		return db.poison(err)
+	}
+	return nil
+}
+
 // readError poisons the store if reading went beyond a damaged item: after a fault the file is not the one that was opened, or bbolt makes no
 // sense of it, and after a failed commit what a read would see may not be on disk.
 func (db *DB) readError(err error) error {
@@ -360,9 +372,18 @@ func (db *DB) observe(keys [][]byte, buckets []string, commit func()) {
 	})
 }
 
-// updateOnce makes one transaction of the file, which brings its state up to date. bulk and done are as for
-// boltfile.File.Update; done may be nil.
-func (db *DB) updateOnce(bulk bool, now time.Time, fn func(tx *bolt.Tx, t tree) error, done func()) error {
+// commitKind says how a transaction of the file is made.
+type commitKind int
+
+const (
+	commitOrdinary commitKind = iota
+	commitBulk                // see boltfile.File.Update
+	commitInFormat            // rewrites nothing, so it may change only the metadata
+)
+
+// updateOnce makes one transaction of the file, which brings its state up to date. done is as for boltfile.File.Update, and may
+// be nil.
+func (db *DB) updateOnce(kind commitKind, now time.Time, fn func(tx *bolt.Tx, t tree) error, done func()) error {
 	if err := db.Pending(nil)(); err != nil { // the commit may depend on any batch
 		return err
 	}
@@ -370,13 +391,15 @@ func (db *DB) updateOnce(bulk bool, now time.Time, fn func(tx *bolt.Tx, t tree) 
 	var machine *clock.Machine
 	var rewrites uint32
 	notes := db.takeNotes()
-	err := db.file.Update(bulk, func(tx *bolt.Tx) error {
+	err := db.file.Update(kind == commitBulk, func(tx *bolt.Tx) error {
 		next = *db.stored.Load()
 		if next.version < db.resumed {
 			db.writeFence()
 			next.version = db.resumed
 		}
-		rewrites = db.rewrites.Load()
+		if kind != commitInFormat {
+			rewrites = db.rewrites.Load()
+		}
 		if err := db.rewrite(tx, rewrites); err != nil {
 			return err
 		}
@@ -392,6 +415,9 @@ func (db *DB) updateOnce(bulk bool, now time.Time, fn func(tx *bolt.Tx, t tree) 
 		return changed.put(tx)
 	}, func() {
 		db.rewrites.And(^rewrites)
+		if kind != commitInFormat {
+			db.keepsFormat.Store(false)
+		}
 		db.stored.Store(&next)
 		db.savedMachine.Store(machine)
 		db.wrote.Store(true)

@@ -33,6 +33,14 @@ func (db *DB) Expire(ctx context.Context, limit int) (removed int, err error) {
 	if err := db.saveClock(); err != nil {
 		return 0, err
 	}
+	if db.postpones(ctx) {
+		return 0, db.checkIdentity()
+	}
+	if db.keepsFormat.Load() && !db.config.ReadOnly {
+		if err := db.Flush(ctx); unlessNoSpace(err) != nil { // a postponed flush hides items from expiry
+			return 0, err
+		}
+	}
 	removed, err = db.expireDue(ctx, limit)
 	if db.isShort() || noSpace(err) {
 		n, err := db.expireShort(ctx, limit-removed, err)
@@ -170,8 +178,8 @@ func (db *DB) expire(ctx context.Context, limit int) (removed, found int, err er
 
 // dueItems returns the keys of up to limit expired items, the oldest first, apart by where they are.
 func (db *DB) dueItems(limit int) (fromTree, fromLog [][]byte, err error) {
-	if err := db.file.CheckIdentity(); err != nil {
-		return nil, nil, db.poison(err)
+	if err := db.checkIdentity(); err != nil {
+		return nil, nil, err
 	}
 	l, now := db.levels.Load(), db.clock.Now()
 	var bad error

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"sync/atomic"
@@ -70,7 +71,7 @@ func (db *DB) rotate() (busy <-chan struct{}, err error) {
 }
 
 // finishFlush returns a channel to wait for if the last flush is still running, and otherwise its outcome. It retries a flush that found no
-// space: immediately if now is set, or else when its pause is over.
+// space: immediately if now is set, or else when its pause is over. It also makes a postponed one.
 func (db *DB) finishFlush(now bool) (busy <-chan struct{}, err error) {
 	f := db.flushing
 	if f == nil {
@@ -82,7 +83,7 @@ func (db *DB) finishFlush(now bool) (busy <-chan struct{}, err error) {
 	default:
 		return f.done, nil
 	}
-	if noSpace(f.err) && (now || f.pause.isOver()) && db.usable() == nil {
+	if (errors.Is(f.err, errFlushPostponed) || noSpace(f.err) && (now || f.pause.isOver())) && db.usable() == nil {
 		db.redoFlush(f)
 	}
 	return nil, f.err

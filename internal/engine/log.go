@@ -30,6 +30,9 @@ const lostVersions = 1 << 32
 // useLog reports whether there is a log, and makes it when it is time to. If it cannot be made the file does, which is noted
 // there, and after as many commits it is tried again.
 func (db *DB) useLog() bool {
+	if db.keepsFormat.Load() {
+		return false
+	}
 	if s := db.config.Sharer; s != nil && db.log == nil {
 		return (db.logAfter == 0 || s.isBusy()) && db.beginSharedLog()
 	}
@@ -208,14 +211,16 @@ func (db *DB) recount(s *segment, old, value []byte, now time.Time) {
 	s.census.addAll(c)
 }
 
-// takeOver flushes and removes the log of an earlier holder, which replay has read. If there is no space for that, its items stay in
-// memory as the frozen segment, and writes go to the file until finishFlush succeeds.
+// takeOver flushes and removes the log of an earlier holder, which replay has read. If there is no space for that, or the file keeps
+// its format, its items stay in memory as the frozen segment, and writes go to the file until finishFlush succeeds.
 func (db *DB) takeOver(left *leftLog) error {
 	f := db.newFlush(db.levels.Load().active, left.generation)
 	close(f.done)
 	db.setLevels(func(l *levels) { l.frozen, l.active = l.active, newSegment() })
 	db.flushing, db.leftover = f, true
-	if db.redoFlush(f); !noSpace(f.err) || !left.exists {
+	if db.keepsFormat.Load() && left.exists {
+		f.err = errFlushPostponed
+	} else if db.redoFlush(f); !noSpace(f.err) || !left.exists {
 		return full(f.err)
 	}
 	newest := *db.stored.Load()

@@ -52,6 +52,9 @@ func (db *DB) SaveCounts() error {
 	if counts.empty() {
 		return nil
 	}
+	if db.keepsFormat.Load() {
+		return db.saveInFormat(counts)
+	}
 	if db.log != nil {
 		if logged, err := db.logCounts(counts); logged || err != nil {
 			return err
@@ -67,20 +70,33 @@ func (db *DB) SaveCounts() error {
 	}, nil)))
 }
 
-func (db *DB) addToMemo(counts Counts) (added bool) {
+func (db *DB) addToMemo(counts Counts) bool {
 	const mostKeys = 70 // more cannot fit
 	if len(counts.Keys) > mostKeys || db.rewrites.Load() != 0 || !db.clockIsSaved() {
 		return false // a commit is due anyway
 	}
-	_ = db.file.View(func(tx *bolt.Tx) error { // the commit reports what is wrong
-		var all pendingCounts
+	return db.setMemo(db.withMemo(counts))
+}
+
+// withMemo returns the sum of the file's memo and counts.
+func (db *DB) withMemo(counts Counts) Counts {
+	var all pendingCounts
+	_ = db.file.View(func(tx *bolt.Tx) error { // a commit reports what is wrong
 		all.add(db.readMemo(tx), db.config.Counter)
-		all.add(counts, db.config.Counter)
-		memo, err := json.Marshal(all.sum)
-		if added = err == nil && db.file.SetMemo(tx, memo); added {
-			db.memo.Store(&all.sum)
+		return nil
+	})
+	all.add(counts, db.config.Counter)
+	return all.sum
+}
+
+// setMemo replaces the memo and reports whether that was possible.
+func (db *DB) setMemo(counts Counts) (set bool) {
+	_ = db.file.View(func(tx *bolt.Tx) error { // a commit reports what is wrong
+		memo, err := json.Marshal(counts)
+		if set = err == nil && db.file.SetMemo(tx, memo); set {
+			db.memo.Store(&counts)
 		}
 		return nil
 	})
-	return added
+	return set
 }

@@ -75,8 +75,22 @@ func (m metadata) put(tx *bolt.Tx) error {
 	if err != nil {
 		return err
 	}
+	if IsEarlierFormat(all.format()) {
+		return m.putPlain(tx)
+	}
 	maps.Copy(all, m)
 	return metaMirror.Put(tx, keyEntries, all.encode())
+}
+
+// putPlain is put for formats 1 and 2.
+func (m metadata) putPlain(tx *bolt.Tx) error {
+	b := checked.Open(tx, bucketMeta)
+	for name, value := range m {
+		if err := putOrDelete(b, []byte(name), value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // reset replaces all entries, in the current format. It repeats the format's number where earlier releases look for it.

@@ -22,7 +22,7 @@ import (
 var ErrLocked = boltfile.ErrLocked
 
 // Open opens the store at an absolute path, and creates it if there is nothing. What an earlier holder has left in the log
-// is in the file afterwards, or, for a reader and on a full disk, in memory.
+// is in the file afterwards, or, for a reader, on a full disk and for a file of an earlier format, in memory.
 //
 // Errors are those of boltfile.Open, and ErrJournal if the log beside the file is missing or does not continue it. In all of
 // these cases file and log are left as they were.
@@ -90,6 +90,7 @@ type stored struct {
 	origin   origin
 	replaced []byte // see metaReplaced
 
+	format    int
 	rewrites  uint32 // see DB
 	tolerated error
 	cleanRuns bool // see run.LoadChecked
@@ -106,7 +107,7 @@ func readStored(tx *bolt.Tx) (s stored, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.machine = clock.DecodeMachine(meta.get(metaMachine))
+	s.format, s.machine = meta.format(), clock.DecodeMachine(meta.get(metaMachine))
 	s.hasLog, s.snapshot = meta.get(metaLog) != nil, meta.get(metaOrigin) != nil
 	if s.lost, err = decodeLost(meta.get(metaLost)); err != nil {
 		return s, err
@@ -153,6 +154,8 @@ func (db *DB) load(found *stored) error {
 	}
 	db.tolerated = found.tolerated
 	db.rewrites.Store(found.rewrites)
+	db.awaitsConversion = IsEarlierFormat(found.format)
+	db.keepsFormat.Store(db.awaitsConversion)
 	db.census.addAll(found.census)
 	found.runs.Publish()
 	db.levels.Store(&levels{active: newSegment(), runs: found.runs, lost: found.lost})
@@ -174,10 +177,10 @@ func (db *DB) load(found *stored) error {
 			return fmt.Errorf("replay the journal: %w", err)
 		}
 	}
-	if db.tolerated != nil && db.rewrites.Load() != 0 {
+	if db.tolerated != nil && db.rewrites.Load() != 0 && !db.keepsFormat.Load() {
 		_ = db.update(true, db.clock.Now(), func(*bolt.Tx, tree) error { return nil }, nil) // else the next commit repairs it
 	}
-	if !found.cleanRuns || db.wrote.Load() {
+	if (!found.cleanRuns || db.wrote.Load()) && !db.keepsFormat.Load() {
 		if err := db.dropUnfinished(); err != nil {
 			return err
 		}
@@ -231,7 +234,7 @@ func (db *DB) dropUnfinished() error {
 }
 
 // Close waits for calls under way, writes what is left to write, and releases the file. What it leaves is one ordinary bbolt
-// file, unless there is no space for it or an outcome is unknown: then the log stays, and the next opening goes on from it. A
+// file, unless there is no space for it, it keeps an earlier format or an outcome is unknown: then the log stays, and the next opening goes on from it. A
 // second Close waits for the first and returns nil.
 func (db *DB) Close() error {
 	db.closing.Lock()
@@ -259,16 +262,16 @@ func (db *DB) Close() error {
 	err = errors.Join(err, db.closeLog())
 	switch {
 	case noSpace(flushed) && !db.config.Visitor:
-		b := db.newBatch(false)
-		b.recordTime()
-		db.commit(b)
-		flushed = b.err
+		flushed = db.commitTime()
 	case flushed != nil || db.usable() != nil || db.config.ReadOnly:
 	case db.log != nil:
 		flushed = db.retireLog()
 	case db.config.Visitor:
 		flushed = db.SaveCounts()
-	case db.wrote.Load() || db.config.Counter != nil && db.config.Counter.Pending():
+	case !db.wrote.Load() && (db.config.Counter == nil || !db.config.Counter.Pending()):
+	case db.keepsFormat.Load():
+		flushed = db.saveInFormat(db.takeCounts(true))
+	default:
 		flushed = db.finalCommit()
 	}
 	return errors.Join(err, unlessNoSpace(flushed), db.file.Close()) // every record is durable without the flush
@@ -280,7 +283,7 @@ func (db *DB) flushLog() error {
 		f.hurry.Store(true)
 		<-f.done
 	}
-	if db.usable() != nil {
+	if db.usable() != nil || db.keepsFormat.Load() {
 		return nil
 	}
 	if _, err := db.finishFlush(true); err != nil || db.log == nil {

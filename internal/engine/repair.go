@@ -58,6 +58,10 @@ func isLocal(err error) bool {
 
 // update is updateOnce, repeated after a repair if it meets corruption.
 func (db *DB) update(bulk bool, now time.Time, fn func(tx *bolt.Tx, t tree) error, done func()) error {
+	kind := commitOrdinary
+	if bulk {
+		kind = commitBulk
+	}
 	next := func(tx *bolt.Tx, t tree) error {
 		if err := db.applyMemo(tx, t); err != nil {
 			return err
@@ -66,7 +70,7 @@ func (db *DB) update(bulk bool, now time.Time, fn func(tx *bolt.Tx, t tree) erro
 	}
 	return db.repairing(0, func() error {
 		defer func() { next = fn }() // the counts may be what is corrupt
-		return db.updateOnce(bulk, now, next, done)
+		return db.updateOnce(kind, now, next, done)
 	})
 }
 
@@ -135,7 +139,7 @@ func (db *DB) rebuildAll(ctx context.Context, doubtful uint64) error {
 	for _, step := range steps {
 		var r *rebuild
 		// Not bulk: no reader may see the new bucket without its lost ranges.
-		err = errors.Join(err, db.updateOnce(false, db.clock.Now(), func(tx *bolt.Tx, t tree) error {
+		err = errors.Join(err, db.updateOnce(commitOrdinary, db.clock.Now(), func(tx *bolt.Tx, t tree) error {
 			l := db.levels.Load()
 			r = &rebuild{
 				db: db, tx: tx, pages: db.file.Unmapped(tx), tree: t, levels: l,
@@ -157,7 +161,7 @@ func (db *DB) relinkTables() error {
 	if err != nil || linked {
 		return err
 	}
-	return db.updateOnce(false, db.clock.Now(), func(tx *bolt.Tx, _ tree) error {
+	return db.updateOnce(commitOrdinary, db.clock.Now(), func(tx *bolt.Tx, _ tree) error {
 		orphans, _ := db.file.Leaked(tx)
 		return run.Relink(tx, db.file.Unmapped(tx), orphans)
 	}, nil)

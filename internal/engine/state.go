@@ -35,7 +35,7 @@ var (
 	metaLog     = []byte("log")     // there is a log beside the file that it cannot do without
 )
 
-// Formats of the file as a whole; see docs/format.md. The first commit converts an earlier one: see DB.rewrite.
+// Formats of the file as a whole; see docs/format.md. The first change converts an earlier one: see DB.rewrite and earlier_format.go.
 const (
 	firstFormat = 1
 	fileFormat  = 3

@@ -76,7 +76,7 @@ func (db *DB) saveClock() error {
 	if db.clock.Observe(); db.config.ReadOnly || db.clock.Machine() == db.savedMachine.Load() {
 		return nil
 	}
-	err := db.update(false, db.clock.Now(), func(*bolt.Tx, tree) error { return nil }, nil)
+	err := db.updateClock(func(*state) {})
 	if errors.Is(err, boltfile.ErrNoSpace) {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -110,6 +111,21 @@ func TestReleaseOnSharedFile(t *testing.T) {
 			f.ranOnce(append(keys, "first", "held")...)
 		})
 	}
+
+	// tests/upgrade has the table of everything that must not convert a file. Here the release itself continues afterwards.
+	t.Run("replays during a job", func(t *testing.T) {
+		f := sharedFile{t, t.TempDir()}
+		f.works(released, "first", job("first", "")...)
+		finish := f.hold(released, "held")
+		f.works(current, "first", job("first", "")...)
+		duplicate := f.command(current, slices.Replace(job("held", "cat"), 4, 5, "0")...)
+		out, _ := duplicate.CombinedOutput()
+		assert.Equal(t, 75, duplicate.ProcessState.ExitCode(), "not in progress: %s", out)
+		require.NoError(t, finish())
+		f.works(released, "", "check")
+		f.works(current, "held", job("held", "cat")...)
+		f.ranOnce("first", "held")
+	})
 
 	t.Run("upgrade during a job", func(t *testing.T) {
 		f := sharedFile{t, t.TempDir()}

@@ -38,11 +38,11 @@ var layout = map[string]string{
 	"maintain": "admin app archive chunks dump engine idem idemhttp imported keylist kinds outfile proxy records released render runlog scratch spelling table transfer",
 	"patterns": "admin app fsm idem outbox records render spelling token",
 	"report":   "admin app chart htmlreport idem outbox records render summary traffic",
-	"runonce":  "app chunks idem items outfile procid records render revised runlog runner spelling",
+	"runonce":  "app chunks housekeeping idem items outfile procid records render revised runlog runner spelling",
 	"serve":    "admin app idem proxy render",
 	"records":  "admin app idem keyid kinds procid released render runlog spell spelling summary traffic",
 	"runlog":   "admin chunks idem idemhttp kinds runner",
-	"app":      "admin capability engine idem outfile render sleep spell spelling",
+	"app":      "admin capability engine housekeeping idem outfile render sleep spell spelling",
 
 	"proxy":      "capability fields idem idemhttp payload refusal reqheader revised sleep spell spelling",
 	"archive":    "admin engine idem keylist render transfer",
@@ -77,7 +77,7 @@ var layout = map[string]string{
 	"table":    "canonjson idem jsontype sleep",
 	"tiered":   "idem passthrough",
 	"token":    "idem idemhttp",
-	"idemhttp": "canonjson chunks fields idem imported payload refusal reqheader revised",
+	"idemhttp": "canonjson chunks fields housekeeping idem imported payload refusal reqheader revised",
 	"chunks":   "idem procid retry",
 	"traffic":  "chart idem",
 
@@ -105,9 +105,9 @@ var layout = map[string]string{
 	"jsclient":    "idem js needs",
 
 	// The root says what a record means, the engine stores bytes.
-	"idem":     "backlog canonjson clock engine fields flockinfo imported item jsontype keyid moving position procid readcache replayable retry revised sleep storage transfer watch",
+	"idem":     "backlog canonjson clock engine fields flockinfo housekeeping imported item jsontype keyid moving position procid readcache replayable retry revised sleep storage transfer watch",
 	"retry":    "storage",
-	"engine":   "bbolt boltfile checked clock durable groupcommit item memtable pagewalk run scratch sealed storage transfer wal",
+	"engine":   "bbolt boltfile checked clock durable groupcommit housekeeping item memtable pagewalk run scratch sealed storage transfer wal",
 	"boltfile": "bbolt checked durable fileid pagewalk storage waitline",
 	"run":      "bbolt checked item pagewalk sealed storage",
 	"sealed":   "bbolt checked pagewalk",

@@ -27,11 +27,14 @@ func (c idemctl) command(name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// plainScript is the command of the key run/run.
+const plainScript = `echo $EFFECT; printf 'error \377\n' >&2`
+
 // cases returns those of idemctl run and idemctl proxy.
 func (c idemctl) cases() stored.Cases {
 	longName := strings.Repeat("LONG", 20)
 	return stored.Cases{
-		"run":         c.run(`echo $EFFECT; printf 'error \377\n' >&2`),
+		"run":         c.run(plainScript),
 		"run-inputs":  c.run(`echo $EFFECT`, "--scope", "jobs", "--input", "in.csv", "--env", "REGION", "--env", longName),
 		"run-large":   c.run(`yes $EFFECT | head -n 130000`, "--max-output", "4MiB"),
 		"run-failed":  c.run(`echo $EFFECT; exit 3`, "--on-failure", "replay"),

@@ -50,16 +50,21 @@ func TestLibrary(t *testing.T) {
 	})
 }
 
-func TestCLI(t *testing.T) {
+// buildIdemctl returns the path of the working tree's program.
+func buildIdemctl(t *testing.T) string {
 	needs.Time(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("the recorded commands need a Unix shell and signals")
 	}
 	needs.Programs(t, "go", "sh")
-	t.Parallel()
 	program := filepath.Join(t.TempDir(), "idemctl")
 	succeed(t, exec.Command("go", "build", "-o", program, root+"/cmd/idemctl"))
+	return program
+}
 
+func TestCLI(t *testing.T) {
+	t.Parallel()
+	program := buildIdemctl(t)
 	eachStore(t, func(t *testing.T, db, dir string) {
 		old := idemctl{program, db}
 		succeed(t, old.command("check"))

@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 // SharedStore is for commands that last. It works through the service that has the file open, or on the file, which it
@@ -132,6 +133,9 @@ func use[T any](ctx context.Context, s *SharedStore, reads bool, call func(idem.
 		if err != nil {
 			return *new(T), err
 		}
+		if !reads && servicePostpones(ctx, store) {
+			return *new(T), housekeeping.ErrPostponed
+		}
 		v, err := unsuspended(store, call)
 		gone := errors.Is(err, admin.ErrUnreachable)
 		if gone {
@@ -141,6 +145,17 @@ func use[T any](ctx context.Context, s *SharedStore, reads bool, call func(idem.
 			return v, err
 		}
 	}
+}
+
+// servicePostpones reports whether the writes of ctx are housekeeping that would convert a service's file. The mark of a context does
+// not reach the service.
+func servicePostpones(ctx context.Context, store idem.Store) bool {
+	service, ok := store.(*admin.Client)
+	if !ok || !housekeeping.Marked(ctx) {
+		return false
+	}
+	info, err := service.Info(ctx)
+	return err == nil && engine.IsEarlierFormat(info.Format)
 }
 
 // Create implements idem.Store.

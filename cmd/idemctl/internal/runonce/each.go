@@ -183,7 +183,7 @@ func (b *batch) open(ctx context.Context, owner *onceRun) (err error) {
 			return err
 		}
 		b.store = owner.store
-		return b.checkCommand(ctx)
+		return b.admitCommand(ctx)
 	}
 	path, _, err := b.app.DBPath()
 	if err != nil {

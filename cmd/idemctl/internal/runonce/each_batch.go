@@ -35,6 +35,8 @@ type batch struct {
 	skipped int // by reading their records
 	done    *doneIndex
 
+	rememberCommand func() error // nil unless admitCommand has postponed that
+
 	starting context.Context // ends when no further item may start
 	stop     context.CancelCauseFunc
 

@@ -142,7 +142,7 @@ func (b *batch) attempt(ctx context.Context, item string) itemOutcome {
 		Supersedes: func(rec idem.Record, _ bool) bool {
 			return rec.State == idem.Processing || rec.State == idem.Interrupted
 		},
-		Admit: func(context.Context) error { return b.starting.Err() },
+		Admit: b.admitItem,
 	}
 	res, err := idem.Do(ctx, b.guard, r.key, input, func(holding context.Context, at *idem.Attempt) (runner.Result, error) {
 		res, err := b.runner.Run(holding, runner.Command{

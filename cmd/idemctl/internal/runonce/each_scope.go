@@ -3,10 +3,12 @@ package runonce
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 const (
@@ -15,6 +17,24 @@ const (
 	// commandMargin is how much longer than the retention such a record is kept at least, to outlive the items of a long batch.
 	commandMargin = 30 * 24 * time.Hour
 )
+
+// admitCommand is checkCommand before any item. If remembering the command would convert the file, that waits for the first claim.
+func (b *batch) admitCommand(ctx context.Context) error {
+	err := b.checkCommand(housekeeping.Mark(ctx))
+	if errors.Is(err, housekeeping.ErrPostponed) {
+		b.rememberCommand = sync.OnceValue(func() error { return b.checkCommand(ctx) })
+		return nil
+	}
+	return err
+}
+
+// admitItem returns why no item may be claimed now, or nil.
+func (b *batch) admitItem(context.Context) error {
+	if err := b.starting.Err(); err != nil || b.rememberCommand == nil {
+		return err
+	}
+	return b.rememberCommand()
+}
 
 // checkCommand compares the command with the scope's previous one, and remembers it. The items' own fingerprints would show a change
 // only after the new items before them had run.

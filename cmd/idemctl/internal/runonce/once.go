@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/revised"
 )
 
@@ -125,15 +126,19 @@ func (r *onceRun) tidy() {
 	if r.store == nil || r.store.IsBusy() {
 		return
 	}
+	unasked := context.Background()
+	if r.ran == nil {
+		unasked = housekeeping.Mark(unasked)
+	}
 	within := func() (context.Context, context.CancelFunc) {
-		return context.WithTimeout(context.Background(), longestTidying)
+		return context.WithTimeout(unasked, longestTidying)
 	}
 	opening, cancel := within()
 	defer cancel()
 	var apart time.Duration
 	_ = r.store.Use(opening, func(s app.Store) error { // the next run does what this one could not
 		apart = time.Since(s.Now()).Abs()
-		_, err := s.Expire(context.Background(), expiredPerRun) // few, so that every run gets on
+		_, err := s.Expire(unasked, expiredPerRun) // few, so that every run gets on
 		ctx, cancel := within()
 		defer cancel()
 		return errors.Join(err, sweepStored(ctx, s))
