@@ -25,7 +25,13 @@ import (
 
 func upgradeCases() stored.Cases {
 	verified := tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{Subject: pkix.Name{CommonName: "ann"}, DNSNames: []string{"ann.test"}}}}}
+	unnamed := func(cert *x509.Certificate) func(*stored.Run) {
+		return upgradeCall(credentials.TLSInfo{State: tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{cert}}}}, nil)
+	}
 	return stored.Cases{
+		"only-names": unnamed(&x509.Certificate{DNSNames: []string{"b.test", "a.test"}, EmailAddresses: []string{"ann@a.test"}}),
+		"only-key":   unnamed(&x509.Certificate{Raw: []byte("certificate"), RawSubjectPublicKeyInfo: []byte("key")}),
+
 		"reply":   upgradeCall(nil, nil),
 		"failure": upgradeCall(nil, idem.Permanent(status.Error(codes.FailedPrecondition, "declined"))),
 		"unknown": upgradeCall(nil, idem.Unknown(status.Error(codes.Internal, "lost"))),

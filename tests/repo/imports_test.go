@@ -93,7 +93,7 @@ var layout = map[string]string{
 	"orphans":     "sleep",
 	"resultcache": "idem readcache",
 	"interleave":  "idem",
-	"stored":      "debounce fsm idem idemhttp inbox lock outbox saga table token",
+	"stored":      "debounce fsm idem idemhttp imported inbox lock outbox position saga table token",
 	"setclock":    "needs",
 	"dbserver":    "needs",
 	"promise":     "idem ledger migrate",

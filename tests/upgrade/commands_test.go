@@ -30,10 +30,10 @@ func (c idemctl) command(name string, args ...string) *exec.Cmd {
 // plainScript is the command of the key run/run.
 const plainScript = `echo $EFFECT; printf 'error \377\n' >&2`
 
-// cases returns those of idemctl run and idemctl proxy.
+// cases returns those of the commands that run work.
 func (c idemctl) cases() stored.Cases {
 	longName := strings.Repeat("LONG", 20)
-	return stored.Cases{
+	return stored.Join(c.sinceThirdRelease(), stored.Cases{
 		"run":         c.run(plainScript),
 		"run-inputs":  c.run(`echo $EFFECT`, "--scope", "jobs", "--input", "in.csv", "--env", "REGION", "--env", longName),
 		"run-large":   c.run(`yes $EFFECT | head -n 130000`, "--max-output", "4MiB"),
@@ -46,7 +46,7 @@ func (c idemctl) cases() stored.Cases {
 		},
 		"proxy-tenant": c.tenants("X-Tenant", "acme", "Müller & Söhne/1"),
 		"proxy-secret": c.tenants("X-Api-Key", "acme"),
-	}
+	})
 }
 
 func (c idemctl) run(script string, flags ...string) func(*stored.Run) {

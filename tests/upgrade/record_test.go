@@ -22,6 +22,11 @@ func TestRecordStore(t *testing.T) {
 	g := stored.Open(t, release.db)
 	stored.Records().Write(t, g)
 	stored.FileStore().Write(t, g)
+	die(t)
+}
+
+// die ends the process without closing the store.
+func die(t *testing.T) {
 	if t.Failed() {
 		os.Exit(1) // closing the guard would wait for the running attempt
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/stored"
@@ -37,7 +38,7 @@ func TestLibrary(t *testing.T) {
 	eachStore(t, func(t *testing.T, db, dir string) {
 		g := stored.Open(t, db)
 		var found []string
-		if release := filepath.Base(dir); release == "eda1c37" || release == "ad5e184" {
+		if release := filepath.Base(dir); release == stored.FirstRelease || release == stored.SecondRelease {
 			found = append(found, "imported") // they could not write this kind
 		}
 		for rec, err := range g.Store().Scan(t.Context(), idem.Query{}) {
@@ -48,6 +49,21 @@ func TestLibrary(t *testing.T) {
 		stored.Records().Verify(t, g, dir+"records.json")
 		stored.FileStore().Verify(t, g, dir+"file-store.json")
 	})
+}
+
+func TestSharedJournal(t *testing.T) {
+	t.Parallel()
+	for _, release := range stored.Releases(t, root, stored.FirstRelease, stored.SecondRelease) {
+		for name, open := range map[string]func(*testing.T, string) *idem.Guard{"Open": stored.Open, "OpenShared": stored.OpenShared} {
+			t.Run(release+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				dir := "testdata/" + release + "/"
+				db := stored.Unpack(t, dir+"shared.db")
+				require.True(t, engine.HasSharedLog(db))
+				stored.Shared().Verify(t, open(t, db), dir+"shared.json")
+			})
+		}
+	}
 }
 
 // buildIdemctl returns the path of the working tree's program.
@@ -82,7 +98,11 @@ func TestCLI(t *testing.T) {
 			require.NoError(t, os.WriteFile(export, stored.Fixture(t, dir+"export.jsonl.gz"), 0o600))
 			imported := importInto(t, program, export)
 			imported.cases().Verify(t, nil, dir+"commands.json")
-			stored.Records().Verify(t, stored.Open(t, imported.db), dir+"records.json")
+			g := stored.Open(t, imported.db)
+			stored.Records().Verify(t, g, dir+"records.json")
+			if release != stored.SecondRelease {
+				stored.FileStore().Verify(t, g, dir+"file-store.json")
+			}
 		})
 	}
 }

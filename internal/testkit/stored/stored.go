@@ -3,7 +3,7 @@
 // tests/upgrade/record compiles this package against a release and runs every case twice: once to write a store,
 // and once more on that store to record the release's own answers. Tests run the cases on the same store and
 // require the same answers. Cases therefore use only API that every release has, or exclude earlier releases with
-// a build tag. After adding or changing a case, record every release again.
+// a build tag. After changing a case, record every release again; a new case counts only for releases recorded since.
 package stored
 
 import (
@@ -24,6 +24,9 @@ import (
 
 // FirstRelease has only file stores: no export, PostgreSQL, Redis or RPC.
 const FirstRelease = "eda1c37"
+
+// SecondRelease has no shared journals, and its exports have no buckets.
+const SecondRelease = "ad5e184"
 
 // Cases maps a name to calls that first write records and later meet them again. Cases run in the order of their names.
 type Cases map[string]func(*Run)
