@@ -1,6 +1,7 @@
 package idemhttp
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -59,24 +60,25 @@ func decompress(data []byte, codings []string, limit int64) ([]byte, error) {
 	case len(codings) > 1:
 		return nil, errors.New("the body has several content codings")
 	}
-	plain := boundedBuffer{limit: limit}
-	err := decode(&plain, codings[0], func(w io.Writer) error {
+	compressed := func(w io.Writer) error {
 		_, err := w.Write(data)
 		return err
-	})
-	return plain.data, err
+	}
+	size := boundedCounter{limit: limit} // a first pass applies the limit before anything is allocated
+	if err := decode(&size, codings[0], compressed); err != nil {
+		return nil, err
+	}
+	plain := bytes.NewBuffer(make([]byte, 0, size.n+bytes.MinRead))
+	err := decode(plain, codings[0], compressed)
+	return plain.Bytes(), err
 }
 
-type boundedBuffer struct {
-	data  []byte
-	limit int64
-}
+type boundedCounter struct{ n, limit int64 }
 
 // Write implements io.Writer.
-func (b *boundedBuffer) Write(p []byte) (int, error) {
-	if int64(len(b.data))+int64(len(p)) > b.limit {
+func (c *boundedCounter) Write(p []byte) (int, error) {
+	if c.n += int64(len(p)); c.n > c.limit {
 		return 0, errBodyTooLarge
 	}
-	b.data = append(b.data, p...)
 	return len(p), nil
 }

@@ -1,9 +1,9 @@
 package idemhttp
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"net/url"
 	"slices"
@@ -72,26 +72,25 @@ func (m *middleware) parse(ctx context.Context, body *spooled, f func([]byte)) e
 // appendJSON makes a part of each top-level member, named "/name". It returns nil for text that is
 // not JSON without ambiguities.
 func appendJSON(parts idem.Parts, data []byte, nameOf func(prefix, name string) string) idem.Parts {
-	members, isObject, err := canonjson.Members(data)
-	if err != nil {
-		return nil
-	}
-	if !isObject {
+	if !canonjson.IsObject(data) {
 		whole, err := canonjson.Canonicalize(data)
 		if err != nil {
 			return nil
 		}
 		return append(parts, idem.Part{Name: "body", Data: whole})
 	}
+	members, others, err := canonjson.Split(data, maxAlone)
+	if err != nil {
+		return nil
+	}
 	if len(members) == 0 {
 		return append(parts, idem.Part{Name: "body", Data: []byte("{}")})
 	}
-	alone := min(len(members), maxAlone)
-	for _, m := range members[:alone] {
+	for _, m := range members {
 		parts = append(parts, idem.Part{Name: nameOf("/", m.Name), Data: m.Value})
 	}
-	if rest := members[alone:]; len(rest) > 0 {
-		parts = append(parts, idem.Part{Name: otherMembers, Data: canonjson.Pack(rest)})
+	if len(others) > 0 {
+		parts = append(parts, idem.Part{Name: otherMembers, Data: others})
 	}
 	return parts
 }
@@ -100,8 +99,9 @@ func appendJSON(parts idem.Parts, data []byte, nameOf func(prefix, name string) 
 // names means nothing, that of the values of one name may. It returns nil for what
 // does not parse.
 func appendFields(parts idem.Parts, data []byte) idem.Parts {
-	fields, err := url.ParseQuery(string(data))
-	if err != nil || len(data) > 0 && !isForm(string(data)) {
+	text := string(data)
+	fields, err := url.ParseQuery(text)
+	if err != nil || text != "" && !isForm(text) {
 		return nil
 	}
 	packed := make(map[string][]byte, len(fields))
@@ -141,11 +141,16 @@ func appendNamed(parts idem.Parts, prefix string, held map[string][]byte) idem.P
 		parts = append(parts, idem.Part{Name: partName(prefix, name), Data: held[name]})
 	}
 	if rest := names[alone:]; len(rest) > 0 {
-		var b bytes.Buffer
+		size := 0
 		for _, name := range rest {
-			b.Write(reqheader.Pack([]string{name, string(held[name])}))
+			size += 1 + 2*binary.MaxVarintLen32 + len(name) + len(held[name])
 		}
-		parts = append(parts, idem.Part{Name: "other " + strings.TrimSpace(prefix) + "s", Data: b.Bytes()})
+		b := make([]byte, 0, size)
+		for _, name := range rest { // as reqheader.Pack encodes the pair, without copying it first
+			b = appendText(append(b, 2), name)
+			b = append(binary.AppendUvarint(b, uint64(len(held[name]))), held[name]...)
+		}
+		parts = append(parts, idem.Part{Name: "other " + strings.TrimSpace(prefix) + "s", Data: b})
 	}
 	return parts
 }

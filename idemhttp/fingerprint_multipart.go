@@ -12,6 +12,7 @@ import (
 	"net/http"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/protocol/payload"
 	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
 
@@ -54,7 +55,8 @@ func readMultipart(body *spooled, boundary string) (held map[string][]byte, orde
 			return held, order, checkDelimiters(body, boundary, len(order))
 		case source.err != nil:
 			return nil, nil, fmt.Errorf("%w: %w", errSpool, source.err)
-		case err != nil, len(order) == maxMultiparts:
+		case err != nil, len(order) == maxMultiparts,
+			payload.TooManyParameters(p, "Content-Disposition"), payload.TooManyParameters(p, "Content-Type"):
 			return nil, nil, errNotMultipart
 		}
 		name := p.FormName()

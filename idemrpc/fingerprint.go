@@ -27,6 +27,7 @@ const (
 	otherFields      = "other fields"
 	// maxAnyDepth bounds how deep an Any is looked into: each level copies what is below it. Deeper ones count as bytes.
 	maxAnyDepth = 4
+	lengthBytes = 8
 )
 
 // Parts splits a message for idem.Do, so that a mismatch names the field that differs: "field amount", or "field
@@ -130,7 +131,6 @@ func appendFields(b []byte, fields []field, depth int) []byte {
 
 // appendSized appends what write appends, behind its length.
 func appendSized(b []byte, write func([]byte) []byte) []byte {
-	const lengthBytes = 8
 	start := len(b) + lengthBytes
 	b = write(append(b, make([]byte, lengthBytes)...))
 	binary.BigEndian.PutUint64(b[start-lengthBytes:], uint64(len(b)-start))
@@ -141,6 +141,7 @@ func appendValue(b []byte, desc protoreflect.FieldDescriptor, value protoreflect
 	switch {
 	case desc.IsList():
 		list := value.List()
+		b = slices.Grow(b, list.Len()*(lengthBytes+1))
 		for i := range list.Len() {
 			b = appendSized(b, func(b []byte) []byte { return appendSingle(b, desc, list.Get(i), depth) })
 		}
@@ -221,17 +222,28 @@ func appendMessage(b []byte, m protoreflect.Message, depth int) []byte {
 // appendUnknown appends fields that are not known in the order of their bytes. One of them may be a map, which a client
 // writes in another order each time; the order of a list that the program does not know cannot matter to it.
 func appendUnknown(b []byte, unknown protoreflect.RawFields) []byte {
-	var fields [][]byte
-	for len(unknown) > 0 {
-		_, _, n := protowire.ConsumeField(unknown)
+	// A field may be only two bytes long, so each is represented by offsets. A message is smaller than 2 GiB.
+	type span struct{ from, to uint32 }
+	next := func(from uint32) uint32 {
+		_, _, n := protowire.ConsumeField(unknown[from:])
 		if n < 0 { // protobuf has parsed them before
-			n = len(unknown)
+			return uint32(len(unknown))
 		}
-		fields, unknown = append(fields, unknown[:n]), unknown[n:]
+		return from + uint32(n)
 	}
-	slices.SortFunc(fields, bytes.Compare)
-	for _, field := range fields {
-		b = append(b, field...)
+	count := 0
+	for at := uint32(0); int(at) < len(unknown); at = next(at) {
+		count++
+	}
+	fields, at := make([]span, count), uint32(0)
+	for i := range fields {
+		fields[i] = span{at, next(at)}
+		at = fields[i].to
+	}
+	slices.SortFunc(fields, func(x, y span) int { return bytes.Compare(unknown[x.from:x.to], unknown[y.from:y.to]) })
+	b = slices.Grow(b, len(unknown))
+	for _, f := range fields {
+		b = append(b, unknown[f.from:f.to]...)
 	}
 	return b
 }

@@ -30,12 +30,13 @@
 // Nesting is limited by [MaxDepth] and the size of exponents by [MaxExponent].
 // No number is ever expanded to more than 21 digits beyond those it was written
 // with. Time is linear in the input apart from ordering names and, for objects
-// out of order, one copy per level of nesting.
+// out of order, one copy per level of nesting. Memory is linear in the input too.
 package canonjson
 
 import (
-	"encoding/binary"
 	"errors"
+	"math"
+	"slices"
 )
 
 const (
@@ -89,8 +90,11 @@ type Member struct {
 // concurrent use.
 //
 // The canonical form is itself valid JSON and its own canonical form.
-func Canonicalize(data []byte) ([]byte, error) {
-	p := newParser(data)
+func Canonicalize(data []byte) ([]byte, error) { return Append(nil, data) }
+
+// Append appends the canonical form of data to dst. It returns nil with an error.
+func Append(dst, data []byte) ([]byte, error) {
+	p := newParser(dst, data)
 	if err := p.value(); err != nil {
 		return nil, err
 	}
@@ -107,34 +111,50 @@ func Canonicalize(data []byte) ([]byte, error) {
 //
 // The values share one block of memory that belongs to the caller.
 func Members(data []byte) (members []Member, ok bool, err error) {
-	p := newParser(data)
-	p.space()
-	if p.peek() != '{' {
+	if !IsObject(data) {
 		_, err := Canonicalize(data)
 		return nil, false, err
 	}
-	if err := p.collect(); err != nil {
-		return nil, false, err
-	}
-	if err := p.end(); err != nil {
-		return nil, false, err
-	}
-	members = make([]Member, len(p.members))
-	for i, m := range p.members {
-		// The capacity is cut so that an append cannot run into the next value.
-		members[i] = Member{Name: string(m.name), Value: p.out[m.value:m.end:m.end]}
-	}
-	return members, true, nil
+	members, _, err = Split(data, math.MaxInt)
+	return members, err == nil, err
 }
 
-// Pack writes members one after the other so that no other list of members gives
-// the same bytes.
-func Pack(members []Member) []byte {
-	var b []byte
-	for _, m := range members {
-		b = binary.BigEndian.AppendUint32(b, uint32(len(m.Name)))
-		b = binary.BigEndian.AppendUint32(b, uint32(len(m.Value)))
-		b = append(append(b, m.Name...), m.Value...)
+// IsObject reports whether data begins like a JSON object.
+func IsObject(data []byte) bool {
+	p := parser{in: data}
+	p.space()
+	return p.peek() == '{'
+}
+
+// Split returns the first n of the [Members] of an object, and the [Pack] of the others, for which it
+// allocates no Member. Any other JSON value is an error.
+func Split(data []byte, n int) (first []Member, others []byte, err error) {
+	p := newParser(nil, data)
+	if p.space(); p.peek() != '{' {
+		return nil, nil, p.fail(ErrSyntax)
 	}
-	return b
+	if err := p.collect(); err != nil {
+		return nil, nil, err
+	}
+	if err := p.end(); err != nil {
+		return nil, nil, err
+	}
+	first = make([]Member, min(n, len(p.members)))
+	size := 0
+	for _, m := range p.members[len(first):] {
+		size += headerSize + m.end - m.start - len(`"":`)
+	}
+	others = slices.Grow(others, size)
+	name := make([]byte, 0, 64)
+	for i, m := range p.members {
+		// The capacity is cut so that an append cannot run into the next value.
+		var rest []byte
+		name, rest = appendUnquoted(name[:0], p.out[m.start:m.end:m.end])
+		if value := rest[len(":"):]; i < len(first) {
+			first[i] = Member{Name: string(name), Value: value}
+		} else {
+			others = appendMember(others, string(name), value)
+		}
+	}
+	return first, others, nil
 }

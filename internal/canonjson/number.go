@@ -2,6 +2,7 @@ package canonjson
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 )
 
@@ -44,6 +45,10 @@ func (p *parser) number() error {
 		p.out = append(p.out, '-')
 	}
 	p.out = appendDecimal(p.out, significant, point)
+	if rest := len(p.in) - p.pos; rest > cap(p.out)-len(p.out) {
+		// Only numbers grow, and none more than "1e20,". Make room for all of them in one step.
+		p.out = slices.Grow(p.out, (rest/len("1e20,")+1)*len("100000000000000000000,"))
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package canonjson
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 )
@@ -15,25 +16,22 @@ type parser struct {
 	// members is a stack: those of the innermost open object are on top.
 	members []member
 
-	// unescaped holds the strings that had escapes. It only grows, so that the
-	// names in members stay valid.
-	unescaped []byte
-
-	scratch []byte // reorder
-	digits  []byte // number
+	unescaped []byte // the last string that had escapes
+	scratch   []byte // reorder
+	digits    []byte // number
 }
 
-// member is a member of an open object, as offsets because out still moves.
+// member is a member of an open object, as offsets because out still moves. It is small because an object
+// can have one for every five bytes of input.
 type member struct {
-	name  []byte // unescaped; part of in or of parser.unescaped
-	at    int    // of the name in in
-	start int    // of the name in out
-	value int    // of the value in out
-	end   int    // of the value's end in out
+	at    int // of the name in in
+	start int // of the name in out
+	end   int // of the value's end in out
 }
 
-func newParser(data []byte) *parser {
-	return &parser{in: data, out: make([]byte, 0, len(data)), members: make([]member, 0, 8)}
+// newParser returns a parser that appends to out.
+func newParser(out, data []byte) *parser {
+	return &parser{in: data, out: slices.Grow(out, len(data)), members: make([]member, 0, 8)}
 }
 
 func (p *parser) fail(err error) error {
@@ -175,26 +173,33 @@ func (p *parser) collect() error {
 		if err != nil {
 			return err
 		}
-		p.members = append(p.members, m)
+		p.push(m)
 	}
+}
+
+// push grows a large stack once, to the most that the input can need: repeated growth would allocate five times as much.
+func (p *parser) push(m member) {
+	const large, shortest = 1 << 12, len(`"":0,`)
+	if n := len(p.members); n >= large && n == cap(p.members) {
+		rest := p.in[p.pos:]
+		p.members = slices.Grow(p.members, min(bytes.Count(rest, []byte(":")), len(rest)/shortest)+MaxDepth)
+	}
+	p.members = append(p.members, m)
 }
 
 func (p *parser) member() (member, error) {
 	p.space()
 	m := member{at: p.pos, start: len(p.out)}
-	var err error
-	if m.name, err = p.unquote(); err != nil {
+	if err := p.text(); err != nil {
 		return m, err
 	}
-	p.out = appendQuoted(p.out, m.name)
 	p.space()
 	if p.peek() != ':' {
 		return m, p.fail(ErrSyntax)
 	}
 	p.pos++
 	p.out = append(p.out, ':')
-	m.value = len(p.out)
-	err = p.value()
+	err := p.value()
 	m.end = len(p.out)
 	return m, err
 }
@@ -202,9 +207,10 @@ func (p *parser) member() (member, error) {
 // sort finds duplicates as well: they end up next to each other, which needs no
 // set of names.
 func (p *parser) sort(members []member) error {
-	slices.SortFunc(members, func(a, b member) int { return compareUTF16(a.name, b.name) })
+	byName := func(a, b member) int { return compareUTF16(p.out[a.start:], p.out[b.start:]) }
+	slices.SortFunc(members, byName)
 	for i := 1; i < len(members); i++ {
-		if a, b := members[i-1], members[i]; string(a.name) == string(b.name) {
+		if a, b := members[i-1], members[i]; byName(a, b) == 0 {
 			return p.failAt(max(a.at, b.at), ErrDuplicateMember)
 		}
 	}

@@ -56,12 +56,12 @@ func TestMembersMatchCanonicalize(t *testing.T) {
 func TestCompareUTF16(t *testing.T) {
 	t.Parallel()
 	// Characters at the borders where UTF-8 and UTF-16 order differ.
-	char := rapid.SampledFrom([]rune("\x00az\x7f\u0080\u07ff\u0800\ud7ff\ue000\uefff\uf000\ufb33\uffff\U00010000\U0001f600\U0010ffff"))
+	char := rapid.SampledFrom([]rune("\x00\b\t\n\f\r\x1f\"\\az\x7f\u0080\u07ff\u0800\ud7ff\ue000\uefff\uf000\ufb33\uffff\U00010000\U0001f600\U0010ffff"))
 	text := rapid.OneOf(rapid.StringOfN(char, 0, 4, -1), rapid.String())
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := text.Draw(t, "a"), text.Draw(t, "b")
 		want := slices.Compare(utf16.Encode([]rune(a)), utf16.Encode([]rune(b)))
-		got := compareUTF16([]byte(a), []byte(b))
+		got := compareUTF16(appendQuoted(nil, []byte(a)), appendQuoted(nil, []byte(b)))
 		require.Equal(t, want, max(-1, min(1, got)))
 	})
 }

@@ -2,7 +2,9 @@ package canonjson
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
+	"strings"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -51,12 +53,12 @@ func (p *parser) unquote() ([]byte, error) {
 }
 
 func (p *parser) unescape(end int) ([]byte, error) {
-	start := len(p.unescaped)
+	p.unescaped = slices.Grow(p.unescaped[:0], end-p.pos)
 	for {
 		i := bytes.IndexByte(p.in[p.pos:end], '\\')
 		if i < 0 {
 			p.unescaped = append(p.unescaped, p.in[p.pos:end]...)
-			return p.unescaped[start:], nil
+			return p.unescaped, nil
 		}
 		p.unescaped = append(p.unescaped, p.in[p.pos:p.pos+i]...)
 		p.pos += i
@@ -152,16 +154,45 @@ func appendQuoted(dst, s []byte) []byte {
 	return append(dst, '"')
 }
 
-// compareUTF16 orders valid UTF-8 by its UTF-16 code units, without converting
-// it. The byte order of UTF-8 is that of code points; UTF-16 differs only in
+// nextByte decodes the first byte of s, which lies within a string that appendQuoted wrote, and returns
+// the size of its encoding. The size is 0 at the closing quote.
+func nextByte(s []byte) (c byte, size int) {
+	switch {
+	case s[0] == '"':
+		return 0, 0
+	case s[0] != '\\':
+		return s[0], 1
+	case s[1] == 'u':
+		r, _ := codeUnit(s)
+		return byte(r), 6
+	}
+	return "\"\\\b\t\n\f\r"[strings.IndexByte(`"\btnfr`, s[1])], 2
+}
+
+// appendUnquoted decodes the string that appendQuoted wrote at the start of s, and returns what follows it.
+func appendUnquoted(dst, s []byte) (text, rest []byte) {
+	for s = s[1:]; s[0] != '"'; {
+		c, size := nextByte(s)
+		dst, s = append(dst, c), s[size:]
+	}
+	return dst, s[1:]
+}
+
+// compareUTF16 orders the strings that appendQuoted wrote at the start of a and b by their UTF-16 code units, without
+// converting them. The byte order of UTF-8 is that of code points; UTF-16 differs only in
 // that U+10000 and up, written with surrogates, come before U+E000 to U+FFFF.
 func compareUTF16(a, b []byte) int {
-	for i := range min(len(a), len(b)) {
-		if a[i] != b[i] {
-			return int(utf16Weight(a[i])) - int(utf16Weight(b[i]))
+	for i := 1; ; {
+		x, xSize := nextByte(a[i:])
+		y, ySize := nextByte(b[i:])
+		switch {
+		case xSize == 0 || ySize == 0:
+			return xSize - ySize
+		case x != y:
+			return int(utf16Weight(x)) - int(utf16Weight(y))
 		}
+		i += xSize
 	}
-	return len(a) - len(b)
 }
 
 // utf16Weight moves 0xEE and 0xEF, which only ever start U+E000 to U+FFFF,

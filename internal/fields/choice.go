@@ -1,7 +1,6 @@
 package fields
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -25,52 +24,83 @@ func (c Choice) None() bool { return c.Limited && len(c.Only) == 0 }
 // Select returns the canonical encoding of what is selected under each name in f, sorted by name. The order of
 // fields matters only among those of one name. The text of f itself has the empty name.
 func (c Choice) Select(f *Field) ([]canonjson.Member, error) {
+	packed, err := c.appendSelected(nil, f)
+	if err != nil {
+		return nil, err
+	}
+	return canonjson.Unpack(packed), nil
+}
+
+// appendSelected packs the result of Select in place, so that a value is not copied once for each level above it.
+func (c Choice) appendSelected(b []byte, f *Field) (_ []byte, err error) {
 	if err := f.expand(); err != nil {
 		return nil, err
 	}
-	named := make(map[string][]canonjson.Member)
+	children := make([]*Field, 0, len(f.Fields)+1)
 	if !f.isContainer() && len(f.Value) > 0 && !c.Limited {
-		named[""] = []canonjson.Member{{Name: "text", Value: f.canonical()}}
+		children = append(children, f) // its text
+	}
+	name := func(child *Field) string {
+		if child == f {
+			return ""
+		}
+		return child.Name
 	}
 	for i := range f.Fields {
-		child := &f.Fields[i]
-		value, err := c.within(child.Name, f.isJSON('['), child.isJSON('[')).encode(child)
-		if err != nil {
-			return nil, err
+		children = append(children, &f.Fields[i])
+	}
+	slices.SortStableFunc(children, func(a, b *Field) int { return strings.Compare(name(a), name(b)) })
+	for len(children) > 0 {
+		start, group := len(b), name(children[0])
+		b = canonjson.BeginMember(b, group)
+		empty := len(b)
+		for ; len(children) > 0 && name(children[0]) == group; children = children[1:] {
+			if child := children[0]; child == f {
+				b = f.appendValue(b, "text")
+			} else if b, err = c.within(group, f.isJSON('['), child.isJSON('[')).appendField(b, child); err != nil {
+				return nil, err
+			}
 		}
-		if value.Name != "" {
-			named[child.Name] = append(named[child.Name], value)
+		if len(b) == empty {
+			b = b[:start]
+		} else {
+			b = canonjson.EndMember(b, start)
 		}
 	}
-	members := make([]canonjson.Member, 0, len(named))
-	for _, name := range slices.Sorted(maps.Keys(named)) {
-		members = append(members, canonjson.Member{Name: name, Value: canonjson.Pack(named[name])})
-	}
-	return members, nil
+	return b, nil
 }
 
-// encode returns what is selected of f, named by its encoding, or the zero value if nothing is.
-func (c Choice) encode(f *Field) (canonjson.Member, error) {
+// appendField packs what is selected of f, if anything is, as a member named by its encoding.
+func (c Choice) appendField(b []byte, f *Field) ([]byte, error) {
 	switch {
 	case c.None():
-		return canonjson.Member{}, nil
+		return b, nil
 	case c.All() && f.read != nil:
-		return canonjson.Member{Name: "json", Value: f.canonical()}, nil
+		return f.appendValue(b, "json"), nil
 	}
-	members, err := c.Select(f)
-	if len(members) == 0 && !c.All() { // a retry may add an object that holds only ignored fields
-		return canonjson.Member{}, err
+	start := len(b)
+	b = canonjson.BeginMember(b, "fields")
+	empty := len(b)
+	b, err := c.appendSelected(b, f)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(b) == empty && !c.All(): // a retry may add an object that holds only ignored fields
+		return b[:start], nil
 	}
-	return canonjson.Member{Name: "fields", Value: canonjson.Pack(members)}, err
+	return canonjson.EndMember(b, start), nil
 }
 
-func (f *Field) canonical() []byte {
+// appendValue packs the value of f, in canonical form if it has one.
+func (f *Field) appendValue(b []byte, encoding string) []byte {
+	start := len(b)
+	b = canonjson.BeginMember(b, encoding)
 	if f.read != nil {
-		if value, err := canonjson.Canonicalize(f.Value); err == nil {
-			return value
+		if canonical, err := canonjson.Append(b, f.Value); err == nil {
+			return canonjson.EndMember(canonical, start)
 		}
 	}
-	return f.Value
+	return canonjson.EndMember(append(b, f.Value...), start)
 }
 
 // within returns the choice for the named child. An element of an array inherits the paths that have no index,

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -43,46 +44,59 @@ func (f *Field) isJSON(opening byte) bool { return f.read != nil && f.Value[0] =
 
 func (f *Field) isContainer() bool { return f.isJSON('{') || f.isJSON('[') }
 
-// length decodes a JSON value to its size, to avoid a copy.
-type length int64
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (n *length) UnmarshalJSON(data []byte) error {
-	*n = length(len(data))
-	return nil
-}
-
-// expand fills in the Fields of a JSON object or array.
+// expand fills in the Fields of a JSON object or array. It counts them before it allocates any, and copies no value.
 func (f *Field) expand() error {
 	if !f.isContainer() || f.Fields != nil {
 		return nil
 	}
-	d := json.NewDecoder(bytes.NewReader(f.Value))
-	if _, err := d.Token(); err != nil {
-		return err
+	n := 0
+	for range items(f.Value) {
+		n++
 	}
-	var all []Field
-	for d.More() {
-		if *f.read++; *f.read > MaxFields {
-			return ErrTooMany
-		}
-		name := strconv.Itoa(len(all))
-		if f.isJSON('{') {
-			token, err := d.Token()
-			if err != nil {
-				return err
-			}
-			name, _ = token.(string)
-		}
-		var n length
-		if err := d.Decode(&n); err != nil {
+	if *f.read += n; n > 0 && *f.read > MaxFields {
+		return ErrTooMany
+	}
+	all := make([]Field, 0, n)
+	for quoted, value := range items(f.Value) {
+		child := Field{Value: value, read: f.read}
+		if quoted == nil {
+			child.Name = strconv.Itoa(len(all))
+		} else if err := json.Unmarshal(quoted, &child.Name); err != nil {
 			return err
 		}
-		end := d.InputOffset()
-		all = append(all, Field{Name: name, Value: f.Value[end-int64(n) : end], read: f.read})
+		all = append(all, child)
 	}
 	f.Fields = all
 	return nil
+}
+
+// items yields the quoted names and the values of a valid JSON object, or nil and the elements of an array.
+func items(container []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(name, value []byte) bool) {
+		var name []byte
+		start, depth, quoted := 1, 0, false
+		for i := 1; i < len(container); i++ {
+			switch c := container[i]; {
+			case c == '\\':
+				i++
+			case c == '"':
+				quoted = !quoted
+			case quoted:
+			case c == '{' || c == '[':
+				depth++
+			case depth > 0 && (c == '}' || c == ']'):
+				depth--
+			case depth > 0:
+			case c == ':':
+				name, start = container[start:i], i+1
+			case c == ',' || c == '}' || c == ']':
+				if value := bytes.TrimSpace(container[start:i]); len(value) == 0 || !yield(name, value) {
+					return
+				}
+				start = i + 1
+			}
+		}
+	}
 }
 
 // CheckPath returns an error for a path that is malformed or written in another syntax, and so would match nothing.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"mime/multipart"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/idembolt/idem/internal/fields"
@@ -39,11 +40,14 @@ func Parse(data []byte, boundary string) (*fields.Field, error) {
 // Form parses a URL-encoded form or query. Values are bytes in the sender's character set. Unlike url.ParseQuery, it
 // accepts a stray semicolon or percent sign, which must not cause an event to be lost.
 func Form(text string) (*fields.Field, error) {
-	doc := &fields.Field{}
-	for pair := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '&' }) {
-		if len(doc.Fields) == fields.MaxFields {
+	pairs, n := strings.FieldsFuncSeq(text, func(r rune) bool { return r == '&' }), 0
+	for range pairs {
+		if n++; n > fields.MaxFields {
 			return nil, fields.ErrTooMany
 		}
+	}
+	doc := &fields.Field{Fields: slices.Grow([]fields.Field(nil), n)}
+	for pair := range pairs {
 		name, value, _ := strings.Cut(pair, "=")
 		doc.Fields = append(doc.Fields, fields.Field{Name: unescape(name), Value: []byte(unescape(value))})
 	}
@@ -59,8 +63,15 @@ func unescape(s string) string {
 
 var errMultipart = errors.New("the multipart body is malformed")
 
+// TooManyParameters reports whether a header of a part must not be parsed. mime.ParseMediaType, which Part.FormName
+// calls, builds a map that is many times the size of the header.
+func TooManyParameters(part *multipart.Part, header string) bool {
+	return strings.Count(part.Header.Get(header), ";") > fields.MaxFields
+}
+
 func parseMultipart(data []byte, boundary string) (*fields.Field, error) {
 	doc, r := &fields.Field{}, multipart.NewReader(bytes.NewReader(data), boundary)
+	values := bytes.NewBuffer(make([]byte, 0, len(data)+bytes.MinRead)) // of all parts
 	for len(doc.Fields) <= fields.MaxFields {
 		part, err := r.NextPart()
 		if err == io.EOF { //nolint:errorlint // a wrapped EOF means a truncated body
@@ -69,11 +80,14 @@ func parseMultipart(data []byte, boundary string) (*fields.Field, error) {
 		if err != nil {
 			return nil, errMultipart
 		}
-		value, err := io.ReadAll(part)
-		if err != nil {
+		if TooManyParameters(part, "Content-Disposition") {
+			return nil, fields.ErrTooMany
+		}
+		start := values.Len()
+		if _, err := values.ReadFrom(part); err != nil {
 			return nil, errMultipart
 		}
-		f := fields.Field{Name: part.FormName(), Value: value}
+		f := fields.Field{Name: part.FormName(), Value: slices.Clip(values.Bytes()[start:])}
 		if name := part.FileName(); name != "" {
 			f.Fields = []fields.Field{{Name: "@filename", Value: []byte(name)}}
 		}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/idembolt/idem/internal/fields"
@@ -16,10 +18,15 @@ var errXML = errors.New("the XML is malformed")
 // parseXML returns the root element. Names lose their namespace, attributes are fields named "@name", and text is
 // trimmed. Entities declared in a DTD are never expanded: using one is an error.
 func parseXML(data []byte) (*fields.Field, error) {
-	d := xml.NewDecoder(bytes.NewReader(asUTF8(data)))
+	data = asUTF8(data)
+	d := xml.NewDecoder(bytes.NewReader(data))
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
 	open := []fields.Field{{}} // the document, then the unclosed elements
 	for count := 0; ; {
+		// The decoder allocates all attributes of an element before it returns any.
+		if count+fieldsInTag(data[d.InputOffset():]) > fields.MaxFields {
+			return nil, fields.ErrTooMany
+		}
 		token, err := d.Token()
 		top := &open[len(open)-1]
 		if errors.Is(err, io.EOF) && len(top.Fields) == 1 {
@@ -30,9 +37,7 @@ func parseXML(data []byte) (*fields.Field, error) {
 		}
 		switch t := token.(type) {
 		case xml.StartElement:
-			if count += 1 + len(t.Attr); count > fields.MaxFields {
-				return nil, fields.ErrTooMany
-			}
+			count += 1 + len(t.Attr)
 			if len(open) > fields.MaxDepth {
 				return nil, fmt.Errorf("the XML is nested more than %d levels deep", fields.MaxDepth)
 			}
@@ -48,8 +53,23 @@ func parseXML(data []byte) (*fields.Field, error) {
 	}
 }
 
+// fieldsInTag counts the element and the attributes of the start tag at the beginning of data, if there is one.
+func fieldsInTag(data []byte) int {
+	if len(data) < 2 || data[0] != '<' || strings.IndexByte("/?!", data[1]) >= 0 {
+		return 0
+	}
+	for n := 1; ; n++ {
+		i := bytes.IndexAny(data, `"'>`)
+		if i < 0 || data[i] == '>' {
+			return n
+		}
+		_, data, _ = bytes.Cut(data[i+1:], data[i:i+1])
+	}
+}
+
 func element(start xml.StartElement) fields.Field {
 	f := fields.Field{Name: start.Name.Local}
+	f.Fields = slices.Grow(f.Fields, len(start.Attr))
 	for _, a := range start.Attr {
 		f.Fields = append(f.Fields, fields.Field{Name: "@" + a.Name.Local, Value: []byte(a.Value)})
 	}
@@ -61,7 +81,7 @@ func asUTF8(data []byte) []byte {
 	if utf8.Valid(data) {
 		return data
 	}
-	wide := make([]byte, 0, len(data))
+	wide := make([]byte, 0, 2*len(data))
 	for _, b := range data {
 		wide = utf8.AppendRune(wide, rune(b))
 	}
