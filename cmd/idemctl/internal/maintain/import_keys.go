@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,8 +46,9 @@ func (k *keyFlags) given() bool { return k.Scope != "" || k.scopeHeader != "" }
 
 // check validates the flags and completes the options.
 func (k *keyFlags) check() (err error) {
+	isDefault := map[string]bool{"format": k.Format == keylist.Auto, "tz": strings.EqualFold(k.zone, "UTC"), "lower-uuids": !k.LowerUUIDs}
 	for _, name := range []string{"format", "column", "date-order", "tz", "retention", "status", "lower-uuids"} {
-		if k.set.Changed(name) && !k.given() {
+		if k.set.Changed(name) && !isDefault[name] && !k.given() {
 			return app.Usage("--%s requires --scope", name)
 		}
 	}
