@@ -40,7 +40,7 @@ var layout = map[string]string{
 	"report":   "admin app chart htmlreport idem outbox records render summary traffic",
 	"runonce":  "app chunks housekeeping idem items outfile procid records render revised runlog runner spelling",
 	"serve":    "admin app idem proxy render",
-	"records":  "admin app idem keyid kinds procid released render runlog spell spelling summary traffic",
+	"records":  "admin app idem keyid kinds procid released render runlog runner spell spelling summary traffic",
 	"runlog":   "admin chunks idem idemhttp kinds runner",
 	"app":      "admin capability engine housekeeping idem outfile render sleep spell spelling",
 

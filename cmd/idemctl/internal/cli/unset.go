@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 )
 
@@ -25,7 +24,7 @@ func mayBeEmpty(flag string) bool {
 // condition, so an empty value cannot stand for one that would have deleted less.
 func isIdleFilter(cmd *cobra.Command, flag string) bool {
 	is := func(name, value string) bool { return cmd.Flag(name).Value.String() == value }
-	return cmd.Name() == "purge" && (is("expired", "true") || is("state", admin.StateExpired) && flag != "--state") &&
+	return cmd.Name() == "purge" && (is("expired", "true") || is("state", "expired") && flag != "--state") &&
 		slices.Contains([]string{"--prefix", "--match", "--state", "--kind"}, flag)
 }
 

@@ -158,7 +158,7 @@ func (c *getCommand) printRunOutput(ctx context.Context, e *records.Entry) error
 	}
 	to := runner.NewPrinter(c.Out, c.Err)
 	err = runlog.PrintOutput(ctx, s, e.Key, &run, to)
-	runlog.WarnMerged(c.App, &run)
+	records.WarnMerged(c.App, &run)
 	switch {
 	case to.Err() != nil:
 		return to.Err()

@@ -189,7 +189,7 @@ func (r *onceRun) replay(res runner.Result, rec *idem.Record) runOutcome {
 		what = rec.Note
 	}
 	r.app.Note("idemctl: replayed %s (%s, exit %d)", render.Printable(r.key.String()), render.Printable(what), res.ExitCode)
-	runlog.WarnMerged(r.app, &res)
+	records.WarnMerged(r.app, &res)
 	if to.Err() != nil || err == nil && res.NotKept == 0 {
 		return o
 	}

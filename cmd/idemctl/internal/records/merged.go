@@ -1,4 +1,4 @@
-package runlog
+package records
 
 import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
