@@ -32,15 +32,18 @@ const (
 	stateServedUntil = 16
 )
 
-// age moves times of the state past the expiry of the recorded debounce window. A journal keeps its own times.
-func (f oldFile) age(offsets ...int) {
+// pastDebounce is an age at which the recorded debounce window has expired, but no result.
+const pastDebounce = 3 * time.Hour
+
+// age advances times of the state. A journal keeps its own times.
+func (f oldFile) age(by time.Duration, offsets ...int) {
 	file, err := bolt.Open(f.db, 0o600, nil)
 	require.NoError(f, err)
 	require.NoError(f, file.Update(func(tx *bolt.Tx) error {
 		meta := tx.Bucket([]byte("idem.meta"))
 		state := slices.Clone(meta.Get([]byte("state")))
 		for _, at := range offsets {
-			binary.BigEndian.PutUint64(state[at:], binary.BigEndian.Uint64(state[at:])+uint64((3*time.Hour).Microseconds()))
+			binary.BigEndian.PutUint64(state[at:], binary.BigEndian.Uint64(state[at:])+uint64(by.Microseconds()))
 		}
 		return meta.Put([]byte("state"), state)
 	}))
@@ -80,7 +83,7 @@ func eachOldFile(t *testing.T, program string, test func(oldFile)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := oldFile{t, idemctl{program, stored.Unpack(t, "testdata/"+name+".db")}}
-			f.age(stateTime, stateServedUntil)
+			f.age(pastDebounce, stateTime, stateServedUntil)
 			test(f)
 		})
 	}
@@ -132,7 +135,7 @@ func (f oldFile) withJanitor(open opener, use func(*idem.Guard)) {
 	rounds := make(chan error, 1)
 	f.with(open, func(g *idem.Guard) {
 		use(g)
-		for range 2 { // the first may have ended before use
+		for range 3 { // one may have ended before use, and one have begun
 			require.NoError(f, <-rounds)
 		}
 	}, idem.WithJanitor(idem.JanitorConfig{Interval: 10 * time.Millisecond, OnRound: func(_ int, err error) {
@@ -254,7 +257,7 @@ func TestOnlyWritesConvert(t *testing.T) {
 	})
 }
 
-// closedOldFile returns a store of format 2 and the key of a record that age expires.
+// closedOldFile returns a store of format 2 and the key of its debounce window.
 func closedOldFile(t *testing.T) (f oldFile, brief idem.Key) {
 	f = oldFile{t, idemctl{db: stored.Unpack(t, "testdata/ad5e184/closed.db")}}
 	return f, idem.Key{Scope: "alerts", ID: "disk"}
@@ -265,13 +268,39 @@ func TestGraceEndsWithoutConversion(t *testing.T) {
 	t.Parallel()
 	f, key := closedOldFile(t)
 	for _, want := range []error{nil, idem.ErrNotFound} {
-		f.age(stateTime)
+		f.age(pastDebounce, stateTime)
 		f.with(idem.Open, func(g *idem.Guard) {
 			_, err := g.Store().Get(t.Context(), key)
 			require.ErrorIs(t, err, want)
 		})
 		require.Equal(t, 2, f.content().format)
 	}
+}
+
+func TestSweepWaitsForConversion(t *testing.T) {
+	t.Parallel()
+	f, _ := closedOldFile(t)
+	f.age(24*time.Hour+10*time.Second, stateTime, stateServedUntil) // the large response has expired, its chunks have not
+	chunks := func(use func(*idem.Guard)) (n int) {
+		f.withJanitor(idem.Open, func(g *idem.Guard) {
+			_, err := idemhttp.New(g, func(*http.Request) (string, error) { return "shop", nil })
+			require.NoError(t, err)
+			use(g)
+		})
+		f.with(idem.Open, func(g *idem.Guard) {
+			for _, err := range g.Store().Scan(t.Context(), idem.Query{Prefix: idemhttp.ChunkKind + "/", OmitValues: true}) {
+				require.NoError(t, err)
+				n++
+			}
+		})
+		return n
+	}
+	require.NotZero(t, chunks(func(*idem.Guard) {}))
+	require.Equal(t, 2, f.content().format)
+	require.Zero(t, chunks(func(g *idem.Guard) {
+		_, err := do(g, idem.Key{Scope: "new", ID: "new"}, nil)
+		require.NoError(t, err)
+	}))
 }
 
 func TestCountsSurviveWithoutConversion(t *testing.T) {
@@ -291,7 +320,7 @@ func TestCountsSurviveWithoutConversion(t *testing.T) {
 func TestExpiryResumesAfterRejectedClaim(t *testing.T) {
 	t.Parallel()
 	f, _ := closedOldFile(t)
-	f.age(stateTime, stateServedUntil)
+	f.age(pastDebounce, stateTime, stateServedUntil)
 	f.with(idem.Open, func(g *idem.Guard) {
 		_, err := do(g, idem.Key{Scope: "new", ID: "new"}, nil)
 		require.ErrorIs(t, err, idem.ErrFull)
