@@ -12,10 +12,10 @@ import (
 
 func TestRecordShared(t *testing.T) {
 	stored.Create(t, release.db)
-	stored.Shared().Write(t, stored.OpenShared(t, release.db))
+	stored.Shared().Write(t, openShared(t, release.db))
 	die(t)
 }
 
 func TestRecordSharedAnswers(t *testing.T) {
-	stored.Shared().Record(t, stored.OpenShared(t, release.db), "shared.json")
+	stored.Shared().Record(t, openShared(t, release.db), "shared.json")
 }

@@ -54,7 +54,7 @@ func TestLibrary(t *testing.T) {
 func TestSharedJournal(t *testing.T) {
 	t.Parallel()
 	for _, release := range stored.Releases(t, root, stored.FirstRelease, stored.SecondRelease) {
-		for name, open := range map[string]func(*testing.T, string) *idem.Guard{"Open": stored.Open, "OpenShared": stored.OpenShared} {
+		for name, open := range map[string]func(*testing.T, string) *idem.Guard{"Open": stored.Open, "OpenShared": openShared} {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				dir := "testdata/" + release + "/"

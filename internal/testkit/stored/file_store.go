@@ -17,6 +17,9 @@ func FileStore() Cases {
 	return Cases{"bucket": bucket, "inbox": messages, "outbox": events, "running": running, "running-lock": heldLock}
 }
 
+// Shared returns the cases for a shared journal: enough writes to begin one, and too few to fill it.
+func Shared() Cases { return Join(sinceThirdRelease(), Cases{"steps": steps, "running": running}) }
+
 // lease is short because a replay may have to wait until it expires.
 const lease = 2 * time.Second
 

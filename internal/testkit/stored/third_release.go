@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -18,17 +17,6 @@ import (
 
 // SinceThirdRelease reports whether the code under test has what 92833ef added.
 const SinceThirdRelease = true
-
-// OpenShared opens a shared file until the test ends.
-func OpenShared(t *testing.T, path string) *idem.Guard {
-	g, err := idem.OpenShared(path, Options()...)
-	Check(t, err)
-	t.Cleanup(func() { Check(t, g.Close()) })
-	return g
-}
-
-// Shared returns the cases for a shared journal: enough writes to begin one, and too few to fill it.
-func Shared() Cases { return Join(sinceThirdRelease(), Cases{"steps": steps, "running": running}) }
 
 func sinceThirdRelease() Cases {
 	const (
