@@ -84,8 +84,9 @@ func TestRedisSentinel(t *testing.T) {
 
 func TestRedisCluster(t *testing.T) {
 	dir, port, bus := dbserver.TempDir(t), needs.Port(t), needs.Port(t)
-	writeFile(t, dir, "nodes.conf", fmt.Appendf(nil, "%s 127.0.0.1:%s@%s myself,master - 0 0 1 connected 0-16383\n", strings.Repeat("a", 40), port, bus))
-	node := redisWith(t, dir, fmt.Sprintf("%sport %s\ncluster-enabled yes\ncluster-port %s", protected, port, bus))
+	node := redisWith(t, dir, fmt.Sprintf("%sport %s\ncluster-enabled yes\ncluster-port %s\ncluster-announce-ip 127.0.0.1", protected, port, bus))
+	out, err := dbserver.RedisProgram("cli", "-e", "-p", port, "-a", password, "CLUSTER", "ADDSLOTSRANGE", "0", "16383").CombinedOutput()
+	require.NoError(t, err, "%s", out)
 	require.Eventually(t, func() bool { return strings.Contains(node.Log(), "Cluster state changed: ok") }, time.Minute, 10*time.Millisecond)
 	runsOnce(t, fmt.Sprintf("redis://:%s@127.0.0.1:%s", password, port))
 }
