@@ -103,10 +103,3 @@ func TestAdminAPI(t *testing.T) {
 		return load(t, string(text)).missingFrom(load(t, edit(string(text))))
 	})
 }
-
-func TestConflicts(t *testing.T) {
-	known := []conflict{{"v1: mode", "Mode"}}
-	require.Equal(t, []string{"v2: mode", "v1: modes"}, judge([]string{"v1: mode", "v2: mode", "v1: modes"}, known, "## Mode\n"))
-	require.Equal(t, []string{`docs/upgrading.md has no heading "Mode"`}, judge([]string{"v1: mode"}, known, ""))
-	require.Equal(t, []string{`conflicts.go: "Mode" does not occur`}, judge(nil, known, "## Mode\n"))
-}

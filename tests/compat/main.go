@@ -1,8 +1,12 @@
-// Command compat reports what the working tree lacks compared with each commit in .ci/releases. Run it with .ci/compat.
+// Command compat reports how the working tree differs from the commits in .ci/releases. Run it with .ci/compat.
 //
-// It builds and runs the releases themselves, so there are no expected results to update. Go APIs are compared with apidiff.
-// Everything else is reduced to facts, one line each, and every fact about a release must also hold for the working tree.
-// Help and error texts are not compared.
+// It builds and runs the releases themselves, so there are no expected results to update. It makes three comparisons:
+//
+//   - Go APIs, with apidiff.
+//   - Facts, one line each, about flags, routes, exit codes and JSON. Every fact about a release must hold for the working tree.
+//   - Behaviour. The release's black-box tests, Examples, example programs and CLI scripts must pass with the working tree's product.
+//
+// Text for people is not compared. Every other difference fails, unless accepted.txt lists it.
 package main
 
 import (
@@ -12,25 +16,39 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 2 {
-		log.Fatal("usage: .ci/compat")
+	if len(os.Args) < 2 {
+		log.Fatal("usage: .ci/compat [COMMIT...]")
 	}
-	if err := check(os.Args[1]); err != nil {
+	if err := check(os.Args[1], os.Args[2:]); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func check(root string) error {
-	releases, err := os.ReadFile(filepath.Join(root, ".ci/releases"))
-	if err != nil {
-		return err
+func check(root string, commits []string) error {
+	files := make(map[string]string)
+	for _, name := range []string{".ci/releases", "docs/upgrading.md", acceptedFile} {
+		text, err := os.ReadFile(filepath.Join(root, name))
+		if err != nil {
+			return err
+		}
+		files[name] = string(text)
 	}
-	guide, err := os.ReadFile(filepath.Join(root, "docs/upgrading.md"))
+	releases := strings.Fields(files[".ci/releases"])
+	if len(commits) == 0 {
+		commits = releases
+	}
+	for _, commit := range commits {
+		if !slices.Contains(releases, commit) {
+			return fmt.Errorf("%s is not in .ci/releases: choose from %s", commit, strings.Join(releases, ", "))
+		}
+	}
+	known, err := parseAccepted(files[acceptedFile], files["docs/upgrading.md"], releases)
 	if err != nil {
 		return err
 	}
@@ -38,21 +56,37 @@ func check(root string) error {
 	if err != nil {
 		return fmt.Errorf("working tree: %w", err)
 	}
-	var breaks []string
-	for commit := range strings.FieldsSeq(string(releases)) {
-		released, err := inspectRelease(root, commit)
+	problems := current.failedSteps
+	for _, commit := range commits {
+		found, err := compare(root, commit, current)
 		if err != nil {
 			return fmt.Errorf("release %s: %w", commit, err)
 		}
-		fmt.Printf("%s: compared %d packages and %d facts\n", commit, len(released.api), len(released.facts))
-		for _, change := range append(released.api.brokenBy(current.api), released.facts.missingFrom(current.facts)...) {
-			breaks = append(breaks, commit+": "+change)
-		}
+		problems = append(problems, judge(commit, found, known)...)
 	}
-	if problems := append(judge(breaks, conflicts, string(guide)), current.failedSteps...); len(problems) > 0 {
-		return fmt.Errorf("%s\n\nRestore what the release offered, as a deprecated form if necessary", strings.Join(problems, "\n"))
+	if len(problems) > 0 {
+		return fmt.Errorf("%s\n\nRestore what the release did, as a deprecated form if necessary. If its result was wrong, add a line to %s",
+			strings.Join(problems, "\n"), acceptedFile)
 	}
 	return nil
+}
+
+// compare returns how the working tree differs from a release.
+func compare(root, commit string, current surface) (found []difference, err error) {
+	tree, err := unpackRelease(root, commit)
+	if err != nil {
+		return nil, err
+	}
+	released, err := inspect(tree)
+	if err != nil {
+		return nil, err
+	}
+	fmt.Printf("%s: compared %d packages and %d facts\n", commit, len(released.api), len(released.facts))
+	for _, change := range append(released.api.brokenBy(current.api), released.facts.missingFrom(current.facts)...) {
+		found = append(found, difference{name: change})
+	}
+	failed, err := runReleasedTests(root, commit, tree)
+	return append(found, failed...), err
 }
 
 // surface is what programs can depend on in one source tree.
@@ -72,14 +106,6 @@ func inspect(tree string) (s surface, err error) {
 	}
 	err = s.addCLI(tree)
 	return s, err
-}
-
-func inspectRelease(root, commit string) (surface, error) {
-	tree, err := unpackRelease(root, commit)
-	if err != nil {
-		return surface{}, err
-	}
-	return inspect(tree)
 }
 
 // unpackRelease keeps the release's source in the user's cache directory: Go reuses builds only if their path is the same.

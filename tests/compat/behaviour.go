@@ -1,0 +1,120 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// notBehaviour matches the directories of a release whose tests are about its repository, its tools or its fixtures.
+var notBehaviour = regexp.MustCompile(`(^|/)internal/|^(bench|docs|clients|tests/(compat|repo|upgrade))`)
+
+// notBlackBox names the tests that use only public names and yet cannot judge another version of the product.
+var notBlackBox = []string{
+	// They compare the release's documents or layout with the source.
+	"TestChosenTestsExist", "TestDocumentsNameTests", "TestLayout", "TestLinks", "TestOpenAPI", "TestPrometheusFiles",
+	// They wait for the exact words on a terminal.
+	"TestCtrlCAtTheQuestion", "TestDropAsks", "TestResetJournalAsks", "TestTopOnATerminal",
+}
+
+// runReleasedTests runs a release's black-box tests with the working tree's product, and returns those that fail.
+func runReleasedTests(root, commit, release string) (found []difference, err error) {
+	tree, err := os.MkdirTemp("", "compat")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(tree)) }()
+	if err := errors.Join(os.CopyFS(tree, os.DirFS(release)), os.Chmod(tree, 0o755)); err != nil {
+		return nil, err
+	}
+	tested, err := graft(tree, root)
+	if err != nil {
+		return nil, err
+	}
+	for _, module := range slices.Sorted(maps.Keys(tested)) {
+		args := []string{"test", "-json", "-short", "-vet=off", "-count=1", "-timeout=5m", "-skip=^(" + strings.Join(notBlackBox, "|") + ")$"}
+		var stderr bytes.Buffer
+		cmd := exec.Command("go", append(args, tested[module]...)...)
+		cmd.Dir, cmd.Env, cmd.Stderr = filepath.Join(tree, module), append(goEnv(), "RAPID_SEED=1"), &stderr
+		events, runErr := cmd.Output()
+		r, err := readResults(events)
+		if err != nil || r.passed == 0 {
+			return nil, fmt.Errorf("the tests of module %s did not run: %w\n%s", module, errors.Join(err, runErr), &stderr)
+		}
+		fmt.Printf("%s: module %s: %d tests passed, %d failed, %d skipped\n", commit, module, r.passed, r.failed, r.skipped)
+		found = append(found, r.differences...)
+	}
+	return found, nil
+}
+
+type results struct {
+	passed, failed, skipped int
+	differences             []difference
+}
+
+// scriptFailure matches a failed line of a testscript.
+var scriptFailure = regexp.MustCompile(`(?m)^\s*FAIL: \S+\.txtar(:\d+): (.*)$`)
+
+// readResults reads the output of go test -json. A package that does not compile or finish is an error and not a difference,
+// because accepting it would hide all of its tests.
+func readResults(events []byte) (r results, err error) {
+	type test struct{ pkg, name string }
+	output, running, explained := make(map[test]string), make(map[test]bool), make(map[test]bool)
+	for decoder := json.NewDecoder(bytes.NewReader(events)); decoder.More(); {
+		var e struct{ Action, Package, Test, Output string }
+		if err := decoder.Decode(&e); err != nil {
+			return r, err
+		}
+		t := test{path.Join(".", strings.TrimPrefix(e.Package, modulePath)), e.Test}
+		switch e.Action {
+		case "build-output":
+			err = errors.Join(err, errors.New(strings.TrimSpace(e.Output)))
+		case "output":
+			output[t] += e.Output
+		case "run":
+			running[t] = true
+		case "pass", "skip", "fail":
+			delete(running, t)
+		}
+		switch {
+		case e.Test == "":
+			if e.Action == "fail" && !explained[t] {
+				err = errors.Join(err, fmt.Errorf("%s failed outside its tests:\n%s", t.pkg, output[t]))
+			}
+		case e.Action == "pass", e.Action == "fail" && reworded(output[t]):
+			r.passed++
+		case e.Action == "skip":
+			r.skipped++
+		case e.Action == "fail" && !explained[t]:
+			r.failed++
+			lines := scriptFailure.FindAllStringSubmatch(output[t], -1)
+			for _, m := range lines {
+				r.differences = append(r.differences, difference{t.pkg + " " + t.name + m[1], "\t" + m[2]})
+			}
+			if lines == nil {
+				r.differences = append(r.differences, difference{t.pkg + " " + t.name, output[t]})
+			}
+		}
+		if e.Action == "fail" {
+			if strings.Contains(output[t], "\npanic: ") {
+				err = errors.Join(err, fmt.Errorf("%s %s ended its package:\n%s", t.pkg, t.name, output[t]))
+			}
+			for name := t.name; name != ""; explained[test{t.pkg, name}] = true {
+				name = name[:max(0, strings.LastIndex(name, "/"))]
+			}
+		}
+	}
+	for t := range running {
+		err = errors.Join(err, fmt.Errorf("%s %s did not finish:\n%s", t.pkg, t.name, output[t]))
+	}
+	return r, err
+}

@@ -1,0 +1,107 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A miniature of this project. Only some of its tests are black-box tests.
+var miniature = map[string]string{
+	"go.mod":          "module " + modulePath + "\ngo 1.25",
+	"internal/e/e.go": "package e; const Limit = 5",
+	"idem.go": `package idem; import "` + modulePath + `/internal/e"; const secret = 1
+		func Limit() int { return e.Limit }
+		func Message() string { return "the key is in use: 409" }`,
+	"export_test.go": "package idem; const Secret = secret",
+	"inside_test.go": `package idem; import "testing"; func TestInside(t *testing.T) { _ = secret }`,
+	"idem_test.go": `package idem_test
+		import ("fmt"; "testing"; "` + modulePath + `"; "` + modulePath + `/internal/e"; "` + modulePath + `/internal/kit")
+		func TestLimit(t *testing.T) { t.Run("default", func(t *testing.T) { kit.Same(t, 5, idem.Limit()) }) }
+		func TestExported(t *testing.T) { _ = idem.Secret }
+		func TestThroughKit(t *testing.T) { _ = kit.Limit() }
+		type fixture struct{}
+		func (fixture) limit() int { return e.Limit }
+		func TestThroughMethod(t *testing.T) { _ = fixture{}.limit() }
+		func Example() {
+			fmt.Println(idem.Message())
+			// Output: the key is in use: 409
+		}`,
+	"internal/kit/kit.go": `package kit; import ("testing"; "` + modulePath + `/internal/e")
+		func Limit() int { return e.Limit }
+		func Same(t *testing.T, a, b int) { if a != b { t.Fail() } }`,
+	"cmd/idemctl/main.go":      "package main; func main() {}",
+	"cmd/idemctl/main_test.go": "package main; var _ = main",
+}
+
+func writeMiniature(t *testing.T, edit func(string) string) string {
+	tree := t.TempDir()
+	for name, text := range miniature {
+		write(t, filepath.Join(tree, name), strings.ReplaceAll(edit(text), `"; "`, "\"\n\""))
+	}
+	return tree
+}
+
+func TestReleasedTests(t *testing.T) {
+	release := writeMiniature(t, strings.Clone)
+	testChanges(t, map[string]change{
+		"internals renamed": {[]string{"secret", "hidden", "e.Limit", "e.Max", "const Limit", "const Max"}, ""},
+		"reworded":          {[]string{"is in use", "has an owner"}, ""},
+		"default":           {[]string{"Limit = 5", "Limit = 6", "5, idem", "6, idem"}, ". TestLimit/default"},
+		"number in a text":  {[]string{"409", "422"}, ". Example"},
+		"function removed":  {[]string{"Message", "Text"}, "undefined: idem.Message"},
+		"panic":             {[]string{"return e.Limit", "panic(e.Limit)"}, "ended its package"},
+		"exit":              {[]string{"return e.Limit", "syscall.Exit(3); return e.Limit", "package idem; import \"git", "package idem; import \"syscall\"; import \"git"}, "did not finish"},
+	}, func(t *testing.T, edit func(string) string) (report []string) {
+		root := writeMiniature(t, edit)
+		_, err := output(root, "git", "init")
+		require.NoError(t, err)
+		found, err := runReleasedTests(root, "v1", release)
+		if err != nil {
+			return []string{err.Error()}
+		}
+		return judge("v1", found, nil)
+	})
+}
+
+func TestScriptWording(t *testing.T) {
+	// The lines with a minus are removed.
+	script := `exec idemctl ls -o name
+stdout '^a/1$'
+-stderr '^1 record$'
+cmp stdout names
+exitcode 2 idemctl doctor
+-[unix] ! stdout problem
+-cmp stdout report
+cmp log once
+env IDEM_FORCE_TTY=80
+exec idemctl ls
+-stdout KEY
+env IDEM_FORCE_TTY=
+exec idemctl run --key a -- echo ran
+stdout ran
+-- names --
+stderr is a name`
+	var want []string
+	for line := range strings.SplitSeq(script, "\n") {
+		if strings.HasPrefix(line, "-") && !strings.HasPrefix(line, "--") {
+			script, line = strings.Replace(script, line, line[1:], 1), ""
+		}
+		want = append(want, line)
+	}
+	require.Equal(t, strings.Join(want, "\n"), ignoreWordingInScript(script))
+	require.Equal(t, `json a.json size=1 state="failed"`, ignoreWordingInScript(`json a.json size=1 'error="no luck"' state="failed"`))
+}
+
+func TestEachFailedLineOfAScriptIsADifference(t *testing.T) {
+	r, err := readResults([]byte(`
+		{"Action":"output","Package":"p","Test":"TestScripts/ls","Output":"  FAIL: testdata/script/ls.txtar:3: exit code 1\n"}
+		{"Action":"output","Package":"p","Test":"TestScripts/ls","Output":"  FAIL: testdata/script/ls.txtar:9: no match\n"}
+		{"Action":"fail","Package":"p","Test":"TestScripts/ls"}
+		{"Action":"fail","Package":"p","Test":"TestScripts"}
+		{"Action":"fail","Package":"p"}`))
+	require.NoError(t, err)
+	require.Equal(t, []difference{{"p TestScripts/ls:3", "\texit code 1"}, {"p TestScripts/ls:9", "\tno match"}}, r.differences)
+}
