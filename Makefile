@@ -1,6 +1,6 @@
 # Targets print themselves: make help.
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall test race bench scale microbench torture fuzz lint cross windows arm tidy ci
+.PHONY: help build install uninstall test race bench scale microbench torture fuzz lint cross windows arm tidy ci full
 
 help: ## list the targets
 	@grep -E '^[a-z]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
@@ -69,5 +69,8 @@ arm: ## run such tests for arm64 and 32-bit arm, under Debian's qemu-user
 tidy: ## tidy go.mod
 	go mod tidy
 
-ci: ## everything that must hold for a change to land
+ci: ## what must hold for a change to land
 	.ci/run
+
+full: ## everything that must hold for a release
+	.ci/full
