@@ -55,15 +55,15 @@ func parseAccepted(text, guide string, releases []string) (known []accepted, err
 	return known, nil
 }
 
-// judge returns the differences from a release that are not accepted, and the accepted ones that do not occur.
-func judge(commit string, found []difference, known []accepted) (problems []string) {
+// judge returns the differences from a release that are not accepted. If the slow tests ran too, it adds the accepted ones that do not occur.
+func judge(commit string, found []difference, known []accepted, complete bool) (problems []string) {
 	open := slices.Clone(found)
 	for _, a := range known {
 		if !slices.Contains(a.releases, commit) {
 			continue
 		}
 		matches := func(d difference) bool { return a.pattern.MatchString(d.name) }
-		if !slices.ContainsFunc(found, matches) {
+		if complete && !slices.ContainsFunc(found, matches) {
 			problems = append(problems, fmt.Sprintf("%s:%d: %s has no such difference: remove it", acceptedFile, a.line, commit))
 		}
 		open = slices.DeleteFunc(open, matches)

@@ -12,10 +12,11 @@ func TestAccepted(t *testing.T) {
 	}
 	known, err := parse("# comment\r\n\r\nv1,v2 mode => conflict: Mode\r\nv3 size \\d => corrected: it was negative\r\n")
 	require.NoError(t, err)
-	require.Empty(t, judge("v2", []difference{{name: "mode"}}, known))
-	require.Empty(t, judge("v3", []difference{{name: "size 1"}, {name: "size 2"}}, known))
-	require.Equal(t, []string{"v1 modes\nwhy", "v1 size 1"}, judge("v1", []difference{{name: "mode"}, {"modes", "why"}, {name: "size 1"}}, known))
-	require.Equal(t, []string{acceptedFile + ":3: v1 has no such difference: remove it"}, judge("v1", nil, known))
+	require.Empty(t, judge("v2", []difference{{name: "mode"}}, known, true))
+	require.Empty(t, judge("v3", []difference{{name: "size 1"}, {name: "size 2"}}, known, true))
+	require.Equal(t, []string{"v1 modes\nwhy", "v1 size 1"}, judge("v1", []difference{{name: "mode"}, {"modes", "why"}, {name: "size 1"}}, known, true))
+	require.Equal(t, []string{acceptedFile + ":3: v1 has no such difference: remove it"}, judge("v1", nil, known, true))
+	require.Empty(t, judge("v1", nil, known, false))
 
 	for line, want := range map[string]string{
 		"v1 mode":                    "RELEASES PATTERN",

@@ -62,7 +62,7 @@ func TestReleasedTests(t *testing.T) {
 		if err != nil {
 			return []string{err.Error()}
 		}
-		return judge("v1", found, nil)
+		return judge("v1", found, nil, true)
 	})
 }
 

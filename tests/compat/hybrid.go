@@ -84,9 +84,10 @@ func rewriteScripts(tree string) error {
 	for _, name := range scripts {
 		err = errors.Join(err, editFile(tree, name, ignoreWordingInScript))
 	}
-	// An accepted difference must not hide the rest of its script.
-	const option = "RequireExplicitExec:"
-	return errors.Join(err, editFile(tree, "cmd/idemctl/main_test.go", strings.NewReplacer(option, "ContinueOnError: true, "+option).Replace))
+	return errors.Join(err, editFile(tree, "cmd/idemctl/main_test.go", strings.NewReplacer(
+		"RequireExplicitExec:", "ContinueOnError: true, RequireExplicitExec:", // an accepted difference must not hide the rest of its script
+		"needs.Time(script)", "_ = needs.Time", // every script runs, also under -short
+	).Replace))
 }
 
 // replaceProduct leaves the released packages that the working tree no longer has, because a test may use one: see asGoodAsPublic.

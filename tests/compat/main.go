@@ -62,7 +62,7 @@ func check(root string, commits []string) error {
 		if err != nil {
 			return fmt.Errorf("release %s: %w", commit, err)
 		}
-		problems = append(problems, judge(commit, found, known)...)
+		problems = append(problems, judge(commit, found, known, os.Getenv("IDEM_NEEDS_ALL") != "")...)
 	}
 	if len(problems) > 0 {
 		return fmt.Errorf("%s\n\nRestore what the release did, as a deprecated form if necessary. If its result was wrong, add a line to %s",
