@@ -116,6 +116,8 @@ func TestCompareAllFields(t *testing.T) {
 	}{
 		{"body", "compare-fields=all", "compare-fields=all", request{"", `{"amount":5}`}, request{"", `{"amount":500}`}, idemhttp.StatusMismatch},
 		{"upper case", "compare-fields=ALL", "compare-fields=ALL", request{"", "a=5"}, request{"", "a=500"}, idemhttp.StatusMismatch},
+		{"boolean", "compare-fields=true", "compare-fields=true", request{"", "a=5"}, request{"", "a=500"}, idemhttp.StatusMismatch},
+		{"old record of a boolean", "compare-fields=true,true", "compare-fields=true", request{"", "a=5"}, request{"", "a=500"}, idemhttp.StatusReplayed},
 		{"query", "compare-fields=all", "compare-fields=all", request{"", "text"}, request{"a=5", "text"}, idemhttp.StatusMismatch},
 		{
 			"nothing selected", "compare-fields=all ignore-fields=sign", "compare-fields=all ignore-fields=sign",

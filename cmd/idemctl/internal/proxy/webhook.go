@@ -25,8 +25,8 @@ func webhookSettings() []setting[Route] {
 			return r.use(idemhttp.KeyFields(spelling.List(v)...))
 		}},
 		{"compare-fields", func(r *Route, v string) error {
-			switch word, _ := spelling.Word(v, "all", "none"); word {
-			case "all":
+			switch word, _ := spelling.Word(v, "all", "true", "yes", "on", "none"); word {
+			case "all", "true", "yes", "on":
 				r.compareAll = true
 				return nil
 			case "none":
