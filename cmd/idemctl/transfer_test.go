@@ -230,6 +230,8 @@ func TestTransferBucketsWithheld(t *testing.T) {
 	require.NotContains(t, export, "bucket_name")
 	require.Contains(t, to.load(0, export, ""), omits)
 	to.run(0, "get a/1")
+	verdict, _ := to.pipe(0, strings.NewReader(export), "verify - -o json")
+	require.Contains(t, verdict, "ServeBuckets")
 	require.Contains(t, service.run(0, "export --records-only"), `"omits":["outbox events and application buckets"]`)
 
 	to.sell("0", "b")

@@ -128,7 +128,7 @@ func (c *importCommand) prepare(ctx context.Context, src *importSource, plan *im
 		return err
 	}
 	if src.fingerprints > 0 && !c.otherSecret && (secret == "" || secret != contents.SecretSHA256) {
-		try := "idemctl export --with-secret, and import into a new store; or --other-secret"
+		try := "idemctl export --with-secret, and import into a new store before a service creates it; or --other-secret"
 		return app.Fail(app.ExitFailure, try, "the store has a different secret from the export: duplicates of %s would be rejected as mismatches: nothing was imported",
 			app.Plural(src.fingerprints, "key"))
 	}

@@ -59,6 +59,7 @@ type verifyJSON struct {
 	Missing  int      `json:"missing"`               // could not be read when an export was made
 	Secret   bool     `json:"secret"`                // it has the secret of the store
 	Entries  int      `json:"bucket_keys,omitempty"` // of an export
+	Omits    []string `json:"omits,omitempty"`       // what the store had and an export does not
 	Problems []string `json:"problems"`              // the first ones
 }
 
@@ -136,7 +137,7 @@ func verifyExport(ctx context.Context, a *app.App, f io.Reader) (verifyJSON, err
 		v.Problems, err = append(v.Problems, err.Error()), nil
 	}
 	warnOmitted(a, contents.Header)
-	v.Entries = contents.Entries
+	v.Entries, v.Omits = contents.Entries, contents.Omits
 	v.Store, v.At, v.Missing, v.Secret = app.Optional(contents.Store), admin.Time(contents.At), contents.Damaged, contents.Secret != nil
 	return v, err
 }

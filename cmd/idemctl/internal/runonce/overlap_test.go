@@ -79,7 +79,7 @@ func TestWaitsForAnotherPeriod(t *testing.T) {
 		message      string
 	}{
 		{name: "by default", held: yesterday, whileWaiting: func(o *overlap) { o.finishEarlier() }},
-		{name: "not with --wait 0", held: yesterday, before: func(o *overlap) { o.flags.waitSet = true }, code: 75, message: "in progress elsewhere"},
+		{name: "not with --wait 0", held: yesterday, before: func(o *overlap) { o.flags.waitSet = true }, code: 75, message: "did not run"},
 		{name: "not for its own period", held: today, code: 75, message: "in progress elsewhere"},
 		{name: "until it is cancelled", held: yesterday, whileWaiting: func(o *overlap) { o.cancel() }, code: 75, message: "in progress elsewhere"},
 		{name: "its turn comes too late", held: yesterday, whileWaiting: endPeriod, code: 75, message: "the period ended"},

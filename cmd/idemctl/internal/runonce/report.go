@@ -220,6 +220,9 @@ func (r *onceRun) inProgress(rec *idem.Record) runOutcome {
 	if pid := records.OwnerPID(rec.Owner); pid != 0 {
 		what += fmt.Sprintf(" (pid %d)", pid)
 	}
+	if rec.Key != r.key {
+		what += fmt.Sprintf(", so %s did not run", r.key)
+	}
 	if caught := r.signals.Caught(); caught != nil {
 		return r.refuse(outcomeInProgress, caught.ExitCode(), fmt.Errorf("%s; waiting was %w", what, caught), "")
 	}
