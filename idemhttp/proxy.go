@@ -88,6 +88,8 @@ func rewrite(r *httputil.ProxyRequest, target *url.URL) {
 				r.Out.Body, r.Out.TransferEncoding = io.NopCloser(strings.NewReader("")), []string{"identity"}
 			}
 		}
+	} else if r.Out.Body != nil {
+		r.Out.Body = &endedBody{ReadCloser: r.Out.Body}
 	}
 	// By these names http.Transport sends a request a second time when the
 	// connection broke after the first. It knows only the canonical spelling.

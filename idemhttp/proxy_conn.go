@@ -112,6 +112,22 @@ func (s *sending) brokenOff() error {
 	return errBrokenOff
 }
 
+// endedBody is the body of a request that is not read again once it has ended. http.Transport reads once more to check the
+// length. By then the server may have closed the body to send the response, and the error would cut that response short.
+type endedBody struct {
+	io.ReadCloser
+	ended bool
+}
+
+func (b *endedBody) Read(p []byte) (int, error) {
+	if b.ended {
+		return 0, io.EOF
+	}
+	n, err := b.ReadCloser.Read(p)
+	b.ended = errors.Is(err, io.EOF)
+	return n, err
+}
+
 // watchedBody is the body of a response that notes how its reading has ended.
 type watchedBody struct {
 	io.ReadCloser
