@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // notBehaviour matches the directories of a release whose tests are about its repository, its tools or its fixtures.
@@ -45,12 +46,17 @@ func runReleasedTests(root, commit, release string) (found []difference, err err
 		var stderr bytes.Buffer
 		cmd := exec.Command("go", append(args, tested[module]...)...)
 		cmd.Dir, cmd.Env, cmd.Stderr = filepath.Join(tree, module), append(goEnv(), "RAPID_SEED=1"), &stderr
+		if module != "." {
+			cmd.Env = append(cmd.Env, "IDEM_NEEDS_ALL=") // their slow tests wait for minutes on servers
+		}
+		began := time.Now()
 		events, runErr := cmd.Output()
 		r, err := readResults(events)
 		if err != nil || r.passed == 0 {
 			return nil, fmt.Errorf("the tests of module %s did not run: %w\n%s", module, errors.Join(err, runErr), &stderr)
 		}
-		fmt.Printf("%s: module %s: %d tests passed, %d failed, %d skipped\n", commit, module, r.passed, r.failed, r.skipped)
+		fmt.Printf("%s: module %s: %d tests passed, %d failed, %d skipped in %.0f s\n",
+			commit, module, r.passed, r.failed, r.skipped, time.Since(began).Seconds())
 		found = append(found, r.differences...)
 	}
 	return found, nil

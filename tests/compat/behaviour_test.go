@@ -32,6 +32,10 @@ var miniature = map[string]string{
 	"internal/kit/kit.go": `package kit; import ("testing"; "` + modulePath + `/internal/e")
 		func Limit() int { return e.Limit }
 		func Same(t *testing.T, a, b int) { if a != b { t.Fail() } }`,
+	"child/child_test.go": `package child_test; import ("testing"; "` + modulePath + `/internal/e")
+		var ready int
+		func TestMain(m *testing.M) { ready = e.Limit; m.Run() }
+		func TestNeedsItsMain(t *testing.T) { _ = 1 / ready }`,
 	"cmd/idemctl/main.go":      "package main; func main() {}",
 	"cmd/idemctl/main_test.go": "package main; var _ = main",
 }

@@ -128,7 +128,7 @@ func keepBlackBox(tree string, product map[string]bool) ([]*source, error) {
 	hide := func(s *source, decl ast.Decl, prefixes ...string) {
 		for _, name := range declared(decl) {
 			for _, prefix := range prefixes {
-				private[symbol{path.Dir(s.name), prefix + name}] = !asGoodAsPublic[name] && name != "init"
+				private[symbol{path.Dir(s.name), prefix + name}] = !asGoodAsPublic[name]
 			}
 		}
 	}
@@ -183,7 +183,11 @@ func keepBlackBox(tree string, product map[string]bool) ([]*source, error) {
 			})
 		}
 	}
-	return kept, err
+	// Without its set-up, a test that starts its own binary as a child would start all tests again, recursively.
+	return slices.DeleteFunc(kept, func(s *source) bool {
+		dir := path.Dir(s.name)
+		return strings.HasSuffix(s.name, "_test.go") && (private[symbol{dir, "TestMain"}] || private[symbol{dir, "init"}])
+	}), err
 }
 
 // dropUnusedImports blanks the imports that only deleted declarations used.
