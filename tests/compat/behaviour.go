@@ -25,6 +25,8 @@ var notBlackBox = []string{
 	"TestChosenTestsExist", "TestDocumentsNameTests", "TestLayout", "TestLinks", "TestOpenAPI", "TestPrometheusFiles",
 	// They wait for the exact words on a terminal.
 	"TestCtrlCAtTheQuestion", "TestDropAsks", "TestResetJournalAsks", "TestTopOnATerminal",
+	// It looks for a link in the web UI by its label.
+	"TestWhatTheNextCallDealsWith",
 }
 
 // runReleasedTests runs a release's black-box tests with the working tree's product, and returns those that fail.
