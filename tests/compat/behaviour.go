@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // notBehaviour matches the directories of a release whose tests are about its repository, its tools or its fixtures.
@@ -43,25 +45,38 @@ func runReleasedTests(root, commit, release string) (found []difference, err err
 	if err != nil {
 		return nil, err
 	}
-	for _, module := range slices.Sorted(maps.Keys(tested)) {
-		args := []string{"test", "-json", "-short", "-vet=off", "-count=1", "-timeout=5m", "-skip=^(" + strings.Join(notBlackBox, "|") + ")$"}
-		var stderr bytes.Buffer
-		cmd := exec.Command("go", append(args, tested[module]...)...)
-		cmd.Dir, cmd.Env, cmd.Stderr = filepath.Join(tree, module), append(goEnv(), "RAPID_SEED=1"), &stderr
-		if module != "." {
-			cmd.Env = append(cmd.Env, "IDEM_NEEDS_ALL=") // their slow tests wait for minutes on servers
-		}
-		began := time.Now()
-		events, runErr := cmd.Output()
-		r, err := readResults(events)
-		if err != nil || r.passed == 0 {
-			return nil, fmt.Errorf("the tests of module %s did not run: %w\n%s", module, errors.Join(err, runErr), &stderr)
-		}
-		fmt.Printf("%s: module %s: %d tests passed, %d failed, %d skipped in %.0f s\n",
-			commit, module, r.passed, r.failed, r.skipped, time.Since(began).Seconds())
-		found = append(found, r.differences...)
+	modules := slices.Sorted(maps.Keys(tested))
+	failed := make([][]difference, len(modules))
+	var running errgroup.Group
+	running.SetLimit(3) // the tests of nested modules mostly wait
+	for i, module := range modules {
+		running.Go(func() error {
+			began := time.Now()
+			r, err := testModule(tree, module, tested[module])
+			fmt.Printf("%s: module %s: %d tests passed, %d differ, %d skipped in %.0f s\n",
+				commit, module, r.passed, r.failed, r.skipped, time.Since(began).Seconds())
+			failed[i] = r.differences
+			return err
+		})
 	}
-	return found, nil
+	err = running.Wait()
+	return slices.Concat(failed...), err
+}
+
+func testModule(tree, module string, packages []string) (results, error) {
+	args := []string{"test", "-json", "-short", "-vet=off", "-count=1", "-skip=^(" + strings.Join(notBlackBox, "|") + ")$"}
+	var stderr bytes.Buffer
+	cmd := exec.Command("go", append(args, packages...)...)
+	cmd.Dir, cmd.Env, cmd.Stderr = filepath.Join(tree, module), append(goEnv(), "RAPID_SEED=1"), &stderr
+	if module != "." {
+		cmd.Env = append(cmd.Env, "IDEM_NEEDS_ALL=") // their slow tests wait for minutes on servers
+	}
+	events, runErr := cmd.Output()
+	r, err := readResults(events)
+	if err != nil || r.passed == 0 {
+		return r, fmt.Errorf("the tests of module %s did not run: %w\n%s", module, errors.Join(err, runErr), &stderr)
+	}
+	return r, nil
 }
 
 type results struct {
