@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261226044819-cf8e75ca653e
+	github.com/idembolt/idem v0.0.0-20261226103025-781775102410
 	github.com/idembolt/idem/idempg v0.0.0-20261226055213-27d7cea3e6bb
 	github.com/idembolt/idem/idemredis v0.0.0-20261226055213-521e72e32133
 	github.com/jackc/pgx/v5 v5.13.0

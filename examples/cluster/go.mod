@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261226044819-cf8e75ca653e
+	github.com/idembolt/idem v0.0.0-20261226103025-781775102410
 	github.com/idembolt/idem/idempg v0.0.0-20261226055213-27d7cea3e6bb
 	github.com/idembolt/idem/idemredis v0.0.0-20261226055213-521e72e32133
 	github.com/jackc/pgx/v5 v5.12.0
