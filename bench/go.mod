@@ -9,7 +9,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20261226103025-781775102410
 	github.com/idembolt/idem/idempg v0.0.0-20261226055213-27d7cea3e6bb
-	github.com/idembolt/idem/idemredis v0.0.0-20261226055213-521e72e32133
+	github.com/idembolt/idem/idemredis v0.0.0-20261226103033-0190ea2cba87
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
