@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261226103025-781775102410
-	github.com/idembolt/idem/idempg v0.0.0-20261226055213-27d7cea3e6bb
+	github.com/idembolt/idem/idempg v0.0.0-20261226103033-df98a1dd6e8a
 	github.com/idembolt/idem/idemredis v0.0.0-20261226103033-0190ea2cba87
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
