@@ -95,6 +95,17 @@ func TestLimits(t *testing.T) {
 			"99.9% of MaxRecords is used (1,048,576 of 1,049,576); at the recent growth rate it will be full in 10h",
 		},
 		"a disk with room": {change: func(s *statistics) { s.volume = volume{total: 1 << 40, free: 1 << 36} }},
+		"a small disk with room": {change: func(s *statistics) {
+			s.info.UsedBytes, s.volume = 400<<10, volume{total: 40 << 20, free: 40<<20 - 400<<10}
+		}},
+		"a small disk that is nearly full": {
+			func(s *statistics) { s.info.UsedBytes, s.volume = 400<<10, volume{total: 40 << 20, free: 2 << 20} }, severityWarning,
+			"95.0% of the disk is used (38.0 MiB of 40.0 MiB)",
+		},
+		"a small disk without room to merge": {
+			func(s *statistics) { s.info.UsedBytes, s.volume = 30<<20, volume{total: 40 << 20, free: 10 << 20} }, severityWarning,
+			"75.0% of the disk is used (30.0 MiB of 40.0 MiB)",
+		},
 		"a full disk": {
 			func(s *statistics) { s.volume = volume{total: 1 << 30} }, severityProblem, "100.0% of the disk is used (1.0 GiB of 1.0 GiB)",
 		},

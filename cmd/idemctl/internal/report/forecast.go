@@ -42,7 +42,7 @@ type limit struct {
 
 const (
 	nearlyFull = 0.9
-	// littleDisk is what merging records within the file may need at a time.
+	// littleDisk is the most that merging records within the file needs at a time. A smaller store needs at most its own size.
 	littleDisk = 256 << 20
 )
 
@@ -60,7 +60,7 @@ func (s *statistics) limits() []limit {
 		own("MaxBytes", s.info.UsedBytes, s.info.MaxBytes, records*perRecord, render.Bytes),
 		own("the disk", s.volume.total-s.volume.free, s.volume.total, records*perRecord, render.Bytes),
 	}
-	all[2].near = s.volume.free < littleDisk
+	all[2].near = s.volume.free < littleDisk && (all[2].near || s.volume.free < s.info.UsedBytes)
 	return slices.DeleteFunc(all, func(l limit) bool { return l.total == 0 })
 }
 
