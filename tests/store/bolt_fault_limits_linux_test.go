@@ -65,6 +65,34 @@ func reserveThreads() {
 	ended.Wait()
 }
 
+// A service adapts its map to an address-space limit, and outgrows it.
+func TestLittleAddressSpace(t *testing.T) {
+	if !isFaultChild(t) {
+		t.Parallel()
+		runFaultChild(t)
+		return
+	}
+	reserveThreads()
+	reserveHeap()
+	path, before := faultPath(t), mapped(t)
+	s := openFault(t, path, idem.BoltConfig{})
+	require.GreaterOrEqual(t, mapped(t)-before, uint64(1<<30), "without a limit")
+	require.NoError(t, s.Close())
+
+	lift := limit(t, unix.RLIMIT_AS, mapped(t)+60<<20) // the map starts at 8 MiB
+	fmt.Println(faultInjected)
+	s = openFault(t, path, idem.BoltConfig{SegmentBytes: 1 << 20})
+	const records, size = 40, 256 << 10
+	for i := range records {
+		_, err := s.Create(t.Context(), completed(fmt.Sprint("k", i), faultValue(i, size)))
+		require.NoError(t, err)
+	}
+	requireAll(t, s, 0, records, size)
+	require.NoError(t, s.Close())
+	lift()
+	requireSound(t, path)
+}
+
 // TestNoAddressSpace injects an address space limit, so that mmap fails when the
 // file is opened, and when it has outgrown its map. Opening must fail cleanly;
 // the commit that could not map must poison the store and nothing may crash.
@@ -81,11 +109,15 @@ func TestNoAddressSpace(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, s.Close())
 
-	lift := limit(t, unix.RLIMIT_AS, mapped(t)+512<<20) // a service maps 1 GiB
+	info, err := os.Stat(path)
+	require.NoError(t, err)
+	require.NoError(t, os.Truncate(path, 1<<30)) // all of the file is mapped
+	lift := limit(t, unix.RLIMIT_AS, mapped(t)+512<<20)
 	_, err = idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{LockTimeout: -1})
 	lift()
 	require.ErrorIs(t, err, syscall.ENOMEM)
 	require.ErrorContains(t, err, path)
+	require.NoError(t, os.Truncate(path, info.Size()))
 	requireSound(t, path)
 
 	s = openFault(t, path, idem.BoltConfig{Visitor: true}) // maps what the file needs

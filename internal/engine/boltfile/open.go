@@ -226,12 +226,16 @@ func (f *File) accept() error {
 
 // initialMmapSize maps so much address space that a slow reader practically never stands in
 // the way of a growing file. Windows would make the file that large, and 32-bit systems do
-// not have the space.
+// not have the space. Under an address-space limit, three quarters of what is left stay free for the heap.
 func initialMmapSize() int {
 	if strconv.IntSize < 64 || openingGrows {
 		return 0
 	}
-	return 1 << 30
+	size := int64(1 << 30)
+	for share := addressSpaceLeft() / 4; size > share; {
+		size /= 2 // bbolt rounds up to a power of two
+	}
+	return int(size)
 }
 
 // sync makes what was read from the file, and its name, durable. A reader does so where its

@@ -23,7 +23,12 @@ func nap(d time.Duration) {
 var statm = sync.OnceValues(func() (int, error) { return syscall.Open("/proc/self/statm", syscall.O_RDONLY|syscall.O_CLOEXEC, 0) })
 
 // residentBytes returns how much of all files that the process has mapped is resident, or 0 if that is unknown.
-func residentBytes() int64 {
+func residentBytes() int64 { return statmBytes(2) }
+
+// mappedBytes returns the size of the process's address space, or 0 if that is unknown.
+func mappedBytes() int64 { return statmBytes(0) }
+
+func statmBytes(field int) int64 {
 	fd, err := statm()
 	if err != nil {
 		return 0
@@ -31,9 +36,9 @@ func residentBytes() int64 {
 	var text [128]byte
 	n, _ := syscall.Pread(fd, text[:], 0)
 	fields := bytes.Fields(text[:max(n, 0)])
-	if len(fields) < 3 {
+	if len(fields) <= field {
 		return 0
 	}
-	pages, _ := strconv.ParseInt(string(fields[2]), 10, 64)
+	pages, _ := strconv.ParseInt(string(fields[field]), 10, 64)
 	return pages * int64(os.Getpagesize())
 }

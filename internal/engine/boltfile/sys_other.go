@@ -10,3 +10,5 @@ func release(address, length uintptr) {}
 func nap(d time.Duration) { time.Sleep(d) }
 
 func residentBytes() int64 { return 0 }
+
+func mappedBytes() int64 { return 0 }
