@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/fileid"
 )
 
 // logAfter is how many commits a holder makes before it begins a log: one that writes only a little should not have to fill two
@@ -26,6 +27,9 @@ const logAfter = 32
 
 // lostVersions is more than a log can have given. Those of one that is lost are left out: they must not come twice.
 const lostVersions = 1 << 32
+
+// errMountedAlone is why a file in a container has no log: the log would be lost with the container, and nobody outside could read it.
+var errMountedAlone = errors.New("the store is mounted as a single file: mount its directory instead")
 
 // useLog reports whether there is a log, and makes it when it is time to. If it cannot be made the file does, which is noted
 // there, and after as many commits it is tried again.
@@ -56,6 +60,9 @@ func (db *DB) useLog() bool {
 func (db *DB) beginLog() error {
 	if _, err := db.finishFlush(false); err != nil {
 		return fmt.Errorf("flush the previous journal: %w", err)
+	}
+	if fileid.IsMountPoint(db.path) {
+		return errMountedAlone
 	}
 	log, err := wal.Create(db.logPath(), db.logConfig, db.stored.Load().flushed)
 	if err != nil {
@@ -111,8 +118,12 @@ func (db *DB) readLog(found *stored) (left leftLog, err error) {
 	recovered, err := wal.Read(db.logPath(), config, found.state.flushed)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && found.hasLog && !db.config.GiveUpLog:
-		return left, fmt.Errorf("%w: %s is missing, and with it the newest records: put it back, or give it up with idemctl reset-journal",
-			storage.ErrJournal, db.logPath())
+		advice := "put it back, or give it up with idemctl reset-journal"
+		if fileid.IsMountPoint(db.path) {
+			advice = "the store is mounted as a single file, so look for the journal next to the original file and mount that directory; " +
+				"use idemctl reset-journal only if the journal is lost"
+		}
+		return left, fmt.Errorf("%w: %s is missing, and with it the newest records: %s", storage.ErrJournal, db.logPath(), advice)
 	case errors.Is(err, fs.ErrNotExist):
 		if found.hasLog {
 			left.generation += 2 // whose batches do not count any more, should they come back

@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/fileid"
 )
 
 // CanShare reports whether Config.Sharer may be set on this platform.
@@ -37,7 +38,7 @@ type Sharer struct {
 
 	writes int
 	last   time.Time
-	guest  bool // it may not give a log the owner of the file, so it only joins those of others
+	guest  bool // it may not give a log the owner of the file, or the file is mounted alone, so it begins none
 }
 
 // isBusy counts a commit and reports whether a log would pay off.
@@ -63,7 +64,7 @@ func (db *DB) joinLog(found *stored, left *leftLog) (joined bool, err error) {
 		return false, nil
 	}
 	db.sharing.opened, db.sharing.wall = time.Now(), db.config.Hooks.wall()
-	if !found.hasLog || !left.recovered.Joinable || !db.config.ReadOnly && !db.clockIsSaved() {
+	if !found.hasLog || !left.recovered.Joinable || !db.config.ReadOnly && !db.clockIsSaved() || fileid.IsMountPoint(db.path) {
 		db.sharing.unjoined = found.hasLog && db.config.ReadOnly
 		return false, nil
 	}
@@ -90,7 +91,7 @@ func (db *DB) beginSharedLog() bool {
 	}
 	db.logConfig.Like = info
 	err = db.beginLog()
-	db.config.Sharer.guest = errors.Is(err, fs.ErrPermission)
+	db.config.Sharer.guest = errors.Is(err, fs.ErrPermission) || errors.Is(err, errMountedAlone)
 	return err == nil
 }
 

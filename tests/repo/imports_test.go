@@ -35,7 +35,7 @@ var layout = map[string]string{
 	// The families of commands share what is below them, and never each other.
 	"examine":  "app probe render spelling",
 	"inspect":  "admin app idem procid proxy records released render runlog runner spell spelling summary ui",
-	"maintain": "admin app archive chunks dump engine idem idemhttp imported keylist kinds outfile proxy records released render runlog scratch spelling table transfer",
+	"maintain": "admin app archive chunks dump engine fileid idem idemhttp imported keylist kinds outfile procid proxy records released render runlog scratch spelling table transfer",
 	"patterns": "admin app fsm idem outbox records render spelling token",
 	"report":   "admin app chart htmlreport idem outbox records render summary traffic",
 	"runonce":  "app chunks housekeeping idem items outfile procid records render revised runlog runner spelling",
@@ -49,7 +49,7 @@ var layout = map[string]string{
 	"keylist":    "idem imported items",
 	"htmlreport": "chart render",
 	"render":     "spelling",
-	"outfile":    "durable",
+	"outfile":    "durable fileid",
 	"payments":   "admin idem idemhttp",
 	"resumable":  "idem",
 	"shop":       "fsm idem idemhttp inbox js outbox saga table token",
@@ -107,7 +107,7 @@ var layout = map[string]string{
 	// The root says what a record means, the engine stores bytes.
 	"idem":     "backlog canonjson clock engine fields flockinfo housekeeping imported item jsontype keyid moving position procid readcache replayable retry revised sleep storage transfer watch",
 	"retry":    "storage",
-	"engine":   "bbolt boltfile checked clock durable groupcommit housekeeping item memtable pagewalk run scratch sealed storage transfer wal",
+	"engine":   "bbolt boltfile checked clock durable fileid groupcommit housekeeping item memtable pagewalk run scratch sealed storage transfer wal",
 	"boltfile": "bbolt checked durable fileid pagewalk storage waitline",
 	"run":      "bbolt checked item pagewalk sealed storage",
 	"sealed":   "bbolt checked pagewalk",

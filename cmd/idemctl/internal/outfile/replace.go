@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/fileid"
 )
 
 // Replace has write fill a new file beside the target, and gives it the target's name when it is on the disk. Whatever fails
@@ -50,6 +51,9 @@ func (t Target) Probe() error {
 }
 
 func (t Target) create() (*os.File, error) {
+	if fileid.IsMountPoint(t.Path) {
+		return nil, errors.New("it is mounted as a single file, which cannot be replaced: mount its directory instead")
+	}
 	made := durable.TemporaryName(t.Path)
 	f, err := os.OpenFile(made, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
