@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -27,12 +28,15 @@ type Restore struct {
 	From, To string
 	// Issued is the highest version known of the store at To.
 	Issued uint64
+	// Stamp, unless it is nil, is what Stamp returned for To before the caller inspected that store.
+	Stamp []byte
 
 	step func() // for tests: called after each change to the directory
 }
 
 // Run restores the store, and returns the names that the old file and journal have now. After a crash at any point, To is
-// the complete old store or the complete new one. Run returns ErrLocked without waiting if either store is in use.
+// the complete old store or the complete new one. Run returns ErrLocked without waiting if either store is in use, or if
+// To no longer has the Stamp.
 func (r Restore) Run(ctx context.Context) (kept []string, err error) {
 	if r.step == nil {
 		r.step = func() {}
@@ -44,6 +48,9 @@ func (r Restore) Run(ctx context.Context) (kept []string, err error) {
 	defer func() { err = errors.Join(err, from.Close()) }()
 	s := &snapshot{db: from, path: durable.TemporaryName(r.To), issued: r.Issued}
 	err = boltfile.Replace(r.To, s.path, func() (err error) {
+		if r.Stamp != nil && !bytes.Equal(Stamp(r.To), r.Stamp) {
+			return ErrLocked
+		}
 		durable.RemoveLeftovers(r.To)
 		s.replaced = logDigest(r.To)
 		if err := s.make(ctx); err != nil {
@@ -64,6 +71,24 @@ func (r Restore) Run(ctx context.Context) (kept []string, err error) {
 		return errors.Join(os.Remove(r.To+wal.Suffix), durable.SyncDir(filepath.Dir(r.To)))
 	})
 	return kept, nil
+}
+
+// Stamp returns a value that every commit to the store at path changes. It needs no lock, and the store may be corrupt or missing.
+func Stamp(path string) []byte {
+	const headerBytes = 2 * 64 << 10 // both header pages, at the largest page size
+	sum := sha256.New()
+	add := func(name string, limit int64) {
+		if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() {
+			return
+		}
+		if f, err := os.Open(name); err == nil {
+			_, _ = io.CopyN(sum, f, limit)
+			_ = f.Close()
+		}
+	}
+	add(path, headerBytes)
+	add(path+wal.Suffix, math.MaxInt64)
+	return sum.Sum(nil)
 }
 
 // setAside gives the old file and journal second names, under which they open as a store.

@@ -115,6 +115,28 @@ func TestRestoreWithWaiter(t *testing.T) {
 	require.Equal(t, "acd", keysAt(t, asKilled(t, r.To), false))
 }
 
+// A claim that is committed after the caller has looked for running jobs must not be lost.
+func TestRestoreAfterLaterCommit(t *testing.T) {
+	t.Parallel()
+	for name, logAfter := range map[string]int{"in the journal": -1, "in the file": 0} {
+		r := pendingRestore(t)
+		db, err := Open(t.Context(), r.To, Config{SegmentBytes: 1 << 16, Hooks: Hooks{LogAfter: logAfter}})
+		require.NoError(t, err)
+		putNew(t, db, "c")
+		r.Stamp = Stamp(r.To)
+		putNew(t, db, "d")
+		r.To = asKilled(t, r.To)
+		require.NoError(t, db.Close())
+		_, err = r.Run(t.Context())
+		require.ErrorIs(t, err, ErrLocked, name)
+
+		r.Stamp = Stamp(r.To)
+		require.Equal(t, "abcd", keysAt(t, r.To, true))
+		_, err = r.Run(t.Context())
+		require.NoError(t, err, name)
+	}
+}
+
 func TestRestoreOverRemains(t *testing.T) {
 	t.Parallel()
 	for name, harm := range map[string]func(string) error{

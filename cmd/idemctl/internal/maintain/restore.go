@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/platform/fileid"
 )
 
 type restoreCommand struct {
@@ -36,7 +37,8 @@ journal are kept as <name>.before-restore; restore that file to undo.
 Keys acknowledged after the snapshot run again if retried. The command prints
 that time window. Interrupting it leaves either the old store or the new one.
 
-Exit code 4 means that the snapshot is corrupt, 6 that the store is in use.`,
+Exit code 4 means that the snapshot is corrupt, 6 that a service or a running
+job uses the store.`,
 		Example: "  idemctl restore /backup/idem.db --dry-run\n  idemctl restore /backup/idem.db --db /var/lib/app/idem.db",
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), args[0]) },
@@ -105,6 +107,10 @@ func (c *restoreCommand) paths(name string) (r engine.Restore, err error) {
 	if from.Is(path) {
 		return r, app.Usage("%q is the store's own file: name the store to replace with --db", name)
 	}
+	if fileid.IsMountPoint(path) {
+		return r, app.Fail(app.ExitFailure, "stop the container, restore the file on the host, and start the container again",
+			"%s is mounted as a single file, which cannot be replaced: nothing was changed", path)
+	}
 	path, err = filepath.Abs(path)
 	return engine.Restore{From: from.Path, To: path}, err
 }
@@ -117,19 +123,24 @@ func (c *restoreCommand) restore(ctx context.Context, r engine.Restore, result *
 	}
 	result.RerunFrom = backup.Until.UTC()
 	for began := time.Now(); ; {
+		r.Stamp = engine.Stamp(r.To)
 		old, err := engine.ReadExtent(ctx, r.To, c.Flags.LockTimeout)
-		if err == nil {
+		switch {
+		case err == nil:
 			until := old.Until.UTC()
 			r.Issued, result.RerunUntil = old.Version, &until
+			err = c.rejectRunningJobs(ctx, r.To)
+		case !errors.Is(err, engine.ErrLocked) && !errors.Is(err, fs.ErrPermission):
+			err = nil // a reason to restore
 		}
-		if !errors.Is(err, engine.ErrLocked) && !errors.Is(err, fs.ErrPermission) { // any other error is a reason to restore
+		if err == nil {
 			err = c.replace(ctx, r, result)
 		}
 		if err == nil && old.Secret != nil && !bytes.Equal(old.Secret, backup.Secret) {
 			c.Note("Warning: the snapshot is of a different store than the one it replaces.")
 		}
 		switch {
-		case !errors.Is(err, engine.ErrLocked):
+		case !errors.Is(err, engine.ErrLocked) && !errors.Is(err, idem.ErrLocked):
 			return err
 		case !app.Sleep(ctx, app.YieldTime):
 			return context.Cause(ctx)
@@ -142,6 +153,9 @@ func (c *restoreCommand) restore(ctx context.Context, r engine.Restore, result *
 func (c *restoreCommand) replace(ctx context.Context, r engine.Restore, result *restored) error {
 	if c.dryRun {
 		return nil
+	}
+	if !app.Sleep(ctx, app.YieldTime) { // a batch that is between two items claims the next one, which changes the stamp
+		return context.Cause(ctx)
 	}
 	kept, err := r.Run(ctx)
 	if err != nil {
