@@ -317,3 +317,18 @@ func TestLeaves(t *testing.T) {
 	_, err = pagewalk.Leaves(r, m, func(pagewalk.Leaf) bool { return true })
 	require.ErrorAs(t, err, new(pagewalk.Problem))
 }
+
+// A page that reads as zeroes may be so only in the page cache, after a failed sync.
+func TestEraseWritesPagesThatReadAsZeroes(t *testing.T) {
+	t.Parallel()
+	data, _ := half(t)
+	f := &fakeFile{data: bytes.Clone(data), synced: data}
+	m, err := pagewalk.ReadMeta(f, math.MaxUint64)
+	require.NoError(t, err)
+	for range 2 {
+		f.crashes = nil
+		_, err = pagewalk.Erase(f, m, 0, 1)
+		require.NoError(t, err)
+		require.NotEmpty(t, f.crashes, "nothing was written")
+	}
+}

@@ -1,9 +1,6 @@
 package pagewalk
 
-import (
-	"bytes"
-	"slices"
-)
+import "slices"
 
 // Erase zeroes at most limit free pages, starting at the page from, and returns where to resume, or 0 at the end. The freelist must
 // be stored, no reader may need a page on it, and nobody may write to the file meanwhile.
@@ -16,13 +13,9 @@ func Erase(f File, m Meta, from uint64, limit int) (next uint64, err error) {
 	if free = free[first:]; len(free) > limit {
 		free, next = free[:limit], free[limit]
 	}
-	page, zeroes := make([]byte, m.PageSize), make([]byte, m.PageSize)
-	for _, id := range free {
-		offset := int64(id) * m.PageSize
-		if _, err := f.ReadAt(page, offset); err == nil && bytes.Equal(page, zeroes) {
-			continue
-		}
-		if _, err := f.WriteAt(zeroes, offset); err != nil {
+	zeroes := make([]byte, m.PageSize)
+	for _, id := range free { // even if it reads as zeroes: after a failed sync, only the page cache may have them
+		if _, err := f.WriteAt(zeroes, int64(id)*m.PageSize); err != nil {
 			return 0, err
 		}
 	}

@@ -1,9 +1,6 @@
 package wal
 
-import (
-	"bytes"
-	"fmt"
-)
+import "fmt"
 
 // erasedAtOnce bounds the time for which Erase keeps the caller from appending.
 const erasedAtOnce = 1 << 20
@@ -20,8 +17,7 @@ func (l *Log) Erase(at int64, flushed uint64) (next int64, err error) {
 		from = max(from, l.previous)
 	}
 	part, offset := make([]byte, min(erasedAtOnce, size-from)), l.segmentStart(index)+from
-	if _, err = l.file.ReadAt(part, offset); err == nil && bytes.Count(part, []byte{0}) < len(part) {
-		clear(part)
+	if len(part) > 0 { // even if it reads as zeroes: after a failed sync, only the page cache may have them
 		if _, err = l.config.WriteAt(l.file, part, offset); err == nil {
 			err = l.config.Sync(l.file)
 		}

@@ -34,3 +34,17 @@ func TestEraseSparesUnflushedBatches(t *testing.T) {
 	}
 	require.NoError(t, l.Close())
 }
+
+func TestEraseWritesAgainAfterAFailedSync(t *testing.T) {
+	t.Parallel()
+	l, err := Create(filepath.Join(t.TempDir(), "log"), Config{SegmentBytes: testSegment}, 0)
+	require.NoError(t, err)
+	require.NoError(t, l.Append(Batch{State: []byte("BODY")}))
+	l.Switch()
+	l.config.Sync = func(*os.File) error { return errInjected }
+	for range 2 {
+		_, err = l.Erase(0, 1)
+		require.ErrorIs(t, err, errInjected)
+	}
+	require.NoError(t, l.Close())
+}
