@@ -28,6 +28,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/groupcommit"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/platform/durable"
 )
 
 // Config configures a DB. The zero value is a service with a log of the smallest size and no limits.
@@ -88,6 +89,8 @@ type Hooks struct {
 	LogAfter int
 	// Tap sees the database and the configuration of the log before anything is read.
 	Tap func(*bolt.DB, *wal.Config)
+	// Disk makes the writes and syncs of the log, and those with which an opening confirms the file.
+	Disk durable.Disk
 	// Commit is called around every commit of the file, Read around every Get.
 	Commit, Read func(next func() error) error
 	// Visible is called when a commit can be seen and the observer does not know it yet.
@@ -334,7 +337,7 @@ func (db *DB) usable() error {
 
 // poison makes every later call fail with the cause and returns the error for this one. The first cause stays.
 func (db *DB) poison(cause error) error {
-	db.poisoned.CompareAndSwap(nil, &PoisonedError{cause})
+	db.poisoned.CompareAndSwap(nil, &PoisonedError{boltfile.Explain(cause)})
 	return db.poisoned.Load()
 }
 
@@ -355,7 +358,7 @@ func (db *DB) readError(err error) error {
 	if err != nil {
 		db.repairs.notice(err)
 	}
-	return err
+	return boltfile.Explain(err)
 }
 
 // observe commits while the observer looks on.

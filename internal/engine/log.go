@@ -48,7 +48,7 @@ func (db *DB) useLog() bool {
 		return false
 	}
 	if err := db.beginLog(); err != nil {
-		db.note(metaNoLog, []byte(err.Error()))
+		db.note(metaNoLog, []byte(boltfile.Explain(err).Error()))
 		db.logAfter = logAfter
 		return false
 	}
@@ -101,21 +101,10 @@ type leftLog struct {
 	counts     []Counts
 }
 
-// readLog reads the log. Batches that the file has are left out.
+// readLog reads the log and makes it durable, because a partial flush must not get ahead of it. Batches that the file has are left out.
 func (db *DB) readLog(found *stored) (left leftLog, err error) {
-	config := db.logConfig
-	config.Sync = func(*os.File) error { return nil } // flushing makes durable what is read
-	switch {
-	case db.config.ReadOnly:
-		config.Sync = durable.SyncReadOnly
-	case HasSharedLog(db.path): // a partial flush must not get ahead of it
-		config.Sync = durable.SyncReadOnly
-		if db.logConfig.Sync != nil {
-			config.Sync = db.logConfig.Sync
-		}
-	}
 	left.generation, left.census = found.state.flushed, make(census)
-	recovered, err := wal.Read(db.logPath(), config, found.state.flushed)
+	recovered, err := wal.Read(db.logPath(), db.logConfig, found.state.flushed)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && found.hasLog && !db.config.GiveUpLog:
 		advice := "put it back, or give it up with idemctl reset-journal"
@@ -237,11 +226,7 @@ func (db *DB) takeOver(left *leftLog) error {
 	newest := *db.stored.Load()
 	newest.follow(left.state)
 	db.stored.Store(&newest)
-	log, err := os.OpenFile(db.logPath(), os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(durable.SyncData(log), log.Close()) // its last batch may not have been synced
+	return nil
 }
 
 // retireLog removes a closed log whose items are all in the file.

@@ -54,10 +54,11 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 		Accept: func(tx *bolt.Tx) (err error) { found, err = readStored(tx); return err },
 		Tap:    func(opened *bolt.DB) { bdb = opened },
 		Commit: c.Hooks.Commit,
+		Disk:   c.Hooks.Disk,
 		Kept:   c.keptFile(),
 	})
 	if err != nil {
-		return nil, err
+		return nil, boltfile.Explain(err)
 	}
 	if file == c.keptFile() {
 		if kept := c.Sharer.Kept; kept.resume() {
@@ -66,12 +67,12 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 		return Open(ctx, path, c)
 	}
 	db.file, db.about = file, found.about
-	db.logConfig = wal.Config{Store: db.about.id, SegmentBytes: c.SegmentBytes, Shared: c.Sharer != nil}
+	db.logConfig = wal.Config{Store: db.about.id, SegmentBytes: c.SegmentBytes, Shared: c.Sharer != nil, ReadOnly: c.ReadOnly, Disk: c.Hooks.Disk}
 	if c.Hooks.Tap != nil {
 		c.Hooks.Tap(bdb, &db.logConfig)
 	}
 	if err := db.load(&found); err != nil {
-		return nil, errors.Join(err, db.Abandon())
+		return nil, boltfile.Explain(errors.Join(err, db.Abandon()))
 	}
 	return db, nil
 }
@@ -274,7 +275,7 @@ func (db *DB) Close() error {
 	default:
 		flushed = db.finalCommit()
 	}
-	return errors.Join(err, unlessNoSpace(flushed), db.file.Close()) // every record is durable without the flush
+	return boltfile.Explain(errors.Join(err, unlessNoSpace(flushed), db.file.Close())) // every record is durable without the flush
 }
 
 // flushLog puts all that the log has into the file.

@@ -68,7 +68,7 @@ func (db *DB) joinLog(found *stored, left *leftLog) (joined bool, err error) {
 		db.sharing.unjoined = found.hasLog && db.config.ReadOnly
 		return false, nil
 	}
-	if db.log, err = wal.Join(db.logPath(), db.logConfig, left.recovered, found.state.flushed, db.config.ReadOnly); err != nil {
+	if db.log, err = wal.Join(db.logPath(), db.logConfig, left.recovered, found.state.flushed); err != nil {
 		db.sharing.unjoined = db.config.ReadOnly
 		return false, nil //nolint:nilerr // its batches were read, and a writer flushes them
 	}

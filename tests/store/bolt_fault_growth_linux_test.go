@@ -2,11 +2,13 @@ package store_test
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
+	"golang.org/x/sys/unix"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
@@ -85,4 +87,19 @@ func TestSlowReaderWhileGrowing(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, slow.Rollback())
 	require.NoError(t, s.Close())
+}
+
+// TestFailedGrowthIsNotAFullStore makes ftruncate fail for another reason than space.
+func TestFailedGrowthIsNotAFullStore(t *testing.T) {
+	t.Parallel()
+	path := faultPath(t)
+	s := openFault(t, path, idem.BoltConfig{Visitor: true})
+	readOnly, err := os.Open(path)
+	require.NoError(t, err)
+	require.NoError(t, unix.Dup3(int(readOnly.Fd()), handleOf(t, databaseOf(s)), unix.O_CLOEXEC))
+	require.NoError(t, readOnly.Close())
+	_, err = s.Create(t.Context(), completed("large", faultValue(0, 1<<20)))
+	require.ErrorContains(t, err, "file resize error")
+	require.ErrorIs(t, err, idem.ErrPoisoned)
+	require.NotErrorIs(t, err, idem.ErrFull)
 }

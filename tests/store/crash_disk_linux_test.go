@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"bytes"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -65,6 +66,10 @@ func (l *diskLog) tap(db *bolt.DB, c *wal.Config) {
 		return next(b, off)
 	})
 	c.WriteAt = func(f *os.File, b []byte, off int64) (int, error) {
+		old := make([]byte, len(b))
+		if _, err := f.ReadAt(old, off); err == nil && f.Name() == l.path+wal.Suffix && bytes.Equal(old, b) {
+			return len(b), nil // sectors are atomic, so rewriting their contents cannot tear them
+		}
 		what := logWrite
 		if !l.there() {
 			what = logMaking

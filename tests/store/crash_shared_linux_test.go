@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"bytes"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -21,14 +20,7 @@ import (
 // tapShared is tap for sharers, whose syncs overlap with writes and may be of a journal that was removed since.
 func (l *diskLog) tapShared(db *bolt.DB, c *wal.Config) {
 	l.tap(db, c)
-	created, write := c.Sync, c.WriteAt
-	c.WriteAt = func(f *os.File, b []byte, off int64) (int, error) {
-		old := make([]byte, len(b))
-		if _, err := f.ReadAt(old, off); err == nil && f.Name() == l.path+wal.Suffix && bytes.Equal(old, b) {
-			return len(b), nil // sectors are atomic, so rewriting their contents cannot tear them
-		}
-		return write(f, b, off)
-	}
+	created := c.Sync
 	c.Sync = func(f *os.File) error {
 		if f.Name() != l.path+wal.Suffix {
 			return created(f)

@@ -101,7 +101,7 @@ func create(path string, fill func(*bolt.Tx) error) error {
 	if err != nil {
 		return fmt.Errorf("create %s: %w", path, err)
 	}
-	err = errors.Join(db.Update(fill), db.Close())
+	err = errors.Join(db.Update(fill), db.Close(), durable.SyncParents(filepath.Dir(path)))
 	if err == nil {
 		err = giveName(temporary, path)
 	}

@@ -92,7 +92,7 @@ func (f *File) write(fn func(*bolt.Tx) error) error {
 		return err
 	}
 	f.db.NoFreelistSync = f.db.NoFreelistSync && !f.needsFreelist(tx)
-	return tx.Commit()
+	return withErrno(tx.Commit())
 }
 
 // releaseBegin gives back the locks that bbolt takes to begin a read transaction, and keeps if the first pages of the file are gone then:
@@ -119,17 +119,6 @@ func fieldOf[T any](db *bolt.DB, name string) *T {
 func IsFault(err error) bool {
 	var fault *faultError
 	return errors.As(err, &fault)
-}
-
-// isNoSpace reports whether err means that the file could not grow or a write found no
-// room. bbolt loses the errno of a failed resize, so its text decides.
-func isNoSpace(err error) bool {
-	for _, e := range noSpaceErrnos {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return errors.Is(err, ErrNoSpace) || errors.Is(err, berrors.ErrMaxSizeReached) || strings.HasPrefix(err.Error(), "file resize error: ")
 }
 
 // openError gives bbolt's errors on opening their meaning here.

@@ -53,6 +53,8 @@ type Config struct {
 	Tap    func(*bolt.DB)
 	Commit func(commit func() error) error
 	Cut    func(pagewalk.File) pagewalk.File
+	// Disk is for tests of the syncs with which Open confirms the file.
+	Disk durable.Disk
 }
 
 // ErrLocked is returned by Open when other processes have kept the file for too long.
@@ -203,16 +205,14 @@ func (f *File) accept() error {
 			return err
 		}
 	}
-	synced := false
+	var meta pagewalk.Meta
 	err := f.read(func(tx *bolt.Tx) error {
-		synced = f.config.Visitor && pagewalk.IsSealed(f.handle, checked.Meta(tx)) // a seal follows the sync
+		meta = checked.Meta(tx)
 		f.durable.Store(int64(tx.ID()))
 		return f.config.Accept(tx)
 	})
-	if err == nil && !synced {
-		// The last holder may have died between writing a commit and syncing it, or between
-		// giving the file its name and syncing that.
-		err = f.sync()
+	if err == nil && !f.config.Scratch {
+		err = f.confirm(meta)
 	}
 	if err != nil || f.config.ReadOnly {
 		return err
@@ -238,18 +238,25 @@ func initialMmapSize() int {
 	return int(size)
 }
 
-// sync makes what was read from the file, and its name, durable. A reader does so where its
-// handle allows it.
-func (f *File) sync() error {
-	if f.config.Scratch {
+// confirm makes the newest commit, and the file's name, durable. A seal follows their syncs. Without one, the last holder may have
+// died before a sync or seen it fail. Only the header is in doubt, because bbolt writes it after the other pages are synced.
+func (f *File) confirm(meta pagewalk.Meta) (err error) {
+	switch {
+	case !pagewalk.IsSealed(f.handle, meta):
+		header, offset := make([]byte, memoOffset), int64(meta.TxID%2)*meta.PageSize
+		if _, err = f.handle.ReadAt(header, offset); err == nil {
+			_, err = f.config.Disk.Confirm(f.handle, !f.config.ReadOnly, header, offset)
+		}
+	case f.config.Visitor:
 		return nil
+	default: // it may be a fresh copy
+		err = durable.SyncReadOnly(f.handle)
 	}
-	if f.config.ReadOnly {
-		return durable.SyncReadOnly(f.handle)
+	if err != nil || f.config.ReadOnly {
+		return err
 	}
-	err := f.db.Sync()
-	if err == nil && !f.config.Visitor {
-		err = durable.SyncDir(filepath.Dir(f.path))
+	if err = durable.SyncDir(filepath.Dir(f.path)); f.config.Visitor && !isAny(err, ioErrnos) {
+		return nil // it may use a file in a directory that it cannot list or that is read-only
 	}
 	return err
 }

@@ -64,15 +64,15 @@ func Replace(path, made string, prepare func() error) error {
 			err = os.Rename(made, path)
 		}
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		err = durable.SyncDir(filepath.Dir(path))
 	}
-	return durable.SyncDir(filepath.Dir(path))
+	return Explain(err)
 }
 
 // occupy gives a file a name that was vacant. It returns ErrLocked if another process has created a store there since.
 func occupy(path, made string) error {
-	err := finish(made, nil)
+	err := errors.Join(finish(made, nil), durable.SyncParents(filepath.Dir(path)))
 	if _, taken := os.Lstat(path); taken == nil { // without hard links, renameNew would not notice
 		return ErrLocked
 	}

@@ -14,6 +14,8 @@ import (
 
 var noSpaceErrnos = []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EFBIG}
 
+var ioErrnos = []error{syscall.EIO}
+
 // openNoFollow refuses a symbolic link that took the file's place after it was
 // inspected.
 const openNoFollow = syscall.O_NOFOLLOW

@@ -12,6 +12,8 @@ import (
 
 var noSpaceErrnos = []error{windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL}
 
+var ioErrnos = []error{windows.ERROR_IO_DEVICE, windows.ERROR_CRC}
+
 const openNoFollow = 0
 
 // underLock calls fn while nobody else can write to the file, or returns bbolt's

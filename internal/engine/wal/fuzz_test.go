@@ -46,7 +46,8 @@ func FuzzDecodeBatch(f *testing.F) {
 
 // FuzzRead reads files of arbitrary bytes behind a header that is right.
 func FuzzRead(f *testing.F) {
-	config := Config{Store: [16]byte{1}, SegmentBytes: testSegment, Sync: func(*os.File) error { return nil }}
+	config := Config{Store: [16]byte{1}, SegmentBytes: testSegment}
+	config.Sync = func(*os.File) error { return nil }
 	path := filepath.Join(f.TempDir(), "seed-wal")
 	j, err := Create(path, config, 0)
 	require.NoError(f, err)

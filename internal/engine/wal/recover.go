@@ -23,28 +23,23 @@ type segment struct {
 	index      int
 	generation uint64 // 0 if there is no batch
 	batches    []Batch
-	end        int64 // offset behind the last batch
-	clean      bool  // only zeroes follow
+	data       []byte // of those batches
+	end        int64  // offset behind the last batch
+	clean      bool   // only zeroes follow
 }
 
 // Read returns the batches of generations above flushed, the last one of which
-// the store has everything. It writes nothing.
+// the store has everything. They are durable when it returns, and the content of the file is unchanged.
 //
 // It returns ErrForeign if the journal names another store, or if generations
 // between flushed and the first one found are missing: the store is older than
 // the journal. It returns ErrCorrupt if batches that were synced cannot be read.
-//
-// The file is synced first, by c.Sync: its last batch may not have been.
 func Read(path string, c Config, flushed uint64) (Recovered, error) {
-	c = c.withDefaults()
-	f, err := os.Open(path)
+	f, writable, err := openToConfirm(path, c.ReadOnly)
 	if err != nil {
 		return Recovered{}, err
 	}
 	defer f.Close()
-	if err := c.Sync(f); err != nil {
-		return Recovered{}, fmt.Errorf("sync journal %s: %w", path, err)
-	}
 	segments, err := readSegments(f, &c, flushed)
 	if err != nil {
 		return Recovered{}, fmt.Errorf("read journal %s: %w", path, err)
@@ -57,7 +52,37 @@ func Read(path string, c Config, flushed uint64) (Recovered, error) {
 	for _, s := range segments {
 		r.Joinable = r.Joinable && s.clean && (s.generation == 0 || s.index == 0 && s.generation == flushed+1)
 	}
+	if len(r.Batches) > 0 {
+		tail, offset := segments[1].tail()
+		rewritten, err := c.Confirm(f, writable, tail, headerSize+int64(segments[1].index)*c.SegmentBytes+offset)
+		if err != nil {
+			return Recovered{}, fmt.Errorf("sync journal %s: %w", path, err)
+		}
+		r.Joinable = r.Joinable && (rewritten || c.ReadOnly) // a writer flushes a log that it cannot write
+	}
 	return r, nil
+}
+
+// openToConfirm opens a log for writing if that is wanted and possible, and otherwise for reading.
+func openToConfirm(path string, readOnly bool) (f *os.File, writable bool, err error) {
+	if !readOnly {
+		if f, err = os.OpenFile(path, os.O_RDWR, 0); err == nil {
+			return f, true, nil
+		}
+	}
+	f, err = os.Open(path)
+	return f, false, err
+}
+
+// tail returns the bytes and the offset of the batches that the last one does not prove durable, including itself.
+func (s *segment) tail() (data []byte, offset int64) {
+	last := s.batches[len(s.batches)-1]
+	for _, b := range s.batches {
+		if b.sequence+uint64(last.unsynced) < last.sequence {
+			offset += b.Size()
+		}
+	}
+	return s.data[offset:], offset
 }
 
 // readSegments reads both segments, the older one first.
@@ -99,7 +124,7 @@ func parseSegment(index int, buf []byte, seed uint32) segment {
 		s.batches = append(s.batches, b)
 		s.end += size
 	}
-	s.clean = isZero(buf[s.end:])
+	s.data, s.clean = buf[:s.end], isZero(buf[s.end:])
 	return s
 }
 

@@ -50,9 +50,9 @@ func hasSharedFlag(f *os.File) bool {
 }
 
 // Join opens the log that Read has found Joinable, behind its last batch. The caller has held the lock of the store since then.
-func Join(path string, c Config, r Recovered, flushed uint64, readOnly bool) (*Log, error) {
+func Join(path string, c Config, r Recovered, flushed uint64) (*Log, error) {
 	mode := os.O_RDWR
-	if readOnly {
+	if c.ReadOnly {
 		mode, c.Sync = os.O_RDONLY, durable.SyncReadOnly
 	}
 	f, err := os.OpenFile(path, mode, 0)
@@ -64,10 +64,7 @@ func Join(path string, c Config, r Recovered, flushed uint64, readOnly bool) (*L
 	if err = errors.Join(err, readHeader(f, &l.config)); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	if !readOnly {
-		if err := l.rewriteTail(r.Batches); err != nil {
-			return nil, errors.Join(err, f.Close())
-		}
+	if !c.ReadOnly {
 		enrol(f)
 	}
 	for _, b := range r.Batches {
@@ -75,25 +72,6 @@ func Join(path string, c Config, r Recovered, flushed uint64, readOnly bool) (*L
 	}
 	l.syncs.synced.Store(l.sequence)
 	return l, nil
-}
-
-// rewriteTail writes and syncs the batches that the last one does not prove durable. After a failed sync the kernel may serve pages
-// that it will never write, and it reports that only to the processes that had the file open.
-func (l *Log) rewriteTail(batches []Batch) error {
-	if len(batches) == 0 {
-		return nil
-	}
-	last, offset := batches[len(batches)-1], int64(headerSize)
-	for _, b := range batches {
-		if b.sequence+uint64(last.unsynced) >= last.sequence {
-			l.buf = b.encode(l.buf[:0], l.config.seed)
-			if _, err := l.config.WriteAt(l.file, l.buf, offset); err != nil {
-				return err
-			}
-		}
-		offset += b.Size()
-	}
-	return l.config.Sync(l.file)
 }
 
 // admit gives a new log the owner and mode of its store, so that every process that can use the store can join.

@@ -12,6 +12,8 @@
 // all of it, and is synced before the next one is written. So only the last batch can be torn,
 // and whatever does not check out in front of a whole batch is damage. In a shared log several
 // batches may await a sync, so each says how many of its predecessors may be torn.
+//
+// After a failed sync those batches may stay readable although they never reach the disk, so Read confirms them.
 package wal
 
 import (
@@ -51,22 +53,16 @@ type Config struct {
 	Shared bool
 	// Like is the file whose owner and mode a new log gets. Nil means the caller and 0600.
 	Like os.FileInfo
-	// Sync makes what was written to the file durable. Nil means durable.SyncData.
-	Sync func(*os.File) error
-	// WriteAt writes to the file. Nil means that of the file. It is the seam for tests of
-	// failing, torn and lost writes.
-	WriteAt func(f *os.File, b []byte, off int64) (int, error)
+	// ReadOnly is for Read and Join by a process that does not append.
+	ReadOnly bool
+	// Disk is the seam for tests of failing, torn and lost writes.
+	durable.Disk
 
 	seed uint32 // of the batches' checksums
 }
 
 func (c Config) withDefaults() Config {
-	if c.Sync == nil {
-		c.Sync = durable.SyncData
-	}
-	if c.WriteAt == nil {
-		c.WriteAt = (*os.File).WriteAt
-	}
+	c.Disk = c.WithDefaults()
 	return c
 }
 

@@ -22,10 +22,11 @@ func SyncData(f *os.File) error {
 	return errors.Join(w.Sync(), w.Close())
 }
 
-// SyncReadOnly syncs a file that is open for reading, unless this user or the medium does not
-// allow writing to it.
-func SyncReadOnly(f *os.File) error {
-	err := SyncData(f)
+// SyncReadOnly syncs a file that is open for reading, where that is allowed.
+func SyncReadOnly(f *os.File) error { return unlessReadOnly(SyncData(f)) }
+
+// unlessReadOnly drops the error of a sync if this user or the medium does not allow writing.
+func unlessReadOnly(err error) error {
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, windows.ERROR_WRITE_PROTECT) {
 		return nil
 	}
@@ -34,3 +35,6 @@ func SyncReadOnly(f *os.File) error {
 
 // SyncDir does nothing: Windows cannot sync a directory and NTFS journals names.
 func SyncDir(string) error { return nil }
+
+// SyncParents does nothing, like SyncDir.
+func SyncParents(string) error { return nil }
