@@ -282,7 +282,7 @@ func (db *DB) Info(ctx context.Context) (Info, error) {
 			info.Format, info.Version, info.Flushed = meta.format(), max(info.Version, s.version), s.flushed
 			info.NoLog = string(meta.get(metaNoLog))
 			if from, ok := decodeOrigin(meta.get(metaOrigin)); ok {
-				info.SnapshotOf, info.SnapshotAt = hex.EncodeToString(from.id[:]), from.at
+				info.SnapshotOf, info.SnapshotAt = hex.EncodeToString(from.id[:]), db.foundMachine.Wall(from.at)
 			}
 		}
 		return err
@@ -406,8 +406,8 @@ func (db *DB) updateOnce(kind commitKind, now time.Time, fn func(tx *bolt.Tx, t 
 		if err := db.rewrite(tx, rewrites); err != nil {
 			return err
 		}
-		machine = db.clock.Machine()
-		if err := db.putMachine(tx, machine); err != nil {
+		var err error
+		if machine, err = db.putMachine(tx); err != nil {
 			return err
 		}
 		if err := fn(tx, db.treeOf(tx, &next, now)); err != nil {

@@ -41,7 +41,9 @@ func (db *DB) startClock(m clock.Machine, last state) {
 		}
 	}
 	db.clock = m.Start(source, last.time, db.config.Grace, db.config.Visitor)
-	db.savedMachine.Store(db.clock.Machine())
+	if db.savedMachine.Store(db.clock.Machine()); db.clock.Machine().SetBack(&m) {
+		db.savedMachine.Store(&m) // saveClock must record the step: until then, time stalls for every opening
+	}
 }
 
 // LeftOpen reports whether the previous service exited without Close.
@@ -83,12 +85,15 @@ func (db *DB) saveClock() error {
 	return db.readError(err)
 }
 
-// putMachine writes m in the first commit of an opening, and whenever it has changed.
-func (db *DB) putMachine(tx *bolt.Tx, m *clock.Machine) error {
-	if db.wrote.Load() && m == db.savedMachine.Load() {
-		return nil
+// putMachine writes the machine's clocks in the first commit of an opening, and whenever they have changed. It returns what the
+// file then has.
+func (db *DB) putMachine(tx *bolt.Tx) (*clock.Machine, error) {
+	if m := db.clock.Machine(); db.wrote.Load() && m == db.savedMachine.Load() {
+		return m, nil
 	}
-	return putMeta(tx, metaMachine, m.Encode())
+	db.clock.Confirm()
+	m := db.clock.Machine()
+	return m, putMeta(tx, metaMachine, m.Encode())
 }
 
 // MoveTime durably moves store time by d and ends all grace periods. It is for a visitor with no other call in progress.

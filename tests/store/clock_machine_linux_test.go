@@ -71,7 +71,7 @@ func look(t *testing.T, s idem.Store, id string) bool {
 }
 
 // TestLeaseLastsAsLongAsItSays: whatever the clock is set to, an owner that is alive
-// has its key until its lease has passed, and not for longer.
+// has its key until its lease has passed, and not for longer. The time before a step back does not count.
 func TestLeaseLastsAsLongAsItSays(t *testing.T) {
 	t.Parallel()
 	const lease, retention = 30 * time.Second, 24 * time.Hour
@@ -96,7 +96,9 @@ func TestLeaseLastsAsLongAsItSays(t *testing.T) {
 				began := time.Now()
 				for i, d := range steps {
 					time.Sleep(time.Second)
-					f.step(d)
+					if f.step(d); d < 0 {
+						began = began.Add(time.Second)
+					}
 					require.True(t, look(t, f.open(t), "k"), "after step %d, from outside", i)
 					require.True(t, look(t, owner, "k"), "after step %d, from the owner's process", i)
 					keep(t, f.open(t), string(rune('a'+i)), time.Hour) // which brings the step into the file
@@ -200,12 +202,14 @@ func TestWaiterDuringAStep(t *testing.T) {
 // TestTimeGoesOnAfterTheClockWasSetBack, over many openings, for whoever opens.
 func TestTimeGoesOnAfterTheClockWasSetBack(t *testing.T) {
 	t.Parallel()
-	for _, back := range []time.Duration{time.Second, time.Hour, 30 * 365 * 24 * time.Hour} {
+	for _, back := range []time.Duration{2 * time.Minute, time.Hour, 30 * 365 * 24 * time.Hour} {
 		onSteppedFile(t, func(t *testing.T, f *steppedFile) {
 			s := f.open(t)
 			keep(t, s, "short", 10*time.Minute)
 			keep(t, s, "long", time.Hour)
 			f.step(-back)
+			_, err := s.Expire(t.Context(), 100) // records the step, although nothing is due
+			require.NoError(t, err)
 			last := s.Now()
 			for range 15 {
 				time.Sleep(time.Minute)

@@ -33,6 +33,7 @@ type box struct {
 	slept  time.Duration // since boot
 	absent time.Duration // suspended or off, in total
 	wrong  time.Duration // wall clock minus true time
+	ntp    bool          // the kernel reports the clock as synchronized
 }
 
 func onBox(t *testing.T, test func(*testing.T, *box)) {
@@ -49,9 +50,23 @@ func (b *box) config() idem.BoltConfig {
 	hook.Of(&c).Machine = func() clock.Reading {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		return clock.Reading{Wall: b.trueTime().Add(b.wrong), Boot: fmt.Sprint(b.boots), Uptime: time.Since(b.booted), Slept: b.slept}
+		return clock.Reading{
+			Wall: b.trueTime().Add(b.wrong), Boot: fmt.Sprint(b.boots), Uptime: time.Since(b.booted), Slept: b.slept, Synchronized: b.synchronized,
+		}
 	}
 	return c
+}
+
+func (b *box) synchronized() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.ntp
+}
+
+func (b *box) setSynchronized(is bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.ntp = is
 }
 
 func (b *box) setWrong(by time.Duration) {
@@ -99,7 +114,7 @@ func (b *box) crash(s *idem.BoltStore) {
 	require.NoError(b.t, s.Close())
 }
 
-// Store time equals true elapsed time within a boot and never exceeds it across boots. The sequences exclude only what
+// Store time never exceeds true elapsed time, and equals it within a boot unless the clock is set back. The sequences exclude only what
 // no store can distinguish from downtime: a clock that moves forward by a plausible amount while the machine is off.
 func TestStoreTimeAgainstTrueClock(t *testing.T) {
 	t.Parallel()

@@ -15,6 +15,8 @@ type Clock struct {
 	opened  time.Time // carries the monotonic reading
 	visitor bool
 
+	synchronized Synchronized
+
 	mu       sync.Mutex // held to replace view
 	view     atomic.Pointer[view]
 	nextWake atomic.Int64 // when to check for a suspend again, as time since opened
@@ -54,7 +56,7 @@ func New(wall time.Time, last State, grace time.Duration, visitor bool) *Clock {
 // and does not use up that of the service.
 func (m Machine) Start(source Source, last State, grace time.Duration, visitor bool) *Clock {
 	r := source()
-	c := &Clock{source: source, opened: time.Now(), visitor: visitor}
+	c := &Clock{source: source, opened: time.Now(), visitor: visitor, synchronized: r.Synchronized}
 	now := m.resume(r, last.Now)
 	if m.serving {
 		m.recovered = now
@@ -108,6 +110,18 @@ func (c *Clock) Observe() (offset time.Duration) {
 		return v.machine.observe(offset)
 	})
 	return offset
+}
+
+// Confirm records in Machine if a synchronized clock shows the current offset. Without a boot ID it records nothing, because a
+// later boot could write records without withdrawing that.
+func (c *Clock) Confirm() {
+	if m := c.Machine(); m.synchronized || m.clock == "" || !c.synchronized.ask() {
+		return
+	}
+	c.change(func(v *view, r Reading) bool {
+		v.machine.synchronized = r.Wall.Sub(v.machine.Wall(v.base.Add(time.Since(c.opened)))).Abs() <= Tolerance
+		return v.machine.synchronized
+	})
 }
 
 // Stop records in Machine that the service shuts down cleanly.

@@ -17,6 +17,8 @@ type Machine struct {
 
 	// offsets are the distinct values of wall clock minus store time, the current one last.
 	offsets []time.Duration
+	// synchronized means that a synchronized clock has shown the current offset in this boot, so that it relates store time to true time.
+	synchronized bool
 
 	serving   bool      // a service opened the file and has not closed it
 	recovered time.Time // when a service last started after a crash
@@ -27,6 +29,9 @@ const (
 	Tolerance = time.Minute
 	// maxDowntime is the longest downtime that is accepted on the evidence of the wall clock alone.
 	maxDowntime = 100 * 24 * time.Hour
+	// maxSynchronizedDowntime applies instead if the clock was synchronized before and after. It covers yearly jobs, and is
+	// bounded because a time server can be wrong.
+	maxSynchronizedDowntime = 400 * 24 * time.Hour
 	// maxOffset keeps differences between offsets within the range of a Duration.
 	maxOffset  = 100 * 365 * 24 * time.Hour
 	maxOffsets = 8
@@ -38,21 +43,27 @@ const (
 
 // resume returns the store time at r, which is at least last, and updates m to it.
 func (m *Machine) resume(r Reading, last time.Time) time.Time {
-	sameBoot := r.Boot != "" && r.Boot == m.clock
 	awake := m.zero.Add(r.Uptime)
+	measured := awake.Add(m.wake(r))
+	sameBoot := r.Boot != "" && r.Boot == m.clock && last.Sub(measured) <= Tolerance // uptime never goes back within a boot
+	// Restored machines and containers repeat boot IDs with any uptime, so uptime counts only as far as the wall clock confirms it.
+	if confirmed := r.Wall.Add(-m.offset()); sameBoot && measured.Sub(confirmed) >= smallestSkip {
+		measured, m.synchronized = confirmed, false
+	}
 	var now time.Time
 	switch {
 	case !sameBoot:
-		now = m.estimate(r.Wall, last)
-		m.clock, m.skipped, m.slept = r.Boot, nil, r.Slept
+		now = m.estimate(r, last)
+		m.clock, m.skipped, m.slept, m.synchronized = r.Boot, nil, r.Slept, false
 	case r.Slept < 0 || m.slept < 0:
-		now = m.estimate(r.Wall, later(last, awake))
+		now = m.estimate(r, later(last, measured))
 		m.slept = r.Slept
 	default:
-		now = later(last, awake.Add(m.wake(r)))
+		now = later(last, measured)
 		if r.Wall.Sub(now) < smallestSkip { // the error of reading two clocks
 			now = later(now, r.Wall)
 		}
+		m.slept = min(m.slept, r.Slept)
 	}
 	if sameBoot && now.Sub(awake) >= smallestSkip {
 		m.skipped = appendBounded(m.skipped, Span{awake, now}, maxSkips)
@@ -75,20 +86,25 @@ func (m *Machine) wake(r Reading) time.Duration {
 // estimate returns the store time when only the wall clock indicates the downtime since last. The wall clock may have
 // returned to an earlier offset, so the offset that puts it closest to last applies. It may only shorten a plausible
 // downtime. After an implausible jump only the previous offset qualifies: older ones would add time not counted since.
-func (m *Machine) estimate(wall, last time.Time) time.Time {
+func (m *Machine) estimate(r Reading, last time.Time) time.Time {
+	wall := r.Wall
 	if last.IsZero() {
 		return wall
 	}
 	offsets := append([]time.Duration{0}, m.offsets...)
 	now := wall.Add(-m.offset())
-	implausible := last.Sub(now).Abs() > maxDowntime
+	longest := maxDowntime
+	if down := now.Sub(last); down > maxDowntime && down <= maxSynchronizedDowntime && m.synchronized && r.Synchronized.ask() {
+		longest = maxSynchronizedDowntime
+	}
+	implausible := last.Sub(now).Abs() > longest
 	for i, offset := range offsets {
 		eligible := !implausible && offset > m.offset() || implausible && i == len(offsets)-2
 		if t := wall.Add(-offset); eligible && t.Sub(last).Abs() < now.Sub(last).Abs() {
 			now = t
 		}
 	}
-	if now.Sub(last) > maxDowntime {
+	if now.Sub(last) > longest {
 		return last
 	}
 	return later(now, last)
@@ -98,6 +114,11 @@ func (m *Machine) estimate(wall, last time.Time) time.Time {
 func (m *Machine) Continues(earlier *Machine) bool {
 	return m.clock == earlier.clock && slices.Equal(m.offsets, earlier.offsets) &&
 		(m.clock == "" || m.zero.Sub(earlier.zero).Abs() < smallestSkip)
+}
+
+// SetBack reports whether the wall clock has gone back, but uptime has not, since m was resumed from earlier.
+func (m *Machine) SetBack(earlier *Machine) bool {
+	return m.clock != "" && m.clock == earlier.clock && m.zero.Sub(earlier.zero) <= Tolerance && m.offset() < earlier.offset()
 }
 
 // Serving reports whether a service has written to the file and not closed it.
@@ -123,6 +144,7 @@ func (m *Machine) observe(offset time.Duration) bool {
 		return false
 	}
 	m.offsets = appendBounded(slices.DeleteFunc(slices.Clone(m.offsets), same), offset, maxOffsets)
+	m.synchronized = false
 	return true
 }
 
@@ -138,7 +160,10 @@ func (m Machine) Encode() []byte {
 	}
 	b = append(append(b, m.clock...), 0, serving)
 	b = appendInts(b, Micros(m.recovered), int64(m.slept))
-	return appendInts(b, m.offsets...)
+	if b = appendInts(b, m.offsets...); m.synchronized {
+		b = append(b, 1) // readers that do not know it ignore less than a whole offset
+	}
+	return b
 }
 
 func appendInts[T ~int64](b []byte, values ...T) []byte {
@@ -168,5 +193,6 @@ func DecodeMachine(b []byte) Machine {
 	for i := 17; i+8 <= len(b); i += 8 {
 		m.offsets = append(m.offsets, time.Duration(at(i)))
 	}
+	m.synchronized = bytes.Equal(b[17+8*len(m.offsets):], []byte{1})
 	return m
 }

@@ -25,7 +25,7 @@ func (s *store) open() *Clock {
 	return c
 }
 
-// TestLeaseOverSteps: a lease lasts as long as it says, whatever the wall clock is set to.
+// TestLeaseOverSteps: a lease lasts as long as it says, whatever the wall clock is set to, plus the time before a step back.
 func TestLeaseOverSteps(t *testing.T) {
 	t.Parallel()
 	const lease = 30 * time.Second
@@ -46,6 +46,9 @@ func TestLeaseOverSteps(t *testing.T) {
 				began := time.Now()
 				for _, d := range steps {
 					time.Sleep(time.Second)
+					if d < 0 {
+						began = began.Add(time.Second)
+					}
 					s.step += d
 					s.open()
 				}
@@ -60,7 +63,7 @@ func TestLeaseOverSteps(t *testing.T) {
 	}
 }
 
-// TestSetBack: the store's time goes on between two openings although the wall clock was set
+// TestSetBack: the store's time continues from the opening that finds the wall clock set
 // back, and what it skipped is remembered where it was set ahead.
 func TestSetBack(t *testing.T) {
 	t.Parallel()
@@ -68,13 +71,15 @@ func TestSetBack(t *testing.T) {
 		s := &store{}
 		opened := s.open().Now()
 		s.step = -time.Hour
+		time.Sleep(time.Second)
+		require.WithinDuration(t, opened, s.open().Now(), 10*time.Microsecond, "uptime alone is no evidence")
 		time.Sleep(time.Minute)
 		c := s.open()
 		require.WithinDuration(t, opened.Add(time.Minute), c.Now(), 10*time.Microsecond)
 		require.Empty(t, c.Machine().skipped)
 		s.step = time.Hour
 		c = s.open()
-		require.WithinDuration(t, opened.Add(time.Minute+time.Hour), c.Now(), 10*time.Microsecond)
+		require.WithinDuration(t, opened.Add(time.Second+time.Minute+time.Hour), c.Now(), 10*time.Microsecond)
 		require.Len(t, c.Machine().skipped, 1)
 		require.WithinDuration(t, opened.Add(time.Minute), c.Machine().skipped[0].From, 10*time.Microsecond)
 		require.Equal(t, c.view.Load().base, c.Machine().skipped[0].To)
@@ -91,7 +96,7 @@ func TestAnotherBoot(t *testing.T) {
 	skipped := []Span{{now.Add(-time.Hour), now.Add(-time.Minute)}}
 	ahead := now.Add(time.Hour - procid.Uptime())
 
-	c := Machine{clock: here, zero: ahead, skipped: skipped}.Start(System(wall), State{Now: now}, time.Minute, false)
+	c := Machine{clock: here, zero: ahead, skipped: skipped, offsets: []time.Duration{-time.Hour}}.Start(System(wall), State{Now: now}, time.Minute, false)
 	require.WithinRange(t, c.view.Load().base, now.Add(time.Hour), now.Add(2*time.Hour))
 	require.Equal(t, skipped, c.Machine().skipped)
 

@@ -11,6 +11,8 @@ func FuzzDecodeMachine(f *testing.F) {
 	now := FromMicros(1_800_000_000_000_000)
 	for _, m := range []Machine{
 		{},
+		{clock: "b", synchronized: true},
+		{clock: "b", synchronized: true, offsets: []time.Duration{time.Hour}},
 		{clock: "boot:1", zero: now, slept: time.Hour, serving: true, recovered: now, offsets: []time.Duration{-time.Hour, 0}},
 		{clock: "b", zero: now, skipped: []Span{{now, now.Add(time.Hour)}, {now.Add(2 * time.Hour), now.Add(3 * time.Hour)}}},
 	} {

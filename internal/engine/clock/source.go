@@ -12,24 +12,32 @@ type Reading struct {
 	Boot   string        // identifies the clocks below; "" if processes share none
 	Uptime time.Duration // time awake since boot
 	Slept  time.Duration // time suspended since boot; negative if unknown
+
+	Synchronized Synchronized
 }
+
+// Synchronized reports whether the wall clock follows a time server now. It takes system calls. Nil means unknown.
+type Synchronized func() bool
+
+func (s Synchronized) ask() bool { return s != nil && s() }
 
 const unknownSleep = -1
 
 // Source reads the clocks of a machine.
 type Source func() Reading
 
-// System returns the clocks of this machine. A test may pass a wall clock; the time suspended is then unknown, so
-// that advancing it between two openings simulates downtime.
+// System returns the clocks of this machine. A test may pass a wall clock; it is then not synchronized and the time
+// suspended is unknown, so that advancing it between two openings simulates downtime.
 func System(wall func() time.Time) Source {
 	boot, slept := procid.Clock(), func() time.Duration { return unknownSleep }
+	var synchronized Synchronized
 	if wall == nil {
-		wall, slept = time.Now, procid.Slept
+		wall, slept, synchronized = time.Now, procid.Slept, procid.Synchronized
 	}
 	return func() Reading {
 		for {
 			before := procid.Uptime()
-			r := Reading{Boot: boot, Slept: slept(), Wall: wall().Round(0).UTC(), Uptime: procid.Uptime()}
+			r := Reading{Boot: boot, Slept: slept(), Wall: wall().Round(0).UTC(), Uptime: procid.Uptime(), Synchronized: synchronized}
 			if r.Uptime-before < smallestSkip/2 { // else the process was descheduled in between
 				return r
 			}
