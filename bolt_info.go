@@ -38,7 +38,7 @@ type BoltInfo struct {
 	// GraceUntil is until when records stay that ran out while the service was
 	// down. Zero if there is no such time now.
 	GraceUntil time.Time `json:"grace_until,omitzero"`
-	// SnapshotOf is the ID of the store that the file is a snapshot of, made at SnapshotAt. It is "" once anything was
+	// SnapshotOf is the ID of the store that the file is a snapshot of, made at the wall-clock date SnapshotAt. It is "" once anything was
 	// written to the file.
 	SnapshotOf string    `json:"snapshot_of,omitempty"`
 	SnapshotAt time.Time `json:"snapshot_at,omitzero"`

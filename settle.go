@@ -183,7 +183,7 @@ func (g *Guard) settle(ctx context.Context, rec Record, v Verdict, reason string
 	default: // the steps did happen, and the next call goes on from them
 		rec.State, rec.Resume, rec.LeaseUntil, rec.UpdatedAt = Interrupted, true, time.Time{}, now
 	}
-	rec.Note = fmt.Sprintf(settledNote+"%s (uid %d, at %s)", reason, os.Getuid(), now.Format(time.RFC3339))
+	rec.Note = fmt.Sprintf(settledNote+"%s (uid %d, at %s)", reason, os.Getuid(), time.Now().UTC().Format(time.RFC3339))
 	stored, err := g.store.Swap(ctx, version, rec)
 	if errors.Is(err, ErrConflict) && stored.Version == 0 {
 		err = ErrNotFound

@@ -117,6 +117,7 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	if err != nil {
 		return nil, err
 	}
+	r.Header.Set(timesHeader, storeTimes)
 	resp, err := c.http.Do(r)
 	if err != nil {
 		return nil, unreachable(ctx, err)

@@ -143,8 +143,9 @@ func (h *Handler) read(pattern string, f call) {
 		ctx, cancel := context.WithTimeout(r.Context(), callTime)
 		defer cancel()
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
-		v, err := f(r.WithContext(ctx))
-		answer(w, v, err)
+		r = r.WithContext(ctx)
+		v, err := f(r)
+		answer(w, h.withDates(r, v), err)
 	})
 }
 
@@ -155,7 +156,7 @@ func (h *Handler) readAll(pattern string, f call) {
 		_ = errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{}))
 		v, err := f(r)
 		_ = control.SetWriteDeadline(time.Now().Add(callTime))
-		answer(w, v, err)
+		answer(w, h.withDates(r, v), err)
 	})
 }
 

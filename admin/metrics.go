@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // Metrics is what there is to tell a monitoring system of a store. What is nil is not known, and left out.
@@ -145,7 +146,10 @@ func surveyed(f func(*Interrupted) []Sample) func(*Metrics) []Sample {
 		if m.Interrupted == nil {
 			return nil
 		}
-		return f(m.Interrupted)
+		if m.Info == nil {
+			return f(m.Interrupted)
+		}
+		return f(Attempts{Interrupted: m.Interrupted}.converted(walltime.Of(m.Info)).Interrupted)
 	}
 }
 

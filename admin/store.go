@@ -7,9 +7,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 var errUnsupported = refuse(http.StatusNotImplemented, "unsupported", "the store of this service is not a file: use the database server's tools")
@@ -44,6 +46,11 @@ func (h *Handler) info(r *http.Request) (_ any, err error) {
 		}
 	} else if a.BoltInfo, err = infoOf(r.Context(), h.guard.Store()); err != nil {
 		return nil, err
+	}
+	if a.ID == "" { // only a file reports its offset
+		if o := walltime.OfStore(r.Context(), h.guard.Store()); o.Matters() {
+			a.Behind, a.Ahead = max(0, time.Duration(o)), max(0, -time.Duration(o))
+		}
 	}
 	if l, ok := h.guard.Store().(idem.Liveness); ok {
 		a.Owner = l.Owner()

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/inspect/chart"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // answer is what a page has to show, or where to go on.
@@ -32,6 +33,8 @@ type frame struct {
 	Writes   bool
 	Body     any
 	Problems []string // what a person should know of the store
+
+	offset walltime.Offset
 }
 
 // parsePages returns the templates by name, each within the layout.
@@ -55,7 +58,7 @@ func (h *Handler) write(w http.ResponseWriter, r *http.Request, a answer, err er
 		w.WriteHeader(http.StatusSeeOther)
 		return
 	}
-	f := frame{Title: a.title, Page: a.page, Writes: h.config.AllowWrites, Body: a.body}
+	f := frame{Title: a.title, Page: a.page, Writes: h.config.AllowWrites, Body: a.body, offset: h.offset(r.Context())}
 	if info, err := h.info(r.Context()); err == nil {
 		f.Store, f.Problems = info.Path, info.Warnings
 		if info.ID != "" { // it is a file, not the address of a service
@@ -93,6 +96,15 @@ func (h *Handler) info(ctx context.Context) (idem.BoltInfo, error) {
 		h.about, h.asked = info, time.Now()
 	}
 	return info, err
+}
+
+// offset converts between the store's time and the dates on a page.
+func (h *Handler) offset(ctx context.Context) walltime.Offset {
+	info, err := h.info(ctx)
+	if errors.Is(err, errNoFile) {
+		return walltime.OfStore(ctx, h.guard.Store())
+	}
+	return walltime.Of(&info)
 }
 
 // problem is an error that a person is told about.

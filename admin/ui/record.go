@@ -82,7 +82,7 @@ func (h *Handler) record(r *http.Request) (answer, error) {
 	}
 	d := detail{Found: &found, Now: idem.StoreNow(h.guard.Store()), CanShow: !h.config.HideValues && found.Record.Value != nil}
 	if !h.config.HideValues {
-		d.Detail = kinds.Describe(&found, d.Now)
+		d.Detail = kinds.Describe(&found, d.Now, h.offset(r.Context()))
 	}
 	d.Released = released.Reason(r.Context(), h.guard.Store(), found.Key)
 	d.Events, d.CanSettle = timeline(&found), canSettle(&found)

@@ -105,6 +105,7 @@ func (h *Handler) records(r *http.Request) (answer, error) {
 
 func (h *Handler) list(ctx context.Context, f filter) (list, error) {
 	l := list{Filter: f, Kinds: make(map[string]int), Now: idem.StoreNow(h.guard.Store())}
+	f.olderThan = h.offset(ctx).Cutoff(f.olderThan)
 	q := idem.Query{Prefix: f.Prefix, After: f.After, Expired: strings.Contains(f.State, admin.StateExpired), OmitValues: true}
 	next, err := h.search(ctx, q, admin.Filter{State: f.State, Kind: f.Kind, ID: f.ID}, pageRecords+1, func(part *admin.Part) bool {
 		maps.Copy(l.Kinds, part.Kinds)

@@ -17,14 +17,24 @@ import (
 func functions() template.FuncMap {
 	return template.FuncMap{
 		"visible": visible, "count": chart.Count[int], "total": chart.Count[uint64], "size": size[int], "bytes": size[int64], "age": age, "ago": ago, "exact": exact, "machine": machine,
-		"when": func(now, t time.Time) instant { return instant{now, t} }, "recordLink": recordLink, "known": known,
-		"line":       func(l kinds.Line) string { return l.Write(exact, size[int64]) },
+		"recordLink": recordLink, "known": known,
 		"outboxLink": func(bucket string, parked bool) string { return eventLink{Bucket: bucket}.List(parked) },
 	}
 }
 
 // instant is a time as seen from now.
 type instant struct{ Now, At time.Time }
+
+// When returns the date of a store time. now is the store's.
+func (f frame) When(now, t time.Time) instant { return f.WhenDate(now, f.offset.Wall(t)) }
+
+// WhenDate is When for what is a date already.
+func (f frame) WhenDate(now, date time.Time) instant { return instant{f.offset.Wall(now), date} }
+
+// Line returns the text of a record's detail.
+func (f frame) Line(l kinds.Line) string {
+	return l.Write(func(t time.Time) string { return exact(f.offset.Wall(t)) }, size[int64])
+}
 
 // visible shows text from outside as it is, but for what would print as nothing or change the order of its neighbours:
 // two keys that differ look different. Line breaks and tabs stay.

@@ -33,6 +33,8 @@ func (h *Handler) calls(r *http.Request, now time.Time) (*calls, error) {
 	if err != nil {
 		return nil, err
 	}
+	offset := h.offset(r.Context())
+	history, now = offset.History(history), offset.Hours().Wall(now)
 	c, span := &calls{Days: r.URL.Query().Get("days") == "14"}, traffic.Day(now)
 	if c.Days {
 		span = traffic.Fortnight(now)

@@ -37,7 +37,7 @@ func (db *DB) LossWarning() string {
 	}
 	last := slices.MaxFunc(lost, func(a, b LostRange) int { return a.Until.Compare(b.Until) })
 	return fmt.Sprintf("records were lost to corruption, and their keys are rejected until %s; to let them run again: idemctl purge --damaged %s",
-		last.Until.UTC().Format(time.RFC3339), lost.name())
+		db.clock.Machine().Wall(last.Until).UTC().Format(time.RFC3339), lost.name())
 }
 
 // lostError returns ErrCorrupt for a key that may have been lost, and for the name of the loss.

@@ -24,6 +24,8 @@ type Salvaged struct {
 	Records, Withheld int
 	Buckets           []SalvagedBucket
 	Lost              []LostRange
+	// Offset is the wall clock minus the new store's time.
+	Offset time.Duration
 	// Accept is the key that stands for all of Lost, or "".
 	Accept string
 	// NewSecret reports that the secret was lost, so that no stored fingerprint matches.

@@ -356,7 +356,7 @@ func (w *salvageWriter) finish() error {
 		return err
 	}
 	if w.Lost = w.db.Lost(); len(w.Lost) > 0 {
-		w.Accept = losses(w.Lost).name()
+		w.Accept, w.Offset = losses(w.Lost).name(), w.db.clock.Observe()
 	}
 	w.Complete = len(w.Lost) == 0 && w.outdated == nil && !slices.ContainsFunc(w.Buckets, func(b SalvagedBucket) bool { return b.Damaged })
 	return nil

@@ -50,6 +50,17 @@ func ParseCutoff(text string, loc *time.Location) (Cutoff, error) {
 // IsZero reports whether there is no cutoff.
 func (c Cutoff) IsZero() bool { return !c.dated && c.span == 0 }
 
+// WithDate returns the cutoff with its date converted. A duration is unchanged.
+func (c Cutoff) WithDate(convert func(time.Time) time.Time) Cutoff {
+	if c.dated {
+		c.date = convert(c.date)
+	}
+	return c
+}
+
+// IsDate reports whether the cutoff was given as a date.
+func (c Cutoff) IsDate() bool { return c.dated }
+
 // Ago returns the date, or now minus the duration.
 func (c Cutoff) Ago(now time.Time) time.Time {
 	c.span = -c.span

@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // Detail is what a record holds beside what every record has: states, times and sizes, never content.
@@ -17,7 +20,12 @@ type Detail struct {
 	Members map[string]any
 	// Content is the row of a table or the body of a response, whose line tells its size. It is for those who may see values.
 	Content []byte
+
+	offset walltime.Offset
 }
+
+// date returns a store time as a member. Lines keep store times, which their medium converts.
+func (d *Detail) date(t time.Time) *string { return admin.Time(d.offset.Wall(t)) }
 
 // Bytes is a size.
 type Bytes int64

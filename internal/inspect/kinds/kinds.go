@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/chunks"
 	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/lock"
 	"github.com/idembolt/idem/table"
 	"github.com/idembolt/idem/token"
@@ -52,12 +53,12 @@ func Names() []string {
 
 // Describe returns the detail of a record at a time of its store, or nil if there is nothing to tell beside what every record
 // has. A value that cannot be read is no error: the rest of the record still helps.
-func Describe(f *admin.Found, now time.Time) *Detail {
+func Describe(f *admin.Found, now time.Time, offset walltime.Offset) *Detail {
 	for _, k := range all {
 		if k.name != f.Kind || k.describe == nil || f.Damage != nil {
 			continue
 		}
-		d := Detail{Members: make(map[string]any)}
+		d := Detail{Members: make(map[string]any), offset: offset}
 		if k.describe(f, now, &d) != nil {
 			d = Unreadable(k.what)
 		}
@@ -152,7 +153,7 @@ func describeIntent(f *admin.Found, _ time.Time, d *Detail) error {
 func describeToken(f *admin.Found, now time.Time, d *Detail) error {
 	s, err := token.Describe(f.Record, now)
 	d.Brief = s.State.String()
-	d.Members = map[string]any{"state": d.Brief, "expires_at": admin.Time(s.ExpiresAt), "used_at": admin.Time(s.UsedAt), "bound": s.Bound}
+	d.Members = map[string]any{"state": d.Brief, "expires_at": d.date(s.ExpiresAt), "used_at": d.date(s.UsedAt), "bound": s.Bound}
 	switch s.State {
 	case token.Open:
 		d.Add("Token", "open until %v", s.ExpiresAt)
@@ -169,7 +170,7 @@ func describeLock(f *admin.Found, _ time.Time, d *Detail) error {
 	s, err := lock.Describe(f.Record)
 	held := f.State == idem.Processing.String()
 	d.Brief = choose(held, "held", "free")
-	d.Members = map[string]any{"held": held, "since": admin.Time(s.Since), "fence": nil, "fence_at_most": f.Version}
+	d.Members = map[string]any{"held": held, "since": d.date(s.Since), "fence": nil, "fence_at_most": f.Version}
 	d.Add("Lock", choose(held, "held since %v", "free: its last holder, since %v, is gone or has lost it"), s.Since)
 	if s.Fence != 0 {
 		d.Members["fence"] = s.Fence
@@ -181,7 +182,7 @@ func describeLock(f *admin.Found, _ time.Time, d *Detail) error {
 func describeDebounce(f *admin.Found, now time.Time, d *Detail) error {
 	active := now.Before(f.ExpiresAt)
 	d.Brief = choose(active, "refused", "let through")
-	d.Members = map[string]any{"active": active, "until": admin.Time(f.ExpiresAt)}
+	d.Members = map[string]any{"active": active, "until": d.date(f.ExpiresAt)}
 	d.Add("Debounce", choose(active, "refused until %v", "let through again since %v"), f.ExpiresAt)
 	return nil
 }
@@ -192,7 +193,7 @@ func describeMessage(f *admin.Found, _ time.Time, d *Detail) error {
 		d.Add("Message", "not known to be handled")
 		return nil
 	}
-	d.Brief, d.Members["handled_at"] = "handled", admin.Time(f.UpdatedAt)
+	d.Brief, d.Members["handled_at"] = "handled", d.date(f.UpdatedAt)
 	d.Add("Message", "handled at %v", f.UpdatedAt)
 	return nil
 }
@@ -242,7 +243,7 @@ func describeInstance(f *admin.Found, _ time.Time, d *Detail) error {
 		d.Add("Not kept", "the first %d %s", in.Dropped, choose(in.Dropped == 1, "transition", "transitions"))
 	}
 	for i, s := range in.History {
-		history[i] = transition{s.From, s.To, admin.Time(s.At), optional(s.TraceID), len(s.Payload)}
+		history[i] = transition{s.From, s.To, d.date(s.At), optional(s.TraceID), len(s.Payload)}
 		text, args := "%s → %s", []any{s.From, s.To}
 		add := func(is bool, more string, arg any) {
 			if is {

@@ -33,7 +33,7 @@ func Keep(ctx context.Context, s idem.Store, key idem.Key, reason string) error 
 	rec := idem.Record{
 		Key: keyOf(key), State: idem.Completed, Kind: Kind, Attempt: 1,
 		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(retention),
-		Note: fmt.Sprintf("%s (uid %d, at %s)", reason, os.Getuid(), now.Format(time.RFC3339)),
+		Note: fmt.Sprintf("%s (uid %d, at %s)", reason, os.Getuid(), time.Now().UTC().Format(time.RFC3339)),
 	}
 	earlier, err := s.Create(ctx, rec)
 	if errors.Is(err, idem.ErrConflict) {

@@ -85,12 +85,16 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 	return s
 }
 
+func (s *Summary) lists() []*Top[Entry] {
+	return []*Top[Entry]{&s.Largest, &s.Replayed, &s.Suspects, &s.Interrupted, &s.Retryable, &s.LateReplays, &s.Stuck, &s.Unresolved}
+}
+
 // Reached notes that the pass has read up to the key next, or everything if next is "". The lists are valid once it sets Done.
 func (s *Summary) Reached(next string) {
 	if s.Next, s.Done = next, next == "" || s.Overdue(); s.Done {
 		s.beginScope("")
 		s.Scopes.Sort()
-		for _, list := range []*Top[Entry]{&s.Largest, &s.Replayed, &s.Suspects, &s.Interrupted, &s.Retryable, &s.LateReplays, &s.Stuck, &s.Unresolved} {
+		for _, list := range s.lists() {
 			list.Sort()
 		}
 	}

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // Printer is how one command prints: the stream, the format and the times.
@@ -14,6 +16,8 @@ type Printer struct {
 	Term   render.Terminal
 	Format render.Format
 	Times  render.TimeFormat
+	// Offset converts the store times that the methods take. A command sets it once it has opened the store.
+	Offset walltime.Offset
 }
 
 // OutputFormats are what -o takes, by command.
@@ -73,12 +77,23 @@ func (pr Printer) WriteJSON(w io.Writer, v any) error {
 	return render.WriteJSON(w, term, v)
 }
 
+// Time shows a store time in the chosen format.
+func (pr Printer) Time(t, now time.Time) string {
+	if pr.Times != render.TimeRelative {
+		t = pr.Offset.Wall(t)
+	}
+	return pr.Times.Format(t, now)
+}
+
+// JSONTime is a store time in JSON.
+func (pr Printer) JSONTime(t time.Time) *string { return admin.Time(pr.Offset.Wall(t)) }
+
 // TimeCell is a time in a list.
 func (pr Printer) TimeCell(t, now time.Time) render.Cell {
 	if t.IsZero() {
 		return render.NoCell()
 	}
-	return render.Text(pr.Times.Format(t, now))
+	return render.Text(pr.Time(t, now))
 }
 
 // Moment is a time with, on a terminal, how long ago that is.
@@ -87,7 +102,7 @@ func (pr Printer) Moment(t, now time.Time) string {
 	case t.IsZero():
 		return ""
 	case pr.Times == render.TimeRelative && pr.Term.IsTTY:
-		return render.TimeISO.Format(t, now) + " (" + render.Relative(t, now) + ")"
+		return pr.Offset.Format(t) + " (" + render.Relative(t, now) + ")"
 	}
-	return pr.Times.Format(t, now)
+	return pr.Time(t, now)
 }

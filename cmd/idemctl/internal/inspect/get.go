@@ -73,6 +73,7 @@ func (c *getCommand) run(ctx context.Context, text string) error {
 	if err != nil {
 		return err
 	}
+	pr.Offset = e.Offset
 	switch {
 	case c.value:
 		err = c.printValue(&e)
@@ -196,7 +197,7 @@ func (c *getCommand) print(e *records.Entry, pr app.Printer, now time.Time) erro
 			e.NextCall(), c.KeyHint("resolve", e.Key, "--failed MESSAGE --reason TEXT"))
 	default:
 		c.Note("The outcome of attempt %d is unknown. Resolve the key by %s: after that, a call runs it again.",
-			e.Attempt, e.ExpiresAt.Format(time.RFC3339))
+			e.Attempt, e.Offset.Format(e.ExpiresAt))
 		if !c.Flags.Quiet {
 			records.SettleHelp(c.App, e.Key, e.Kind)
 		}

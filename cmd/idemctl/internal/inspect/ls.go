@@ -100,7 +100,7 @@ func (c *lsCommand) run(ctx context.Context) error {
 		return err
 	}
 	r.Details, r.ShowParts = pr.Format == render.FormatWide, slices.ContainsFunc(c.filter.Kinds, released.Unlisted)
-	r.Only = c.filter.Only()
+	r.Only, pr.Offset = c.filter.Only(), r.Offset()
 	opts := pr.Options(c.App)
 	opts.NUL = c.nul
 	out, err := render.NewRecords(c.Out, opts, records.ListView(pr, r.Now()))

@@ -10,7 +10,9 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 const (
@@ -45,6 +47,7 @@ type sample struct {
 	at       time.Time // by this process
 	service  admin.Process
 	counters idem.Counters
+	now      time.Time // by the service
 	info     idem.BoltInfo
 	attempts admin.Attempts
 }
@@ -58,7 +61,20 @@ func takeSample(ctx context.Context, service *admin.Client) (s sample, err error
 		return s, err
 	}
 	s.attempts, err = service.Attempts(ctx)
+	s.toDates()
 	return s, err
+}
+
+// toDates converts the store times of the attempts and the file. They are then as far from now as they were from info.Now.
+func (s *sample) toDates() {
+	o := walltime.Of(&s.info)
+	s.info, s.now = o.Info(s.info), o.Wall(s.info.Now)
+	for i := range s.attempts.List {
+		records.ConvertRecord(&s.attempts.List[i], o)
+	}
+	if i := s.attempts.Interrupted; i != nil {
+		o.Convert(&i.Oldest, &i.SettleBy, &i.At)
+	}
 }
 
 func top(ctx context.Context, a *app.App, once bool) (err error) {

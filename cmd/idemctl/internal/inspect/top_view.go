@@ -27,7 +27,7 @@ func (p *page) top(w watched) {
 	p.running(now)
 	if i := now.attempts.Interrupted; i != nil && i.Count > 0 {
 		p.Line("\n%s interrupted, the first record expires %s: %s", app.WereAre(int64(i.Count), "attempt"),
-			render.Relative(i.SettleBy, now.info.Now), p.App.Hint("ls --state interrupted"))
+			render.Relative(i.SettleBy, now.now), p.App.Hint("ls --state interrupted"))
 	}
 	for _, warning := range now.info.Warnings {
 		p.Line("%s", p.Printer.Term.Paint(render.Yellow, render.Escape(warning)))
@@ -70,7 +70,7 @@ func (p *page) running(now *sample) {
 	}
 	t := render.Table{Columns: []render.Column{{Name: "key", Flex: true}, {Name: "age"}, {Name: "lease"}, {Name: "attempt", Right: true}, {Name: "owner"}}}
 	for _, r := range now.attempts.List {
-		t.AddRow(render.Text(r.Key), render.AgeCell(now.info.Now.Sub(timeOf(r.StartedAt))), p.Printer.TimeCell(timeOf(r.LeaseUntil), now.info.Now),
+		t.AddRow(render.Text(r.Key), render.AgeCell(now.now.Sub(timeOf(r.StartedAt))), p.Printer.TimeCell(timeOf(r.LeaseUntil), now.now),
 			render.CountCell(int64(r.Attempt)), ownerCell(*app.OrEmpty(r.Owner)))
 	}
 	p.Table(&t)

@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -35,7 +36,9 @@ type loader struct {
 
 	held      app.Store
 	heldSince time.Time
-	shared    *app.SharedStore
+	// behind converts the dates of a key list for a store that is behind the clock. Expiry is not moved back: the clock may be wrong.
+	behind walltime.Offset
+	shared *app.SharedStore
 }
 
 // load predicts the result, which is all of a dry run, and then writes.
@@ -87,6 +90,9 @@ func (l *loader) survey(ctx context.Context) error {
 	}
 	return l.withStore(ctx, func(s app.Store) error {
 		info, err := s.Info(ctx)
+		if o := walltime.Of(&info); l.keys.given() && o > 0 {
+			l.behind = walltime.Offset(time.Duration(o).Round(time.Minute))
+		}
 		if l.longer = extension(c.Behind, info); err != nil || len(c.Sequences)+len(c.Lost) == 0 {
 			return err
 		}
@@ -185,6 +191,9 @@ func (l *loader) pass(ctx context.Context, verb string, count *tally, roles role
 			if at := t.Add(l.longer); !t.IsZero() && at.Year() <= 9999 {
 				*t = at
 			}
+		}
+		for _, t := range []*time.Time{&rec.CreatedAt, &rec.StartedAt, &rec.UpdatedAt} {
+			*t = l.behind.Store(*t)
 		}
 		window, size = append(window, rec), size+len(rec.Value)
 		if len(window) < width && size < importBytes || read == l.src.total {

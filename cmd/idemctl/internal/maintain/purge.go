@@ -56,6 +56,7 @@ The file does not shrink: the space is used for new records.`,
 
 		ValidArgsFunction: records.CompleteKeys(a),
 	}
+	c.filter.Sparing = true
 	c.filter.AddFlags(cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(&c.expired, "expired", false, "all expired records; excludes other conditions")
@@ -178,6 +179,7 @@ func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
 		return nil, err
 	}
 	r.WarnKinds(c.filter.Kinds)
+	r.WarnSparing(&c.filter)
 	plan.version, plan.Total = newest, r.Records()
 	if records.HasFile(&r.Info) {
 		plan.space = " The file does not shrink: its space is used again."

@@ -19,7 +19,7 @@ func newResetClockCommand(a *app.App) *cobra.Command {
 		GroupID: app.GroupMaintain,
 		Short:   "Set the store's time to the system clock",
 		Long: `Sets the store's time to the system clock. A store counts elapsed time, so the
-two differ after the clock was stepped, and displayed times are wrong.
+two differ after the clock was stepped or a long downtime did not count.
 
 Every record is rewritten and keeps its remaining retention. Expired records
 lose their grace period. Synchronize the clock and stop everything that uses

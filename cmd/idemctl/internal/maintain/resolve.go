@@ -92,6 +92,7 @@ Exit code 1 means that the key cannot be resolved, 3 that there is no record,
 	flags.StringArrayVar(&c.headers, "header", nil, "with --status: a `HEADER` of the response, 'Name: value'; may be repeated")
 	flags.StringVar(&c.reason, "reason", "", "the evidence for the outcome, as `TEXT` (required)")
 	flags.Var(app.NewDurationFlag(&c.retention, app.DefaultRetention), "retention", "how long to keep the record from now; never shortens its retention")
+	c.filter.Sparing = true
 	c.filter.AddFlags(cmd)
 	flags.Lookup("state").Usage = "only these `STATES`: interrupted (the default), retryable"
 	flags.StringVar(&c.filter.Prefix, "prefix", "", "only keys that begin with `PREFIX`")
@@ -202,7 +203,7 @@ func (c *resolveCommand) resolve(ctx context.Context, key idem.Key, value []byte
 	if err != nil {
 		return err
 	}
-	if err := c.refuseSettled(s, &rec); err != nil {
+	if err := c.refuseSettled(ctx, s, &rec); err != nil {
 		return err
 	}
 	if c.dryRun {

@@ -87,6 +87,7 @@ func (c *resolveCommand) preview(ctx context.Context) (plan []previewed, err err
 		plan = append(plan, previewed{e.Key, e.Version})
 	}
 	r.WarnKinds(filter.Kinds)
+	r.WarnSparing(&filter)
 	return plan, nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 func newSalvageCommand(a *app.App) *cobra.Command {
@@ -67,7 +68,7 @@ func newSalvaged(path string, s *engine.Salvaged) *salvaged {
 	}
 	for _, l := range s.Lost {
 		keys := slices.DeleteFunc(append([]string{}, l.Keys...), func(key string) bool { return slices.Contains(l.Except, key) })
-		r.Lost = append(r.Lost, lostKeys{strings.TrimSuffix(l.From, "\x00"), strings.TrimSuffix(l.To, "\x00"), keys, len(l.Filter) > 0, l.Until.UTC()})
+		r.Lost = append(r.Lost, lostKeys{strings.TrimSuffix(l.From, "\x00"), strings.TrimSuffix(l.To, "\x00"), keys, len(l.Filter) > 0, walltime.Offset(s.Offset).Wall(l.Until).UTC()})
 	}
 	return r
 }

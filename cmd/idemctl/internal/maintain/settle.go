@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/idembolt/idem/idemhttp"
 
@@ -18,12 +17,13 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/internal/chunks"
 	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
 // refuseSettled returns an error unless the record is that of an interrupted attempt,
 // or was settled by hand.
-func (c *resolveCommand) refuseSettled(s app.Store, rec *idem.Record) error {
+func (c *resolveCommand) refuseSettled(ctx context.Context, s app.Store, rec *idem.Record) error {
 	key := rec.Key.String()
 	switch rec.State {
 	case idem.Interrupted:
@@ -40,7 +40,7 @@ func (c *resolveCommand) refuseSettled(s app.Store, rec *idem.Record) error {
 			return app.Fail(app.ExitFailure, "", "%q is not interrupted: process %d is running it", key, pid)
 		}
 		return app.Fail(app.ExitFailure, "again after its lease expires", "%q is not interrupted: it is processing, leased until %s",
-			key, rec.LeaseUntil.Format(time.RFC3339))
+			key, walltime.OfStore(ctx, s).Format(rec.LeaseUntil))
 	}
 	return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q is not interrupted: it is %s", key, rec.State)
 }
@@ -95,6 +95,7 @@ func (c *resolveCommand) record(ctx context.Context, s app.Store, rec *idem.Reco
 func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Record, v idem.Verdict) error {
 	settled, err := c.record(ctx, s, rec, v)
 	name := render.Printable(rec.Key.String())
+	until := func() string { return walltime.OfStore(ctx, s).Format(settled.ExpiresAt) }
 	switch {
 	case errors.Is(err, idem.ErrConflict), errors.Is(err, idem.ErrNotFound):
 		return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q was changed concurrently and skipped", rec.Key.String())
@@ -107,9 +108,9 @@ func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Reco
 	case settled.Resume:
 		c.Note("released %s: the next call continues after step %s", name, render.Printable(settled.Steps[len(settled.Steps)-1].Name))
 	case settled.ValueOmitted > 0:
-		c.Note("resolved %s: %s until %s; duplicates get an error, because no result was given", name, settled.State, settled.ExpiresAt.Format(time.RFC3339))
+		c.Note("resolved %s: %s until %s; duplicates get an error, because no result was given", name, settled.State, until())
 	default:
-		c.Note("resolved %s: %s, replayed until %s", name, settled.State, settled.ExpiresAt.Format(time.RFC3339))
+		c.Note("resolved %s: %s, replayed until %s", name, settled.State, until())
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/archive"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 func newVerifyCommand(a *app.App) *cobra.Command {
@@ -138,7 +139,8 @@ func verifyExport(ctx context.Context, a *app.App, f io.Reader) (verifyJSON, err
 	}
 	warnOmitted(a, contents.Header)
 	v.Entries, v.Omits = contents.Entries, contents.Omits
-	v.Store, v.At, v.Missing, v.Secret = app.Optional(contents.Store), admin.Time(contents.At), contents.Damaged, contents.Secret != nil
+	at := walltime.Offset(contents.Behind).Wall(contents.At)
+	v.Store, v.At, v.Missing, v.Secret = app.Optional(contents.Store), admin.Time(at), contents.Damaged, contents.Secret != nil
 	return v, err
 }
 

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
@@ -65,10 +64,10 @@ func showFSM(ctx context.Context, a *app.App, text string) error {
 	if err != nil { // which may quote the value
 		return app.Fail(app.ExitFailure, a.KeyHint("get", key, ""), "%q cannot be read: %s", key.String(), e.Detail.Members["problem"])
 	}
-	if pr.IsJSON() {
+	if pr.Offset = e.Offset; pr.IsJSON() {
 		j := e.Detail.Members
 		j["key"], j["version"] = key.String(), in.Version
-		j["created_at"], j["updated_at"], j["expires_at"] = admin.Time(in.CreatedAt), admin.Time(in.UpdatedAt), admin.Time(in.ExpiresAt)
+		j["created_at"], j["updated_at"], j["expires_at"] = pr.JSONTime(in.CreatedAt), pr.JSONTime(in.UpdatedAt), pr.JSONTime(in.ExpiresAt)
 		return pr.WriteJSON(a.Out, j)
 	}
 	p := app.NewPage(a, pr)

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -134,7 +135,7 @@ func (c *outboxCommand) stats(ctx context.Context) error {
 	var stats []admin.OutboxStats
 	var now time.Time
 	if err := c.read(ctx, func(s app.Store, o admin.Outboxes) (err error) {
-		now = s.Now()
+		now, pr.Offset = s.Now(), walltime.OfStore(ctx, s)
 		stats, err = o.OutboxStats(ctx, c.bucket)
 		return err
 	}); err != nil {
@@ -142,6 +143,7 @@ func (c *outboxCommand) stats(ctx context.Context) error {
 	}
 	in := stats[0]
 	if pr.IsJSON() {
+		pr.Offset.Convert(in.OldestCreatedAt)
 		return pr.WriteJSON(c.Out, in)
 	}
 	b := app.NewBlock(pr, now)

@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 type outboxLsCommand struct {
@@ -66,7 +67,10 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 		return app.Usage("--after applies only to waiting events: parked events are ordered by id")
 	}
 	var now time.Time
-	if err := c.read(ctx, func(s app.Store, _ admin.Outboxes) error { now = s.Now(); return nil }); err != nil {
+	if err := c.read(ctx, func(s app.Store, _ admin.Outboxes) error {
+		now, pr.Offset = s.Now(), walltime.OfStore(ctx, s)
+		return nil
+	}); err != nil {
 		return err // before anything is printed
 	}
 	out, err := render.NewRecords(c.Out, pr.Options(c.App), c.view(pr, now))

@@ -65,6 +65,10 @@ func (c *outboxLsCommand) view(pr app.Printer, now time.Time) render.View[admin.
 	return render.View[event]{
 		Name:   func(e event) string { return *app.OrEmpty(e.ID) },
 		Fields: append(fields, fault, trace),
+		JSON: func(e event) any {
+			pr.Offset.Convert(e.CreatedAt, e.ParkedAt)
+			return e
+		},
 	}
 }
 

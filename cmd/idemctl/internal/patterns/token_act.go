@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
-	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/spelling"
 	"github.com/idembolt/idem/token"
 )
@@ -35,7 +35,11 @@ func (c *tokenCommand) issue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tokens, err := c.open(ctx, path, token.WithTTL(c.ttl))
+	store, err := c.OpenShared(ctx, path)
+	if err != nil {
+		return err
+	}
+	tokens, err := token.New(store, c.scope, token.WithTTL(c.ttl))
 	if err != nil {
 		return err
 	}
@@ -43,20 +47,20 @@ func (c *tokenCommand) issue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if pr.IsJSON() {
-		return pr.WriteJSON(c.Out, issued{made.Value, c.scope, admin.Time(made.ExpiresAt)})
+	if pr.Offset = walltime.Measure(store); pr.IsJSON() {
+		return pr.WriteJSON(c.Out, issued{made.Value, c.scope, pr.JSONTime(made.ExpiresAt)})
 	}
 	_, err = fmt.Fprintln(c.Out, made.Value)
 	return err
 }
 
 // open returns tokens on a file that is held only for single operations.
-func (c *tokenCommand) open(ctx context.Context, path string, opts ...token.Option) (*token.Tokens, error) {
+func (c *tokenCommand) open(ctx context.Context, path string) (*token.Tokens, error) {
 	store, err := c.OpenShared(ctx, path)
 	if err != nil {
 		return nil, err
 	}
-	return token.New(store, c.scope, opts...)
+	return token.New(store, c.scope)
 }
 
 func (c *tokenCommand) consume(ctx context.Context, arg string) error {
@@ -125,16 +129,17 @@ func (c *tokenCommand) inspect(ctx context.Context, arg string) error {
 	if err != nil {
 		return err
 	}
-	status, now, err := c.status(ctx, value)
+	status, info, err := c.status(ctx, value)
 	if err != nil {
 		return c.refusal(err)
 	}
+	pr.Offset = walltime.Of(&info)
 	if pr.IsJSON() {
 		return pr.WriteJSON(c.Out, inspected{
-			c.scope, status.State.String(), admin.Time(status.IssuedAt), admin.Time(status.ExpiresAt), admin.Time(status.UsedAt), status.Bound,
+			c.scope, status.State.String(), pr.JSONTime(status.IssuedAt), pr.JSONTime(status.ExpiresAt), pr.JSONTime(status.UsedAt), status.Bound,
 		})
 	}
-	b := app.NewBlock(pr, now)
+	b := app.NewBlock(pr, info.Now)
 	b.Line("Scope", c.scope)
 	b.Add("State", render.Bold.Text(status.State.String()))
 	b.Moment("Issued", status.IssuedAt)
@@ -144,18 +149,20 @@ func (c *tokenCommand) inspect(ctx context.Context, arg string) error {
 	return b.Render(c.Out, pr.Term)
 }
 
-func (c *tokenCommand) status(ctx context.Context, value string) (status token.Status, now time.Time, err error) {
+func (c *tokenCommand) status(ctx context.Context, value string) (status token.Status, info idem.BoltInfo, err error) {
 	s, err := c.OpenRead(ctx)
 	if err != nil {
-		return status, now, err
+		return status, info, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	tokens, err := token.New(s, c.scope)
 	if err != nil {
-		return status, now, err
+		return status, info, err
 	}
-	status, err = tokens.Inspect(ctx, value)
-	return status, s.Now(), err
+	if info, err = s.Info(ctx); err == nil {
+		status, err = tokens.Inspect(ctx, value)
+	}
+	return status, info, err
 }
 
 // maxTokenText bounds what is read of a token on standard input.

@@ -129,7 +129,7 @@ func fingerprintText(fp idem.Fingerprint) string {
 func replaysText(e *Entry, pr app.Printer, now time.Time) string {
 	text := render.Count(int64(e.Replays))
 	if !e.LastReplayAt.IsZero() {
-		text += ", last " + pr.Times.Format(e.LastReplayAt, now)
+		text += ", last " + pr.Time(e.LastReplayAt, now)
 	}
 	return text
 }

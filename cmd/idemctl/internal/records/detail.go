@@ -15,5 +15,5 @@ func describe(e *Entry, now time.Time) *kinds.Detail {
 	if d := runlog.Describe(&e.Found); d != nil {
 		return d
 	}
-	return kinds.Describe(&e.Found, now)
+	return kinds.Describe(&e.Found, now, e.Offset)
 }

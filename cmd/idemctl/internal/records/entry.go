@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
 
@@ -27,6 +28,8 @@ type Entry struct {
 	Detail *kinds.Detail
 	// Released is why an operator last released the key. Only Find sets it.
 	Released string
+	// Offset converts its times to dates.
+	Offset walltime.Offset
 }
 
 // NewJudge returns what judges the records of a store.

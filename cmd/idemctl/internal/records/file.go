@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // StoreName names a store: by its file, or by the address of the service if it has none.
@@ -45,7 +46,7 @@ func FileBlock(info *idem.BoltInfo, heldBy string) *render.KeyValue {
 	line("Version", "%d", info.Version)
 	line("Store time", "%s", info.Now.UTC().Format(time.RFC3339))
 	if !info.GraceUntil.IsZero() {
-		line("Grace until", "%s", info.GraceUntil.UTC().Format(time.RFC3339))
+		line("Grace until", "%s", walltime.Of(info).Format(info.GraceUntil))
 	}
 	for _, warning := range info.Warnings {
 		kv.Add("Warning", render.Yellow.Text(warning))

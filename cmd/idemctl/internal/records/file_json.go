@@ -4,6 +4,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // FileJSON describes a store's file in the JSON of info, stats and report.
@@ -17,6 +18,7 @@ type FileJSON struct {
 
 // NewFileJSON describes a file. holder is the service that has it open, or nil.
 func NewFileJSON(info idem.BoltInfo, holder *admin.Process) FileJSON {
+	info = walltime.Of(&info).Info(info)
 	return FileJSON{info, holder != nil, holder, info.Ahead.Milliseconds(), admin.Time(info.GraceUntil)}
 }
 

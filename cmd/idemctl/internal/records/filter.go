@@ -11,6 +11,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/keyid"
 	"github.com/idembolt/idem/internal/spelling"
 )
@@ -24,6 +26,8 @@ type Filter struct {
 	ExpiresWithin spelling.Cutoff
 	ID            string // see keyid.Matches
 	Match         string
+	// Sparing is for commands that delete or change records; see walltime.Offset.SparingCutoff.
+	Sparing bool
 }
 
 // AddFlags adds the conditions that every command with a filter has.
@@ -90,12 +94,27 @@ func (f *Filter) Selects(e *Entry, now time.Time) bool {
 		return !f.looksInside()
 	case len(f.States) > 0 && !slices.Contains(f.States, e.State):
 	case len(f.Kinds) > 0 && !slices.Contains(f.Kinds, e.Kind):
-	case !f.OlderThan.IsZero() && e.CreatedAt.After(f.OlderThan.Ago(now)):
-	case !f.ExpiresWithin.IsZero() && e.ExpiresAt.After(f.ExpiresWithin.Ahead(now)):
+	case !f.OlderThan.IsZero() && e.CreatedAt.After(f.cutoff(f.OlderThan, e.Offset).Ago(now)):
+	case !f.ExpiresWithin.IsZero() && e.ExpiresAt.After(f.cutoff(f.ExpiresWithin, e.Offset).Ahead(now)):
 	default:
 		return true
 	}
 	return false
+}
+
+func (f *Filter) cutoff(c spelling.Cutoff, o walltime.Offset) spelling.Cutoff {
+	if f.Sparing {
+		return o.SparingCutoff(c)
+	}
+	return o.Cutoff(c)
+}
+
+// WarnSparing explains why a date may select fewer records than ls shows for it.
+func (r *Reader) WarnSparing(f *Filter) {
+	if o := r.Offset(); o < 0 && o.Matters() && (f.OlderThan.IsDate() || f.ExpiresWithin.IsDate()) {
+		r.app.Warn("the store's time is %s ahead of the clock, so the date selects only records that precede it by both: use a duration, or see %s",
+			render.Age(r.Info.Ahead), r.app.Hint("doctor"))
+	}
 }
 
 // matchGlob reports whether a pattern of path.Match fits the whole key, slashes being like

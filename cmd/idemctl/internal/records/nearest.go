@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // nearestCandidates bounds how many keys are compared with one that was not
@@ -70,7 +71,7 @@ func Find(ctx context.Context, a *app.App, key idem.Key) (e Entry, now time.Time
 	if err != nil {
 		return e, now, err
 	}
-	e = Entry{Found: NewJudge(s, info).Look(ctx, rec, nil)}
+	e = Entry{Found: NewJudge(s, info).Look(ctx, rec, nil), Offset: walltime.Of(&info)}
 	e.Detail, e.Released = describe(&e, info.Now), released.Reason(ctx, s, key)
 	return e, info.Now, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 const (
@@ -65,6 +66,9 @@ func (r *Reader) With(ctx context.Context, fn func(app.Store) error) error {
 
 // Now is the time that ages are reckoned from.
 func (r *Reader) Now() time.Time { return r.Info.Now }
+
+// Offset converts between that time and dates.
+func (r *Reader) Offset() walltime.Offset { return walltime.Of(&r.Info) }
 
 // Entries yields the records that q and keep select, in key order, judged as they were
 // when they were read. A record that cannot be read is yielded as damaged. An
@@ -136,7 +140,7 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 		if err != nil && rec.Key == (idem.Key{}) {
 			return page, "", err
 		}
-		e = Entry{Found: judge.Look(ctx, rec, err)}
+		e = Entry{Found: judge.Look(ctx, rec, err), Offset: r.Offset()}
 		r.sumUp(&e, judge.Now())
 		r.kinds[e.Kind] = true
 		if released.Unlisted(e.Kind) && !r.ShowParts {
@@ -166,7 +170,7 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep
 		}
 	}
 	for _, found := range part.Found {
-		e = Entry{Found: found}
+		e = Entry{Found: found, Offset: r.Offset()}
 		if r.sumUp(&e, s.Now()); (r.ShowParts || !released.Unlisted(found.Kind)) && keep(&e) {
 			page = append(page, e)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // ListView says how a record looks in a list.
@@ -71,7 +72,7 @@ func createdField(pr app.Printer, now time.Time) render.Field[Entry] {
 			if e.CreatedAt.IsZero() {
 				return render.NoCell()
 			}
-			return render.Cell{Text: render.Age(e.age(now)), Piped: pr.Times.Format(e.CreatedAt, now)}
+			return render.Cell{Text: render.Age(e.age(now)), Piped: pr.Time(e.CreatedAt, now)}
 		}
 	}
 	return field
@@ -120,9 +121,15 @@ type recordJSON struct {
 	Released string        `json:"released,omitempty"`
 }
 
+// ConvertRecord replaces the store times of a record in JSON by dates.
+func ConvertRecord(r *admin.Record, o walltime.Offset) {
+	o.ConvertText(r.CreatedAt, r.StartedAt, r.UpdatedAt, r.LeaseUntil, r.ExpiresAt, r.LastReplayAt)
+}
+
 // NewRecordJSON describes a record. Its value is described only if it was read.
 func NewRecordJSON(e *Entry) recordJSON {
 	j := recordJSON{Record: admin.NewRecord(&e.Found), Released: e.Released}
+	ConvertRecord(&j.Record, e.Offset)
 	if e.Damage != nil {
 		j.Problem = app.Optional(e.Damage.Error())
 		return j

@@ -15,7 +15,7 @@ func diagnoseClock(a *app.App, f *findings, s *statistics) {
 	}
 	if by > time.Minute {
 		f.add(severityWarning, "clock", "The store's time is "+render.Age(by)+direction+" the clock", advice{
-			why:      "The clock was stepped or is wrong. Retention counts elapsed time, but displayed times differ by that amount.",
+			why:      "The clock was stepped or is wrong, or a downtime did not count. Retention counts elapsed time, but the dates of earlier records may be off by that amount.",
 			fix:      "Synchronize the clock. If the difference remains, stop the service and reset the store's time.",
 			commands: []string{"timedatectl status", a.Hint("reset-clock")},
 		})

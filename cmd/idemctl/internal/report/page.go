@@ -39,7 +39,7 @@ func htmlPage(a *app.App, s *statistics) *htmlreport.Page {
 		Title: htmlreport.Text(render.Escape(records.StoreName(&s.info))),
 		About: []htmlreport.Text{
 			htmlreport.Text(render.Escape(s.info.Path)),
-			htmlreport.Text(s.now().UTC().Format("Monday, 2 January 2006, 15:04 UTC")),
+			htmlreport.Text(s.offset().Wall(s.now()).UTC().Format("Monday, 2 January 2006, 15:04 UTC")),
 		},
 		Figures: pageFigures(s),
 		Verdict: htmlreport.Text(verdict(found)),
@@ -68,10 +68,10 @@ func callSections(s *statistics) (sections []htmlreport.Section) {
 	for _, in := range []struct {
 		title string
 		span  traffic.Span
-	}{{"Calls in the last 24 hours", traffic.Day(s.now())}, {"Calls in the last 14 days", traffic.Fortnight(s.now())}} {
-		if calls := traffic.All(s.history, in.span); calls.Sum.Calls() > 0 {
+	}{{"Calls in the last 24 hours", traffic.Day(s.historyEnd())}, {"Calls in the last 14 days", traffic.Fortnight(s.historyEnd())}} {
+		if calls := traffic.All(s.datedHistory(), in.span); calls.Sum.Calls() > 0 {
 			sections = append(sections, htmlreport.Section{
-				Title: htmlreport.Text(in.title), Charts: calls.Charts(), Ranking: traffic.Ranking(traffic.ByScope(s.history, in.span, reportTop)),
+				Title: htmlreport.Text(in.title), Charts: calls.Charts(), Ranking: traffic.Ranking(traffic.ByScope(s.datedHistory(), in.span, reportTop)),
 			})
 		}
 	}

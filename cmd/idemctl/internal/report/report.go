@@ -60,7 +60,7 @@ func reportStore(ctx context.Context, a *app.App, format string) error {
 	if err != nil {
 		return err
 	}
-	if pr.IsJSON() {
+	if pr.Offset = s.offset(); pr.IsJSON() {
 		return pr.WriteJSON(a.Out, newReportJSON(a, s))
 	}
 	p := page{app.NewPage(a, pr)}
@@ -69,10 +69,10 @@ func reportStore(ctx context.Context, a *app.App, format string) error {
 }
 
 func (p *page) report(s *statistics) {
-	p.Line("Report of %s", s.now().UTC().Format(time.RFC3339))
+	p.Line("Report of %s", s.offset().Format(s.now()))
 	p.stats(s, 5)
 	p.Heading("Last 24 hours, per hour")
-	p.trend(traffic.All(s.history, traffic.Day(s.now())))
+	p.trend(traffic.All(s.datedHistory(), traffic.Day(s.historyEnd())))
 	p.Heading("Last 14 days, per day")
 	p.trend(s.calls())
 	p.unsettled(s)
@@ -185,8 +185,8 @@ type unsettledJSON struct {
 
 func newReportJSON(a *app.App, s *statistics) reportJSON {
 	j := reportJSON{
-		At: admin.Time(s.now()), Stats: newStatsJSON(s, reportTop),
-		Hours: trendsJSON(traffic.All(s.history, traffic.Day(s.now()))), Days: trendsJSON(s.calls()), Scopes: []scopeTrendJSON{},
+		At: s.date(s.now()), Stats: newStatsJSON(s, reportTop),
+		Hours: trendsJSON(traffic.All(s.datedHistory(), traffic.Day(s.historyEnd()))), Days: trendsJSON(s.calls()), Scopes: []scopeTrendJSON{},
 		Interrupted: []unsettledJSON{}, Findings: diagnose(a, s),
 	}
 	j.Advice = adviceLines(j.Findings)
@@ -194,7 +194,7 @@ func newReportJSON(a *app.App, s *statistics) reportJSON {
 		j.Scopes = append(j.Scopes, scopeTrendJSON{scope.Name, trendsJSON(scope.Calls)})
 	}
 	for _, e := range s.Interrupted.First {
-		j.Interrupted = append(j.Interrupted, unsettledJSON{e.Key().String(), admin.Time(e.StartedAt), admin.Time(e.ExpiresAt), whyInterrupted(e, s.now())})
+		j.Interrupted = append(j.Interrupted, unsettledJSON{e.Key().String(), s.date(e.StartedAt), s.date(e.ExpiresAt), whyInterrupted(e, s.now())})
 	}
 	return j
 }

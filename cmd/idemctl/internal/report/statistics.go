@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/traffic"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // statistics is what one pass over the records and the history tells. Its size
@@ -64,14 +65,23 @@ func collect(ctx context.Context, a *app.App, top int) (*statistics, error) {
 
 func (s *statistics) now() time.Time { return s.info.Now }
 
+func (s *statistics) offset() walltime.Offset { return walltime.Of(&s.info) }
+
+// date is a store time in JSON.
+func (s *statistics) date(t time.Time) *string { return admin.Time(s.offset().Wall(t)) }
+
+// datedHistory is the history by the wall clock, and historyEnd the present in it.
+func (s *statistics) datedHistory() []idem.HourCounts { return s.offset().History(s.history) }
+func (s *statistics) historyEnd() time.Time           { return s.offset().Hours().Wall(s.now()) }
+
 // calls are what became of calls in the last 14 days.
 func (s *statistics) calls() *traffic.Calls {
-	return traffic.All(s.history, traffic.Fortnight(s.now()))
+	return traffic.All(s.datedHistory(), traffic.Fortnight(s.historyEnd()))
 }
 
 // callScopes are the scopes of these calls, at most so many, those with the most failures first.
 func (s *statistics) callScopes(most int) []traffic.Scope {
-	return traffic.ByScope(s.history, traffic.Fortnight(s.now()), most)
+	return traffic.ByScope(s.datedHistory(), traffic.Fortnight(s.historyEnd()), most)
 }
 
 // presentStates are the states there are records of, in a fixed order.

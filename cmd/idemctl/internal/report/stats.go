@@ -45,7 +45,7 @@ func stats(ctx context.Context, a *app.App, top int) error {
 	if err != nil {
 		return err
 	}
-	if pr.IsJSON() {
+	if pr.Offset = s.offset(); pr.IsJSON() {
 		err = pr.WriteJSON(a.Out, newStatsJSON(s, top))
 	} else {
 		p := page{app.NewPage(a, pr)}

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
@@ -59,7 +58,7 @@ func newStatsJSON(s *statistics, top int) statsJSON {
 	for _, name := range records.StateNames() {
 		state := stateJSON{}
 		if c := s.States[name]; c != nil {
-			state = stateJSON{Count: c.Count, Share: float64(c.Count) / float64(s.Records), Bytes: c.Bytes, Oldest: admin.Time(c.Oldest)}
+			state = stateJSON{Count: c.Count, Share: float64(c.Count) / float64(s.Records), Bytes: c.Bytes, Oldest: s.date(c.Oldest)}
 		}
 		j.States[name] = state
 	}

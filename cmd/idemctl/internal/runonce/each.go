@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 const (
@@ -216,6 +217,9 @@ func (b *batch) conclude(pr app.Printer, cause error) error {
 	s.Stopped, s.ExitCode = cause != nil, exit.Code
 	if exit.Err != nil {
 		s.Error = exit.Error()
+	}
+	if s.FirstExpiry != nil {
+		walltime.Measure(b.store).Convert(s.FirstExpiry)
 	}
 	if !pr.IsJSON() {
 		s.describe(b.app, pr)

@@ -1,0 +1,68 @@
+package admin
+
+import (
+	"net/http"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/inspect/walltime"
+)
+
+// A request with timesHeader set to storeTimes gets store times instead of dates. Client sends it, because it is a store.
+const (
+	timesHeader = "Idem-Times"
+	storeTimes  = "store"
+)
+
+// withDates returns an answer with its store times converted to wall-clock dates. Every answer that holds a time needs a case.
+func (h *Handler) withDates(r *http.Request, answer any) any {
+	if r.Header.Get(timesHeader) == storeTimes {
+		return answer
+	}
+	offset := func() walltime.Offset { return walltime.OfStore(r.Context(), h.guard.Store()) }
+	switch v := answer.(type) {
+	case item:
+		v.convert(offset())
+	case page:
+		o := offset()
+		for i := range v.Records {
+			v.Records[i].convert(o)
+		}
+	case Attempts:
+		return v.converted(offset())
+	case *summary.Summary:
+		offset().Convert(v.Times()...)
+	case []OutboxStats:
+		o := offset()
+		for i := range v {
+			o.Convert(v[i].OldestCreatedAt)
+		}
+	case OutboxPage:
+		o := offset()
+		for i := range v.Events {
+			o.Convert(v.Events[i].CreatedAt, v.Events[i].ParkedAt)
+		}
+	case []idem.HourCounts:
+		return offset().History(v)
+	case about:
+		v.BoltInfo = walltime.Of(&v.BoltInfo).Info(v.BoltInfo)
+		return v
+	}
+	return answer
+}
+
+func (r *Record) convert(o walltime.Offset) {
+	o.ConvertText(r.CreatedAt, r.StartedAt, r.UpdatedAt, r.LeaseUntil, r.ExpiresAt, r.LastReplayAt)
+}
+
+func (a Attempts) converted(o walltime.Offset) Attempts {
+	for i := range a.List {
+		a.List[i].convert(o)
+	}
+	if a.Interrupted != nil {
+		survey := *a.Interrupted // other requests share it
+		o.Convert((*summary.Attempts)(&survey).Times()...)
+		a.Interrupted = &survey
+	}
+	return a
+}

@@ -1,0 +1,20 @@
+package summary
+
+import "time"
+
+// Times returns every store time of a finished summary, for conversion.
+func (s *Summary) Times() []*time.Time {
+	times := append(s.Attempts.Times(), &s.At)
+	for _, state := range s.States {
+		times = append(times, &state.Oldest)
+	}
+	for _, list := range s.lists() {
+		for _, e := range list.First {
+			times = append(times, &e.StartedAt, &e.UpdatedAt, &e.LeaseUntil, &e.ExpiresAt, &e.LastReplayAt)
+		}
+	}
+	return times
+}
+
+// Times returns every store time, for conversion.
+func (a *Attempts) Times() []*time.Time { return []*time.Time{&a.Oldest, &a.SettleBy, &a.At} }

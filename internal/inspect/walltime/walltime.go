@@ -1,0 +1,109 @@
+// Package walltime converts between store time, which Go values and stored data hold, and the wall-clock dates that people
+// type and read. See docs/failure-model.md#dates.
+package walltime
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/spelling"
+)
+
+// lastYear is the last one that RFC 3339 can express.
+const lastYear = 9999
+
+// Offset is the wall clock minus store time. The zero value converts nothing.
+type Offset time.Duration
+
+// Of returns the offset that a store has reported.
+func Of(info *idem.BoltInfo) Offset { return Offset(info.Behind - info.Ahead) }
+
+// Measure compares a store's time with the clock of this machine.
+func Measure(s idem.Store) Offset { return Offset(time.Since(idem.StoreNow(s)).Round(time.Second)) }
+
+// OfStore returns the offset of any store. It is zero for a database server, whose time is a wall clock.
+func OfStore(ctx context.Context, s idem.Store) Offset {
+	if informer, ok := capability.As[capability.Informer](s); ok {
+		if info, err := informer.Info(ctx); err == nil {
+			return Of(&info)
+		}
+		return Measure(s)
+	}
+	_, shared := capability.As[*idem.TransientStore](s)
+	if _, memory := capability.As[*idem.MemoryStore](s); shared || memory {
+		return Measure(s)
+	}
+	return 0
+}
+
+// Matters reports whether the two clocks disagree. Smaller offsets are not applied, so that dates do not vary between commands.
+func (o Offset) Matters() bool { return time.Duration(o).Abs() > clock.Tolerance }
+
+// Wall returns the date of a store time. The zero time stays zero.
+func (o Offset) Wall(t time.Time) time.Time {
+	if !o.Matters() || t.IsZero() {
+		return t
+	}
+	if date := t.Add(time.Duration(o)); date.Year() <= lastYear {
+		return date
+	}
+	return t
+}
+
+// Store is the inverse of Wall.
+func (o Offset) Store(date time.Time) time.Time { return (-o).Wall(date) }
+
+// Format returns the date of a store time for a message.
+func (o Offset) Format(t time.Time) string { return o.Wall(t).UTC().Format(time.RFC3339) }
+
+// Convert replaces store times by their dates. It skips nil.
+func (o Offset) Convert(times ...*time.Time) {
+	for _, t := range times {
+		if t != nil {
+			*t = o.Wall(*t)
+		}
+	}
+}
+
+// ConvertText is Convert for times in RFC 3339.
+func (o Offset) ConvertText(texts ...*string) {
+	for _, text := range texts {
+		if text == nil || !o.Matters() {
+			continue
+		}
+		if t, err := time.Parse(time.RFC3339Nano, *text); err == nil {
+			*text = o.Wall(t).Format(time.RFC3339Nano)
+		}
+	}
+}
+
+// Info converts the store times of a description, except Now. Its other times are dates already.
+func (o Offset) Info(info idem.BoltInfo) idem.BoltInfo {
+	o.Convert(&info.GraceUntil, &info.ExpiredUnresolved.LastAt)
+	return info
+}
+
+// Hours returns the offset for a history, which moves only by whole hours.
+func (o Offset) Hours() Offset { return Offset(time.Duration(o).Round(time.Hour)) }
+
+// History returns a converted copy of a history.
+func (o Offset) History(hours []idem.HourCounts) []idem.HourCounts {
+	hours = slices.Clone(hours)
+	for i := range hours {
+		o.Hours().Convert(&hours[i].Hour)
+	}
+	return hours
+}
+
+// Cutoff returns a typed date as store time. A duration needs no conversion.
+func (o Offset) Cutoff(c spelling.Cutoff) spelling.Cutoff { return c.WithDate(o.Store) }
+
+// SparingCutoff is Cutoff for a command that deletes or changes what lies before the date. Either clock may be the wrong one, so
+// the earlier reading applies, however small the offset.
+func (o Offset) SparingCutoff(c spelling.Cutoff) spelling.Cutoff {
+	return c.WithDate(func(date time.Time) time.Time { return date.Add(-time.Duration(max(0, o))) })
+}
