@@ -61,7 +61,7 @@ func (a *App) OnServer() bool {
 // serverURL returns the URL of the store. code is the exit code of a build without drivers.
 func (a *App) serverURL(code int) (*url.URL, error) {
 	if a.Connect == nil {
-		return nil, Fail(code, "in a clone of idem, go install -C cmd/idemctl/"+clusterProgram+"; see docs/cluster.md",
+		return nil, Fail(code, "go install -C cmd/idemctl/"+clusterProgram+" in a clone of idem; see docs/cluster.md",
 			"--db and IDEM_DB expect a file, not a URL: use %s for PostgreSQL and Redis", clusterProgram)
 	}
 	u, err := parseServerURL(a.namedDB())
