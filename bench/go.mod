@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261226103025-781775102410
+	github.com/idembolt/idem v0.0.0-20261226111158-16ccec772fd2
 	github.com/idembolt/idem/idempg v0.0.0-20261226103033-df98a1dd6e8a
 	github.com/idembolt/idem/idemredis v0.0.0-20261226103033-0190ea2cba87
 	github.com/jackc/pgx/v5 v5.13.0
