@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261226111158-16ccec772fd2
-	github.com/idembolt/idem/idempg v0.0.0-20261226103033-df98a1dd6e8a
+	github.com/idembolt/idem/idempg v0.0.0-20261226111214-9f0d316cbc37
 	github.com/idembolt/idem/idemredis v0.0.0-20261226111214-f9f97655f487
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
