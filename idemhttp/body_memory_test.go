@@ -59,6 +59,9 @@ func bodyRequest(contentType, coding string, body []byte) *http.Request {
 // TestBodyParsersBoundMemory sends the costliest bodies of each format to each use of a parser. The cap is on all that a
 // request allocates, which bounds its peak whenever the collector runs. The test is not parallel: it measures the process.
 func TestBodyParsersBoundMemory(t *testing.T) {
+	if raceDetector {
+		t.Skip("the race detector changes what is allocated: sync.Pool drops items at random, and slices.Grow allocates twice")
+	}
 	const (
 		jsonType, xmlType, multipartType = "application/json", "text/xml", "multipart/form-data; boundary=b"
 		part, lastPart                   = "--b\r\nContent-Disposition: form-data; name=id", "\r\n\r\n1\r\n--b--\r\n"
@@ -101,9 +104,6 @@ func TestBodyParsersBoundMemory(t *testing.T) {
 			body, limit := tt.body(), tt.times*largestBody
 			if tt.coding != "" {
 				body = compressed(tt.coding, body)
-			}
-			if raceDetector { // slices.Grow then allocates twice
-				limit *= 2
 			}
 			for use, opts := range map[string][]idemhttp.Option{
 				"whole":  nil,
