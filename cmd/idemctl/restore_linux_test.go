@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -50,7 +51,14 @@ func TestRestoreUnderRunningJob(t *testing.T) {
 
 // Commands that replace a file say why they cannot, and leave nothing in the container.
 func TestReplaceMountedFile(t *testing.T) {
-	needs.Programs(t, "unshare")
+	needs.Programs(t, "unshare", "mount")
+	flags := "-m"
+	if os.Geteuid() != 0 {
+		flags = "-rm"
+	}
+	if out, err := exec.Command("unshare", flags, "mount", "--bind", os.TempDir(), os.TempDir()).CombinedOutput(); err != nil {
+		needs.Missing(t, "this test needs a mount namespace: %v: %s", err, out)
+	}
 	t.Parallel()
 	s := shopWithBackup(t)
 	dir := filepath.Join(s.dir, "container")
@@ -60,10 +68,6 @@ func TestReplaceMountedFile(t *testing.T) {
 		"mount --bind idem.db container/file && idemctl restore backup.db --db container/file",
 		"mount --bind backup.db container/file && idemctl snapshot container/file",
 	} {
-		flags := "-m"
-		if os.Geteuid() != 0 {
-			flags = "-rm"
-		}
 		c := s.startProgram("unshare", flags, "sh", "-c", script)
 		code, _ := c.end(t)
 		require.Equal(t, 1, code, c.err)

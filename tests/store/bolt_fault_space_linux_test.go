@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -146,6 +147,9 @@ func runDiskFull(t *testing.T) {
 	cmd := faultChild(t, "IDEM_FAULT_PATH="+t.TempDir())
 	inMountNamespace(cmd)
 	out, err := cmd.CombinedOutput()
+	if errors.Is(err, unix.EPERM) {
+		needs.Missing(t, "this test needs a mount namespace: %v", err)
+	}
 	require.NoError(t, err, "a private mount of a tmpfs is needed: %s", out)
 	require.Contains(t, string(out), faultInjected)
 }
