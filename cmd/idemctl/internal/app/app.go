@@ -28,8 +28,8 @@ type App struct {
 	// earlier call must not outlive one that never came to run.
 	ResultFile string
 
-	shared []*SharedStore // for CloseShared
-	server *serverStore   // nil until OpenServer
+	handles []*Handle    // for Close
+	server  *serverStore // nil until openServer
 }
 
 // GlobalFlags are the flags that every command has.

@@ -100,77 +100,6 @@ func Outboxes(s Store) admin.Outboxes {
 	return o
 }
 
-// OpenRead opens the store for reading: through the service that has it open, if that serves its socket, else the
-// file.
-func (a *App) OpenRead(ctx context.Context) (Store, error) { return a.open(ctx, a.OpenFileToRead) }
-
-// OpenSharedToRead is OpenShared for a command that must not create or change the file.
-func (a *App) OpenSharedToRead(ctx context.Context, path string) (*SharedStore, error) {
-	s := &SharedStore{App: a, Path: path, ReadOnly: true, keepOpen: true}
-	a.shared = append(a.shared, s)
-	_, err := s.Open(ctx)
-	return s, err
-}
-
-// OpenWrite is OpenRead for changing what is there. It creates nothing.
-func (a *App) OpenWrite(ctx context.Context) (Store, error) { return a.open(ctx, a.OpenFileToWrite) }
-
-func (a *App) open(ctx context.Context, file func(context.Context) (*idem.BoltStore, error)) (Store, error) {
-	if a.OnServer() {
-		if _, err := a.OpenServer(ctx, ServerConfig{}); err != nil {
-			return nil, err
-		}
-		return a.server, nil
-	}
-	path, _, err := a.ExistingPath()
-	if err != nil {
-		return nil, err
-	}
-	service, err := a.dial(ctx, path)
-	if err == nil {
-		return service, nil
-	}
-	if !errors.Is(err, admin.ErrUnreachable) {
-		return nil, err
-	}
-	s, err := file(ctx)
-	if err != nil {
-		return nil, err // not s, which would be a store that is nil
-	}
-	return s, nil
-}
-
-// OpenFileToRead opens the file under a shared lock. It sees what a
-// service would see: what ran out while that was down still counts for a while.
-func (a *App) OpenFileToRead(ctx context.Context) (*idem.BoltStore, error) {
-	c := a.BoltConfig()
-	c.ReadOnly = true
-	return a.OpenExisting(ctx, c)
-}
-
-// OpenFileToWrite opens the file like a visitor, who leaves no trace of a service.
-func (a *App) OpenFileToWrite(ctx context.Context) (*idem.BoltStore, error) {
-	c := a.BoltConfig()
-	c.Visitor = true
-	return a.OpenExisting(ctx, c)
-}
-
-// OpenExisting opens the file, and creates none.
-func (a *App) OpenExisting(ctx context.Context, c idem.BoltConfig) (*idem.BoltStore, error) {
-	if err := a.FileOnly(); err != nil {
-		return nil, err
-	}
-	path, named, err := a.ExistingPath()
-	if err != nil {
-		return nil, err
-	}
-	s, err := idem.OpenBoltStore(ctx, path, c)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, missingStore(path, named)
-	}
-	return s, err
-}
-
 // ExistingPath returns the path of the store, or an error if there is nothing.
 func (a *App) ExistingPath() (path string, named bool, err error) {
 	path, named, err = a.DBPath()
@@ -196,28 +125,33 @@ func missingDir(path string, code int) error {
 	return Fail(code, "mkdir -p "+render.ShellQuote(dir), "no store at %s: there is no directory %s: create it first", path, dir)
 }
 
+// noStoreError is ErrNoStore with a message about a file.
+type noStoreError string
+
+func (e noStoreError) Error() string { return string(e) }
+func (noStoreError) Unwrap() error   { return ErrNoStore }
+
 func missingStore(path string, named bool) error {
-	if named {
-		if _, err := os.Stat(filepath.Dir(path)); errors.Is(err, fs.ErrNotExist) {
-			return Fail(ExitFailure, "", "no store at %s: there is no directory %s", path, filepath.Dir(path))
-		}
-		return Fail(ExitFailure, "", "no store at %s: there is no such file", path)
+	why, try := ": there is no such file", ""
+	if !named {
+		why, try = " yet: the first idemctl run creates it", "idemctl --db PATH, or set IDEM_DB"
+	} else if _, err := os.Stat(filepath.Dir(path)); errors.Is(err, fs.ErrNotExist) {
+		why = ": there is no directory " + filepath.Dir(path)
 	}
-	return Fail(ExitFailure, "idemctl --db PATH, or set IDEM_DB", "no store at %s yet: the first idemctl run creates it", path)
+	return Fail(ExitFailure, try, "%w", noStoreError("no store at "+path+why))
 }
 
 // Turns runs work on the open store until it says that there is no more. It leaves the file to others now and then.
 func (a *App) Turns(ctx context.Context, work func(Store) (more bool, err error)) error {
 	for {
-		s, err := a.OpenWrite(ctx)
-		if err != nil {
-			return err
-		}
 		more := true
-		for began := time.Now(); more && err == nil && time.Since(began) < HoldTime; {
-			more, err = work(s)
-		}
-		if err = errors.Join(err, s.Close()); err != nil || !more {
+		err := a.Use(ctx, Write, func(s Store) (err error) {
+			for began := time.Now(); more && err == nil && time.Since(began) < HoldTime; {
+				more, err = work(s)
+			}
+			return err
+		})
+		if err != nil || !more {
 			return err
 		}
 		if !Sleep(ctx, YieldTime) {

@@ -16,7 +16,7 @@ import (
 // clusterProgram is the build of idemctl that includes the database drivers.
 const clusterProgram = "idemctl-cluster"
 
-// ErrNoStore is returned by a Connector if the server has no store and none may be created.
+// ErrNoStore is returned by Open, and by a Connector, if there is no store and none may be created.
 var ErrNoStore = errors.New("the server has no such store yet: run, each, proxy and import create it")
 
 // Server is a store in PostgreSQL or Redis.
@@ -80,10 +80,10 @@ func (a *App) serverName(code int) (string, error) {
 	return publicURL(*u), nil
 }
 
-// OpenServer connects once; later calls return the same store. CloseShared disconnects.
-func (a *App) OpenServer(ctx context.Context, c ServerConfig) (Server, error) {
+// openServer connects once; later calls return the same store. Close disconnects.
+func (a *App) openServer(ctx context.Context, c ServerConfig) (*serverStore, error) {
 	if a.server != nil {
-		return a.server.Server, nil
+		return a.server, nil
 	}
 	u, err := a.serverURL(ExitFailure)
 	if err != nil {
@@ -107,5 +107,5 @@ func (a *App) OpenServer(ctx context.Context, c ServerConfig) (Server, error) {
 		_ = s.Close() // every write is already acknowledged
 		disconnect()
 	})}
-	return s, nil
+	return a.server, nil
 }

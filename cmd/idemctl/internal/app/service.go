@@ -13,20 +13,21 @@ import (
 // DialService connects to the service that has the store open. Without one there is nothing to see for commands that show
 // what happens now: the error says why nobody answers, and ends with ExitLocked.
 func (a *App) DialService(ctx context.Context) (*admin.Client, error) {
-	path, _, err := a.ExistingPath()
+	if a.OnServer() {
+		if _, err := a.serverURL(ExitFailure); err != nil {
+			return nil, err
+		}
+		return nil, Fail(ExitUsage, "--addr with the admin API of a service, or "+a.Hint("ls --state processing"), "this command watches a running service, not a database server")
+	}
+	// The file is opened only to learn who holds it. A job holds it for single calls.
+	h, err := a.Open(ctx, Read, func(c *idem.BoltConfig) { c.LockTimeout = 100 * time.Millisecond })
 	if err != nil {
 		return nil, err
 	}
-	if a.OnServer() {
-		return nil, Fail(ExitUsage, "--addr with the admin API of a service, or "+a.Hint("ls --state processing"), "this command watches a running service, not a database server")
+	s, err := h.hold(ctx)
+	if service, ok := s.(*admin.Client); ok {
+		return service, nil
 	}
-	service, err := a.dial(ctx, path)
-	if !errors.Is(err, admin.ErrUnreachable) {
-		return service, err
-	}
-	c := a.BoltConfig()
-	c.ReadOnly, c.LockTimeout = true, 100*time.Millisecond // a job holds the file for single calls only
-	file, err := a.OpenExisting(ctx, c)
 	var locked *idem.LockedError
 	switch {
 	case errors.As(err, &locked):
@@ -34,7 +35,7 @@ func (a *App) DialService(ctx context.Context) (*admin.Client, error) {
 	case err != nil:
 		return nil, err
 	}
-	return nil, errors.Join(Fail(ExitLocked, a.Hint("report"), "no service has %s open: this command requires a running service", path), file.Close())
+	return nil, errors.Join(Fail(ExitLocked, a.Hint("report"), "no service has %s open: this command requires a running service", h.Path), s.Close())
 }
 
 // unwatchable explains why the holder of the file does not answer.

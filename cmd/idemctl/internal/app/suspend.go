@@ -11,13 +11,11 @@ import (
 // process therefore blocks no other. Such calls must not nest.
 var fileCalls sync.RWMutex
 
-// unsuspended calls fn, which uses store. A call to a service holds no lock, so it does not delay Ctrl-Z.
-func unsuspended[T any](store idem.Store, fn func(idem.Store) (T, error)) (T, error) {
-	if _, ok := store.(*idem.TransientStore); ok {
-		fileCalls.RLock()
-		defer fileCalls.RUnlock()
-	}
-	return fn(store)
+// unsuspended calls fn, which may lock the file. A call to a service holds no lock, and must not delay Ctrl-Z.
+func unsuspended(fn func() error) error {
+	fileCalls.RLock()
+	defer fileCalls.RUnlock()
+	return fn()
 }
 
 // unsuspendedScan allows suspension only while the caller works on a record.

@@ -20,10 +20,10 @@ const suspendedEnv = "IDEM_TEST_SUSPENDED"
 func pressCtrlZ(t *testing.T, path string, meanwhile func()) {
 	_, stop := WithSignals(t.Context())
 	defer stop()
-	a := &App{Getenv: func(string) string { return "" }}
-	store, err := a.OpenShared(t.Context(), path)
+	a := &App{Flags: GlobalFlags{DB: path}}
+	store, err := a.Open(t.Context(), Write|Create|Shared)
 	require.NoError(t, err)
-	defer a.CloseShared()
+	defer a.Close()
 	for range 2 {
 		require.NoError(t, store.Use(t.Context(), func(Store) error {
 			require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGTSTP))

@@ -49,7 +49,7 @@ func RunApp(ctx context.Context, a *app.App, args []string) int {
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
 	cmd, err := root.ExecuteContextC(ctx)
-	a.CloseShared()
+	a.Close()
 	a.Command = cmd.CommandPath()
 	if err == nil && !a.Started {
 		err = refuseHelp(cmd)

@@ -149,11 +149,7 @@ func (c *getCommand) printRunOutput(ctx context.Context, e *records.Entry) error
 	if err != nil {
 		return err
 	}
-	path, _, err := c.ExistingPath()
-	if err != nil {
-		return err
-	}
-	s, err := c.OpenShared(ctx, path) // it does not hold the file while a pager waits
+	s, err := c.Open(ctx, app.Read|app.Shared) // it does not hold the file while a pager waits
 	if err != nil {
 		return err
 	}

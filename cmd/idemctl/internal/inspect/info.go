@@ -73,7 +73,11 @@ func info(ctx context.Context, a *app.App) error {
 // inspectFile describes the file, and who has it open. If nobody answers the error is an *idem.LockedError, and the description
 // what can be seen from outside.
 func inspectFile(ctx context.Context, a *app.App) (found idem.BoltInfo, holder *admin.Process, err error) {
-	s, err := a.OpenRead(ctx)
+	err = a.Use(ctx, app.Read, func(s app.Store) (err error) {
+		holder = records.Holder(s)
+		found, err = s.Info(ctx)
+		return err
+	})
 	var locked *idem.LockedError
 	if errors.As(err, &locked) {
 		found.Path = locked.Path
@@ -87,10 +91,5 @@ func inspectFile(ctx context.Context, a *app.App) (found idem.BoltInfo, holder *
 			found.FileBytes, found.Mode = stat.Size(), stat.Mode().Perm()
 		}
 	}
-	if err != nil {
-		return found, holder, err
-	}
-	holder = records.Holder(s)
-	found, err = s.Info(ctx)
-	return found, holder, errors.Join(err, s.Close())
+	return found, holder, err
 }

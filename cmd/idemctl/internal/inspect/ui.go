@@ -67,12 +67,8 @@ func (c *uiCommand) run(ctx context.Context) error {
 	if !proxy.Loopback(c.listen) {
 		return app.Fail(app.ExitUsage, "ssh -L, for remote access", "--listen %q is not a loopback address, such as 127.0.0.1:7070", c.listen)
 	}
-	path, _, err := c.ExistingPath()
+	store, err := openPageStore(ctx, c.App, c.writes)
 	if err != nil {
-		return err
-	}
-	store := pageStore{&app.SharedStore{App: c.App, Path: path, ReadOnly: !c.writes}}
-	if _, err := store.Open(ctx); err != nil {
 		return err
 	}
 	guard, err := app.NewGuard(store)

@@ -12,8 +12,21 @@ import (
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
-// pageStore is a app.SharedStore with what the page of ui shows beside records.
-type pageStore struct{ *app.SharedStore }
+// pageStore is an app.Handle with what the page of ui shows beside records.
+type pageStore struct{ *app.Handle }
+
+// openPageStore fails unless the store can be reached now.
+func openPageStore(ctx context.Context, a *app.App, writes bool) (pageStore, error) {
+	if writes {
+		h, err := a.Open(ctx, app.Write|app.Transient)
+		return pageStore{h}, err
+	}
+	h, err := a.Open(ctx, app.Read)
+	if err == nil {
+		err = h.Read(ctx, func(app.Store) error { return nil })
+	}
+	return pageStore{h}, err
+}
 
 func look[T any](ctx context.Context, s pageStore, read func(app.Store) (T, error)) (found T, err error) {
 	err = s.Read(ctx, func(now app.Store) (err error) { found, err = read(now); return err })
@@ -76,8 +89,8 @@ func (s pageStore) DropEvent(ctx context.Context, bucket, id string) error {
 // Events yields what happens in the service that has the file open.
 func (s pageStore) Events(ctx context.Context) iter.Seq2[admin.Event, error] {
 	return func(yield func(admin.Event, error) bool) {
-		now, err := s.Open(ctx)
-		if service, ok := now.(*admin.Client); ok {
+		service, err := s.Service(ctx)
+		if service != nil {
 			service.Events(ctx)(yield)
 			return
 		}

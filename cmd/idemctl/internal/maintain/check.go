@@ -85,13 +85,12 @@ func checkedAreas(r *idem.CheckReport) []checkedArea {
 // checkStore reads all of a store. That it is damaged is no error.
 func checkStore(ctx context.Context, a *app.App, path string) (*checkResult, error) {
 	r, began := &checkResult{Path: path, Warnings: []string{}}, time.Now()
-	s, err := a.OpenRead(ctx)
-	if err == nil {
+	err := a.Use(ctx, app.Read, func(s app.Store) (err error) {
 		if r.info, err = s.Info(ctx); err == nil {
 			r.CheckReport, err = s.Check(ctx)
 		}
-		err = errors.Join(err, s.Close())
-	}
+		return err
+	})
 	if errors.Is(err, idem.ErrCorrupt) { // it cannot even be read
 		r.CheckReport = idem.CheckReport{Problems: 1, Findings: []idem.Finding{{Area: idem.CheckPages, Detail: err.Error()}}}
 	} else if err != nil {

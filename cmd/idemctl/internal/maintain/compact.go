@@ -3,7 +3,6 @@ package maintain
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -41,16 +40,15 @@ type compacted struct {
 	idem.Compacted
 }
 
-func compact(ctx context.Context, a *app.App, dryRun bool) (err error) {
+func compact(ctx context.Context, a *app.App, dryRun bool) error {
 	pr, err := a.NewPrinter("compact")
 	if err != nil {
 		return err
 	}
-	s, err := a.OpenWrite(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.Close()) }()
+	return a.Use(ctx, app.Write, func(s app.Store) error { return compactStore(ctx, a, pr, s, dryRun) })
+}
+
+func compactStore(ctx context.Context, a *app.App, pr app.Printer, s app.Store, dryRun bool) (err error) {
 	result := compacted{DryRun: dryRun}
 	if dryRun {
 		info, err := s.Info(ctx)

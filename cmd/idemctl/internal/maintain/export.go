@@ -153,6 +153,7 @@ func (c *exportCommand) write(ctx context.Context, w io.Writer) (end archive.End
 
 // describe completes a header.
 func (c *exportCommand) describe(ctx context.Context, s app.Store, h *archive.Header) error {
+	h.Omits = nil // it may run twice
 	if h.SecretSHA256 = secretSHA256(s); c.withSecret {
 		if h.Secret = s.Secret(); h.Secret == nil {
 			return app.Fail(app.ExitFailure, "--db PATH on the service's host, or omit --with-secret", "a service reveals its secret only through its socket")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/archive"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/transfer"
@@ -15,7 +16,7 @@ import (
 
 // readAll exports records and buckets of one moment.
 func (c *exportCommand) readAll(ctx context.Context, info idem.BoltInfo, out *archive.Writer, record func(*admin.Found) error) error {
-	s, err := c.OpenRead(ctx)
+	s, err := c.Hold(ctx, app.Read)
 	if err != nil {
 		return err
 	}

@@ -3,8 +3,6 @@ package maintain
 import (
 	"context"
 	"errors"
-	"io/fs"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -109,22 +107,19 @@ func (c *importCommand) run(ctx context.Context, name string) error {
 // prepare checks that the store has the right secret, or notes that there is no store.
 func (c *importCommand) prepare(ctx context.Context, src *importSource, plan *importPlan) error {
 	contents := src.contents
-	path, err := c.WritePath(app.ExitFailure)
-	if err != nil {
+	if _, err := c.WritePath(app.ExitFailure); err != nil {
 		return err
 	}
 	var secret string // SHA-256 of the store's; "" if it is unknown, or will be random
-	if plan.NewStore, err = c.isMissing(ctx, path); err != nil {
-		return err
-	}
-	if plan.NewStore {
+	err := c.Use(ctx, app.Write, func(s app.Store) error { secret = secretSHA256(s); return nil })
+	if plan.NewStore = errors.Is(err, app.ErrNoStore); plan.NewStore {
 		if contents.Secret != nil {
 			secret = archive.SecretSHA256(contents.Secret)
 		}
 		if secret != "" && secret != contents.SecretSHA256 {
 			return app.Fail(app.ExitFailure, "", "the secret in the export does not match its fingerprints: nothing was imported")
 		}
-	} else if err := c.withStore(ctx, func(s app.Store) error { secret = secretSHA256(s); return nil }); err != nil {
+	} else if err != nil {
 		return err
 	}
 	if src.fingerprints > 0 && !c.otherSecret && (secret == "" || secret != contents.SecretSHA256) {
@@ -135,43 +130,11 @@ func (c *importCommand) prepare(ctx context.Context, src *importSource, plan *im
 	return nil
 }
 
-// isMissing reports whether the store has to be created.
-func (c *importCommand) isMissing(ctx context.Context, path string) (bool, error) {
-	if !c.OnServer() {
-		_, err := os.Lstat(path)
-		return c.FileOnly() == nil && errors.Is(err, fs.ErrNotExist), nil
-	}
-	_, err := c.OpenServer(ctx, app.ServerConfig{})
-	if errors.Is(err, app.ErrNoStore) {
-		return true, nil
-	}
-	return false, err
-}
-
 // create makes a new store.
 func (c *importCommand) create(ctx context.Context, secret []byte) error {
-	if c.OnServer() {
-		_, err := c.OpenServer(ctx, app.ServerConfig{Create: true, Secret: secret})
-		return err
-	}
-	path, err := c.WritePath(app.ExitFailure)
+	store, err := c.Open(ctx, app.Write|app.Create, func(config *idem.BoltConfig) { config.Secret = secret })
 	if err != nil {
 		return err
 	}
-	config := c.BoltConfig()
-	config.Visitor, config.Secret = true, secret
-	made, err := idem.OpenBoltStore(ctx, path, config)
-	if err != nil {
-		return err
-	}
-	return made.Close()
-}
-
-// withStore opens the store for one piece of work.
-func (c *importCommand) withStore(ctx context.Context, work func(app.Store) error) error {
-	s, err := c.OpenWrite(ctx)
-	if err != nil {
-		return err
-	}
-	return errors.Join(work(s), s.Close())
+	return store.Use(ctx, func(app.Store) error { return nil })
 }

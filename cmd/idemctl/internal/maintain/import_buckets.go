@@ -199,7 +199,7 @@ func (b *bucketImport) send(ctx context.Context, batch transfer.Batch) (found []
 	if b.absent {
 		return slices.Repeat([]transfer.Found{transfer.Absent}, len(batch.Entries)), nil
 	}
-	err = b.withStore(ctx, func(s app.Store) (err error) {
+	err = b.Use(ctx, app.Write, func(s app.Store) (err error) {
 		found, err = transferOf(s).Merge(ctx, batch)
 		return err
 	})

@@ -38,7 +38,7 @@ type loader struct {
 	heldSince time.Time
 	// behind converts the dates of a key list for a store that is behind the clock. Expiry is not moved back: the clock may be wrong.
 	behind walltime.Offset
-	shared *app.SharedStore
+	shared *app.Handle
 }
 
 // load predicts the result, which is all of a dry run, and then writes.
@@ -88,7 +88,7 @@ func (l *loader) survey(ctx context.Context) error {
 		l.longer, l.has.File = extension(c.Behind, idem.BoltInfo{}), true
 		return nil
 	}
-	return l.withStore(ctx, func(s app.Store) error {
+	return l.Use(ctx, app.Write, func(s app.Store) error {
 		info, err := s.Info(ctx)
 		if o := walltime.Of(&info); l.keys.given() && o > 0 {
 			l.behind = walltime.Offset(time.Duration(o).Round(time.Minute))
@@ -112,7 +112,7 @@ func (l *loader) begin(ctx context.Context, lost []byte) error {
 		}
 		l.absent = false
 	}
-	return l.withStore(ctx, func(s app.Store) error {
+	return l.Use(ctx, app.Write, func(s app.Store) error {
 		if len(lost) > 0 {
 			if _, err := transferOf(s).Merge(ctx, transfer.Batch{Lost: lost}); err != nil {
 				return err
@@ -207,10 +207,10 @@ func (l *loader) pass(ctx context.Context, verb string, count *tally, roles role
 	return flush()
 }
 
-// hold is withStore for a series of calls, which ends with release.
+// hold is App.Use for a series of calls, which ends with release.
 func (l *loader) hold(ctx context.Context, work func(app.Store) error) (err error) {
 	if l.held == nil {
-		if l.held, err = l.OpenWrite(ctx); err != nil {
+		if l.held, err = l.Hold(ctx, app.Write); err != nil {
 			return err
 		}
 		l.heldSince = time.Now()
@@ -222,13 +222,9 @@ func (l *loader) hold(ctx context.Context, work func(app.Store) error) (err erro
 }
 
 // share is hold for keys in random order. It writes through a journal, because each commit to the tree would touch pages all over the file.
-func (l *loader) share(ctx context.Context, work func(idem.Store) error) error {
+func (l *loader) share(ctx context.Context, work func(idem.Store) error) (err error) {
 	if l.shared == nil {
-		path, err := l.WritePath(app.ExitFailure)
-		if err != nil {
-			return err
-		}
-		if l.shared, err = l.OpenShared(ctx, path); err != nil {
+		if l.shared, err = l.Open(ctx, app.Write|app.Create|app.Shared); err != nil {
 			return err
 		}
 	}

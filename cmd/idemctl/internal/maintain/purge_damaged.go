@@ -20,20 +20,19 @@ func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 		}
 	}
 	result := damagedResult{DryRun: c.dryRun, Deleted: []string{}, Readable: []string{}, Missing: []string{}}
-	s, err := c.OpenWrite(ctx)
-	if err != nil {
-		return err
-	}
-	info, _ := s.Info(ctx) // only for the wording
-	for _, key := range c.keys {
-		if err = result.discard(ctx, s, key); err != nil {
-			break
+	var info idem.BoltInfo
+	if err := c.Use(ctx, app.Write, func(s app.Store) error {
+		info, _ = s.Info(ctx) // only for the wording
+		for _, key := range c.keys {
+			if err := result.discard(ctx, s, key); err != nil {
+				return err
+			}
 		}
-	}
-	if err == nil && len(result.Deleted) > 0 && !c.dryRun {
-		err = runlog.SweepParts(ctx, s)
-	}
-	if err = errors.Join(err, s.Close()); err != nil {
+		if len(result.Deleted) == 0 || c.dryRun {
+			return nil
+		}
+		return runlog.SweepParts(ctx, s)
+	}); err != nil {
 		return err
 	}
 	if pr.IsJSON() {

@@ -38,9 +38,10 @@ func (c *purgeCommand) selected(ctx context.Context, r *records.Reader, plan *pu
 func (c *purgeCommand) byKey(ctx context.Context, r *records.Reader, keep func(*records.Entry) bool) iter.Seq2[records.Entry, error] {
 	return func(yield func(records.Entry, error) bool) {
 		var found []records.Entry
+		done := 0 // a second call continues after these keys
 		err := r.With(ctx, func(s app.Store) error {
 			judge := records.NewJudge(s, r.Info)
-			for _, key := range c.keys {
+			for _, key := range c.keys[done:] {
 				rec, err := s.Get(ctx, key)
 				if err != nil && !errors.Is(err, idem.ErrNotFound) {
 					return err
@@ -49,6 +50,7 @@ func (c *purgeCommand) byKey(ctx context.Context, r *records.Reader, keep func(*
 				if e := (records.Entry{Found: judge.Look(ctx, rec, err)}); keep(&e) {
 					found = append(found, e)
 				}
+				done++
 			}
 			return nil
 		})

@@ -110,7 +110,7 @@ func TestPurgeLeavesChangedRecords(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, plan.Matched)
 
-	s, err := a.OpenWrite(t.Context())
+	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true})
 	require.NoError(t, err)
 	rec, err := s.Get(t.Context(), idem.Key{Scope: "charge", ID: "0001"})
 	require.NoError(t, err)
@@ -132,7 +132,7 @@ func TestPurgeLeavesChangedRecords(t *testing.T) {
 func TestPurgeLeavesWhatBecomesOld(t *testing.T) {
 	t.Parallel()
 	a, _ := newTestApp(t, 0)
-	s, err := a.OpenWrite(t.Context())
+	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true})
 	require.NoError(t, err)
 	for id, age := range map[string]time.Duration{"old": time.Hour, "young": 2 * time.Minute} {
 		rec := testRecord(s, id)

@@ -39,10 +39,7 @@ func resetClock(ctx context.Context, a *app.App, yes bool) error {
 	if !yes && !a.MayAsk() {
 		return app.Fail(app.ExitUsage, "--yes", "reset-clock rewrites every record and requires confirmation")
 	}
-	if err := a.FileOnly(); err != nil {
-		return err
-	}
-	path, _, err := a.ExistingPath()
+	store, err := a.Open(ctx, app.Exclusive)
 	if err != nil {
 		return err
 	}
@@ -52,7 +49,7 @@ func resetClock(ctx context.Context, a *app.App, yes bool) error {
 			return err
 		}
 	}
-	moved, err := idem.ResetClock(ctx, path, a.BoltConfig())
+	moved, err := idem.ResetClock(ctx, store.Path, store.Config)
 	switch {
 	case err != nil:
 		return err

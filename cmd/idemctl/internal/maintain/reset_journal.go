@@ -48,11 +48,10 @@ func (c *resetJournalCommand) run(ctx context.Context) error {
 	if !c.yes && !c.MayAsk() {
 		return app.Fail(app.ExitUsage, "--yes", "reset-journal discards records and requires confirmation")
 	}
-	s, err := c.OpenFileToRead(ctx)
-	if err == nil {
+	err := c.Use(ctx, app.Read|app.Exclusive, func(app.Store) error {
 		c.Note("No journal is missing: nothing was changed.")
-		return s.Close()
-	}
+		return nil
+	})
 	if !errors.Is(err, idem.ErrJournal) {
 		return err
 	}
@@ -77,12 +76,14 @@ func (c *resetJournalCommand) run(ctx context.Context) error {
 // giveUp opens the store without its journal and returns how many records it has then. Unless
 // that was readOnly, the store misses no journal any more.
 func (c *resetJournalCommand) giveUp(ctx context.Context, readOnly bool) (records int, err error) {
-	config := c.BoltConfig()
-	config.GiveUpJournal, config.Visitor, config.ReadOnly = true, true, readOnly
-	s, err := c.OpenExisting(ctx, config)
+	store, err := c.Open(ctx, app.Write|app.Exclusive, func(config *idem.BoltConfig) { config.GiveUpJournal, config.ReadOnly = true, readOnly })
 	if err != nil {
 		return 0, err
 	}
-	info, err := s.Info(ctx)
-	return int(info.Records), errors.Join(err, s.Close())
+	err = store.Use(ctx, func(s app.Store) error {
+		info, err := s.Info(ctx)
+		records = int(info.Records)
+		return err
+	})
+	return records, err
 }

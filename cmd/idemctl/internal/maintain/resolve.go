@@ -131,7 +131,7 @@ func (c *resolveCommand) run(cmd *cobra.Command, args []string) (err error) {
 			return fmt.Errorf("value file: %w", err)
 		}
 	}
-	return c.resolve(cmd.Context(), key, value)
+	return c.Use(cmd.Context(), app.Write, func(s app.Store) error { return c.resolve(cmd.Context(), s, key, value) })
 }
 
 func (c *resolveCommand) validate(cmd *cobra.Command) error {
@@ -190,12 +190,7 @@ func (c *resolveCommand) readValue() ([]byte, error) {
 }
 
 // resolve settles the key if it is interrupted.
-func (c *resolveCommand) resolve(ctx context.Context, key idem.Key, value []byte) (err error) {
-	s, err := c.OpenWrite(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.Close()) }()
+func (c *resolveCommand) resolve(ctx context.Context, s app.Store, key idem.Key, value []byte) error {
 	rec, err := s.Get(ctx, key)
 	if errors.Is(err, idem.ErrNotFound) {
 		return records.NotFound(ctx, s, key)

@@ -100,14 +100,10 @@ func checkFile(ctx context.Context, a *app.App, path string) (info idem.BoltInfo
 }
 
 // takeSnapshot does not keep the store: whoever reads the snapshot may be slow.
-func takeSnapshot(ctx context.Context, a *app.App) (*idem.Snapshot, error) {
-	s, err := a.OpenRead(ctx)
-	if err != nil {
-		return nil, err
-	}
-	made, err := s.Snapshot(ctx)
-	if closed := s.Close(); err == nil && closed != nil {
-		return nil, errors.Join(closed, made.Close())
+func takeSnapshot(ctx context.Context, a *app.App) (made *idem.Snapshot, err error) {
+	err = a.Use(ctx, app.Read, func(s app.Store) (err error) { made, err = s.Snapshot(ctx); return err })
+	if err != nil && made != nil {
+		return nil, errors.Join(err, made.Close())
 	}
 	return made, err
 }

@@ -56,12 +56,10 @@ func (c *outboxCommand) completeBuckets(cmd *cobra.Command, _ []string, _ string
 
 // read runs fn on the service, or on the open file.
 func (c *outboxCommand) read(ctx context.Context, fn func(s app.Store, o admin.Outboxes) error) error {
-	s, err := c.OpenRead(ctx)
-	if err != nil {
-		return err
-	}
-	c.warnBucket(ctx, s)
-	return errors.Join(bucketError(fn(s, app.Outboxes(s))), s.Close())
+	return c.Use(ctx, app.Read, func(s app.Store) error {
+		c.warnBucket(ctx, s)
+		return bucketError(fn(s, app.Outboxes(s)))
+	})
 }
 
 // warnBucket reports a --bucket that the store lacks. It is not an error, because an outbox appears with its first event.
@@ -93,23 +91,14 @@ func bucketError(err error) error {
 
 // write runs fn for each id. It lets go of a file now and then.
 func (c *outboxCommand) write(ctx context.Context, ids []string, fn func(o admin.Outboxes, id string) error) error {
-	for len(ids) > 0 {
-		s, err := c.OpenWrite(ctx)
-		if err != nil {
-			return err
-		}
-		c.warnBucket(ctx, s)
-		for began := time.Now(); len(ids) > 0 && err == nil && time.Since(began) < app.HoldTime; ids = ids[1:] {
-			err = fn(app.Outboxes(s), ids[0])
-		}
-		if err = errors.Join(bucketError(err), s.Close()); err != nil {
-			return err
-		}
-		if len(ids) > 0 && !app.Sleep(ctx, app.YieldTime) {
-			return context.Cause(ctx)
-		}
+	if len(ids) == 0 {
+		return nil
 	}
-	return nil
+	return c.Turns(ctx, func(s app.Store) (more bool, err error) {
+		c.warnBucket(ctx, s)
+		err, ids = fn(app.Outboxes(s), ids[0]), ids[1:]
+		return len(ids) > 0, bucketError(err)
+	})
 }
 
 func newOutboxStatsCommand(a *app.App) *cobra.Command {

@@ -31,11 +31,7 @@ func (c *tokenCommand) issue(ctx context.Context) error {
 	if c.ttl < token.MinTTL || c.ttl > token.MaxTTL {
 		return app.Usage("--ttl must be %s to %s", token.MinTTL, token.MaxTTL)
 	}
-	path, err := c.WritePath(app.ExitFailure)
-	if err != nil {
-		return err
-	}
-	store, err := c.OpenShared(ctx, path)
+	store, err := c.Open(ctx, app.Write|app.Create|app.Shared)
 	if err != nil {
 		return err
 	}
@@ -54,33 +50,22 @@ func (c *tokenCommand) issue(ctx context.Context) error {
 	return err
 }
 
-// open returns tokens on a file that is held only for single operations.
-func (c *tokenCommand) open(ctx context.Context, path string) (*token.Tokens, error) {
-	store, err := c.OpenShared(ctx, path)
-	if err != nil {
-		return nil, err
-	}
-	return token.New(store, c.scope)
-}
-
 func (c *tokenCommand) consume(ctx context.Context, arg string) error {
 	if _, err := c.begin("consume"); err != nil {
 		return err
 	}
-	path, _, err := c.ExistingPath()
-	if err != nil {
+	if _, _, err := c.ExistingPath(); err != nil { // before it waits for a token on standard input
 		return err
 	}
 	value, err := c.readToken(arg)
 	if err != nil {
 		return err
 	}
-	if c.OnServer() { // open would create a missing store
-		if _, err := c.OpenServer(ctx, app.ServerConfig{}); err != nil {
-			return err
-		}
+	store, err := c.Open(ctx, app.Write|app.Shared)
+	if err != nil {
+		return err
 	}
-	tokens, err := c.open(ctx, path)
+	tokens, err := token.New(store, c.scope)
 	if err != nil {
 		return err
 	}
@@ -150,18 +135,16 @@ func (c *tokenCommand) inspect(ctx context.Context, arg string) error {
 }
 
 func (c *tokenCommand) status(ctx context.Context, value string) (status token.Status, info idem.BoltInfo, err error) {
-	s, err := c.OpenRead(ctx)
-	if err != nil {
-		return status, info, err
-	}
-	defer func() { err = errors.Join(err, s.Close()) }()
-	tokens, err := token.New(s, c.scope)
-	if err != nil {
-		return status, info, err
-	}
-	if info, err = s.Info(ctx); err == nil {
-		status, err = tokens.Inspect(ctx, value)
-	}
+	err = c.Use(ctx, app.Read, func(s app.Store) error {
+		tokens, err := token.New(s, c.scope)
+		if err != nil {
+			return err
+		}
+		if info, err = s.Info(ctx); err == nil {
+			status, err = tokens.Inspect(ctx, value)
+		}
+		return err
+	})
 	return status, info, err
 }
 

@@ -105,12 +105,9 @@ func Complete(a *app.App, cmd *cobra.Command, find func(context.Context, app.Sto
 	ctx, cancel := context.WithTimeout(cmd.Context(), hungTime)
 	defer cancel()
 	a.Flags.LockTimeout = 0
-	s, err := a.OpenRead(ctx)
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	defer s.Close()
-	names := slices.DeleteFunc(find(ctx, s), func(name string) bool { return render.ShellQuote(name) != name })
+	var names []string
+	_ = a.Use(ctx, app.Read, func(s app.Store) error { names = find(ctx, s); return nil }) // a shell cannot show an error
+	names = slices.DeleteFunc(names, func(name string) bool { return render.ShellQuote(name) != name })
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "/") }) {
 		return names, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 	}

@@ -55,11 +55,11 @@ func firstKeys(ctx context.Context, s idem.Store, prefix string, limit int) []st
 
 // Find reads the record of a key and what its value says. The error for a key without one names those that are most like it.
 func Find(ctx context.Context, a *app.App, key idem.Key) (e Entry, now time.Time, err error) {
-	s, err := a.OpenRead(ctx)
-	if err != nil {
-		return e, now, err
-	}
-	defer func() { err = errors.Join(err, s.Close()) }()
+	err = a.Use(ctx, app.Read, func(s app.Store) (err error) { e, now, err = find(ctx, s, key); return err })
+	return e, now, err
+}
+
+func find(ctx context.Context, s app.Store, key idem.Key) (e Entry, now time.Time, err error) {
 	info, err := s.Info(ctx)
 	if err != nil {
 		return e, now, err

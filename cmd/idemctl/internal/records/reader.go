@@ -2,7 +2,6 @@ package records
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"time"
 
@@ -27,6 +26,7 @@ const (
 // prints them. A pager at the other end of a pipe would block a service.
 type Reader struct {
 	app     *app.App
+	store   *app.Handle
 	Info    idem.BoltInfo // at the first opening
 	Details bool          // sum up the values that a query does not omit, and keep none
 	// parts counts the records met so far that hold a part of what belongs to another
@@ -38,8 +38,6 @@ type Reader struct {
 	Most int
 	// Only is what keep selects at least. A service does not send the rest.
 	Only admin.Filter
-	// service is where pages come from while it is there: nobody waits for a file then.
-	service *admin.Client
 }
 
 // Records is how many there are in the file, without the parts met so far.
@@ -47,21 +45,21 @@ func (r *Reader) Records() int64 { return r.Info.Records - r.parts }
 
 // NewReader opens the file once, to learn what it is.
 func NewReader(ctx context.Context, a *app.App) (*Reader, error) {
-	r := &Reader{app: a, Most: largePage, kinds: make(map[string]bool)}
-	err := r.With(ctx, func(s app.Store) (err error) {
+	store, err := a.Open(ctx, app.Read)
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{app: a, store: store, Most: largePage, kinds: make(map[string]bool)}
+	err = r.With(ctx, func(s app.Store) (err error) {
 		r.Info, err = s.Info(ctx)
 		return err
 	})
 	return r, err
 }
 
-// With runs fn with the store open.
+// With runs fn with the store open. fn may run twice: see app.Handle.Read.
 func (r *Reader) With(ctx context.Context, fn func(app.Store) error) error {
-	s, err := r.app.OpenRead(ctx)
-	if err != nil {
-		return err
-	}
-	return errors.Join(fn(s), s.Close())
+	return r.store.Read(ctx, fn)
 }
 
 // Now is the time that ages are reckoned from.
@@ -78,12 +76,19 @@ func (r *Reader) Offset() walltime.Offset { return walltime.Of(&r.Info) }
 // no memory.
 func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bool) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		defer r.leaveService()
 		var page []Entry // its memory serves one page after the other
 		for size := firstPage; ; size = min(4*size, r.Most) {
 			var last string
-			var err error
-			page, last, err = r.page(ctx, q, size, keep, page[:0])
+			var service *admin.Client // nobody waits for the file while it answers
+			page = page[:0]
+			err := r.With(ctx, func(s app.Store) (err error) {
+				if service, _ = s.(*admin.Client); service != nil {
+					page, last, err = r.pageOf(ctx, service, q, keep, page[:0])
+				} else {
+					page, last, err = r.pageOfFile(ctx, s, q, size, keep, page[:0])
+				}
+				return err
+			})
 			for i := range page {
 				if !yield(page[i], nil) {
 					return
@@ -97,7 +102,7 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 				return
 			}
 			q.After = last
-			if r.service == nil && !app.Sleep(ctx, app.YieldTime) {
+			if service == nil && !app.Sleep(ctx, app.YieldTime) {
 				yield(Entry{}, context.Cause(ctx))
 				return
 			}
@@ -105,34 +110,7 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 	}
 }
 
-// leaveService has the next page come from what is there then.
-func (r *Reader) leaveService() {
-	if r.service != nil {
-		_ = r.service.Close() // it returns nil
-		r.service = nil
-	}
-}
-
-// page appends records to into until one of the bounds is reached. Then it returns the last key that it has read.
-func (r *Reader) page(ctx context.Context, q idem.Query, size int, keep func(*Entry) bool, into []Entry) (page []Entry, last string, err error) {
-	if r.service != nil {
-		if page, last, err = r.pageOf(ctx, r.service, q, keep, into); !errors.Is(err, admin.ErrUnreachable) {
-			return page, last, err
-		}
-		r.leaveService()
-	}
-	s, err := r.app.OpenRead(ctx)
-	if err != nil {
-		return into, "", err
-	}
-	if service, ok := s.(*admin.Client); ok {
-		r.service = service
-		return r.pageOf(ctx, service, q, keep, into)
-	}
-	page, last, err = r.pageOfFile(ctx, s, q, size, keep, into)
-	return page, last, errors.Join(err, s.Close())
-}
-
+// pageOfFile appends records to page until one of the bounds is reached. Then it returns the last key that it has read.
 func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size int, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
 	judge, began, held := NewJudge(s, r.Info), time.Now(), 0
 	var e Entry // one for all: keep takes its address
@@ -156,7 +134,7 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 	return page, "", nil
 }
 
-// pageOf is page for the store of a running service, which searches by itself.
+// pageOf is pageOfFile for the store of a running service, which searches by itself.
 func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
 	part, err := s.Search(ctx, q, r.Only, largePage)
 	if err != nil {

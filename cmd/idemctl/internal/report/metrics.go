@@ -3,7 +3,6 @@ package report
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"strings"
 
@@ -36,16 +35,14 @@ func metrics(ctx context.Context, a *app.App) error {
 	if _, err := a.NewPrinter("metrics"); err != nil {
 		return err
 	}
-	s, err := a.OpenRead(ctx)
+	store, err := a.Open(ctx, app.Read)
 	if err != nil {
 		return err
 	}
-	service, serves := s.(*admin.Client)
-	if serves {
-		return errors.Join(serviceMetrics(ctx, a, service), service.Close())
-	}
-	if err := s.Close(); err != nil {
+	if service, err := store.Service(ctx); err != nil {
 		return err
+	} else if service != nil {
+		return serviceMetrics(ctx, a, service)
 	}
 	found, err := collect(ctx, a, 1)
 	if err != nil {

@@ -51,10 +51,7 @@ func collect(ctx context.Context, a *app.App, top int) (*statistics, error) {
 	s.Summary = summary.New(s.now(), max(top, 1), s.history)
 	step := func(store app.Store) error { return records.NewJudge(store, s.info).Summarize(ctx, s.Summary) }
 	for {
-		if err = r.With(ctx, step); errors.Is(err, admin.ErrUnreachable) { // the service has stopped: continue on its file
-			err = r.With(ctx, step)
-		}
-		if err != nil || s.Done {
+		if err = r.With(ctx, step); err != nil || s.Done {
 			return s, err
 		}
 		if shown.Step(s.Records); !app.Sleep(ctx, app.YieldTime) {

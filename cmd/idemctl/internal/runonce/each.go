@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"os"
 	"time"
@@ -169,7 +168,7 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if caught := release(); caught != nil {
 		code := a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught)))
 		if caught.Signal == os.Interrupt {
-			a.CloseShared()
+			a.Close()
 			runner.Interrupt()
 		}
 		return app.Silent(code)
@@ -186,12 +185,8 @@ func (b *batch) open(ctx context.Context, owner *onceRun) (err error) {
 		b.store = owner.store
 		return b.admitCommand(ctx)
 	}
-	path, _, err := b.app.DBPath()
-	if err != nil {
-		return err
-	}
-	store, err := b.app.OpenSharedToRead(ctx, path)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, app.ErrNoStore) {
+	store, err := b.app.Open(ctx, app.Read|app.Shared)
+	if errors.Is(err, app.ErrNoStore) {
 		return nil
 	} else if err != nil {
 		return err

@@ -27,7 +27,7 @@ type batch struct {
 	app     *app.App
 	flags   eachFlags
 	command template
-	store   *app.SharedStore // nil in a dry run before the store exists
+	store   *app.Handle // nil in a dry run before the store exists
 	guard   *idem.Guard
 	runner  *runner.Supervisor
 	merge   bool // both streams have one destination

@@ -27,7 +27,7 @@ type onceRun struct {
 	key     idem.Key
 	argv    []string
 	signals *runner.Signals
-	store   *app.SharedStore
+	store   *app.Handle
 	waited  bool           // for the run of another period
 	ran     *runner.Result // of the command, with what is not stored; nil if it did not run
 }
@@ -64,16 +64,12 @@ func (r *onceRun) once(ctx context.Context, parts idem.Parts) (res idem.Result[r
 }
 
 // open sets r.store and returns its guard.
-func (r *onceRun) open(ctx context.Context) (*idem.Guard, error) {
-	path, err := r.app.WritePath(app.ExitRunFailure)
-	if err != nil {
-		return nil, err
-	}
-	if r.store, err = r.app.OpenShared(ctx, path); err != nil {
+func (r *onceRun) open(ctx context.Context) (_ *idem.Guard, err error) {
+	if r.store, err = r.app.Open(ctx, app.Write|app.Create|app.Shared|app.Job); err != nil {
 		return nil, err
 	}
 	if r.store.Secret() == nil {
-		return nil, app.Fail(app.ExitRunFailure, "idemctl run on the service's host", "%s does not reveal the secret needed to fingerprint commands", path)
+		return nil, app.Fail(app.ExitRunFailure, "idemctl run on the service's host", "%s does not reveal the secret needed to fingerprint commands", r.store.Path)
 	}
 	return idem.New(r.store.ForGuard(), idem.WithPolicy(r.flags.policy()), idem.WithKind(runlog.Kind),
 		idem.WithClassifier(r.outcomeOf), idem.WithWait(r.flags.wait))

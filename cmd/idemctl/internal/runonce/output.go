@@ -27,10 +27,8 @@ func (r *onceRun) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *r
 	defer context.AfterFunc(rest, func() { stop(context.Cause(rest)) })()
 	store := r.store
 	if r.app.Flags.LockTimeout < heldTime {
-		patient := *r.app
-		patient.Flags.LockTimeout = heldTime
-		store = &app.SharedStore{App: &patient, Path: r.store.Path}
-		defer store.WarnUnresolved()
+		store = r.store.Patient(heldTime)
+		defer store.Close()
 	}
 	err := r.announce(ctx, store, at)
 	var stored *runner.Stored

@@ -35,7 +35,7 @@ func storing(t *testing.T, fn func(ctx context.Context, r *onceRun, at *idem.Att
 	a.Flags.DB, a.Flags.LockTimeout = filepath.Join(t.TempDir(), "idem.db"), time.Second
 	r := &onceRun{app: a, key: idem.Key{Scope: "run", ID: "k"}, flags: runFlags{retention: time.Hour, lease: time.Minute}}
 	var err error
-	r.store, err = a.OpenShared(t.Context(), a.Flags.DB)
+	r.store, err = a.Open(t.Context(), app.Write|app.Create|app.Shared)
 	require.NoError(t, err)
 	g, err := idem.New(r.store, idem.WithPolicy(r.flags.policy()), idem.WithKind(runlog.Kind))
 	require.NoError(t, err)
@@ -58,7 +58,7 @@ func TestOutputIsLostWhereTheFileIsHeld(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var began time.Time
 				_, res := storing(t, func(ctx context.Context, r *onceRun, at *idem.Attempt) runner.Result {
-					holder, err := r.app.OpenFileToWrite(ctx)
+					holder, err := idem.OpenBoltStore(ctx, r.store.Path, idem.BoltConfig{Visitor: true})
 					require.NoError(t, err)
 					time.AfterFunc(held, func() { _ = holder.Close() })
 					began = time.Now()

@@ -50,7 +50,7 @@ func newOverlap(t *testing.T, held string, stderr io.Writer) *overlap {
 		flags:   runFlags{key: "job", oncePer: "day", retention: time.Hour, lease: time.Hour, periodEnd: time.Now().Add(time.Hour)},
 		signals: runner.Catch(context.Background()),
 	}
-	t.Cleanup(func() { a.CloseShared(); r.signals.Finish() })
+	t.Cleanup(func() { a.Close(); r.signals.Finish() })
 	g, err := r.open(t.Context())
 	require.NoError(t, err)
 	started, finish, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)

@@ -200,7 +200,7 @@ func (f *runFlags) cover(p period, left time.Duration) error {
 func run(ctx context.Context, a *app.App, f runFlags, argv []string) error {
 	signals := runner.Catch(context.WithoutCancel(ctx))
 	defer signals.Finish()
-	defer a.CloseShared() // Finish may end the process
+	defer a.Close()       // Finish may end the process
 	if ctx.Err() != nil { // a signal that came before
 		if stopped := app.Interrupted(ctx); stopped != nil && stopped.Code() == app.ExitInterrupt {
 			runner.Interrupt()

@@ -83,24 +83,19 @@ func serve(ctx context.Context, a *app.App, f *proxyFlags) error {
 
 // openFront opens the proxy on a database server or a file.
 func openFront(ctx context.Context, a *app.App, c *proxy.Config, log *slog.Logger) (*proxy.Front, error) {
-	if a.OnServer() {
-		store, err := a.OpenServer(ctx, app.ServerConfig{Create: true, Cache: true})
-		if err != nil {
-			return nil, err
-		}
-		return proxy.Open(c, log, func(more ...idem.Option) (*idem.Guard, error) { return idem.Start(store, more...) })
+	access := app.Create
+	if !a.OnServer() { // proxies can share a server, but not a file
+		access |= app.Exclusive
 	}
-	if err := a.FileOnly(); err != nil {
-		return nil, err
-	}
-	path, err := a.WritePath(app.ExitFailure)
+	store, err := a.Open(ctx, access, func(bolt *idem.BoltConfig) { bolt.CacheBytes = 0 }) // the default of services
 	if err != nil {
 		return nil, err
 	}
-	bolt := a.BoltConfig()
-	bolt.CacheBytes = 0 // the default of services
 	return proxy.Open(c, log, func(more ...idem.Option) (*idem.Guard, error) {
-		return idem.Open(path, append(more, idem.WithBolt(bolt), admin.Socket(admin.Config{Log: log.Handler()}))...)
+		if a.OnServer() {
+			return idem.Start(store.ForGuard(), more...)
+		}
+		return idem.Open(store.Path, append(more, idem.WithBolt(store.Config), admin.Socket(admin.Config{Log: log.Handler()}))...)
 	})
 }
 

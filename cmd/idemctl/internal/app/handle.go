@@ -1,0 +1,320 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/engine"
+)
+
+// Access is what a command needs of the store: Read or Write, combined with any of the other values. A command that opens the file
+// itself, from Path and Config, needs neither.
+type Access uint8
+
+const (
+	// Read never changes the store.
+	Read Access = 1 << iota
+	// Write changes the store like a visitor, which leaves no trace of a service.
+	Write
+	// Exclusive requires the file itself. It rejects --addr and database servers, and does not look for a socket.
+	Exclusive
+	// Create allows a store that does not exist yet.
+	Create
+	// Transient is for commands that make single calls for a long time. A file becomes an idem.TransientStore.
+	Transient
+	// Shared is Transient with idem.BoltConfig.KeepOpen: reads need no lock, and writers share a journal.
+	Shared
+	// Job reports a path that cannot be created with the exit code of run.
+	Job
+)
+
+func (a Access) has(some Access) bool { return a&some != 0 }
+
+// Handle reaches the store that the flags name: a database server, the service at --addr, the service that has the file open, or
+// the file. It locks a file only during a call, and a service may start or stop between calls. It is safe for concurrent use.
+type Handle struct {
+	Path   string          // as DBPath returns it
+	Config idem.BoltConfig // of each opening of the file
+
+	app    *App
+	access Access
+	named  bool         // Path is not the default
+	server *serverStore // if set, service and file are not used
+
+	mu      sync.Mutex
+	service *admin.Client        // nil unless one answers
+	file    *idem.TransientStore // nil until a Transient or Shared handle needs it
+	last    judge                // what the latest call reached
+}
+
+// Open returns a handle, which App.Close closes. Without Create, a missing store is ErrNoStore. A file or service is first reached by
+// the first call, or here with Transient and Shared. Database servers take Secret and CacheBytes from the adjusted configuration.
+func (a *App) Open(ctx context.Context, access Access, adjust ...func(*idem.BoltConfig)) (*Handle, error) {
+	h, err := a.newHandle(ctx, access, adjust...)
+	if err == nil {
+		a.handles = append(a.handles, h)
+	}
+	return h, err
+}
+
+// Use opens the store for one call of fn.
+func (a *App) Use(ctx context.Context, access Access, fn func(Store) error) error {
+	h, err := a.newHandle(ctx, access)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	return h.Use(ctx, fn)
+}
+
+// Hold is Use for work that does not fit in one function: a file stays locked until the caller closes the result.
+func (a *App) Hold(ctx context.Context, access Access) (Store, error) {
+	h, err := a.newHandle(ctx, access)
+	if err != nil {
+		return nil, err
+	}
+	return h.hold(ctx)
+}
+
+// Close closes the handles and disconnects from a database server.
+func (a *App) Close() {
+	for _, h := range a.handles {
+		h.Close()
+	}
+	a.handles = nil
+	if a.server != nil {
+		a.server.disconnect()
+	}
+}
+
+func (a *App) newHandle(ctx context.Context, access Access, adjust ...func(*idem.BoltConfig)) (_ *Handle, err error) {
+	h := &Handle{Config: a.BoltConfig(), app: a, access: access}
+	h.Config.ReadOnly, h.Config.Visitor, h.Config.KeepOpen = access.has(Read), access.has(Write), access.has(Shared)
+	for _, change := range adjust {
+		change(&h.Config)
+	}
+	if access.has(Exclusive) {
+		if err := a.FileOnly(); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case access.has(Job):
+		h.Path, err = a.WritePath(ExitRunFailure)
+	case access.has(Create):
+		h.Path, err = a.WritePath(ExitFailure)
+	default:
+		h.Path, h.named, err = a.ExistingPath()
+	}
+	switch {
+	case err != nil:
+	case a.OnServer():
+		h.server, err = a.openServer(ctx, ServerConfig{Create: access.has(Create), Secret: h.Config.Secret, Cache: h.Config.CacheBytes >= 0})
+		h.last = h.server
+	case access.has(Transient | Shared):
+		err = h.try(ctx, false, func(idem.Store) error { return nil })
+	}
+	if err != nil {
+		return nil, err
+	}
+	return h, nil
+}
+
+// Patient returns a Transient handle of the same store that waits so long for the file. The caller closes it.
+func (h *Handle) Patient(wait time.Duration) *Handle {
+	c := h.Config
+	c.LockTimeout, c.KeepOpen = wait, false
+	return &Handle{Path: h.Path, Config: c, app: h.app, access: h.access&^Shared | Transient, named: h.named, server: h.server, last: h.judge()}
+}
+
+// Close releases the file and idle connections. A failure loses no record, so it does not change the exit code.
+func (h *Handle) Close() {
+	h.mu.Lock()
+	service, file := h.service, h.file
+	h.mu.Unlock()
+	if service != nil {
+		_ = service.Close() // it returns nil
+	}
+	if file == nil {
+		return
+	}
+	if err := unsuspended(file.Close); err != nil {
+		h.app.Warn("close %s: %v", h.Path, err)
+	}
+	h.app.warnUnresolved(file)
+}
+
+// try runs call on what reach returns. It is the only fallback between a service and its file: call runs again if a service has
+// taken the file, or if call only reads and the service has stopped. The outcome of a write is unknown then, and left to the caller.
+func (h *Handle) try(ctx context.Context, reads bool, call func(idem.Store) error) (err error) {
+	for again := false; ; again = true {
+		store, unreached := h.reach(ctx)
+		if unreached != nil {
+			return unreached
+		}
+		if store == nil && errors.Is(err, idem.ErrLocked) { // the holder has no socket: do not wait twice
+			return err
+		}
+		err = call(store)
+		gone := errors.Is(err, admin.ErrUnreachable)
+		if gone {
+			h.leaveService()
+		}
+		if taken := errors.Is(err, idem.ErrLocked) && (store == nil || h.access.has(Transient|Shared)); again || !taken && !(reads && gone) {
+			return err
+		}
+	}
+}
+
+// reach returns the server, the service or the transient store. It returns nil for a file that the call must open with openFile.
+func (h *Handle) reach(ctx context.Context) (idem.Store, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case h.server != nil:
+		return h.server, nil
+	case h.service != nil:
+		return h.service, nil
+	case h.access.has(Exclusive):
+		return nil, nil
+	case h.file != nil:
+		if _, err := os.Lstat(h.Path + admin.SocketSuffix); errors.Is(err, fs.ErrNotExist) { // far cheaper than dialling
+			return h.file, nil
+		}
+	}
+	service, err := h.app.dial(ctx, h.Path)
+	switch {
+	case err == nil:
+		h.service, h.last = service, service
+		return service, nil
+	case !errors.Is(err, admin.ErrUnreachable):
+		return nil, err
+	case !h.access.has(Transient | Shared):
+		return nil, nil
+	case h.file == nil:
+		if err := unsuspended(func() (err error) { h.file, err = idem.OpenTransient(ctx, h.Path, h.Config); return err }); err != nil {
+			return nil, h.openError(err)
+		}
+		h.last = h.file
+	}
+	return h.file, nil
+}
+
+// leaveService makes the next call look for a service again.
+func (h *Handle) leaveService() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.service != nil {
+		_ = h.service.Close() // it returns nil
+	}
+	if h.service = nil; h.file != nil {
+		h.last = h.file
+	}
+}
+
+// openFile opens and locks the file. A reader shares the lock, and sees what a service would: leases and records that expired
+// while the service was down still count for a while.
+func (h *Handle) openFile(ctx context.Context) (Store, error) {
+	file, err := idem.OpenBoltStore(ctx, h.Path, h.Config)
+	if err != nil {
+		return nil, h.openError(err)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.last = file
+	return file, nil
+}
+
+func (h *Handle) openError(err error) error {
+	if errors.Is(err, fs.ErrNotExist) && !h.access.has(Create) {
+		return missingStore(h.Path, h.named)
+	}
+	return err
+}
+
+// opened runs call on what reach has returned, or on the file if that is nil.
+func (h *Handle) opened(ctx context.Context, store idem.Store, call func(idem.Store) error) (err error) {
+	if store != nil {
+		return call(store)
+	}
+	file, err := h.openFile(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if closed := file.Close(); closed != nil {
+			err = errors.Join(err, closed)
+		}
+	}()
+	return call(file)
+}
+
+// Use runs fn. A file stays locked until fn returns.
+func (h *Handle) Use(ctx context.Context, fn func(Store) error) error {
+	return h.call(ctx, false, whole(ctx, fn))
+}
+
+// Read is Use for a brief fn that changes nothing and may run twice: it continues on the file if the service stops.
+func (h *Handle) Read(ctx context.Context, fn func(Store) error) error {
+	return h.call(ctx, true, whole(ctx, fn))
+}
+
+// whole gives fn all methods of a store. A transient store has them only during its Use.
+func whole(ctx context.Context, fn func(Store) error) func(idem.Store) error {
+	return func(store idem.Store) error {
+		if s, ok := store.(Store); ok {
+			return fn(s)
+		}
+		file, _ := store.(*idem.TransientStore)
+		return file.Use(ctx, func(s *idem.BoltStore) error { return fn(s) })
+	}
+}
+
+func (h *Handle) hold(ctx context.Context) (held Store, err error) {
+	err = h.try(ctx, false, func(store idem.Store) (err error) {
+		if held, _ = store.(Store); held == nil {
+			held, err = h.openFile(ctx)
+		}
+		return err
+	})
+	return held, err
+}
+
+// Service returns the service that answers now, or nil.
+func (h *Handle) Service(ctx context.Context) (*admin.Client, error) {
+	store, err := h.reach(ctx)
+	service, _ := store.(*admin.Client)
+	return service, err
+}
+
+// ForGuard returns the store on which to run work. A guard needs a server's own store to learn that it has lost its keys.
+func (h *Handle) ForGuard() idem.Store {
+	if h.server != nil {
+		return h.server.Server
+	}
+	return h
+}
+
+// IsBusy reports whether processes share a journal, which Use would flush. They remove expired records as they write.
+func (h *Handle) IsBusy() bool { return engine.HasSharedLog(h.Path) }
+
+// WarnUnresolved prints the interrupted keys that this process found expired in the file. A service logs its own.
+func (h *Handle) WarnUnresolved() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.file != nil {
+		h.app.warnUnresolved(h.file)
+	}
+}
+
+func (a *App) warnUnresolved(store idem.ExpiryReporter) {
+	for _, rec := range store.TakeUnresolved() {
+		a.Note("idemctl: interrupted key %q expired unresolved: check for a missing or duplicate effect", rec.Key.String())
+	}
+}

@@ -1,0 +1,128 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/housekeeping"
+)
+
+// call makes one call through try. Ctrl-Z waits for brief calls that lock the file.
+func (h *Handle) call(ctx context.Context, reads bool, call func(idem.Store) error) error {
+	return h.try(ctx, reads, func(store idem.Store) error {
+		if !reads && servicePostpones(ctx, store) {
+			return housekeeping.ErrPostponed
+		}
+		if _, transient := store.(*idem.TransientStore); transient || store == nil && reads {
+			return unsuspended(func() error { return h.opened(ctx, store, call) })
+		}
+		return h.opened(ctx, store, call)
+	})
+}
+
+// servicePostpones reports whether the writes of ctx are housekeeping that would convert a service's file. The mark of a context does
+// not reach the service.
+func servicePostpones(ctx context.Context, store idem.Store) bool {
+	service, ok := store.(*admin.Client)
+	if !ok || !housekeeping.Marked(ctx) {
+		return false
+	}
+	info, err := service.Info(ctx)
+	return err == nil && engine.IsEarlierFormat(info.Format)
+}
+
+// Create implements idem.Store.
+func (h *Handle) Create(ctx context.Context, rec idem.Record) (stored idem.Record, err error) {
+	err = h.call(ctx, false, func(s idem.Store) (err error) { stored, err = s.Create(ctx, rec); return err })
+	return stored, err
+}
+
+// Swap implements idem.Store.
+func (h *Handle) Swap(ctx context.Context, version uint64, rec idem.Record) (stored idem.Record, err error) {
+	err = h.call(ctx, false, func(s idem.Store) (err error) { stored, err = s.Swap(ctx, version, rec); return err })
+	return stored, err
+}
+
+// Delete implements idem.Store.
+func (h *Handle) Delete(ctx context.Context, key idem.Key, version uint64) error {
+	return h.call(ctx, false, func(s idem.Store) error { return s.Delete(ctx, key, version) })
+}
+
+// Get implements idem.Store.
+func (h *Handle) Get(ctx context.Context, key idem.Key) (rec idem.Record, err error) {
+	err = h.call(ctx, true, func(s idem.Store) (err error) { rec, err = s.Get(ctx, key); return err })
+	return rec, err
+}
+
+// Scan implements idem.Store. If the service stops, it continues on the file. Without Transient or Shared, a file stays locked throughout.
+func (h *Handle) Scan(ctx context.Context, q idem.Query) iter.Seq2[idem.Record, error] {
+	return func(yield func(idem.Record, error) bool) {
+		more := true
+		scan := func(s idem.Store) error {
+			for rec, err := range unsuspendedScan(s.Scan(ctx, q)) {
+				if errors.Is(err, admin.ErrUnreachable) {
+					return err
+				}
+				if more = yield(rec, err); !more {
+					break
+				}
+				if err == nil { // else its key may be none to continue from
+					q.After = rec.Key.String()
+				}
+			}
+			return nil
+		}
+		if err := h.try(ctx, true, func(s idem.Store) error { return h.opened(ctx, s, scan) }); err != nil && more {
+			yield(idem.Record{}, err)
+		}
+	}
+}
+
+// Expire implements idem.Store.
+func (h *Handle) Expire(ctx context.Context, limit int) (removed int, err error) {
+	err = h.call(ctx, false, func(s idem.Store) (err error) { removed, err = s.Expire(ctx, limit); return err })
+	return removed, err
+}
+
+// judge answers the calls that need no round trip and no open file. A handle has one once it has reached the store.
+type judge interface {
+	idem.Liveness
+	idem.Clock
+	idem.EventRecorder
+	idem.SecretKeeper
+}
+
+func (h *Handle) judge() judge {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.last
+}
+
+// RecordEvent implements idem.EventRecorder.
+func (h *Handle) RecordEvent(e idem.Event) { h.judge().RecordEvent(e) }
+
+// Owner implements idem.Liveness. With Transient or Shared it is this process, whatever it works through.
+func (h *Handle) Owner() string { return h.judge().Owner() }
+
+// Alive implements idem.Liveness.
+func (h *Handle) Alive(owner string) bool { return h.judge().Alive(owner) }
+
+// Now implements idem.Clock.
+func (h *Handle) Now() time.Time { return h.judge().Now() }
+
+// LeaseRuns implements idem.LeaseJudge.
+func (h *Handle) LeaseRuns(rec idem.Record) bool {
+	now := h.judge()
+	if j, ok := now.(idem.LeaseJudge); ok {
+		return j.LeaseRuns(rec)
+	}
+	return now.Now().Before(rec.LeaseUntil)
+}
+
+// Secret implements idem.SecretKeeper.
+func (h *Handle) Secret() []byte { return h.judge().Secret() }
