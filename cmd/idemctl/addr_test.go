@@ -68,6 +68,7 @@ func TestAddr(t *testing.T) {
 		want string
 	}{
 		{[]string{"ls", "--addr", addr}, 6, "authentication failed: 401 Unauthorized\nTry: check the bearer token in --token-file"},
+		{[]string{"ls", "--addr", service.URL, "--token-file", token}, 6, "404 Not Found\nTry: --addr with the path at which the service mounts"},
 		{[]string{"ls", "--addr", "http://127.0.0.1:1/"}, 6, "refused"},
 		{[]string{"ls", "--addr", "http://shop.example/idem/"}, 2, "must be unix:///PATH.sock, https"},
 		{[]string{"ls", "--addr", addr, "--db", "idem.db"}, 2, "mutually exclusive"},

@@ -37,6 +37,7 @@ func TestDoctorReportsUnroutedKeys(t *testing.T) {
 	const finding = "3 requests with an idempotency key matched no protected route"
 	_, out, _ := s.run("doctor")
 	require.Contains(t, out, finding, "running")
+	require.Regexp(t, `\n +idemctl .*tail `, out)
 
 	require.NoError(t, f.Process.Signal(syscall.SIGTERM))
 	_, log := f.end(t)
@@ -44,4 +45,6 @@ func TestDoctorReportsUnroutedKeys(t *testing.T) {
 	require.NotContains(t, log, "/private")
 	_, out, _ = s.run("doctor")
 	require.Contains(t, out, finding, "at rest")
+	require.NotRegexp(t, `\n +idemctl .*tail `, out)
+	require.Contains(t, out, "Once the service is running")
 }

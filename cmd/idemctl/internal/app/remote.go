@@ -5,12 +5,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"io"
-	"io/fs"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
@@ -43,17 +43,15 @@ func (a *App) dial(ctx context.Context, path string) (*admin.Client, error) {
 	if addr == "" {
 		return admin.Dial(ctx, path)
 	}
-	service, err := a.connect(ctx, addr)
-	if errors.Is(err, admin.ErrUnreachable) && errors.Is(err, fs.ErrPermission) && strings.HasPrefix(addr, "http") {
-		return nil, Fail(ExitLocked, "check the bearer token in --token-file", "%s: %v", addr, err)
-	}
+	caller := new(bearer)
+	service, err := a.connect(ctx, addr, caller)
 	if errors.Is(err, admin.ErrUnreachable) {
-		return nil, Fail(ExitLocked, "", "%s: %v", addr, err)
+		return nil, Fail(ExitLocked, caller.hint(), "%s: %v", addr, err)
 	}
 	return service, err
 }
 
-func (a *App) connect(ctx context.Context, addr string) (*admin.Client, error) {
+func (a *App) connect(ctx context.Context, addr string, caller *bearer) (*admin.Client, error) {
 	if a.Flags.DB != "" {
 		return nil, Usage("--db and --addr are mutually exclusive")
 	}
@@ -65,11 +63,10 @@ func (a *App) connect(ctx context.Context, addr string) (*admin.Client, error) {
 	default:
 		return nil, Usage("--addr %q must be unix:///PATH%s, https://HOST/PATH or, on this machine, http://127.0.0.1:PORT/PATH", addr, admin.SocketSuffix)
 	}
-	token, err := a.token()
-	if err != nil {
+	if caller.token, err = a.token(); err != nil {
 		return nil, err
 	}
-	return admin.Connect(ctx, &http.Client{Transport: bearer(token), CheckRedirect: noRedirect}, addr)
+	return admin.Connect(ctx, &http.Client{Transport: caller, CheckRedirect: noRedirect}, addr)
 }
 
 func isThisMachine(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
@@ -100,14 +97,32 @@ func (a *App) token() (string, error) {
 func isNoTokenRune(r rune) bool { return r <= ' ' || r > '~' }
 
 // bearer sends a token with every request, unless it is empty.
-type bearer string
+type bearer struct {
+	token  string
+	status atomic.Int64 // of the latest response
+}
 
-func (token bearer) RoundTrip(r *http.Request) (*http.Response, error) {
-	if token != "" {
+func (b *bearer) RoundTrip(r *http.Request) (*http.Response, error) {
+	if b.token != "" {
 		r = r.Clone(r.Context())
-		r.Header.Set("Authorization", "Bearer "+string(token))
+		r.Header.Set("Authorization", "Bearer "+b.token)
 	}
-	return http.DefaultTransport.RoundTrip(r)
+	resp, err := http.DefaultTransport.RoundTrip(r)
+	if err == nil {
+		b.status.Store(int64(resp.StatusCode))
+	}
+	return resp, err
+}
+
+// hint suggests what to check if the latest response was not one of the admin API.
+func (b *bearer) hint() string {
+	switch status := b.status.Load(); {
+	case status == http.StatusUnauthorized, status == http.StatusForbidden:
+		return "check the bearer token in --token-file"
+	case status == 0, status >= http.StatusInternalServerError:
+		return ""
+	}
+	return "--addr with the path at which the service mounts the admin API, such as https://HOST/admin/"
 }
 
 // noRedirect keeps the token from being sent elsewhere.

@@ -89,19 +89,17 @@ func diagnoseClients(a *app.App, f *findings, s *statistics) {
 		case scope.Name == idem.ConsumedBodyScope:
 			f.add(severityWarning, "consumed-bodies",
 				fmt.Sprintf("%s reached idemhttp with the body already consumed in 14 days", app.Plural(int(n), "request")),
-				advice{
-					why:      "A key that is reused with another body gets the first response. A request whose key is in its body is rejected.",
-					fix:      "Make outer middleware and the scope function restore Request.Body after reading it.",
-					commands: []string{a.Hint("tail " + idem.ConsumedBodyScope + "/")},
-				})
+				watchAdvice(a, s, scope.Name, advice{
+					why: "A key that is reused with another body gets the first response. A request whose key is in its body is rejected.",
+					fix: "Make outer middleware and the scope function restore Request.Body after reading it.",
+				}))
 		case scope.Name == idem.UnroutedScope:
 			f.add(severityWarning, "unrouted-keys",
 				fmt.Sprintf("%s with an idempotency key matched no protected route in 14 days", app.Plural(int(n), "request")),
-				advice{
-					why:      "The key was ignored, so a retry runs the work again.",
-					fix:      "Watch the running service for the methods and paths, then add them with --route or idemhttp.Methods.",
-					commands: []string{a.Hint("tail " + idem.UnroutedScope + "/")},
-				})
+				watchAdvice(a, s, scope.Name, advice{
+					why: "The key was ignored, so a retry runs the work again.",
+					fix: "Watch the running service for the methods and paths, then add them with --route or idemhttp.Methods.",
+				}))
 		}
 	}
 	if sum := s.calls().Sum; sum.Events[idem.EventRejected] > 0 {
@@ -112,6 +110,17 @@ func diagnoseClients(a *app.App, f *findings, s *statistics) {
 				commands: []string{"idemctl help keys"},
 			})
 	}
+}
+
+// watchAdvice adds the command that shows a scope's requests. It works only while a service answers.
+func watchAdvice(a *app.App, s *statistics, scope string, given advice) advice {
+	command := a.Hint("tail " + scope + "/")
+	if s.holder == nil {
+		given.fix += " Once the service is running with an admin socket, this shows the requests: " + render.Printable(command)
+	} else {
+		given.commands = []string{command}
+	}
+	return given
 }
 
 // manyContents is from how many different contents on a key is suspicious.
