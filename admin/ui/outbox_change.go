@@ -10,7 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/inspect/chart"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -47,7 +47,7 @@ func (h *Handler) confirmEvent(r *http.Request, c confirmation) (answer, error) 
 	c.About, c.Back = e.Name(), e.To("event", e.OutboxEvent)
 	c.Fields = [][2]string{{"bucket", e.Bucket}, {"id", *e.ID}, {"number", strconv.FormatUint(e.Number, 10)}}
 	if e.Same > 1 {
-		c.Says = append(c.Says, chart.Count(e.Same)+" events have this id. This applies to all of them.")
+		c.Says = append(c.Says, quantity.Count(e.Same)+" events have this id. This applies to all of them.")
 	}
 	return answer{page: "confirm", title: c.Button + "? " + visible(c.About), body: c}, nil
 }

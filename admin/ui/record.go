@@ -12,8 +12,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/inspect/chart"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/released"
 )
 
@@ -105,7 +105,7 @@ func timeline(f *admin.Found) []moment {
 	}
 	all := []moment{{What: "Key claimed", At: f.CreatedAt}}
 	if f.Attempt > 1 {
-		all = append(all, moment{What: "Attempt " + chart.Count(int64(f.Attempt)) + " started", At: f.StartedAt})
+		all = append(all, moment{What: "Attempt " + quantity.Count(int64(f.Attempt)) + " started", At: f.StartedAt})
 	}
 	for _, step := range f.Steps {
 		all = append(all, moment{What: "Step " + visible(step.Name) + " finished"})
@@ -126,7 +126,7 @@ func timeline(f *admin.Found) []moment {
 		all = append(all, moment{What: "Last heartbeat", At: f.UpdatedAt, Note: known(f.Error, f.OwnerAlive), Kind: f.State})
 	}
 	if f.Replays > 0 {
-		all = append(all, moment{What: "Answered " + chart.Count(f.Replays) + " replays, the last", At: f.LastReplayAt})
+		all = append(all, moment{What: "Answered " + quantity.Count(f.Replays) + " replays, the last", At: f.LastReplayAt})
 	}
 	return append(all, moment{What: "Record expires", At: f.ExpiresAt})
 }

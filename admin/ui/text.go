@@ -9,14 +9,14 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/idembolt/idem/internal/inspect/chart"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
 // functions are what templates can call beside those of package template.
 func functions() template.FuncMap {
 	return template.FuncMap{
-		"visible": visible, "count": chart.Count[int], "total": chart.Count[uint64], "size": size[int], "bytes": size[int64], "age": age, "ago": ago, "exact": exact, "machine": machine,
+		"visible": visible, "count": quantity.Count[int], "total": quantity.Count[uint64], "size": quantity.Bytes[int], "bytes": quantity.Bytes[int64], "age": age, "ago": ago, "exact": exact, "machine": machine,
 		"recordLink": recordLink, "known": known,
 		"outboxLink": func(bucket string, parked bool) string { return eventLink{Bucket: bucket}.List(parked) },
 	}
@@ -33,7 +33,7 @@ func (f frame) WhenDate(now, date time.Time) instant { return instant{f.offset.W
 
 // Line returns the text of a record's detail.
 func (f frame) Line(l kinds.Line) string {
-	return l.Write(func(t time.Time) string { return exact(f.offset.Wall(t)) }, size[int64])
+	return l.Write(func(t time.Time) string { return exact(f.offset.Wall(t)) }, quantity.Bytes[int64])
 }
 
 // visible shows text from outside as it is, but for what would print as nothing or change the order of its neighbours:
@@ -51,18 +51,6 @@ func visible(s string) string {
 		}
 	}
 	return out.String()
-}
-
-func size[N int | int64](bytes N) string {
-	const step = 1024
-	if bytes < step {
-		return fmt.Sprintf("%d B", bytes)
-	}
-	value, units := float64(bytes)/step, "KMGTPE"
-	for value >= step && len(units) > 1 {
-		value, units = value/step, units[1:]
-	}
-	return fmt.Sprintf("%.1f %ciB", value, units[0])
 }
 
 // age writes a duration in its largest unit, as people say it.

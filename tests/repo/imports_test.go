@@ -37,7 +37,7 @@ var layout = map[string]string{
 	"inspect":  "admin app idem procid proxy records released render runlog runner spell spelling summary ui walltime",
 	"maintain": "admin app archive chunks dump engine fileid idem idemhttp imported keylist kinds outfile procid proxy records released render runlog scratch spelling table transfer walltime",
 	"patterns": "admin app fsm idem outbox records render spelling token walltime",
-	"report":   "admin app chart htmlreport idem outbox records render summary traffic walltime",
+	"report":   "admin app chart htmlreport idem outbox quantity records render summary traffic walltime",
 	"runonce":  "app chunks housekeeping idem items outfile procid records render revised runlog runner spelling walltime",
 	"serve":    "admin app idem proxy render",
 	"records":  "admin app idem keyid kinds procid released render runlog runner spell spelling summary traffic walltime",
@@ -48,7 +48,7 @@ var layout = map[string]string{
 	"archive":    "admin engine idem keylist render transfer",
 	"keylist":    "idem imported items",
 	"htmlreport": "chart render",
-	"render":     "spelling",
+	"render":     "quantity spelling",
 	"outfile":    "durable fileid",
 	"payments":   "admin idem idemhttp",
 	"resumable":  "idem",
@@ -59,7 +59,7 @@ var layout = map[string]string{
 
 	// The patterns, idemhttp and admin use the exported API.
 	"admin":    "capability dump idem keyid outbox procid released scratch spelling summary transfer walltime",
-	"ui":       "admin capability chart idem idemhttp kinds outbox released spelling summary token traffic walltime",
+	"ui":       "admin capability chart idem idemhttp kinds outbox quantity released spelling summary token traffic walltime",
 	"fields":   "canonjson",
 	"released": "idem",
 	"walltime": "capability clock idem spelling",
@@ -80,7 +80,7 @@ var layout = map[string]string{
 	"token":    "idem idemhttp",
 	"idemhttp": "canonjson chunks fields housekeeping idem imported payload refusal reqheader revised",
 	"chunks":   "idem procid retry",
-	"traffic":  "chart idem",
+	"traffic":  "chart idem quantity",
 
 	// What the adapters for HTTP and for RPC share.
 	"refusal":   "idem",

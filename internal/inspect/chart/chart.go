@@ -8,7 +8,6 @@ package chart
 import (
 	_ "embed" // for the templates and the style
 	"math"
-	"strconv"
 	"strings"
 )
 
@@ -97,13 +96,4 @@ func (c *Chart) Rows() [][]string {
 		}
 	}
 	return rows
-}
-
-// Count writes a whole number with commas.
-func Count[N int | int64 | uint64 | float64](n N) string {
-	digits := strconv.FormatInt(int64(n), 10)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
 }

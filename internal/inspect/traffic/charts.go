@@ -10,6 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/inspect/chart"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
 // Charts draws what became of calls, the hit rate, why calls got no result, and how long functions ran.
@@ -41,7 +42,7 @@ func (c *Calls) values(value func(idem.CallCounts) float64) []float64 {
 // count returns how many calls of a kind there were in each period.
 func (c *Calls) count(name string, tone chart.Tone, calls func(idem.CallCounts) uint64) chart.Series {
 	return chart.Series{
-		Name: name, Tone: tone, Total: chart.Count(calls(c.Sum)),
+		Name: name, Tone: tone, Total: quantity.Count(calls(c.Sum)),
 		Values: c.values(func(p idem.CallCounts) float64 { return float64(calls(p)) }),
 	}
 }
@@ -84,7 +85,7 @@ func summary(series []chart.Series) string {
 
 func (c *Calls) outcomes() *chart.Chart {
 	series := c.stack()
-	return &chart.Chart{Title: "Calls", Summary: summary(series), Series: series, Format: chart.Count[float64]}
+	return &chart.Chart{Title: "Calls", Summary: summary(series), Series: series, Format: quantity.Count[float64]}
 }
 
 func (c *Calls) hitRate() *chart.Chart {
@@ -120,7 +121,7 @@ func (c *Calls) troubles() *chart.Chart {
 	if rest := c.count("others", chart.ToneQuiet, CallsFor(func(name string) bool { return !named[name] })); rest.Total != "0" {
 		series = append(series, rest)
 	}
-	return &chart.Chart{Title: "Calls without a result", Summary: summary(series), Series: series, Format: chart.Count[float64]}
+	return &chart.Chart{Title: "Calls without a result", Summary: summary(series), Series: series, Format: quantity.Count[float64]}
 }
 
 func (c *Calls) durations() *chart.Chart {
@@ -158,7 +159,7 @@ func Ranking(scopes []Scope) *chart.Ranking {
 			p95 = Duration(s.Sum.Ran.Percentile(0.95))
 		}
 		r.Rows = append(r.Rows, chart.Ranked{Name: s.Title(), Note: Why(s.Sum, 3), Series: s.stack(), Figures: []string{
-			chart.Count(s.Sum.Calls()), percent(s.Sum.HitRate()), chart.Count(s.Sum.Conflicts()), chart.Count(s.Sum.Failed()), p95,
+			quantity.Count(s.Sum.Calls()), percent(s.Sum.HitRate()), quantity.Count(s.Sum.Conflicts()), quantity.Count(s.Sum.Failed()), p95,
 		}})
 	}
 	return r
@@ -180,7 +181,7 @@ func Why(c idem.CallCounts, most int) string {
 			words = append(words, "…")
 			break
 		}
-		words = append(words, visible(r.Name)+" "+chart.Count(r.Calls))
+		words = append(words, visible(r.Name)+" "+quantity.Count(r.Calls))
 	}
 	return strings.Join(words, ", ")
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"time"
+
+	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
 const (
@@ -52,25 +54,10 @@ func Relative(t, now time.Time) string {
 }
 
 // Bytes is n in binary units: "182 B", "4.1 MiB".
-func Bytes(n int64) string {
-	value, unit := float64(n), 0
-	for ; math.Abs(value) >= 1023.95; value /= 1024 { // which would print as 1024.0
-		unit++
-	}
-	if unit == 0 {
-		return strconv.FormatInt(n, 10) + " B"
-	}
-	return strconv.FormatFloat(value, 'f', 1, 64) + " " + "KMGTPE"[unit-1:unit] + "iB"
-}
+func Bytes(n int64) string { return quantity.Bytes(n) }
 
 // Count is n with thousands separators: "18,204".
-func Count(n int64) string {
-	text := strconv.FormatInt(n, 10)
-	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
-}
+func Count(n int64) string { return quantity.Count(n) }
 
 // Percent is part of whole to one decimal: "98.4%", or "-" when whole is 0.
 // Only nothing is "0.0%" and only everything "100.0%"; what rounding would turn

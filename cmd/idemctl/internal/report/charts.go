@@ -7,6 +7,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/htmlreport"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/chart"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -37,7 +38,7 @@ func expiryChart(s *statistics) *chart.Chart {
 	series.Total = render.Count(sum)
 	return &chart.Chart{
 		Title: "When records expire", Period: "Within", Periods: periods, Summary: series.Total + " records.",
-		Series: []chart.Series{series}, Format: chart.Count[float64],
+		Series: []chart.Series{series}, Format: quantity.Count[float64],
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/chart"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/traffic"
 )
 
@@ -99,7 +100,7 @@ func stateBar(s *statistics) chart.Bar {
 	bar := chart.Bar{Title: "Records by state"}
 	for _, name := range s.presentStates() {
 		count := float64(s.Count(name))
-		bar.Parts = append(bar.Parts, chart.Part{Name: name, Tone: tones[name], Value: count, Text: chart.Count(count)})
+		bar.Parts = append(bar.Parts, chart.Part{Name: name, Tone: tones[name], Value: count, Text: quantity.Count(count)})
 	}
 	return bar
 }
