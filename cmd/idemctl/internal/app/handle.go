@@ -166,7 +166,8 @@ func (h *Handle) try(ctx context.Context, reads bool, call func(idem.Store) erro
 		if gone {
 			h.leaveService()
 		}
-		if taken := errors.Is(err, idem.ErrLocked) && (store == nil || h.access.has(Transient|Shared)); again || !taken && !(reads && gone) {
+		taken := errors.Is(err, idem.ErrLocked) && (store == nil || h.access.has(Transient|Shared))
+		if retry := taken || reads && gone; again || !retry {
 			return err
 		}
 	}
