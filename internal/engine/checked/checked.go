@@ -3,7 +3,9 @@
 package checked
 
 import (
-	"reflect"
+	"bytes"
+	"io"
+	"math"
 	"unsafe"
 
 	bolt "go.etcd.io/bbolt"
@@ -11,29 +13,49 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
-// bbolt exports neither a transaction's header nor a pointer to its memory map.
-var (
-	txMeta = pointerField[bolt.Tx]("meta")
-	dbData = pointerField[bolt.DB]("data")
-)
-
-func pointerField[T any](name string) func(*T) *byte {
-	field, ok := reflect.TypeFor[T]().FieldByName(name)
-	if !ok || field.Type.Kind() != reflect.Pointer {
-		return func(*T) *byte { panic("this version of bbolt is not supported: it has no field " + name) }
-	}
-	return func(of *T) *byte { return *(**byte)(unsafe.Add(unsafe.Pointer(of), field.Offset)) }
-}
-
-// Meta returns the header that a transaction started from. Later commits overwrite the one in the file.
+// Meta returns the header that a transaction started from, with the transaction's own ID: that of a writer is one higher.
 func Meta(tx *bolt.Tx) pagewalk.Meta {
-	return pagewalk.DecodeMeta(unsafe.Slice(txMeta(tx), pagewalk.MetaSize))
+	_, meta := mapping(tx)
+	return meta
 }
 
 // Pages returns the committed pages that a transaction started from, without its own writes. They are valid until it ends.
-func Pages(tx *bolt.Tx) *pagewalk.Pages {
-	return pagewalk.Mapped(unsafe.Slice(dbData(tx.DB()), tx.Size()), Meta(tx))
-}
+func Pages(tx *bolt.Tx) *pagewalk.Pages { return pagewalk.Mapped(mapping(tx)) }
 
 // Root returns the root bucket of Pages.
 func Root(tx *bolt.Tx) pagewalk.Bucket { return Pages(tx).Root() }
+
+// mapping returns a transaction's part of bbolt's memory map, and its Meta. Only a commit moves the map, after all readers have ended.
+func mapping(tx *bolt.Tx) ([]byte, pagewalk.Meta) {
+	info := tx.DB().Info()
+	data := unsafe.Slice((*byte)(unsafe.Add(nil, info.Data)), tx.Size()) //nolint:gosec // the address is outside the Go heap
+	base := uint64(tx.ID())                                              //nolint:gosec // an open transaction's ID is not negative
+	if tx.Writable() {
+		base--
+	}
+	meta, ok := pagewalk.MappedMeta(data, info.PageSize, base)
+	if !ok {
+		return data, copiedMeta(tx)
+	}
+	meta.TxID = uint64(tx.ID()) //nolint:gosec // as above
+	return data, meta
+}
+
+// copiedMeta is Meta after a later commit has overwritten the header in the file. It starts a backup and keeps only the first page,
+// which bbolt builds in memory.
+func copiedMeta(tx *bolt.Tx) pagewalk.Meta {
+	var first firstPage
+	_, _ = tx.WriteTo(&first) // firstPage makes it fail
+	if first.meta == (pagewalk.Meta{}) {
+		panic("this version of bbolt is not supported: its backups do not start with a header")
+	}
+	return first.meta
+}
+
+// firstPage is a writer that decodes a header and accepts nothing.
+type firstPage struct{ meta pagewalk.Meta }
+
+func (p *firstPage) Write(page []byte) (int, error) {
+	p.meta, _ = pagewalk.ReadMeta(bytes.NewReader(page), math.MaxUint64) // zero if it is invalid
+	return 0, io.ErrShortWrite
+}

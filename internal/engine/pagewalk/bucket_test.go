@@ -123,3 +123,21 @@ func TestCorruptTreeNeverAnswersWrongly(t *testing.T) {
 		copy(page, sound)
 	}
 }
+
+func TestMappedMetaRejectsTornHeader(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "x.db")
+	db, err := bolt.Open(path, 0o600, &bolt.Options{NoSync: true, PageSize: 512})
+	require.NoError(t, err)
+	require.NoError(t, db.Close())
+	data, err := os.ReadFile(path)
+	require.NoError(t, err)
+	data = data[:4*512]
+
+	meta, ok := pagewalk.MappedMeta(data, 512, 1)
+	require.True(t, ok)
+	require.Equal(t, pagewalk.Meta{PageSize: 512, Root: 3, Freelist: 2, Pages: 4, TxID: 1}, meta)
+	data[512+48]++ // a commit has replaced the freelist's page number, but not yet the ID
+	_, ok = pagewalk.MappedMeta(data, 512, 1)
+	require.False(t, ok)
+}

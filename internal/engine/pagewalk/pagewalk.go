@@ -90,22 +90,33 @@ func readMetaAt(r io.ReaderAt, offset int64) (Meta, bool) {
 	if _, err := r.ReadAt(b, offset); err != nil {
 		return Meta{}, false
 	}
-	b = b[pageHeaderSize:]
+	return decodeMeta(b[pageHeaderSize:])
+}
+
+// MappedMeta returns the header of a transaction, given a memory map of exactly its pages. It fails if a later commit has overwritten
+// that header, or is doing so.
+func MappedMeta(data []byte, pageSize int, txID uint64) (Meta, bool) {
+	for _, offset := range [...]int{0, pageSize} {
+		header := [metaSize]byte(data[offset+pageHeaderSize:]) // a copy cannot change after it is verified
+		if u64(header[48:]) != txID {
+			continue
+		}
+		if m, ok := decodeMeta(header[:]); ok && m.PageSize == int64(pageSize) && m.Pages == uint64(len(data)/pageSize) {
+			return m, true
+		}
+	}
+	return Meta{}, false
+}
+
+// decodeMeta decodes a header and reports whether it is valid.
+func decodeMeta(b []byte) (Meta, bool) {
 	sum := fnv.New64a()
 	sum.Write(b[:metaSize-8])
 	if u32(b) != magic || u32(b[4:]) != 2 || u64(b[56:]) != sum.Sum64() {
 		return Meta{}, false
 	}
-	m := DecodeMeta(b)
+	m := Meta{PageSize: int64(u32(b[8:])), Root: u64(b[16:]), Freelist: u64(b[32:]), Pages: u64(b[40:]), TxID: u64(b[48:])}
 	return m, m.PageSize >= 512 && m.PageSize <= 64<<10
-}
-
-// MetaSize is the size of an encoded Meta.
-const MetaSize = metaSize
-
-// DecodeMeta decodes a header that is known to be valid.
-func DecodeMeta(b []byte) Meta {
-	return Meta{PageSize: int64(u32(b[8:])), Root: u64(b[16:]), Freelist: u64(b[32:]), Pages: u64(b[40:]), TxID: u64(b[48:])}
 }
 
 func u16(b []byte) uint16 { return binary.NativeEndian.Uint16(b) }
