@@ -46,6 +46,7 @@ type File struct {
 	path    string
 	config  Config
 	db      *bolt.DB
+	gate    *gate    // for every call that begins or ends a transaction of db
 	handle  *os.File // the same file; closed by db
 	opened  fileid.File
 	mode    fs.FileMode  // the permission bits
@@ -141,15 +142,16 @@ func (f *File) Update(bulk bool, fn func(*bolt.Tx) error, done func()) error {
 	defer f.writing.Unlock()
 	// Without its list of free pages the file has to be read page by page after a kill. A long
 	// list would be most of what a small commit writes. It also needs adjacent pages, which a full file may lack.
-	f.db.NoFreelistSync = f.exhausted || !bulk && !f.config.Visitor && f.db.Stats().FreePageN > longFreelist
-	return f.update(bulk, fn, done)
+	withoutList := f.exhausted || !bulk && !f.config.Visitor && f.db.Stats().FreePageN > longFreelist
+	return f.update(bulk, !withoutList, fn, done)
 }
 
-// update is Update for a caller who holds writing, and has said whether the list of free pages is stored.
-func (f *File) update(bulk bool, fn func(*bolt.Tx) error, done func()) error {
+// update is Update for a caller who holds writing. withList says whether the list of free pages is stored.
+func (f *File) update(bulk, withList bool, fn func(*bolt.Tx) error, done func()) error {
 	if f.failed != nil {
 		return f.failed
 	}
+	f.db.NoFreelistSync = !withList
 	before := f.durable.Load()
 	var id int64
 	var fnErr error
@@ -259,29 +261,37 @@ func (f *File) Stat() (fs.FileInfo, error) { return f.handle.Stat() }
 // IsWide reports whether other users could read or write the file when it was opened.
 func (f *File) IsWide() bool { return runtime.GOOS != "windows" && f.mode&0o077 != 0 }
 
-// Close closes the file. After a fault under a writer it only gives back the file, and leaves its memory map in place: bbolt's lock for writers
-// may be held.
+// Close closes the file. After a fault under one of bbolt's locks it only gives back the file, and leaves its memory map in place.
 func (f *File) Close() error {
 	f.sealIfNeeded()
 	return f.close()
 }
 
 func (f *File) close() error {
-	if IsFault(f.Settle()) {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	if f.isStuck(f.failed) {
 		return abandon(f.handle)
 	}
 	var err error
 	if f.db.IsReadOnly() { // bbolt leaves the lock to a process that is just being started, which has all files of ours for a moment
 		err = unlock(f.handle)
 	}
-	return errors.Join(err, Guard(f.db.Close))
+	closeErr := f.gate.close(f.db)
+	if IsFault(closeErr) { // a reader has faulted meanwhile
+		return abandon(f.handle)
+	}
+	return errors.Join(err, closeErr)
 }
+
+// isStuck reports whether a fault may have left one of bbolt's locks held. failed is the result of Settle.
+func (f *File) isStuck(failed error) bool { return IsFault(failed) || f.gate.err() != nil }
 
 // GiveUp closes a file that nobody has used but an opening that has failed. Unlike Close
 // it always takes away the memory map: on Windows a mapped file cannot be replaced by
 // a backup.
 func (f *File) GiveUp() error {
-	if IsFault(f.Settle()) {
+	if f.isStuck(f.Settle()) {
 		unmap(f.db)
 	}
 	return f.close()

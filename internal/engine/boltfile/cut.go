@@ -9,6 +9,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -115,8 +116,7 @@ func (f *File) cutEnd() error {
 
 // commitNothing makes a commit that changes no content. withList says whether it stores the list of free pages.
 func (f *File) commitNothing(withList bool) error {
-	f.db.NoFreelistSync = !withList
-	return f.update(true, func(*bolt.Tx) error { return nil }, func() {})
+	return f.update(true, withList, func(*bolt.Tx) error { return nil }, func() {})
 }
 
 var errPinned = fmt.Errorf("%w: a long read transaction is open", storage.ErrBusy)
@@ -124,7 +124,7 @@ var errPinned = fmt.Errorf("%w: a long read transaction is open", storage.ErrBus
 // pinned returns how many pages are free as soon as readers have ended that began before they were.
 func (f *File) pinned() (pages int, err error) {
 	err = Guard(func() error {
-		tx, err := f.db.Begin(true) // which finds out
+		tx, err := f.gate.begin(f.db, true) // which finds out
 		if err != nil {
 			return err
 		}
@@ -152,11 +152,33 @@ func (f *File) checkPinned() error {
 var errReread = errors.New("read the list of free pages again")
 
 // rereadFreelist has bbolt forget the pages that were cut off. It reads the list of free pages from the file again when the function of
-// an update panics.
+// an update panics. That is not documented, so the result is verified.
 func (f *File) rereadFreelist() error {
-	err := Guard(func() error { return f.db.Update(func(*bolt.Tx) error { panic(errReread) }) })
+	err := f.gate.pass(func() error {
+		return Guard(func() error { return f.db.Update(func(*bolt.Tx) error { panic(errReread) }) })
+	})
 	if fault := (*faultError)(nil); errors.As(err, &fault) && fault.panicked == errReread {
-		return nil
+		err = f.read(f.checkFreelist)
+	} else if err == nil {
+		err = errStaleFreelist
 	}
-	return fmt.Errorf("%w: %w", errReread, err)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errReread, err)
+	}
+	return nil
+}
+
+var errStaleFreelist = errors.New("this version of bbolt keeps the old list; the file is intact, open it again")
+
+// checkFreelist verifies that bbolt uses the stored freelist. After a cut that lies in a page that the previous list calls free.
+func (f *File) checkFreelist(tx *bolt.Tx) error {
+	meta, stats := checked.Meta(tx), f.db.Stats()
+	page, err := tx.Page(int(meta.Freelist))
+	if err != nil {
+		return err
+	}
+	if page == nil || page.Type != "freelist" || stats.FreePageN+stats.PendingPageN != pagewalk.FreePages(f.handle, meta) {
+		return errStaleFreelist
+	}
+	return nil
 }

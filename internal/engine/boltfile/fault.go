@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"reflect"
 	"runtime/debug"
 	"strings"
-	"sync"
 
 	bolt "go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
@@ -40,20 +38,12 @@ type faultError struct{ panicked any }
 func (e *faultError) Error() string        { return fmt.Sprintf("%v: %v", storage.ErrCorrupt, e.panicked) }
 func (e *faultError) Is(target error) bool { return target == storage.ErrCorrupt }
 
-// read calls fn with a read transaction, under Guard. None of bbolt's locks is held afterwards, whatever has panicked.
+// read calls fn with a read transaction, under Guard.
 func (f *File) read(fn func(*bolt.Tx) error) error {
-	began := false
-	err := Guard(func() error {
-		return f.db.View(func(tx *bolt.Tx) error {
-			began = true
-			return fn(tx)
-		})
-	})
-	if !began && IsFault(err) {
-		releaseBegin(f.db)
-	}
-	if began {
-		err = f.localize(err)
+	tx, err := f.gate.begin(f.db, false)
+	if err == nil {
+		defer f.gate.endRead(tx)
+		err = f.localize(Guard(func() error { return fn(tx) }))
 	}
 	f.integrity.observe(err)
 	return err
@@ -82,40 +72,27 @@ func (f *File) localize(err error) error {
 // write is bbolt's Update, except that it does not reload the freelist after a panic. That can mean walking the whole file in a
 // goroutine where a corrupt page ends the process.
 func (f *File) write(fn func(*bolt.Tx) error) error {
-	tx, err := f.db.Begin(true)
+	tx, err := f.gate.begin(f.db, true)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = tx.Rollback() }() // fails only after Commit
+	committing := false
+	defer func() {
+		if !committing { // a commit ends tx itself, and may outlast this call
+			_ = tx.Rollback()
+		}
+	}()
 	if err := fn(tx); err != nil {
 		f.integrity.observe(err)
 		return err
 	}
 	f.db.NoFreelistSync = f.db.NoFreelistSync && !f.needsFreelist(tx)
-	return withErrno(tx.Commit())
+	committing = true
+	return withErrno(f.gate.commit(tx))
 }
 
-// releaseBegin gives back the locks that bbolt takes to begin a read transaction, and keeps if the first pages of the file are gone then:
-// everybody else would wait for them without end, also to end a transaction. They are not exported.
-func releaseBegin(db *bolt.DB) {
-	mmap, meta := fieldOf[sync.RWMutex](db, "mmaplock"), fieldOf[sync.Mutex](db, "metalock")
-	if mmap != nil && meta != nil {
-		mmap.RUnlock()
-		meta.Unlock()
-	}
-}
-
-// fieldOf returns a field of db, or nil if there is none of that name and type.
-func fieldOf[T any](db *bolt.DB, name string) *T {
-	field := reflect.ValueOf(db).Elem().FieldByName(name)
-	if !field.IsValid() || field.Type() != reflect.TypeFor[T]() {
-		return nil
-	}
-	return (*T)(field.Addr().UnsafePointer())
-}
-
-// IsFault reports whether err is a panic or a memory fault while the file was used. bbolt's lock
-// for writers may be held then: to write, or to close the file, could wait for ever.
+// IsFault reports whether err is a panic or a memory fault while the file was used. One of bbolt's locks
+// may be held then; see gate.
 func IsFault(err error) bool {
 	var fault *faultError
 	return errors.As(err, &fault)

@@ -97,14 +97,14 @@ func tryOpen(path string, c Config, givesWay bool) (*File, error) {
 			return nil, err
 		}
 	}
-	f := &File{path: path, config: c}
+	f := &File{path: path, config: c, gate: newGate()}
 	if err := f.open(givesWay); err != nil {
 		switch {
 		case f.db == nil:
 		case IsFault(err):
 			unmap(f.db)
 		default:
-			_ = Guard(f.db.Close)
+			_ = f.gate.close(f.db)
 		}
 		if f.handle != nil {
 			_ = abandon(f.handle)
