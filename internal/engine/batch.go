@@ -6,10 +6,9 @@ import (
 	"slices"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -55,7 +54,7 @@ func (b *batch) lookup(key []byte) (*staged, error) {
 		return st, nil
 	}
 	st := &staged{key: key}
-	err := b.db.get(key, func(_ *bolt.Tx, value []byte) error {
+	err := b.db.get(key, func(_ pagewalk.Bucket, value []byte) error {
 		if value == nil {
 			return nil
 		}

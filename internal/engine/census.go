@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -184,10 +185,10 @@ func (c census) apply(tx *bolt.Tx, by *clock.Clock) error {
 }
 
 // readCensus returns the census of the file. If that is corrupt it counts the items, and also returns the problem.
-func readCensus(tx *bolt.Tx, runs run.Set, now time.Time) (c census, problem error) {
+func readCensus(root pagewalk.Bucket, runs run.Set, now time.Time) (c census, problem error) {
 	c = make(census)
 	var malformed error
-	problem = storedCensus.each(tx, func(key, value []byte) {
+	problem = storedCensus.each(root, func(key, value []byte) {
 		if len(key) != 8 || len(value) != 16 {
 			malformed = fmt.Errorf("bucket %s: %.40q is malformed", bucketCensus, key)
 			return
@@ -199,7 +200,7 @@ func readCensus(tx *bolt.Tx, runs run.Set, now time.Time) (c census, problem err
 	}
 	counted := make(census)
 	err := boltfile.Guard(func() error {
-		m := (&levels{runs: runs}).merge(tx, nil, nil, nil)
+		m := (&levels{runs: runs}).merge(root, nil, nil, nil)
 		for key, value := m.Next(); key != nil; key, value = m.Next() {
 			if len(value) > item.HeadBytes {
 				counted.enter(value, now)
@@ -216,9 +217,13 @@ func readCensus(tx *bolt.Tx, runs run.Set, now time.Time) (c census, problem err
 }
 
 // censusOfIndex takes the census of a format 1 file from the expiry index, with the average size for all.
-func censusOfIndex(tx *bolt.Tx, s state) (census, error) {
+func censusOfIndex(root pagewalk.Bucket, s state) (census, error) {
 	c, size := make(census), s.bytes/max(1, s.items)
-	return c, checked.Open(tx, bucketExpiry).ForEach(func(entry, _ []byte) error {
+	index, err := readTree(root, nil).bucket(bucketExpiry)
+	if err != nil {
+		return nil, err
+	}
+	return c, index.ForEach(func(entry, _ []byte) error {
 		if len(entry) >= 8 {
 			c.add(bucketOf(int64(binary.BigEndian.Uint64(entry)), s.time.Now), tally{1, size})
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 )
 
@@ -29,7 +30,7 @@ func TestCensusForgetsWhatRunsOut(t *testing.T) {
 		stored := func(c census) (all census) {
 			require.NoError(t, db.Update(func(tx *bolt.Tx) error { return c.apply(tx, by) }))
 			require.NoError(t, db.View(func(tx *bolt.Tx) (err error) {
-				all, err = readCensus(tx, nil, time.Time{})
+				all, err = readCensus(checked.Root(tx), nil, time.Time{})
 				return err
 			}))
 			return all
@@ -82,7 +83,10 @@ func TestCensusOfFirstFormat(t *testing.T) {
 			at := clock.Micros(now.Add(time.Duration(i/2+1) * time.Hour))
 			require.NoError(t, tx.Bucket(bucketExpiry).Put(due{at, []byte(key)}.encode(), nil))
 		}
-		got, err := censusOfIndex(tx, state{items: 3, bytes: 300, time: clock.State{Now: now}})
+		return nil
+	}))
+	require.NoError(t, db.View(func(tx *bolt.Tx) error {
+		got, err := censusOfIndex(checked.Root(tx), state{items: 3, bytes: 300, time: clock.State{Now: now}})
 		require.NoError(t, err)
 		require.Equal(t, census{
 			bucketOf(clock.Micros(now.Add(time.Hour)), now):   {2, 200},

@@ -8,6 +8,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/memtable"
@@ -51,7 +52,7 @@ func (db *DB) Check(ctx context.Context, to Checker) (c Checked, err error) {
 	for {
 		l := db.levels.Load()
 		memory := l.allInMemory()
-		err := db.view(l, func(tx *bolt.Tx) error {
+		err := db.viewTx(l, func(tx *bolt.Tx) error {
 			damaged := false
 			if c.Pages, err = db.file.CheckPages(tx, func(problem error) {
 				damaged = true
@@ -88,7 +89,7 @@ type check struct {
 // goOn returns an error when the check is to end. read is how many bytes it has read since the last call.
 func (k *check) goOn(read int) error {
 	if k.read += read; k.read > 8<<20 {
-		k.file.Release(k.tx)
+		k.file.Release(checked.Root(k.tx))
 		k.read = 0
 	}
 	return k.ctx.Err()
@@ -96,7 +97,7 @@ func (k *check) goOn(read int) error {
 
 // tree compares the tree, its index and its totals.
 func (k *check) tree(l *levels) error {
-	_, s, err := readMeta(k.tx)
+	_, s, err := readMeta(checked.Root(k.tx))
 	if err != nil {
 		k.Report(AreaTotals, nil, err)
 	}
@@ -141,7 +142,7 @@ func (k *check) tree(l *levels) error {
 func (k *check) runs(l *levels) error {
 	for _, r := range l.runs {
 		for _, t := range r.Tables {
-			if err := t.Check(k.tx, func(key []byte, problem error) { k.Report(AreaRuns, key, problem) }); err != nil {
+			if err := t.Check(checked.Root(k.tx), func(key []byte, problem error) { k.Report(AreaRuns, key, problem) }); err != nil {
 				return err
 			}
 			if err := k.goOn(int(t.Bytes)); err != nil {
@@ -154,7 +155,7 @@ func (k *check) runs(l *levels) error {
 
 // items shows all items to the caller.
 func (k *check) items(l *levels, memory []memtable.Item) error {
-	m := l.merge(k.tx, nil, nil, memory)
+	m := l.merge(checked.Root(k.tx), nil, nil, memory)
 	for {
 		key, value := m.Next()
 		if key == nil {

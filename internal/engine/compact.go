@@ -10,6 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -268,7 +269,7 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 	sources := make([]run.Source, len(inputs))
 	for i, r := range inputs {
 		s.unmap()
-		sources[i] = r.Cursor(s.tx, nil)
+		sources[i] = r.Cursor(checked.Root(s.tx), nil)
 	}
 	m, now := run.NewMerge(sources...), s.tree.now
 	out := &tableWriter{tx: s.tx, run: &s.run}
@@ -292,12 +293,12 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 		if s.db.inTree.mayHave(key) && s.tree.get(key) != nil {
 			continue // what the tree has is newer
 		}
-		if short && s.levels.supersedes(s.tx, newer, key) {
+		if short && s.levels.supersedes(checked.Root(s.tx), newer, key) {
 			continue // there is no space to merge it with its successor
 		}
 		removal := item.IsRemoval(value)
 		over := removal || s.db.removable(value, now)
-		if over && !inRuns(s.tx, older, key) {
+		if over && !inRuns(checked.Root(s.tx), older, key) {
 			if err := s.drop(key, value, newer, removal); err != nil {
 				return nil, err
 			}
@@ -319,7 +320,7 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 // unmap bounds the memory of a command: a step reads pages all over the file, and the kernel maps their neighbours too.
 func (s *compactStep) unmap() {
 	if s.db.config.Visitor {
-		s.db.file.Release(s.tx)
+		s.db.file.Release(checked.Root(s.tx))
 	}
 }
 
@@ -328,12 +329,12 @@ func (s *compactStep) drop(key, value []byte, newer run.Set, removal bool) error
 	if _, ok := s.levels.inMemory(key); ok {
 		return nil
 	}
-	if value, err := newer.Find(s.tx, key); value != nil || err != nil {
+	if value, err := newer.Find(checked.Root(s.tx), key); value != nil || err != nil {
 		return err
 	}
 	if !removal {
 		s.dropped++
-		if err := s.db.lapse(s.tx, key, value); err != nil {
+		if err := s.db.lapse(s.tx, s.tree, key, value); err != nil {
 			return err
 		}
 	}

@@ -151,17 +151,17 @@ type countsReader struct {
 
 // countsIn returns a reader of the counts in a transaction, which may be nil if the log is known to have all that is asked for. Counts
 // that are flushed meanwhile may count twice.
-func (db *DB) countsIn(tx *bolt.Tx, l *levels) countsReader {
+func (db *DB) countsIn(root pagewalk.Bucket, l *levels) countsReader {
 	r := countsReader{levels: l, memo: db.memoCounts().Keys, counter: db.config.Counter}
-	if tx == nil || r.counter == nil || db.noCounts.Load() == int64(tx.ID()) {
+	if !root.Exists() || r.counter == nil || db.noCounts.Load() == root.Commit().TxID {
 		return r
 	}
-	r.stored, _ = checked.Root(tx).Bucket(bucketCounts) // corrupt counts read as absent
+	r.stored, _ = root.Bucket(bucketCounts) // corrupt counts read as absent
 	if r.stored.Page() != 0 {
 		return r // an empty bucket has no page
 	}
 	if first, _ := r.stored.Cursor(nil).Next(); first.Key == nil {
-		db.noCounts.Store(int64(tx.ID()))
+		db.noCounts.Store(root.Commit().TxID)
 	}
 	return r
 }
@@ -203,8 +203,8 @@ func (db *DB) HourCounts(ctx context.Context, fn func(hour int64, sum []byte) er
 	}
 	defer db.calls.leave()
 	l, sums := db.levels.Load(), make(map[int64][]byte)
-	err := db.file.View(func(tx *bolt.Tx) error {
-		_ = storedHours.each(tx, func(k, v []byte) { // Check reports the hours that are skipped
+	err := db.file.Read(func(root pagewalk.Bucket) error {
+		_ = storedHours.each(root, func(k, v []byte) { // Check reports the hours that are skipped
 			if len(k) == 8 {
 				sums[int64(binary.BigEndian.Uint64(k))] = slices.Clone(v)
 			}

@@ -26,6 +26,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/groupcommit"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
@@ -113,8 +114,8 @@ type DB struct {
 	stored   atomic.Pointer[state] // of the file, as its last commit has left it
 	census   sharedCensus          // of the file
 	inTree   treeKeys
-	noCounts atomic.Int64 // id of a transaction that has seen no counts of keys in the file
-	wrote    atomic.Bool  // there was a commit since the opening
+	noCounts atomic.Uint64 // id of a transaction that has seen no counts of keys in the file
+	wrote    atomic.Bool   // there was a commit since the opening
 	notesMu  sync.Mutex
 	notes    map[string][]byte // of the meta bucket, for the next commit to write; nil removes one
 
@@ -195,15 +196,15 @@ func (db *DB) Get(ctx context.Context, key []byte, fn func(value, counts []byte)
 	}
 	defer db.calls.leave()
 	get := func() error {
-		return db.get(key, func(tx *bolt.Tx, value []byte) error {
+		return db.get(key, func(root pagewalk.Bucket, value []byte) error {
 			if value == nil || db.config.Counter == nil {
 				return fn(value, nil)
 			}
 			l := db.levels.Load()
-			if tx == nil && !l.haveAllCounts(key) {
-				return db.file.View(func(tx *bolt.Tx) error { return fn(value, db.countsIn(tx, l).of(key)) })
+			if !root.Exists() && !l.haveAllCounts(key) {
+				return db.file.Read(func(root pagewalk.Bucket) error { return fn(value, db.countsIn(root, l).of(key)) })
 			}
-			return fn(value, db.countsIn(tx, l).of(key))
+			return fn(value, db.countsIn(root, l).of(key))
 		})
 	}
 	if db.config.Hooks.Read != nil {
@@ -272,8 +273,8 @@ func (db *DB) Info(ctx context.Context) (Info, error) {
 		}
 	}
 	newer, noted := db.noted(metaNoLog)
-	err = db.file.View(func(tx *bolt.Tx) error {
-		meta, err := loadMeta(tx)
+	err = db.file.Read(func(root pagewalk.Bucket) error {
+		meta, err := loadMeta(root)
 		if err != nil {
 			return err
 		}
@@ -403,19 +404,22 @@ func (db *DB) updateOnce(kind commitKind, now time.Time, fn func(tx *bolt.Tx, t 
 		if kind != commitInFormat {
 			rewrites = db.rewrites.Load()
 		}
-		if err := db.rewrite(tx, rewrites); err != nil {
+		meta, err := loadMeta(checked.Root(tx))
+		if err != nil {
 			return err
 		}
-		var err error
-		if machine, err = db.putMachine(tx); err != nil {
+		if err := db.rewrite(tx, meta, rewrites); err != nil {
 			return err
 		}
-		if err := fn(tx, db.treeOf(tx, &next, now)); err != nil {
+		machine = db.putMachine(meta)
+		t := db.treeOf(tx, &next, now)
+		t.meta = meta
+		if err := fn(tx, t); err != nil {
 			return err
 		}
-		changed := metadata{string(metaState): next.encode()}
-		maps.Copy(changed, notes)
-		return changed.put(tx)
+		meta.set(metaState, next.encode())
+		maps.Copy(meta, notes)
+		return meta.put(tx)
 	}, func() {
 		db.rewrites.And(^rewrites)
 		if kind != commitInFormat {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/idembolt/idem/internal/engine/checked"
 )
 
 // TestNotesOutliveFailedCommit: what a commit was to take along is the next one's, unless there is something newer by then.
@@ -32,7 +34,7 @@ func TestNotesOutliveFailedCommit(t *testing.T) {
 		_, will := db.noted([]byte(name))
 		require.False(t, will, "it is written")
 		require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
-			m, err := loadMeta(tx)
+			m, err := loadMeta(checked.Root(tx))
 			require.Equal(t, want, string(m[name]))
 			return err
 		}))

@@ -12,8 +12,10 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -127,8 +129,8 @@ func (db *DB) overdue(value []byte, now time.Time) bool {
 
 // inRuns reports whether a run has an item under the key, or cannot be read there. MayHold does not suffice: a short-lived holder
 // has loaded few filters, and would keep a tombstone for every key.
-func inRuns(tx *bolt.Tx, runs run.Set, key []byte) bool {
-	value, err := runs.Find(tx, key)
+func inRuns(root pagewalk.Bucket, runs run.Set, key []byte) bool {
+	value, err := runs.Find(root, key)
 	return value != nil || err != nil
 }
 
@@ -186,11 +188,11 @@ func (db *DB) dueItems(limit int) (fromTree, fromLog [][]byte, err error) {
 	for _, interval := range db.clock.Removable(now) {
 		entries := db.dueInLog(l, interval)
 		logged := len(entries)
-		err := db.file.View(func(tx *bolt.Tx) error {
+		err := db.file.Read(func(root pagewalk.Bucket) error {
 			entries = entries[:logged]
-			items := readTree(tx, db.levels.Load().runs)
+			items := readTree(root, db.levels.Load().runs)
 			for after := (*due)(nil); ; {
-				page, err := dueWithin(tx, interval, after, scanPage)
+				page, err := dueWithin(root, interval, after, scanPage)
 				if err != nil {
 					return err
 				}
@@ -278,12 +280,12 @@ func (db *DB) removeFromTree(keys [][]byte) (removed int, err error) {
 				if !item.IsRemoval(value) {
 					removed++
 					db.leave(gone, value, t.now)
-					if err := db.lapse(tx, key, value); err != nil {
+					if err := db.lapse(tx, t, key, value); err != nil {
 						return err
 					}
 				}
 				_, logged := l.inMemory(key) // the log has an older item
-				if err := t.expire(key, value, logged || inRuns(tx, l.runs, key)); err != nil {
+				if err := t.expire(key, value, logged || inRuns(checked.Root(tx), l.runs, key)); err != nil {
 					return err
 				}
 			}

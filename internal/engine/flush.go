@@ -12,6 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -318,10 +319,10 @@ func (s *flushStep) intoRun(tx *bolt.Tx) (err error) {
 // key.
 func (s *flushStep) add(out *tableWriter, it memtable.Item) error {
 	value, over := it.Value, it.Value == nil || s.db.removable(it.Value, s.tree.now)
-	if over && !inRuns(out.tx, s.levels.runs, it.Key) {
+	if over && !inRuns(checked.Root(out.tx), s.levels.runs, it.Key) {
 		if value != nil && !s.isReplaced(it.Key) {
 			s.dropped++
-			if err := s.db.lapse(out.tx, it.Key, value); err != nil {
+			if err := s.db.lapse(out.tx, s.tree, it.Key, value); err != nil {
 				return err
 			}
 		}
@@ -342,18 +343,19 @@ func (s *flushStep) isReplaced(key []byte) bool {
 // finish says that the file has all of the segment.
 func (s *flushStep) finish(tx *bolt.Tx) error {
 	s.tree.state.flushed = s.flush.generation
-	runs := s.levels.runs
 	if len(s.run.Tables) > 0 {
-		runs = append(run.Set{s.run}, runs...)
-		if err := runs.Save(tx); err != nil {
+		if err := append(run.Set{s.run}, s.levels.runs...).Save(tx); err != nil {
 			return err
 		}
 	}
-	exists := func(key []byte) bool { // without the segment, which may have had something that was not worth writing
+	exists := func(key []byte) bool {
 		if s.isReplaced(key) || s.tree.items.Get(key) != nil {
 			return true
 		}
-		value, err := runs.Find(tx, key)
+		if e, ok := s.flush.segment.Get(key); ok && !e.InFile {
+			return e.Value != nil && !s.db.removable(e.Value, s.tree.now)
+		}
+		value, err := s.levels.runs.Find(checked.Root(tx), key)
 		return err != nil || value != nil && !item.IsRemoval(value)
 	}
 	if err := s.db.affordable(tx, s.flush.segment.counts.copy()).apply(tx, s.db.config.Counter, exists); err != nil {

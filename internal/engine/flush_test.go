@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
@@ -64,7 +65,7 @@ func TestFlushCutShort(t *testing.T) {
 	db, err := Open(t.Context(), path, Config{SegmentBytes: 8 << 20})
 	require.NoError(t, err)
 	require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
-		require.Empty(t, run.Unfinished(tx, db.levels.Load().runs))
+		require.Empty(t, run.Unfinished(checked.Root(tx), db.levels.Load().runs))
 		return nil
 	}))
 	require.NoError(t, get(t, db, "k00000"))

@@ -11,6 +11,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -38,14 +39,20 @@ func (db *DB) Lapses(ctx context.Context) (l Lapses, err error) {
 		return l, err
 	}
 	defer db.calls.leave()
-	err = db.file.View(func(tx *bolt.Tx) (err error) { l, err = readLapses(tx); return err })
+	err = db.file.Read(func(root pagewalk.Bucket) error {
+		m, err := loadMeta(root)
+		if err == nil {
+			l, err = m.lapses()
+		}
+		return err
+	})
 	return l, db.readError(err)
 }
 
-func readLapses(tx *bolt.Tx) (l Lapses, err error) {
-	m, err := loadMeta(tx)
-	if err != nil || m.get(metaLapses) == nil {
-		return l, err
+// lapses decodes the entry of that name.
+func (m metadata) lapses() (l Lapses, err error) {
+	if m.get(metaLapses) == nil {
+		return l, nil
 	}
 	if err := json.Unmarshal(m.get(metaLapses), &l); err != nil {
 		return l, fmt.Errorf("%w: the list of keys that expired unresolved: %w", storage.ErrCorrupt, err)
@@ -58,11 +65,11 @@ func (db *DB) unresolved(key, value []byte) bool {
 }
 
 // lapse must be called with every expired item that tx removes and that is the newest of its key.
-func (db *DB) lapse(tx *bolt.Tx, key, value []byte) error {
+func (db *DB) lapse(tx *bolt.Tx, t tree, key, value []byte) error {
 	if !db.unresolved(key, value) {
 		return nil
 	}
-	l, err := readLapses(tx)
+	l, err := t.meta.lapses()
 	entry := Lapse{string(key), item.Version(value)}
 	if err != nil || slices.Contains(l.Latest, entry) { // a write and a merge can both meet the item
 		return err
@@ -76,7 +83,8 @@ func (db *DB) lapse(tx *bolt.Tx, key, value []byte) error {
 			return err
 		}
 		if len(text) <= lapsesBytes || len(l.Latest) == 1 {
-			return putMeta(tx, metaLapses, text)
+			t.meta.set(metaLapses, text)
+			return nil
 		}
 	}
 }
@@ -94,9 +102,9 @@ func (db *DB) commitLapses(b *batch) error {
 	if len(b.lapsed) == 0 {
 		return nil
 	}
-	err := db.update(false, b.now, func(tx *bolt.Tx, _ tree) error {
+	err := db.update(false, b.now, func(tx *bolt.Tx, t tree) error {
 		for _, st := range b.lapsed {
-			if err := db.lapse(tx, st.key, st.value); err != nil {
+			if err := db.lapse(tx, t, st.key, st.value); err != nil {
 				return err
 			}
 		}

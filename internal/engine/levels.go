@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/memtable"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -71,13 +72,27 @@ var errMoved = errors.New("the levels have changed")
 // view calls fn with a read transaction of the file that fits the levels, or returns errMoved. Whoever
 // looks into the segments does so before, else an item could pass by on its way from the tree to them,
 // and on to a run.
-func (db *DB) view(l *levels, fn func(tx *bolt.Tx) error) error {
-	err := db.file.View(func(tx *bolt.Tx) error {
+func (db *DB) view(l *levels, fn func(root pagewalk.Bucket) error) error {
+	return db.settled(l, db.file.Read(func(root pagewalk.Bucket) error {
+		if db.levels.Load() != l {
+			return errMoved
+		}
+		return fn(root)
+	}))
+}
+
+// viewTx is view for a caller that needs bbolt's transaction.
+func (db *DB) viewTx(l *levels, fn func(tx *bolt.Tx) error) error {
+	return db.settled(l, db.file.View(func(tx *bolt.Tx) error {
 		if db.levels.Load() != l {
 			return errMoved
 		}
 		return fn(tx)
-	})
+	}))
+}
+
+// settled decides whether a table that a read has missed was merged meanwhile or is lost.
+func (db *DB) settled(l *levels, err error) error {
 	if !errors.Is(err, run.ErrGone) {
 		return err
 	}
@@ -92,35 +107,35 @@ func (db *DB) view(l *levels, fn func(tx *bolt.Tx) error) error {
 }
 
 // get calls fn with the newest durable value of a key, expired or not; nil if there is none. The value is valid
-// during the call only, and must not be changed. So is the transaction that it comes from; nil if the file was not needed.
-func (db *DB) get(key []byte, fn func(tx *bolt.Tx, value []byte) error) error {
+// during the call only, and must not be changed. So is the root that it comes from, which does not exist if the file was not needed.
+func (db *DB) get(key []byte, fn func(root pagewalk.Bucket, value []byte) error) error {
 	for {
 		l := db.levels.Load()
 		if err := db.lostError(l, key); err != nil {
 			return err
 		}
 		if e, ok := l.inMemory(key); ok && !e.InFile {
-			return fn(nil, e.Value)
+			return fn(pagewalk.Bucket{}, e.Value)
 		}
 		if !db.inTree.mayHave(key) && !l.runs.MayHold(key) {
-			return fn(nil, nil)
+			return fn(pagewalk.Bucket{}, nil)
 		}
-		err := db.view(l, func(tx *bolt.Tx) (err error) {
+		err := db.view(l, func(root pagewalk.Bucket) (err error) {
 			var value []byte
 			if db.inTree.mayHave(key) {
-				if value, err = readTree(tx, l.runs).get(key); err != nil {
+				if value, err = readTree(root, l.runs).get(key); err != nil {
 					return err
 				}
 			}
 			if value == nil {
-				if value, err = l.runs.Find(tx, key); err != nil {
+				if value, err = l.runs.Find(root, key); err != nil {
 					return err
 				}
 			}
 			if isTombstone(key, value) {
-				return fn(tx, nil)
+				return fn(root, nil)
 			}
-			return fn(tx, value)
+			return fn(root, value)
 		})
 		if !errors.Is(err, errMoved) {
 			return err
@@ -138,12 +153,12 @@ func (db *DB) scan(prefix, after []byte, fn func(key, value, counts []byte) bool
 	for more, corrupt := true, false; more; {
 		l := db.levels.Load()
 		memory, end := l.page(prefix, after)
-		err := db.view(l, func(tx *bolt.Tx) error {
+		err := db.view(l, func(root pagewalk.Bucket) error {
 			merge := l.merge
 			if corrupt {
 				merge = l.mergeCorrupt
 			}
-			m, counts := db.lostIn(l).overlay(merge(tx, prefix, after, memory), prefix, after), db.countsIn(tx, l)
+			m, counts := db.lostIn(l).overlay(merge(root, prefix, after, memory), prefix, after), db.countsIn(root, l)
 			for more {
 				key, value := m.Next()
 				if key == nil || !bytes.HasPrefix(key, prefix) || end != nil && bytes.Compare(key, end) > 0 {
@@ -155,8 +170,8 @@ func (db *DB) scan(prefix, after []byte, fn func(key, value, counts []byte) bool
 				if !isTombstone(key, value) {
 					more = fn(key, value, counts.of(key))
 				}
-				if db.file.Touched(tx, len(value)); db.config.Visitor && len(value) >= directBytes {
-					db.file.Release(tx) // a command streams large output in constant memory
+				if db.file.Touched(root, len(value)); db.config.Visitor && len(value) >= directBytes {
+					db.file.Release(root) // a command streams large output in constant memory
 				}
 				after = append(after[:0], key...)
 			}
@@ -203,11 +218,11 @@ func (l *levels) allInMemory() []memtable.Item {
 }
 
 // merge returns the items of all levels whose key is greater than after and not less than prefix.
-func (l *levels) merge(tx *bolt.Tx, prefix, after []byte, memory []memtable.Item) *run.Merge {
+func (l *levels) merge(root pagewalk.Bucket, prefix, after []byte, memory []memtable.Item) *run.Merge {
 	from := scanStart(prefix, after)
-	sources := []run.Source{(*memorySource)(&memory), readTree(tx, l.runs).source(from)}
+	sources := []run.Source{(*memorySource)(&memory), readTree(root, l.runs).source(from)}
 	for _, r := range l.runs {
-		sources = append(sources, r.Cursor(tx, from))
+		sources = append(sources, r.Cursor(root, from))
 	}
 	return run.NewMerge(sources...)
 }

@@ -13,6 +13,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -70,7 +71,7 @@ func (db *DB) beginLog() error {
 	}
 	if err = durable.SyncDir(filepath.Dir(db.path)); err == nil {
 		db.note(metaNoLog, nil)
-		err = db.update(false, db.clock.Now(), func(tx *bolt.Tx, _ tree) error { return markLog(tx) }, nil)
+		err = db.update(false, db.clock.Now(), func(_ *bolt.Tx, t tree) error { t.meta.set(metaLog, []byte{1}); return nil }, nil)
 	}
 	if errors.Is(err, boltfile.ErrUnknown) {
 		return db.poison(errors.Join(err, log.Close())) // the file may say already that there is a log
@@ -81,11 +82,6 @@ func (db *DB) beginLog() error {
 	db.log = log
 	db.logging.Store(true)
 	return nil
-}
-
-// markLog says in the file that there is a log which it cannot do without.
-func markLog(tx *bolt.Tx) error {
-	return putMeta(tx, metaLog, []byte{1})
 }
 
 func (db *DB) logPath() string { return db.path + wal.Suffix }
@@ -168,7 +164,7 @@ func (db *DB) replay(left leftLog) error {
 	compare := func(tx *bolt.Tx) error {
 		t := db.treeOf(tx, db.stored.Load(), db.clock.Now())
 		for _, it := range items {
-			old, err := readTree(tx, db.levels.Load().runs).get(it.Key)
+			old, err := readTree(checked.Root(tx), db.levels.Load().runs).get(it.Key)
 			if old != nil && !item.IsWhole(it.Key, old) {
 				old, err = nil, db.check(it.Key, old)
 			}

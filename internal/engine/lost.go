@@ -9,6 +9,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -65,7 +66,7 @@ func (db *DB) Lose(ctx context.Context, ranges ...LostRange) error {
 		lost, memory := slices.Clone(l.lost), l.allInMemory()
 		for _, r := range ranges {
 			r = r.prepared()
-			m := l.merge(tx, []byte(r.From), nil, memory)
+			m := l.merge(checked.Root(tx), []byte(r.From), nil, memory)
 			for key, value := m.Next(); key != nil && (r.To == "" || string(key) < r.To); key, value = m.Next() {
 				r.outlast(key, value)
 			}
@@ -91,12 +92,13 @@ func (db *DB) changeLost(change func(*bolt.Tx, *levels) (losses, error)) error {
 		return storage.ErrReadOnly
 	}
 	var next losses
-	return full(db.readError(db.update(false, db.clock.Now(), func(tx *bolt.Tx, _ tree) (err error) {
+	return full(db.readError(db.update(false, db.clock.Now(), func(tx *bolt.Tx, t tree) (err error) {
 		if next, err = change(tx, db.levels.Load()); err != nil {
 			return err
 		}
 		next = next.without(LostRange.isEmpty)
-		return putMeta(tx, metaLost, next.encode())
+		t.meta.set(metaLost, next.encode())
+		return nil
 	}, func() { db.setLevels(func(l *levels) { l.lost = next }) })))
 }
 

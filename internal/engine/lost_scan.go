@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"errors"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/memtable"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 )
 
@@ -51,19 +50,19 @@ func (s maskedSource) Next() (key, value []byte) {
 }
 
 // mergeCorrupt is merge for a file with unrepaired corruption, which it shows as overlay shows a loss.
-func (l *levels) mergeCorrupt(tx *bolt.Tx, prefix, after []byte, memory []memtable.Item) *run.Merge {
+func (l *levels) mergeCorrupt(root pagewalk.Bucket, prefix, after []byte, memory []memtable.Item) *run.Merge {
 	from := scanStart(prefix, after)
-	sources := []run.Source{run.Tolerant(readTree(tx, l.runs).source(from), from)}
+	sources := []run.Source{run.Tolerant(readTree(root, l.runs).source(from), from)}
 	for _, r := range l.runs {
-		sources = append(sources, run.Tolerant(r.Cursor(tx, from), from))
+		sources = append(sources, run.Tolerant(r.Cursor(root, from), from))
 	}
-	return run.NewMerge((*memorySource)(&memory), &provedSource{keys: run.NewMerge(sources...), tx: tx, runs: l.runs})
+	return run.NewMerge((*memorySource)(&memory), &provedSource{keys: run.NewMerge(sources...), root: root, runs: l.runs})
 }
 
 // provedSource looks up each key, because a corrupt part of a newer level may have replaced its item.
 type provedSource struct {
 	keys run.Source
-	tx   *bolt.Tx
+	root pagewalk.Bucket
 	runs run.Set
 	gone error
 }
@@ -73,9 +72,9 @@ func (s *provedSource) Next() (key, value []byte) {
 	if key, _ = s.keys.Next(); key == nil {
 		return nil, nil
 	}
-	value, err := readTree(s.tx, s.runs).get(key)
+	value, err := readTree(s.root, s.runs).get(key)
 	if value == nil && err == nil {
-		value, err = s.runs.Find(s.tx, key)
+		value, err = s.runs.Find(s.root, key)
 	}
 	if errors.Is(err, run.ErrGone) {
 		s.gone = err

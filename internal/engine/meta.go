@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/sealed"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -30,12 +32,12 @@ func (m metadata) format() int { return int(binary.BigEndian.Uint32(m.get(metaFo
 
 // loadMeta returns all entries. It returns ErrNotIdem for another application's bbolt file, and ErrFormat for a store of a
 // later build.
-func loadMeta(tx *bolt.Tx) (m metadata, err error) {
-	stored := metaMirror.Get(tx, keyEntries)
+func loadMeta(root pagewalk.Bucket) (m metadata, err error) {
+	stored := metaMirror.Get(root, keyEntries)
 	if stored != nil {
 		m, err = decodeMeta(stored)
 	} else {
-		m, err = loadPlainMeta(tx)
+		m, err = loadPlainMeta(root)
 	}
 	switch {
 	case err != nil:
@@ -51,35 +53,33 @@ func loadMeta(tx *bolt.Tx) (m metadata, err error) {
 }
 
 // loadPlainMeta reads formats 1 and 2, which store each entry under its name.
-func loadPlainMeta(tx *bolt.Tx) (metadata, error) {
-	m := make(metadata)
-	b := checked.Open(tx, bucketMeta)
-	switch {
-	case b == nil && checked.Open(tx, bucketTree) == nil:
+func loadPlainMeta(root pagewalk.Bucket) (metadata, error) {
+	b, err := root.Bucket(bucketMeta)
+	tree, treeErr := root.Bucket(bucketTree)
+	switch err = cmp.Or(err, treeErr); {
+	case err != nil:
+		return nil, err
+	case !b.Exists() && !tree.Exists():
 		return nil, fmt.Errorf("%w: it is another application's bbolt file", storage.ErrNotIdem)
-	case b == nil:
+	case !b.Exists():
 		return nil, fmt.Errorf("%w: bucket %s is missing", storage.ErrCorrupt, bucketMeta)
 	}
+	m := make(metadata)
 	return m, b.ForEach(func(name, value []byte) error {
 		m[string(name)] = bytes.Clone(value)
 		return nil
 	})
 }
 
-// putMeta writes an entry within DB.update, or removes it if value is nil.
-func putMeta(tx *bolt.Tx, name, value []byte) error { return metadata{string(name): value}.put(tx) }
+// set changes an entry, or removes it if value is nil.
+func (m metadata) set(name, value []byte) { m[string(name)] = value }
 
-// put is putMeta for several entries.
+// put stores a changed result of loadMeta.
 func (m metadata) put(tx *bolt.Tx) error {
-	all, err := loadMeta(tx)
-	if err != nil {
-		return err
-	}
-	if IsEarlierFormat(all.format()) {
+	if IsEarlierFormat(m.format()) {
 		return m.putPlain(tx)
 	}
-	maps.Copy(all, m)
-	return metaMirror.Put(tx, keyEntries, all.encode())
+	return metaMirror.Put(tx, keyEntries, m.encode())
 }
 
 // putPlain is put for formats 1 and 2.

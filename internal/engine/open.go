@@ -10,8 +10,10 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/groupcommit"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
@@ -51,7 +53,7 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 		LockTimeout: c.LockTimeout, ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate, Scratch: c.Scratch,
 		Create: func(tx *bolt.Tx) error { return createBuckets(tx, c.Hooks.source()().Wall, c.Secret) },
 		Marker: bucketTree,
-		Accept: func(tx *bolt.Tx) (err error) { found, err = readStored(tx); return err },
+		Accept: func(tx *bolt.Tx) (err error) { found, err = readStored(checked.Root(tx)); return err },
 		Tap:    func(opened *bolt.DB) { bdb = opened },
 		Commit: c.Hooks.Commit,
 		Disk:   c.Hooks.Disk,
@@ -97,14 +99,14 @@ type stored struct {
 	cleanRuns bool // see run.LoadChecked
 }
 
-func readStored(tx *bolt.Tx) (s stored, err error) {
-	if s.about, s.state, err = readMeta(tx); err != nil {
+func readStored(root pagewalk.Bucket) (s stored, err error) {
+	if s.about, s.state, err = readMeta(root); err != nil {
 		return s, err
 	}
-	if s.runs, s.cleanRuns, err = run.LoadChecked(tx); err != nil {
+	if s.runs, s.cleanRuns, err = run.LoadChecked(root); err != nil {
 		return s, err
 	}
-	meta, err := loadMeta(tx)
+	meta, err := loadMeta(root)
 	if err != nil {
 		return s, err
 	}
@@ -115,22 +117,22 @@ func readStored(tx *bolt.Tx) (s stored, err error) {
 	}
 	s.origin, _ = decodeOrigin(meta.get(metaOrigin))
 	s.replaced = meta.get(metaReplaced)
-	if meta.format() < fileFormat && !s.hasLog && run.LacksList(tx) {
+	if meta.format() < fileFormat && !s.hasLog && run.LacksList(root) {
 		return s, fmt.Errorf("%w: the list of runs is missing", storage.ErrCorrupt)
 	}
-	if s.tolerated = checkCopies(tx, meta, !s.cleanRuns); s.tolerated != nil || meta.format() < fileFormat {
+	if s.tolerated = checkCopies(root, meta, !s.cleanRuns); s.tolerated != nil || meta.format() < fileFormat {
 		s.rewrites |= rewriteCopies
 	}
-	if tx.Bucket(bucketCounts) == nil || tx.Bucket(bucketHours) == nil {
+	if storedNotes.isMissing(root) || storedHours.isMissing(root) {
 		s.rewrites |= rewriteCopies
 	}
 	if meta.format() == firstFormat {
 		s.rewrites |= rewriteCensus
-		s.census, err = censusOfIndex(tx, s.state)
+		s.census, err = censusOfIndex(root, s.state)
 		return s, err
 	}
 	var problem error
-	if s.census, problem = readCensus(tx, s.runs, s.state.time.Now); problem != nil {
+	if s.census, problem = readCensus(root, s.runs, s.state.time.Now); problem != nil {
 		s.rewrites |= rewriteCensus
 		s.tolerated = cmp.Or(s.tolerated, problem)
 	}
@@ -208,7 +210,8 @@ func (db *DB) finalCommit() error {
 	now, counts := db.clock.Now(), db.takeCounts(true)
 	return full(db.update(true, now, func(tx *bolt.Tx, t tree) error {
 		t.state.time = db.timeState(now)
-		return errors.Join(putMeta(tx, metaLog, nil), db.applyCounts(tx, t, counts))
+		t.meta.set(metaLog, nil)
+		return db.applyCounts(tx, t, counts)
 	}, nil))
 }
 
@@ -216,12 +219,12 @@ func (db *DB) finalCommit() error {
 func (db *DB) dropUnfinished() error {
 	runs := db.levels.Load().runs
 	var left []*run.Table
-	err := db.file.View(func(tx *bolt.Tx) error { left = run.Unfinished(tx, runs); return nil })
+	err := db.file.View(func(tx *bolt.Tx) error { left = run.Unfinished(checked.Root(tx), runs); return nil })
 	if err != nil || len(left) == 0 {
 		return err
 	}
 	err = db.update(true, db.clock.Now(), func(tx *bolt.Tx, _ tree) error {
-		for _, t := range run.Unfinished(tx, db.levels.Load().runs) { // a merge may have made a run meanwhile
+		for _, t := range run.Unfinished(checked.Root(tx), db.levels.Load().runs) { // a merge may have made a run meanwhile
 			if err := t.Drop(tx); err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
 )
@@ -99,7 +100,12 @@ func TestLostLogComesBack(t *testing.T) {
 func TestOpenRefusesDamage(t *testing.T) {
 	t.Parallel()
 	put := func(key, value string) func(*bolt.Tx) error {
-		return func(tx *bolt.Tx) error { return putMeta(tx, []byte(key), []byte(value)) }
+		return func(tx *bolt.Tx) error {
+			m, err := loadMeta(checked.Root(tx))
+			require.NoError(t, err)
+			m.set([]byte(key), []byte(value))
+			return metaMirror.Put(tx, keyEntries, m.encode())
+		}
 	}
 	drop := func(buckets ...[]byte) func(*bolt.Tx) error {
 		return func(tx *bolt.Tx) error {

@@ -148,7 +148,8 @@ func (db *DB) rebuildAll(ctx context.Context, doubtful uint64) error {
 			if err := step(r); err != nil {
 				return err
 			}
-			return putMeta(tx, metaLost, r.lost.encode())
+			t.meta.set(metaLost, r.lost.encode())
+			return nil
 		}, func() { db.setLevels(func(l *levels) { l.runs, l.lost = r.runs, r.lost }) }))
 	}
 	return errors.Join(err, db.freeLeaked())

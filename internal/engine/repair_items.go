@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
@@ -18,8 +19,8 @@ import (
 const treeLevel = -1
 
 func treeBuckets(root pagewalk.Bucket, runs run.Set) (items, index pagewalk.Bucket, err error) {
-	items, err = treeReader{root, runs}.bucket(bucketTree)
-	index, indexErr := treeReader{root, runs}.bucket(bucketExpiry)
+	items, err = readTree(root, runs).bucket(bucketTree)
+	index, indexErr := readTree(root, runs).bucket(bucketExpiry)
 	return items, index, errors.Join(err, indexErr)
 }
 
@@ -147,11 +148,11 @@ func (r *rebuild) loseFromTable(t *run.Table, level int, items []pagewalk.Item, 
 		holes = []hole{{}} // they could be anywhere
 	}
 	for _, h := range holes {
-		h.From, h.Until, h.Filter = max(h.From, t.First, r.runs[level].After+"\x00"), until, t.StoredFilter(r.tx)
+		h.From, h.Until, h.Filter = max(h.From, t.First, r.runs[level].After+"\x00"), until, t.StoredFilter(checked.Root(r.tx))
 		if h.To == "" || h.To > t.Last {
 			h.To = t.Last + "\x00"
 		}
-		if it := h.only; it.Key != nil && h.spans(it.Key) && t.KeyIntact(r.tx, it.Key, it.Value) {
+		if it := h.only; it.Key != nil && h.spans(it.Key) && t.KeyIntact(checked.Root(r.tx), it.Key, it.Value) {
 			h.Keys, h.Filter = []string{string(it.Key)}, nil
 		}
 		if h.From < h.To {

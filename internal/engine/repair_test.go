@@ -61,7 +61,7 @@ func (s *hurtStore) corrupt(change func(spot), names ...[]byte) {
 		require.NoError(s.t, reader.file.View(func(tx *bolt.Tx) error {
 			b, err := checked.Root(tx).Bucket(name)
 			if runs := reader.levels.Load().runs; name == nil {
-				b, err = runs[len(runs)-1].Tables[0].Pages(tx)
+				b, err = runs[len(runs)-1].Tables[0].Below(checked.Root(tx))
 			}
 			var items []pagewalk.Item
 			b.Walk(nil, func(it pagewalk.Item) bool { items = append(items, it); return true }, nil)

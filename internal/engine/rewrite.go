@@ -20,12 +20,8 @@ const (
 )
 
 // rewrite is the first step of a commit, so a conversion to the current format is atomic.
-func (db *DB) rewrite(tx *bolt.Tx, parts uint32) error {
+func (db *DB) rewrite(tx *bolt.Tx, m metadata, parts uint32) error {
 	if parts&rewriteCopies != 0 {
-		m, err := loadMeta(tx)
-		if err != nil {
-			return err
-		}
 		if err := errors.Join(m.reset(tx), run.Rewrite(tx)); err != nil {
 			return err
 		}
@@ -47,33 +43,33 @@ func (db *DB) rewrite(tx *bolt.Tx, parts uint32) error {
 }
 
 // checkCopies returns what is wrong with either copy of the values that the store depends on.
-func checkCopies(tx *bolt.Tx, m metadata, runs bool) error {
+func checkCopies(root pagewalk.Bucket, m metadata, runs bool) error {
 	if m.format() < fileFormat {
 		return nil
 	}
-	_, problem := metaMirror.Read(tx, string(metaFormat))
-	if problem == nil && !bytes.Equal(checked.Open(tx, bucketMeta).Get(metaFormat), m.get(metaFormat)) {
+	_, problem := metaMirror.Read(root, string(metaFormat))
+	if number, _ := root.Readable(bucketMeta).Get(metaFormat, nil); problem == nil && !bytes.Equal(number.Value, m.get(metaFormat)) {
 		problem = fmt.Errorf("bucket %s: the format number is corrupt", bucketMeta)
 	}
 	if !runs {
 		return problem
 	}
-	return errors.Join(problem, run.CheckCopies(tx))
+	return errors.Join(problem, run.CheckCopies(root))
 }
 
 // surveyValues returns the steps that repair the metadata and the statistics.
 func (db *DB) surveyValues(tx *bolt.Tx) (steps []func(*rebuild) error) {
-	if m, err := loadMeta(tx); err == nil && checkCopies(tx, m, true) != nil {
+	if m, err := loadMeta(checked.Root(tx)); err == nil && checkCopies(checked.Root(tx), m, true) != nil {
 		db.rewrites.Or(rewriteCopies)
 	}
-	if storedCensus.check(tx) != nil {
+	if storedCensus.check(checked.Root(tx)) != nil {
 		db.rewrites.Or(rewriteCensus)
 	}
 	if db.rewrites.Load() != 0 {
 		steps = append(steps, func(*rebuild) error { return nil }) // any commit rewrites them
 	}
 	for _, s := range []statistics{storedNotes, storedHours} {
-		if s.check(tx) != nil {
+		if s.check(checked.Root(tx)) != nil {
 			steps = append(steps, func(r *rebuild) error { return s.repair(r.tx) })
 		}
 	}
@@ -82,9 +78,9 @@ func (db *DB) surveyValues(tx *bolt.Tx) (steps []func(*rebuild) error) {
 
 // values verifies the checksums of everything but items.
 func (k *check) values() {
-	problems := []error{storedNotes.check(k.tx), storedHours.check(k.tx)}
-	if m, err := loadMeta(k.tx); err == nil && m.format() > firstFormat { // tree reports the error
-		problems = append(problems, checkCopies(k.tx, m, true), storedCensus.check(k.tx))
+	problems := []error{storedNotes.check(checked.Root(k.tx)), storedHours.check(checked.Root(k.tx))}
+	if m, err := loadMeta(checked.Root(k.tx)); err == nil && m.format() > firstFormat { // tree reports the error
+		problems = append(problems, checkCopies(checked.Root(k.tx), m, true), storedCensus.check(checked.Root(k.tx)))
 	}
 	for _, problem := range problems {
 		if problem != nil {

@@ -12,6 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -254,7 +255,7 @@ func (w *salvageWriter) writeStrays() error {
 	}, func(tx *bolt.Tx, t tree, key, value []byte) (err error) {
 		old := t.items.Get(key)
 		if old == nil {
-			old, err = w.db.levels.Load().runs.Find(tx, key)
+			old, err = w.db.levels.Load().runs.Find(checked.Root(tx), key)
 		}
 		if err != nil || item.Version(old) >= item.Version(value) {
 			return err

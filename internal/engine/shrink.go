@@ -10,6 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -171,12 +172,12 @@ func (db *DB) hasObsolete(ctx context.Context, runs run.Set) (found bool, err er
 		}
 	}
 	for from, more := []byte(nil), true; more && err == nil; {
-		err = db.file.View(func(tx *bolt.Tx) error {
+		err = db.file.Read(func(root pagewalk.Bucket) error {
 			sources := make([]run.Source, len(runs))
 			for i, r := range runs {
-				sources[i] = r.Cursor(tx, from)
+				sources[i] = r.Cursor(root, from)
 			}
-			m, newer := run.NewMerge(sources...), readTree(tx, db.levels.Load().runs)
+			m, newer := run.NewMerge(sources...), readTree(root, db.levels.Load().runs)
 			for range stepItems {
 				key, value := m.Next()
 				if more = key != nil && item.IsWhole(key, value) && !item.IsRemoval(value) && !db.removable(value, now); more {

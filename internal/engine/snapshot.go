@@ -15,6 +15,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/platform/durable"
@@ -141,7 +142,7 @@ func (s *snapshot) begin(ctx context.Context) error {
 	go func() {
 		defer s.db.file.KeepSize()()
 		s.copied <- s.db.file.View(func(tx *bolt.Tx) error {
-			_, stored, err := readMeta(tx)
+			_, stored, err := readMeta(checked.Root(tx))
 			if l.frozen != nil && s.db.flushing.generation > stored.flushed {
 				s.segments = append(s.segments, l.frozen)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 )
 
@@ -168,7 +169,7 @@ func (db *DB) freeRuns(ctx context.Context) error {
 	err := errMoved
 	for errors.Is(err, errMoved) {
 		l := db.levels.Load()
-		err = db.view(l, func(tx *bolt.Tx) error { wasteful = db.wastefulRuns(tx, l); return nil })
+		err = db.view(l, func(root pagewalk.Bucket) error { wasteful = db.wastefulRuns(root, l); return nil })
 	}
 	steps := 0
 	for _, r := range slices.Backward(wasteful) {
@@ -181,12 +182,12 @@ func (db *DB) freeRuns(ctx context.Context) error {
 }
 
 // wastefulRuns returns the runs of which about an eighth has expired or is superseded. The last key of each table serves as a sample.
-func (db *DB) wastefulRuns(tx *bolt.Tx, l *levels) (wasteful run.Set) {
+func (db *DB) wastefulRuns(root pagewalk.Bucket, l *levels) (wasteful run.Set) {
 	now := clock.Micros(db.clock.Removable(db.clock.Now())[0].To)
 	for i, r := range l.runs {
 		waste := r.Expired(now)
 		for _, t := range r.Tables {
-			if l.supersedes(tx, l.runs[:i], []byte(t.Last)) {
+			if l.supersedes(root, l.runs[:i], []byte(t.Last)) {
 				waste += t.Bytes
 			}
 		}
@@ -198,13 +199,13 @@ func (db *DB) wastefulRuns(tx *bolt.Tx, l *levels) (wasteful run.Set) {
 }
 
 // supersedes reports whether the log, the tree or one of the newer runs has a sound item under the key.
-func (l *levels) supersedes(tx *bolt.Tx, newer run.Set, key []byte) bool {
+func (l *levels) supersedes(root pagewalk.Bucket, newer run.Set, key []byte) bool {
 	if l.inLog(key) {
 		return true
 	}
-	value, _ := readTree(tx, l.runs).get(key)
+	value, _ := readTree(root, l.runs).get(key)
 	if value == nil {
-		value, _ = newer.Find(tx, key) // what cannot be read supersedes nothing
+		value, _ = newer.Find(root, key) // what cannot be read supersedes nothing
 	}
 	return item.IsWhole(key, value)
 }

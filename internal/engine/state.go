@@ -10,6 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -69,17 +70,17 @@ func createBuckets(tx *bolt.Tx, now time.Time, secret []byte) error {
 }
 
 // readMeta returns the identity and the state. Errors are as for loadMeta.
-func readMeta(tx *bolt.Tx) (identity, state, error) {
+func readMeta(root pagewalk.Bucket) (identity, state, error) {
 	bad := func(what string) (identity, state, error) {
 		return identity{}, state{}, fmt.Errorf("%w: %s", storage.ErrCorrupt, what)
 	}
-	meta, err := loadMeta(tx)
+	meta, err := loadMeta(root)
 	if err != nil {
 		return identity{}, state{}, err
 	}
 	for _, name := range [][]byte{bucketTree, bucketExpiry} {
-		if tx.Bucket(name) == nil {
-			return bad(fmt.Sprintf("bucket %s is missing", name))
+		if _, err := readTree(root, nil).bucket(name); err != nil {
+			return identity{}, state{}, err
 		}
 	}
 	id, secret, created := meta.get(metaID), meta.get(metaSecret), meta.get(metaCreated)

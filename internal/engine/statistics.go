@@ -7,6 +7,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/sealed"
 )
@@ -53,11 +54,11 @@ func (s statistics) open(key, stored []byte) []byte {
 }
 
 // each calls fn for every sound committed value, and returns the last problem that it has skipped.
-func (s statistics) each(tx *bolt.Tx, fn func(key, value []byte)) error {
-	if checked.Open(tx, s.name) == nil {
+func (s statistics) each(root pagewalk.Bucket, fn func(key, value []byte)) error {
+	if s.isMissing(root) {
 		return fmt.Errorf("bucket %s is missing", s.name)
 	}
-	return sealed.Walk(tx, s.name, func(key, stored []byte) bool {
+	return sealed.Walk(root, s.name, func(key, stored []byte) bool {
 		value := s.open(key, stored)
 		if value != nil {
 			fn(key, value)
@@ -66,11 +67,11 @@ func (s statistics) each(tx *bolt.Tx, fn func(key, value []byte)) error {
 	})
 }
 
-func (s statistics) check(tx *bolt.Tx) error { return s.each(tx, func(_, _ []byte) {}) }
+func (s statistics) check(root pagewalk.Bucket) error { return s.each(root, func(_, _ []byte) {}) }
 
 // repair rebuilds a corrupt bucket from its sound committed values.
 func (s statistics) repair(tx *bolt.Tx) error {
-	if sound := s.check(tx) == nil; sound {
+	if sound := s.check(checked.Root(tx)) == nil; sound {
 		return nil
 	}
 	b, err := checked.Replace(tx, s.name) // some of its pages may be another bucket's
@@ -78,6 +79,12 @@ func (s statistics) repair(tx *bolt.Tx) error {
 		return err
 	}
 	b.FillPercent = indexFill
-	_ = s.each(tx, func(key, value []byte) { err = errors.Join(err, b.Put(key, sealStatistic(key, value))) })
+	_ = s.each(checked.Root(tx), func(key, value []byte) { err = errors.Join(err, b.Put(key, sealStatistic(key, value))) })
 	return err
+}
+
+// isMissing reports whether the file evidently has no such bucket.
+func (s statistics) isMissing(root pagewalk.Bucket) bool {
+	b, err := root.Bucket(s.name)
+	return err == nil && !b.Exists()
 }

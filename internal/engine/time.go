@@ -87,13 +87,14 @@ func (db *DB) saveClock() error {
 
 // putMachine writes the machine's clocks in the first commit of an opening, and whenever they have changed. It returns what the
 // file then has.
-func (db *DB) putMachine(tx *bolt.Tx) (*clock.Machine, error) {
+func (db *DB) putMachine(meta metadata) *clock.Machine {
 	if m := db.clock.Machine(); db.wrote.Load() && m == db.savedMachine.Load() {
-		return m, nil
+		return m
 	}
 	db.clock.Confirm()
 	m := db.clock.Machine()
-	return m, putMeta(tx, metaMachine, m.Encode())
+	meta.set(metaMachine, m.Encode())
+	return m
 }
 
 // MoveTime durably moves store time by d and ends all grace periods. It is for a visitor with no other call in progress.

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	bolt "go.etcd.io/bbolt"
-
-	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/transfer"
 )
@@ -21,28 +19,25 @@ func (db *DB) Inventory(ctx context.Context) (transfer.Inventory, error) {
 		return transfer.Inventory{}, err
 	}
 	has := transfer.Inventory{File: true, Lost: EncodeLost(db.Lost()), Buckets: make([]transfer.Bucket, len(names))}
-	err = db.look(ctx, func(view *bolt.Tx) error {
+	err = db.look(ctx, func(root pagewalk.Bucket) error {
 		for i, name := range names {
-			has.Buckets[i] = transfer.Bucket{Name: []byte(name), Sequence: sequenceOf(view, []byte(name))}
+			b, err := root.Bucket([]byte(name))
+			if err != nil {
+				return corrupt(err)
+			}
+			has.Buckets[i] = transfer.Bucket{Name: []byte(name), Sequence: b.Sequence}
 		}
 		return nil
 	})
 	return has, err
 }
 
-func sequenceOf(view *bolt.Tx, bucket []byte) uint64 {
-	if b := checked.Open(view, bucket); b != nil {
-		return b.Raw.Sequence()
-	}
-	return 0
-}
-
 // Entries implements transfer.File. Unlike Range, it rejects a nested bucket instead of omitting it.
 func (db *DB) Entries(ctx context.Context, bucket []byte, each func(transfer.Entry) error) error {
-	err := db.look(ctx, func(view *bolt.Tx) error {
-		b := checked.Open(view, bucket)
-		if b == nil {
-			return nil
+	err := db.look(ctx, func(root pagewalk.Bucket) error {
+		b, err := root.Bucket(bucket)
+		if err != nil {
+			return corrupt(err)
 		}
 		return b.ForEach(func(key, value []byte) error {
 			if value == nil {
@@ -116,24 +111,26 @@ func (m *importBatch) validate() (size int, err error) {
 	return size, nil
 }
 
-func (m *importBatch) compare(view *bolt.Tx) error {
+func (m *importBatch) compare(root pagewalk.Bucket) error {
 	for _, name := range m.Unused {
-		if sequenceOf(view, name) != 0 {
+		b, err := root.Bucket(name)
+		if err != nil {
+			return corrupt(err)
+		}
+		if b.Sequence != 0 {
 			return fmt.Errorf("%w: the application appended to bucket %q during the import", storage.ErrConflict, name)
 		}
 	}
-	var b *checked.Bucket
 	for i, e := range m.Entries {
-		if i == 0 || !bytes.Equal(e.Bucket, m.Entries[i-1].Bucket) {
-			b = checked.Open(view, e.Bucket)
-		}
-		switch {
-		case b == nil || b.Get(e.Key) == nil:
-			m.found[i] = transfer.Absent
-		case bytes.Equal(b.Get(e.Key), e.Value):
-			m.found[i] = transfer.Same
-		default:
-			m.found[i] = transfer.Different
+		m.found[i] = transfer.Absent
+		err := pairs(root, string(e.Bucket), e.Key, e.Key, func(_, value []byte) bool {
+			if m.found[i] = transfer.Different; bytes.Equal(value, e.Value) {
+				m.found[i] = transfer.Same
+			}
+			return false
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -143,7 +140,7 @@ func (m *importBatch) plan(b *batch) error {
 	if slices.ContainsFunc(m.buckets, func(name []byte) bool { return b.user.written[bucketKey{string(name), ""}] }) {
 		return ErrAgain
 	}
-	if err := b.db.file.View(m.compare); err != nil {
+	if err := b.db.file.Read(m.compare); err != nil {
 		return err
 	}
 	var writes []userWrite

@@ -41,6 +41,7 @@ type change struct {
 type tree struct {
 	items, expiry, counts *checked.Bucket
 	state                 *state
+	meta                  metadata
 	keys                  *treeKeys
 	now                   time.Time
 }
@@ -48,7 +49,7 @@ type tree struct {
 func (db *DB) treeOf(tx *bolt.Tx, s *state, now time.Time) tree {
 	t := tree{items: checked.Open(tx, bucketTree), expiry: checked.Open(tx, bucketExpiry), counts: openNotes(tx), state: s, keys: &db.inTree, now: now}
 	runs := db.levels.Load().runs
-	t.items.Trust, t.items.Committed.Owns = readTree(tx, runs).keyIntact, runs.OnlyTreeReaches
+	t.items.Trust, t.items.Committed.Owns = readTree(checked.Root(tx), runs).keyIntact, runs.OnlyTreeReaches
 	t.expiry.Raw.FillPercent = indexFill
 	return t
 }
@@ -161,15 +162,25 @@ func decodeDue(b []byte) (due, error) {
 
 // dueWithin returns up to limit entries of the index whose time is within the interval, oldest first,
 // beginning behind the entry after. An entry may be out of date: the item has the last word.
-func dueWithin(tx *bolt.Tx, interval clock.Span, after *due, limit int) ([]due, error) {
+func dueWithin(root pagewalk.Bucket, interval clock.Span, after *due, limit int) ([]due, error) {
 	from := due{at: clock.Micros(interval.From) + 1}.encode()
 	if after != nil {
 		from = append(after.encode(), 0) // the smallest entry above it
 	}
+	index, err := readTree(root, nil).bucket(bucketExpiry)
+	if err != nil {
+		return nil, err
+	}
 	var entries []due
-	c := checked.Open(tx, bucketExpiry).Cursor()
-	for entry, _ := c.Seek(from); entry != nil && len(entries) < limit; entry, _ = c.Next() {
-		d, err := decodeDue(entry)
+	for c := index.Cursor(from); len(entries) < limit; {
+		entry, err := c.Next()
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
+		}
+		if entry.Key == nil {
+			break
+		}
+		d, err := decodeDue(entry.Key)
 		if err != nil || d.at > clock.Micros(interval.To) {
 			return entries, err
 		}

@@ -5,8 +5,7 @@ import (
 	"hash/maphash"
 	"sync/atomic"
 
-	bolt "go.etcd.io/bbolt"
-
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -54,8 +53,8 @@ func (k *treeKeys) mayHave(key []byte) bool {
 // whoever reads the damaged part is told.
 func (db *DB) learnTree() error {
 	n := 0
-	err := db.file.View(func(tx *bolt.Tx) error {
-		c := readTree(tx, db.levels.Load().runs).source(nil)
+	err := db.file.Read(func(root pagewalk.Bucket) error {
+		c := readTree(root, db.levels.Load().runs).source(nil)
 		for key, _ := c.Next(); key != nil && n <= mostTreeKeys; key, _ = c.Next() {
 			db.inTree.add(key)
 			n++

@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"fmt"
 
-	bolt "go.etcd.io/bbolt"
-
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -22,7 +19,7 @@ type treeReader struct {
 	runs run.Set
 }
 
-func readTree(tx *bolt.Tx, runs run.Set) treeReader { return treeReader{checked.Root(tx), runs} }
+func readTree(root pagewalk.Bucket, runs run.Set) treeReader { return treeReader{root, runs} }
 
 // bucket returns a bucket that every store has.
 func (r treeReader) bucket(name []byte) (pagewalk.Bucket, error) {

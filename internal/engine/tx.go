@@ -12,6 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -30,8 +31,8 @@ var ErrRaced = errors.New("what the transaction requires was changed")
 // It is safe for concurrent use. When its function has returned, every method returns ErrTxEnded.
 type Tx struct {
 	db    *DB
-	view  *bolt.Tx // of a View, which reads one snapshot; else nil
-	began uint64   // how many commits of transactions were published before
+	root  pagewalk.Bucket // of a View, which reads one snapshot; else it does not exist
+	began uint64          // how many commits of transactions were published before
 
 	mu      sync.Mutex
 	ended   bool
@@ -126,9 +127,9 @@ func (db *DB) View(ctx context.Context, fn func(*Tx) error) error {
 	var fnErr error
 	var thrown any
 	returned := false
-	err := db.file.View(func(view *bolt.Tx) error {
+	err := db.file.Read(func(root pagewalk.Bucket) error {
 		tx := db.newTx()
-		tx.view = view
+		tx.root = root
 		defer func() {
 			_ = tx.End()
 			if !returned {
@@ -156,7 +157,7 @@ var ErrOpenRange = fmt.Errorf("%w: the function has returned within a Range", st
 func (tx *Tx) End() error {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
-	if tx.open > 0 && !tx.ended && tx.view == nil {
+	if tx.open > 0 && !tx.ended && !tx.root.Exists() {
 		tx.err = ErrOpenRange
 	}
 	tx.ended = true
@@ -175,7 +176,7 @@ func (tx *Tx) use(write bool) error {
 	switch {
 	case tx.ended:
 		return storage.ErrTxEnded
-	case write && tx.view != nil:
+	case write && tx.root.Exists():
 		return storage.ErrReadOnly
 	}
 	return tx.err
@@ -217,7 +218,7 @@ func (tx *Tx) Item(ctx context.Context, key []byte) ([]byte, error) {
 		return nil, err
 	}
 	var value []byte
-	err := tx.db.get(key, func(_ *bolt.Tx, v []byte) error {
+	err := tx.db.get(key, func(_ pagewalk.Bucket, v []byte) error {
 		if v == nil {
 			return nil
 		}
@@ -292,10 +293,10 @@ func (tx *Tx) Get(bucket string, key []byte) ([]byte, error) {
 	}
 	r := txRead{bucket: bucket, from: bytes.Clone(key), to: bytes.Clone(key)}
 	var value []byte
-	err := tx.look(func(view *bolt.Tx) error {
+	err := tx.look(func(root pagewalk.Bucket) (err error) {
 		value = nil
-		r.sum = r.scan(view, func(_, v []byte) { value = append([]byte{}, v...) })
-		return nil
+		r.sum, err = r.scan(root, func(_, v []byte) { value = append([]byte{}, v...) })
+		return err
 	})
 	tx.seen++
 	if err != nil {

@@ -3,9 +3,8 @@ package engine
 import (
 	"bytes"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
 // plan checks the transaction against the newest state and stages its writes. It stages nothing unless all of it can be.
@@ -43,7 +42,7 @@ func (tx *Tx) plan(b *batch) (version uint64, err error) {
 // verify returns ErrAgain unless everything is as it was read.
 func (tx *Tx) verify(b *batch) error {
 	if len(tx.reads) > 0 {
-		if err := tx.db.file.View(func(view *bolt.Tx) error { return tx.validate(view, &b.user) }); err != nil {
+		if err := tx.db.file.Read(func(root pagewalk.Bucket) error { return tx.validate(root, &b.user) }); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -12,10 +13,9 @@ import (
 	"maps"
 	"slices"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/storage"
 )
 
 // ErrAgain makes a transaction run again: something it has read was changed. Its function may return it.
@@ -30,51 +30,57 @@ type txRead struct {
 }
 
 // scan hashes the interval as it is now, and hands it to each.
-func (r *txRead) scan(view *bolt.Tx, each func(key, value []byte)) (sum [sha256.Size]byte) {
+func (r *txRead) scan(root pagewalk.Bucket, each func(key, value []byte)) (sum [sha256.Size]byte, err error) {
 	h := newPairHash()
-	if b := checked.Open(view, []byte(r.bucket)); b != nil {
-		c := b.Cursor()
-		for k, v := c.Seek(r.from); k != nil && (r.to == nil || bytes.Compare(k, r.to) <= 0); k, v = c.Next() {
-			if v == nil {
-				continue // a bucket within the bucket: not made by a Tx
-			}
-			h.add(k, v)
-			each(k, v)
+	err = pairs(root, r.bucket, r.from, r.to, func(key, value []byte) bool {
+		h.add(key, value)
+		each(key, value)
+		return true
+	})
+	return h.sum(), err
+}
+
+// pairs visits the pairs of a bucket from one key to another until visit returns false. It skips nested buckets, which no Tx makes.
+func pairs(root pagewalk.Bucket, bucket string, from, to []byte, visit func(key, value []byte) bool) error {
+	b, err := root.Bucket([]byte(bucket))
+	for c := b.Cursor(from); err == nil; {
+		var it pagewalk.Item
+		if it, err = c.Next(); err == nil && (it.Key == nil || to != nil && bytes.Compare(it.Key, to) > 0 || !it.Nested && !visit(it.Key, it.Value)) {
+			return nil
 		}
 	}
-	return h.sum()
+	return corrupt(err)
 }
+
+func corrupt(page error) error { return fmt.Errorf("%w: %w", storage.ErrCorrupt, page) }
 
 func (r *txRead) holds(key []byte) bool {
 	return bytes.Compare(key, r.from) >= 0 && (r.to == nil || bytes.Compare(key, r.to) <= 0)
 }
 
 // look runs fn on a durable state of the file. The caller holds mu.
-func (tx *Tx) look(fn func(*bolt.Tx) error) error {
-	if tx.view != nil {
-		return tx.db.readError(boltfile.Guard(func() error { return fn(tx.view) }))
+func (tx *Tx) look(fn func(pagewalk.Bucket) error) error {
+	if tx.root.Exists() {
+		return tx.db.readError(boltfile.Guard(func() error { return fn(tx.root) }))
 	}
 	tx.views++
 	return tx.db.look(context.Background(), fn)
 }
 
 // look runs fn on a durable state of the callers' buckets.
-func (db *DB) look(ctx context.Context, fn func(*bolt.Tx) error) error {
+func (db *DB) look(ctx context.Context, fn func(pagewalk.Bucket) error) error {
 	if err := db.enter(ctx); err != nil {
 		return err
 	}
 	defer db.calls.leave()
-	return db.readError(db.file.View(fn))
+	return db.readError(db.file.Read(fn))
 }
 
 // Buckets returns the names of the callers' buckets, in order.
 func (db *DB) Buckets(ctx context.Context) (names []string, err error) {
-	err = db.look(ctx, func(view *bolt.Tx) error {
+	err = db.look(ctx, func(root pagewalk.Bucket) error {
 		names = nil
-		if err := checked.Root(view).Verify(); err != nil {
-			return err
-		}
-		return view.ForEach(func(name []byte, _ *bolt.Bucket) error {
+		return root.ForEach(func(name, _ []byte) error {
 			if !bytes.HasPrefix(name, []byte(ReservedPrefix)) {
 				names = append(names, string(name))
 			}
@@ -86,7 +92,7 @@ func (db *DB) Buckets(ctx context.Context) (names []string, err error) {
 
 // noteRead remembers what was read, to be checked at the commit.
 func (tx *Tx) noteRead(r txRead) error {
-	if tx.view != nil || tx.ended {
+	if tx.root.Exists() || tx.ended {
 		return nil
 	}
 	tx.reads = append(tx.reads, r)
@@ -103,7 +109,7 @@ func (tx *Tx) stillTrue(ctx context.Context) error {
 	if len(tx.items) > 0 { // only who writes sees items and buckets of one moment
 		return tx.db.write(ctx, &write{direct: true, plan: tx.verify})
 	}
-	return tx.db.look(ctx, func(view *bolt.Tx) error { return tx.validate(view, &userWrites{}) })
+	return tx.db.look(ctx, func(root pagewalk.Bucket) error { return tx.validate(root, &userWrites{}) })
 }
 
 // earlyCheck is the number of pairs from which reads are checked before the commit
@@ -117,7 +123,7 @@ func (tx *Tx) checkEarly(ctx context.Context) error {
 		return nil
 	}
 	began := tx.db.txs.began()
-	if err := tx.db.look(ctx, func(view *bolt.Tx) error { return tx.validate(view, &userWrites{}) }); err != nil {
+	if err := tx.db.look(ctx, func(root pagewalk.Bucket) error { return tx.validate(root, &userWrites{}) }); err != nil {
 		return err
 	}
 	tx.began = began
@@ -126,7 +132,7 @@ func (tx *Tx) checkEarly(ctx context.Context) error {
 
 // validate returns ErrAgain if an interval that was read is different now, in
 // the file or because of what is staged over it.
-func (tx *Tx) validate(view *bolt.Tx, over *userWrites) error {
+func (tx *Tx) validate(root pagewalk.Bucket, over *userWrites) error {
 	for _, r := range tx.reads {
 		if over.touch(&r) {
 			return ErrAgain
@@ -134,8 +140,8 @@ func (tx *Tx) validate(view *bolt.Tx, over *userWrites) error {
 		if tx.db.txs.untouched(r.bucket, tx.began) {
 			continue
 		}
-		if r.scan(view, func([]byte, []byte) {}) != r.sum {
-			return ErrAgain
+		if sum, err := r.scan(root, func([]byte, []byte) {}); err != nil || sum != r.sum {
+			return cmp.Or(err, ErrAgain)
 		}
 	}
 	return nil
@@ -255,24 +261,15 @@ func (tx *Tx) filePage(bucket string, from, to []byte) (page []Pair, all bool, e
 	if err := tx.use(false); err != nil {
 		return nil, false, err
 	}
-	err = tx.look(func(view *bolt.Tx) error {
+	err = tx.look(func(root pagewalk.Bucket) error {
 		page, all = nil, true
-		bucket := checked.Open(view, []byte(bucket))
-		if bucket == nil {
-			return nil
-		}
-		c, size := bucket.Cursor(), 0
-		for k, v := c.Seek(from); k != nil && (to == nil || bytes.Compare(k, to) <= 0); k, v = c.Next() {
-			if v == nil {
-				continue
+		size := 0
+		return pairs(root, bucket, from, to, func(k, v []byte) bool {
+			if all = len(page) < rangePage && size < rangeBytes; all {
+				page, size = append(page, Pair{bytes.Clone(k), append([]byte{}, v...)}), size+len(v)
 			}
-			if len(page) == rangePage || size >= rangeBytes {
-				all = false
-				return nil
-			}
-			page, size = append(page, Pair{bytes.Clone(k), append([]byte{}, v...)}), size+len(v)
-		}
-		return nil
+			return all
+		})
 	})
 	if err != nil {
 		return nil, false, tx.fail(fmt.Errorf("read bucket %q: %w", bucket, err))

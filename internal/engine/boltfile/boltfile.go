@@ -84,7 +84,7 @@ func (f *File) View(fn func(*bolt.Tx) error) error {
 			if int64(tx.ID()) > f.durable.Load() {
 				return errNotYet
 			}
-			defer f.Touched(tx, viewBytes)
+			defer f.touched(tx.Size(), viewBytes)
 			return fn(tx)
 		})
 		if err != errNotYet { //nolint:errorlint // it is passed on as it is
@@ -96,17 +96,26 @@ func (f *File) View(fn func(*bolt.Tx) error) error {
 	}
 }
 
+// Read is View for a caller that needs only the root bucket.
+func (f *File) Read(fn func(root pagewalk.Bucket) error) error {
+	return f.View(func(tx *bolt.Tx) error { return fn(checked.Root(tx)) })
+}
+
 // Touched notes that a read transaction has read so many bytes. It keeps the memory of a command constant.
-func (f *File) Touched(tx *bolt.Tx, bytes int) {
+func (f *File) Touched(root pagewalk.Bucket, bytes int) { f.touched(root.Commit().Size(), bytes) }
+
+func (f *File) touched(size int64, bytes int) {
 	if (f.config.Visitor || f.config.ReadOnly) && f.allowed.Add(-int64(bytes)) <= 0 {
 		f.allowed.Store(touchedBytes)
-		f.trim(tx)
+		f.trim(size)
 	}
 }
 
 // Release gives back the memory that the pages have taken which were read so far: the file is mapped, and whoever reads all of it would have
-// all of it resident. tx must not have begun to commit, so that the mapping stays where it is.
-func (f *File) Release(tx *bolt.Tx) { release(f.db.Info().Data, uintptr(tx.Size())) }
+// all of it resident. The transaction must not have begun to commit, so that the mapping stays where it is.
+func (f *File) Release(root pagewalk.Bucket) { f.release(root.Commit().Size()) }
+
+func (f *File) release(size int64) { release(f.db.Info().Data, uintptr(size)) }
 
 // KeepSize keeps the file from becoming shorter until release is called: for who reads pages beside a transaction. It must be called before
 // that begins.

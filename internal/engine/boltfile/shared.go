@@ -78,13 +78,13 @@ func (f *File) tryRelock(givesWay bool) error {
 }
 
 // trim is Release, except that a sharer keeps some pages: mapping them again would cost more than its lookups.
-func (f *File) trim(tx *bolt.Tx) {
+func (f *File) trim(size int64) {
 	switch {
 	case f.left.TxID == 0: // never unlocked
-		f.Release(tx)
-	case tx.Size() > keptBytes:
+		f.release(size)
+	case size > keptBytes:
 		if now := residentBytes(); now == 0 || now > f.resident.Load()+keptBytes {
-			f.Release(tx)
+			f.release(size)
 			f.resident.Store(residentBytes())
 		}
 	}

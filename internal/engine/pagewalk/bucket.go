@@ -29,6 +29,9 @@ type Bucket struct {
 // Exists reports whether the bucket is in the file.
 func (b Bucket) Exists() bool { return b.pages != nil }
 
+// Commit returns the header of the commit that an existing bucket belongs to.
+func (b Bucket) Commit() Meta { return b.pages.meta }
+
 // Page returns the number of the root page, or 0 if the bucket is stored within its parent.
 func (b Bucket) Page() uint64 {
 	if b.inline != nil {
@@ -181,4 +184,23 @@ func (c *Cursor) remains(from []byte) (items []Item) {
 	}
 	c.rejected = node{}
 	return items
+}
+
+// ForEach verifies the bucket, and calls fn for every key in order until it fails. A nested bucket has a nil value.
+func (b Bucket) ForEach(fn func(key, value []byte) error) error {
+	if err := b.Verify(); err != nil {
+		return err
+	}
+	for c := b.Cursor(nil); ; {
+		it, err := c.Next()
+		if it.Key == nil {
+			return err
+		}
+		if it.Nested {
+			it.Value = nil
+		}
+		if err := fn(it.Key, it.Value); err != nil {
+			return err
+		}
+	}
 }

@@ -59,6 +59,9 @@ type Meta struct {
 // HasFreelist reports whether the freelist is stored in the file.
 func (m Meta) HasFreelist() bool { return m.Freelist != NoFreelist }
 
+// Size returns the number of bytes up to the last page.
+func (m Meta) Size() int64 { return int64(m.Pages) * m.PageSize }
+
 // ReadMeta returns the valid header of the highest transaction not above limit.
 func ReadMeta(r io.ReaderAt, limit uint64) (Meta, error) {
 	var best Meta

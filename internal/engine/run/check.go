@@ -4,21 +4,18 @@ import (
 	"errors"
 	"fmt"
 
-	bolt "go.etcd.io/bbolt"
-
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
 // Check compares the items of a table with what is said of them, and reports what is wrong. The error says why the table could not
 // be read.
-func (t *Table) Check(tx *bolt.Tx, report func(key []byte, problem error)) error {
-	b, err := t.Pages(tx)
+func (t *Table) Check(root pagewalk.Bucket, report func(key []byte, problem error)) error {
+	b, err := t.Below(root)
 	if err != nil {
 		return err
 	}
-	f := t.readFilter(checked.Root(tx))
+	f := t.readFilter(root)
 	if len(f.words) == 0 {
 		report(nil, fmt.Errorf("the filter of table %d is damaged: the table is looked into every time", t.ID))
 	}

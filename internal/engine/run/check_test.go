@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/run"
 )
 
 // findings returns the keys that Check reports a problem of, "" where it has none.
 func findings(t *testing.T, tx *bolt.Tx, table *run.Table) (keys []string) {
 	t.Helper()
-	require.NoError(t, table.Check(tx, func(key []byte, _ error) { keys = append(keys, string(key)) }))
+	require.NoError(t, table.Check(checked.Root(tx), func(key []byte, _ error) { keys = append(keys, string(key)) }))
 	return keys
 }
 

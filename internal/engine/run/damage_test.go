@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -39,7 +40,7 @@ func TestDamagedKey(t *testing.T) {
 			_, err := file.WriteAt(damaged, int64(at)) // which the map shows at once
 			require.NoError(t, err)
 			require.NoError(t, db.View(func(tx *bolt.Tx) error {
-				_, err := s.Find(tx, []byte(lost))
+				_, err := s.Find(checked.Root(tx), []byte(lost))
 				require.ErrorIs(t, err, storage.ErrCorrupt, "%q", damaged)
 				return nil
 			}))
@@ -65,11 +66,11 @@ func TestDamagedNotes(t *testing.T) {
 		}
 		require.NoError(t, b.Put(key, damaged))
 		defer func() { require.NoError(t, b.Put(key, whole)) }()
-		s, err := run.Load(tx)
+		s, err := run.Load(checked.Root(tx))
 		if err != nil {
 			return nil, err
 		}
-		return s.Find(tx, []byte("k"))
+		return s.Find(checked.Root(tx), []byte("k"))
 	}
 	require.NoError(t, db.Update(func(tx *bolt.Tx) error {
 		for _, cut := range []bool{false, true} {
@@ -79,7 +80,7 @@ func TestDamagedNotes(t *testing.T) {
 				require.NotNil(t, found, "byte %d", at)
 			}
 		}
-		_, err := run.Load(tx)
+		_, err := run.Load(checked.Root(tx))
 		return err
 	}))
 }
@@ -116,7 +117,7 @@ func TestOverlap(t *testing.T) {
 		return s.Save(tx)
 	}))
 	require.NoError(t, db.View(func(tx *bolt.Tx) error {
-		_, err := run.Load(tx)
+		_, err := run.Load(checked.Root(tx))
 		require.ErrorIs(t, err, storage.ErrCorrupt)
 		return nil
 	}))

@@ -11,6 +11,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/sealed"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -23,8 +24,8 @@ func corrupt(format string, args ...any) error {
 }
 
 // Load reads the committed runs of a file.
-func Load(tx *bolt.Tx) (Set, error) {
-	values, err := readCatalog(tx)
+func Load(root pagewalk.Bucket) (Set, error) {
+	values, err := readCatalog(root)
 	if values == nil {
 		return nil, err
 	}
@@ -32,10 +33,10 @@ func Load(tx *bolt.Tx) (Set, error) {
 }
 
 // LoadChecked is Load that also reports whether CheckCopies and Unfinished would find nothing. It reads the catalog once.
-func LoadChecked(tx *bolt.Tx) (runs Set, clean bool, err error) {
-	values, problem := catalog.Read(tx)
+func LoadChecked(root pagewalk.Bucket) (runs Set, clean bool, err error) {
+	values, problem := catalog.Read(root)
 	if problem != nil || values[string(keyRuns)] == nil {
-		runs, err = Load(tx)
+		runs, err = Load(root)
 		return runs, false, err
 	}
 	listed := 0
@@ -89,15 +90,15 @@ func (s Set) encode() []byte {
 
 // createCatalog writes an empty run list before the first table, so that a missing list always means corruption.
 func createCatalog(tx *bolt.Tx) error {
-	if checked.Open(tx, bucketTables) != nil || catalog.Exists(tx) {
+	if checked.Open(tx, bucketTables) != nil || checked.Open(tx, catalog.Copy()) != nil {
 		return nil
 	}
 	return catalog.Reset(tx, map[string][]byte{string(keyRuns): {}})
 }
 
 // Unfinished returns the tables that belong to no run: a crash has kept theirs from being saved.
-func Unfinished(tx *bolt.Tx, s Set) (left []*Table) {
-	values, _ := readCatalog(tx) // without a sound list no table is known to be unused
+func Unfinished(root pagewalk.Bucket, s Set) (left []*Table) {
+	values, _ := readCatalog(root) // without a sound list no table is known to be unused
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if len(key) != 8 {
 			continue
@@ -112,14 +113,14 @@ func Unfinished(tx *bolt.Tx, s Set) (left []*Table) {
 }
 
 // CheckCopies returns what is wrong with either copy of the run list and the descriptors of a format 3 file.
-func CheckCopies(tx *bolt.Tx) error {
-	_, problem := catalog.Read(tx)
+func CheckCopies(root pagewalk.Bucket) error {
+	_, problem := catalog.Read(root)
 	return problem
 }
 
 // Rewrite stores the committed run list and descriptors as two sound copies. It repairs format 3 and converts format 2.
 func Rewrite(tx *bolt.Tx) error {
-	values, err := readCatalog(tx)
+	values, err := readCatalog(checked.Root(tx))
 	if values == nil {
 		return err
 	}
@@ -137,26 +138,31 @@ func Rewrite(tx *bolt.Tx) error {
 }
 
 // readCatalog returns nil for a file that has never had a table.
-func readCatalog(tx *bolt.Tx) (map[string][]byte, error) {
-	values, problem := catalog.Read(tx)
-	switch {
-	case values[string(keyRuns)] != nil:
+func readCatalog(root pagewalk.Bucket) (map[string][]byte, error) {
+	values, problem := catalog.Read(root)
+	if values[string(keyRuns)] != nil {
 		return values, nil
-	case len(values) > 0 || catalog.Exists(tx):
+	}
+	if second, err := root.Bucket(catalog.Copy()); len(values) > 0 || second.Exists() || err != nil {
 		return nil, errors.Join(corrupt("both copies of the list of runs are lost"), problem)
 	}
-	return readFormat2(tx)
+	return readFormat2(root)
 }
 
 // LacksList reports whether a format 2 file has tables but no run list. Only an interrupted first flush explains that.
-func LacksList(tx *bolt.Tx) bool {
-	tables := checked.Open(tx, bucketTables)
-	return tables != nil && tables.Get(keyRuns) == nil && len(Unfinished(tx, nil)) > 0
+func LacksList(root pagewalk.Bucket) bool {
+	tables, _ := root.Bucket(bucketTables) // Load reports corruption
+	list, _ := tables.Get(keyRuns, nil)
+	return list.Key == nil && len(Unfinished(root, nil)) > 0
 }
 
 // readFormat2 converts a catalog that has no copy, whose checksums omit the keys, and whose list names no tables.
-func readFormat2(tx *bolt.Tx) (values map[string][]byte, err error) {
-	if tables := checked.Open(tx, bucketTables); tables != nil {
+func readFormat2(root pagewalk.Bucket) (values map[string][]byte, err error) {
+	tables, err := root.Bucket(bucketTables)
+	if err != nil {
+		return nil, err
+	}
+	if tables.Exists() {
 		values = make(map[string][]byte)
 		var runs Set
 		byRun := make(map[uint64][]*Table)
@@ -183,13 +189,17 @@ func readFormat2(tx *bolt.Tx) (values map[string][]byte, err error) {
 		}
 		values[string(keyRuns)] = runs.encode()
 	}
-	if items := checked.Open(tx, bucketItems); items != nil {
-		c := items.Cursor()
-		for key, _ := c.First(); key != nil; key, _ = c.Next() {
+	items, err := root.Bucket(bucketItems)
+	if err == nil {
+		err = items.ForEach(func(key, _ []byte) error {
 			if values[string(key)] == nil {
-				return nil, corrupt("table %x has no description", key)
+				return corrupt("table %x has no description", key)
 			}
-		}
+			return nil
+		})
+	}
+	if err != nil {
+		return nil, err
 	}
 	return values, nil
 }

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
@@ -53,7 +51,7 @@ func (s *Items) Err() error { return s.err }
 
 // Cursor is a Source of one run's items.
 type Cursor struct {
-	tx     *bolt.Tx
+	root   pagewalk.Bucket
 	tables []*Table // not yet finished
 	from   []byte
 	items  *Items // of the first table, or nil
@@ -61,7 +59,7 @@ type Cursor struct {
 }
 
 // Cursor begins with the first item whose key is not less than from.
-func (r *Run) Cursor(tx *bolt.Tx, from []byte) *Cursor {
+func (r *Run) Cursor(root pagewalk.Bucket, from []byte) *Cursor {
 	if after := []byte(r.After); len(after) > 0 && bytes.Compare(from, after) <= 0 {
 		from = append(after, 0) // the smallest key above it
 	}
@@ -69,7 +67,7 @@ func (r *Run) Cursor(tx *bolt.Tx, from []byte) *Cursor {
 	for len(tables) > 0 && tables[0].Last < string(from) {
 		tables = tables[1:]
 	}
-	return &Cursor{tx: tx, tables: tables, from: from}
+	return &Cursor{root: root, tables: tables, from: from}
 }
 
 // Next implements Source.
@@ -80,10 +78,10 @@ func (c *Cursor) Next() (key, value []byte) {
 	t := c.tables[0]
 	if c.items == nil {
 		var b pagewalk.Bucket
-		if b, c.err = t.Pages(c.tx); c.err != nil {
+		if b, c.err = t.Below(c.root); c.err != nil {
 			return nil, nil
 		}
-		c.items = NewItems(b, c.from, func(it pagewalk.Item) bool { return t.KeyIntact(c.tx, it.Key, it.Value) })
+		c.items = NewItems(b, c.from, func(it pagewalk.Item) bool { return t.KeyIntact(c.root, it.Key, it.Value) })
 	}
 	if key, value = c.items.Next(); key == nil {
 		c.err = t.corrupt(cmp.Or(c.items.Err(), errors.New("it ends before its last key")))

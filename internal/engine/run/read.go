@@ -2,25 +2,16 @@ package run
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 
-	bolt "go.etcd.io/bbolt"
-
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
 // get looks up a key within the table's bounds, so a miss must have a neighbour on both sides.
-func (t *Table) get(tx *bolt.Tx, key []byte) ([]byte, error) {
-	b, err := t.bucket(checked.Root(tx))
-	if errors.Is(err, ErrGone) && tx.Writable() {
-		if fresh := checked.Open(tx, bucketItems).Bucket(idKey(t.ID)); fresh != nil { // written by this transaction
-			return fresh.Get(key), nil
-		}
-	}
+func (t *Table) get(root pagewalk.Bucket, key []byte) ([]byte, error) {
+	b, err := t.bucket(root)
 	if err != nil {
 		return nil, err
 	}
@@ -35,9 +26,6 @@ func (t *Table) corrupt(err error) error {
 	}
 	return fmt.Errorf("%w: table %d: %w", storage.ErrCorrupt, t.ID, err)
 }
-
-// Pages returns the committed bucket of the table's items.
-func (t *Table) Pages(tx *bolt.Tx) (pagewalk.Bucket, error) { return t.Below(checked.Root(tx)) }
 
 // Below returns the bucket of the table's items, given the root of the file.
 func (t *Table) Below(root pagewalk.Bucket) (pagewalk.Bucket, error) {
@@ -60,11 +48,11 @@ func (t *Table) bucket(root pagewalk.Bucket) (pagewalk.Bucket, error) {
 }
 
 // KeyIntact reports whether an item of the table has its original key, even if its value is corrupt.
-func (t *Table) KeyIntact(tx *bolt.Tx, key, value []byte) bool {
+func (t *Table) KeyIntact(root pagewalk.Bucket, key, value []byte) bool {
 	if item.IsWhole(key, value) {
 		return true
 	}
-	if f := t.load(tx); len(key) == 0 || len(f.words) == 0 || !f.has(hash(key)) {
+	if f := t.load(root); len(key) == 0 || len(f.words) == 0 || !f.has(hash(key)) {
 		return false
 	}
 	other := bytes.Clone(key) // the filter passes one wrong key in a hundred
@@ -79,10 +67,10 @@ func (t *Table) KeyIntact(tx *bolt.Tx, key, value []byte) bool {
 }
 
 // load returns the filter, which it reads once.
-func (t *Table) load(tx *bolt.Tx) *filter {
+func (t *Table) load(root pagewalk.Bucket) *filter {
 	f := t.filter.Load()
 	if f == nil {
-		f = t.readFilter(checked.Root(tx))
+		f = t.readFilter(root)
 		t.filter.Store(f)
 	}
 	return f

@@ -14,7 +14,7 @@ import (
 // Linked reports whether the bucket that lists the tables is sound, and has every table of the catalog.
 func Linked(tx *bolt.Tx, root pagewalk.Bucket) bool {
 	list, err := root.Bucket(bucketItems)
-	return err == nil && list.Verify() == nil && !slices.ContainsFunc(Unfinished(tx, nil), func(t *Table) bool {
+	return err == nil && list.Verify() == nil && !slices.ContainsFunc(Unfinished(checked.Root(tx), nil), func(t *Table) bool {
 		_, err := t.bucket(root)
 		return err != nil
 	})
@@ -23,14 +23,14 @@ func Linked(tx *bolt.Tx, root pagewalk.Bucket) bool {
 // Relink rewrites the bucket that lists the tables, without copying them. It looks for unlisted tables among the orphaned pages.
 // A table that it cannot identify becomes empty, which reads as corrupt.
 func Relink(tx *bolt.Tx, pages *pagewalk.Pages, orphans []uint64) error {
-	if _, err := readCatalog(tx); err != nil {
+	if _, err := readCatalog(checked.Root(tx)); err != nil {
 		return err
 	}
 	old, err := pages.Root().Bucket(bucketItems)
 	if err != nil {
 		return err
 	}
-	tables, roots := Unfinished(tx, nil), byFirstKey(pages, append(listedRoots(old), orphans...))
+	tables, roots := Unfinished(checked.Root(tx), nil), byFirstKey(pages, append(listedRoots(old), orphans...))
 	found, owners := make([]pagewalk.Bucket, len(tables)), make(map[uint64]int)
 	for i, t := range tables {
 		if b, err := t.bucket(pages.Root()); err == nil && b.Verify() == nil {

@@ -18,6 +18,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
 // Buckets that belong to this package. Their first use makes them.
@@ -127,14 +128,14 @@ func (s Set) MayHold(key []byte) bool {
 }
 
 // Find returns the newest item under a key, nil if there is none. It may be a removal.
-func (s Set) Find(tx *bolt.Tx, key []byte) ([]byte, error) {
+func (s Set) Find(root pagewalk.Bucket, key []byte) ([]byte, error) {
 	h := hash(key)
 	for _, r := range s {
 		t := r.table(key)
-		if t == nil || !t.load(tx).has(h) {
+		if t == nil || !t.load(root).has(h) {
 			continue
 		}
-		if value, err := t.get(tx, key); value != nil || err != nil {
+		if value, err := t.get(root, key); value != nil || err != nil {
 			return value, err
 		}
 	}

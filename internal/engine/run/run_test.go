@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/testkit/torture"
@@ -86,14 +87,14 @@ func TestModel(t *testing.T) {
 			maps.Copy(model, items)
 		}
 		require.NoError(t, db.View(func(tx *bolt.Tx) error {
-			loaded, err := run.Load(tx)
+			loaded, err := run.Load(checked.Root(tx))
 			require.NoError(t, err)
-			require.Empty(t, run.Unfinished(tx, loaded))
+			require.Empty(t, run.Unfinished(checked.Root(tx), loaded))
 			for _, s := range []run.Set{s, loaded} {
 				let := 0
 				for i := range 20000 {
 					key := fmt.Appendf(nil, "k/%05d", i)
-					got, err := s.Find(tx, key)
+					got, err := s.Find(checked.Root(tx), key)
 					require.NoError(t, err)
 					require.Equal(t, model[string(key)], got)
 					if may := s.MayHold(key); got != nil {
@@ -106,7 +107,7 @@ func TestModel(t *testing.T) {
 				from := []byte(fmt.Sprintf("k/%05d", random.IntN(20000)))
 				sources := make([]run.Source, len(s))
 				for i, r := range s {
-					sources[i] = r.Cursor(tx, from)
+					sources[i] = r.Cursor(checked.Root(tx), from)
 				}
 				m := run.NewMerge(sources...)
 				for _, key := range slices.Sorted(maps.Keys(model)) {
@@ -147,7 +148,7 @@ func TestAfter(t *testing.T) {
 	require.True(t, half.MayHold([]byte("k/00101")))
 	require.NoError(t, db.View(func(tx *bolt.Tx) error {
 		for _, from := range []string{"", "k/00100", "k/00101"} {
-			k, _ := half[0].Cursor(tx, []byte(from)).Next()
+			k, _ := half[0].Cursor(checked.Root(tx), []byte(from)).Next()
 			require.Equal(t, "k/00101", string(k), "from %q", from)
 		}
 		return nil
@@ -160,27 +161,27 @@ func TestAfter(t *testing.T) {
 		return moved.Save(tx)
 	}))
 	require.NoError(t, db.View(func(tx *bolt.Tx) error {
-		loaded, err := run.Load(tx)
+		loaded, err := run.Load(checked.Root(tx))
 		require.NoError(t, err)
 		require.Len(t, loaded[0].Tables, len(r.Tables)-1)
 		require.Equal(t, first.Last, loaded[0].After)
 		for _, s := range []run.Set{moved, loaded} {
 			require.False(t, s.MayHold([]byte(first.Last)))
-			got, err := s.Find(tx, []byte(first.Last))
+			got, err := s.Find(checked.Root(tx), []byte(first.Last))
 			require.NoError(t, err)
 			require.Nil(t, got)
 			for from, want := range map[string]string{"": r.Tables[1].First, first.Last: r.Tables[1].First, r.Tables[1].Last: r.Tables[1].Last} {
-				k, _ := s[0].Cursor(tx, []byte(from)).Next()
+				k, _ := s[0].Cursor(checked.Root(tx), []byte(from)).Next()
 				require.Equal(t, want, string(k), "from %q", from)
 			}
 		}
-		_, err = s.Find(tx, []byte(first.First))
+		_, err = s.Find(checked.Root(tx), []byte(first.First))
 		require.ErrorIs(t, err, run.ErrGone)
-		c := r.Cursor(tx, nil)
+		c := r.Cursor(checked.Root(tx), nil)
 		k, _ := c.Next()
 		require.Nil(t, k)
 		require.ErrorIs(t, c.Err(), run.ErrGone)
-		m := run.NewMerge(moved[0].Cursor(tx, nil), c)
+		m := run.NewMerge(moved[0].Cursor(checked.Root(tx), nil), c)
 		k, _ = m.Next()
 		require.Nil(t, k)
 		require.ErrorIs(t, m.Err(), run.ErrGone)
@@ -196,13 +197,13 @@ func TestUnfinished(t *testing.T) {
 	write(t, db, nil, map[string][]byte{"l": value("l", 2, 1, 1)})
 	require.NoError(t, db.Update(s.Save)) // as if the second had not been
 	require.NoError(t, db.Update(func(tx *bolt.Tx) error {
-		left := run.Unfinished(tx, s)
+		left := run.Unfinished(checked.Root(tx), s)
 		require.Len(t, left, 1)
 		require.Equal(t, "l", left[0].First)
 		return left[0].Drop(tx)
 	}))
 	require.NoError(t, db.View(func(tx *bolt.Tx) error {
-		require.Empty(t, run.Unfinished(tx, s))
+		require.Empty(t, run.Unfinished(checked.Root(tx), s))
 		return nil
 	}))
 }
@@ -231,7 +232,7 @@ func BenchmarkFind(b *testing.B) {
 				if !s.MayHold(key) {
 					continue
 				}
-				if err := db.View(func(tx *bolt.Tx) error { _, err := s.Find(tx, key); return err }); err != nil {
+				if err := db.View(func(tx *bolt.Tx) error { _, err := s.Find(checked.Root(tx), key); return err }); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -1,10 +1,6 @@
 package run
 
-import (
-	bolt "go.etcd.io/bbolt"
-
-	"github.com/idembolt/idem/internal/engine/pagewalk"
-)
+import "github.com/idembolt/idem/internal/engine/pagewalk"
 
 // FilterOf returns the stored form of a filter of the keys.
 func FilterOf(keys []string) []byte {
@@ -16,7 +12,7 @@ func FilterOf(keys []string) []byte {
 }
 
 // StoredFilter returns the stored form of the table's filter.
-func (t *Table) StoredFilter(tx *bolt.Tx) []byte { return t.load(tx).encode() }
+func (t *Table) StoredFilter(root pagewalk.Bucket) []byte { return t.load(root).encode() }
 
 // Matcher decodes a stored filter. An empty or corrupt one matches every key.
 func Matcher(stored []byte) func(key []byte) bool {

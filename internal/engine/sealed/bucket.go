@@ -4,9 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	bolt "go.etcd.io/bbolt"
-
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
@@ -28,8 +25,8 @@ func Try(read func()) (problem error) {
 }
 
 // Walk offers every readable committed entry of a top-level bucket to accept. It returns the last corrupt page or rejected entry.
-func Walk(tx *bolt.Tx, name []byte, accept func(key, stored []byte) bool) error {
-	b, problem := checked.Root(tx).Bucket(name)
+func Walk(root pagewalk.Bucket, name []byte, accept func(key, stored []byte) bool) error {
+	b, problem := root.Bucket(name)
 	stopped := Try(func() {
 		b.Walk(nil, func(it pagewalk.Item) bool {
 			if !accept(it.Key, it.Value) {

@@ -12,6 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
 // Mirror is the name of a bucket whose values are sealed, and repeated in a second bucket that shares no page with it.
@@ -31,18 +32,18 @@ func OpenCopy(key, stored []byte) (value []byte, txid uint64, ok bool) {
 	return value[8:], binary.BigEndian.Uint64(value), true
 }
 
-// Exists reports whether the file has the second bucket.
-func (m Mirror) Exists(tx *bolt.Tx) bool { return checked.Open(tx, m.buckets()[1]) != nil }
+// Copy returns the name of the second bucket.
+func (m Mirror) Copy() []byte { return m.buckets()[1] }
 
-// Get returns the latest sound copy of a value, or nil.
-func (m Mirror) Get(tx *bolt.Tx, key []byte) (value []byte) {
+// Get returns the latest sound copy of a committed value, or nil.
+func (m Mirror) Get(root pagewalk.Bucket, key []byte) (value []byte) {
 	var latest uint64
 	for _, name := range m.buckets() {
 		_ = Try(func() { // Read reports it
-			if b := checked.Open(tx, name); b != nil {
-				if v, txid, ok := OpenCopy(key, b.Get(key)); ok && txid >= latest {
-					value, latest = v, txid
-				}
+			b, _ := root.Bucket(name)
+			it, _ := b.Get(key, nil)
+			if v, txid, ok := OpenCopy(key, it.Value); ok && txid >= latest {
+				value, latest = v, txid
 			}
 		})
 	}
@@ -51,7 +52,7 @@ func (m Mirror) Get(tx *bolt.Tx, key []byte) (value []byte) {
 
 // Read returns the latest sound copy of every committed value. problem is not nil if a copy is corrupt, outdated or missing.
 // The keys in plain are not part of the mirror.
-func (m Mirror) Read(tx *bolt.Tx, plain ...string) (values map[string][]byte, problem error) {
+func (m Mirror) Read(root pagewalk.Bucket, plain ...string) (values map[string][]byte, problem error) {
 	type version struct {
 		key, value []byte
 		txid       uint64
@@ -59,7 +60,7 @@ func (m Mirror) Read(tx *bolt.Tx, plain ...string) (values map[string][]byte, pr
 	var copies [2][]version
 	for i, name := range m.buckets() {
 		copies[i] = make([]version, 0, len(copies[0]))
-		problem = cmp.Or(problem, Walk(tx, name, func(key, stored []byte) bool {
+		problem = cmp.Or(problem, Walk(root, name, func(key, stored []byte) bool {
 			value, txid, ok := OpenCopy(key, stored)
 			if ok {
 				copies[i] = append(copies[i], version{key, value, txid})
