@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 )
 
 // eventCounts collects what happened until a commit that is made anyway takes it along. It never
-// causes a sync of its own, so a crash loses the latest counts. It implements engine.Counter.
+// causes a sync of its own, so a crash loses the latest counts. It implements format.Counter.
 type eventCounts struct {
 	mu        sync.Mutex
 	keys      map[Key]*keyCounts
@@ -71,7 +71,7 @@ func (c *eventCounts) hourOf(now time.Time) hourCounts {
 		if c.hours == nil {
 			c.hours = make(map[int64]hourCounts)
 		}
-		maps.DeleteFunc(c.hours, func(old int64, _ hourCounts) bool { return old <= hour-engine.HoursKept })
+		maps.DeleteFunc(c.hours, func(old int64, _ hourCounts) bool { return old <= hour-format.HoursKept })
 		counts = make(hourCounts)
 		c.hours[hour] = counts
 	}
@@ -85,21 +85,21 @@ func (c *eventCounts) forget(key Key) {
 	delete(c.keys, key)
 }
 
-// Pending implements engine.Counter.
+// Pending implements format.Counter.
 func (c *eventCounts) Pending() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.hours) > 0
 }
 
-// Take implements engine.Counter.
-func (c *eventCounts) Take(all bool) engine.Counts {
+// Take implements format.Counter.
+func (c *eventCounts) Take(all bool) format.Counts {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.hours) == 0 || !all && time.Since(c.lastTaken) < countsInterval {
-		return engine.Counts{}
+		return format.Counts{}
 	}
-	taken := engine.Counts{Keys: make(map[string][]byte, len(c.keys)), Hours: make(map[int64]engine.HourCounts, len(c.hours))}
+	taken := format.Counts{Keys: make(map[string][]byte, len(c.keys)), Hours: make(map[int64]format.HourCounts, len(c.hours))}
 	for key, n := range c.keys {
 		taken.Keys[key.String()] = n.encode()
 		c.taken = append(c.taken, key)
@@ -168,7 +168,7 @@ func (c *eventCounts) moveTo(other *eventCounts) {
 	c.keys, c.hours = nil, nil
 }
 
-// AddKey implements engine.Counter. Counts that are damaged begin anew.
+// AddKey implements format.Counter. Counts that are damaged begin anew.
 func (c *eventCounts) AddKey(sum, delta []byte) []byte {
 	return decodeKeyCounts(sum).plus(decodeKeyCounts(delta)).encode()
 }
@@ -181,7 +181,7 @@ func (n keyCounts) plus(other keyCounts) keyCounts {
 	}
 }
 
-// AddHour implements engine.Counter. Counts that are damaged begin anew.
+// AddHour implements format.Counter. Counts that are damaged begin anew.
 func (c *eventCounts) AddHour(sum, delta []byte) []byte {
 	added, err := decodeHour(delta)
 	if err != nil {

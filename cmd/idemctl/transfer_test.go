@@ -20,7 +20,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
 	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/transfer"
 	"github.com/idembolt/idem/outbox"
@@ -382,7 +382,7 @@ func TestTransferLostRanges(t *testing.T) {
 		to.record(idem.Key{Scope: "b", ID: "own"}, "")
 		from.use(func(ctx context.Context, store *idem.BoltStore) error {
 			until := store.Now().Add(time.Hour)
-			_, err := store.Transfer().Merge(ctx, transfer.Batch{Lost: engine.EncodeLost([]engine.LostRange{
+			_, err := store.Transfer().Merge(ctx, transfer.Batch{Lost: format.Losses.Encode([]format.LostRange{
 				{To: "a/5", Until: until}, {From: "b/1", To: "c/", Until: until}, {Keys: []string{"d/1"}, Until: until},
 			})})
 			return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/housekeeping"
@@ -82,7 +83,7 @@ func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte,
 	}
 	w := &opWrite{op: op, write: write{
 		size: len(op.Key) + len(op.Value), relaxed: op.Relaxed && !db.isShort(), // on a full disk the caller must learn the outcome
-		direct: int64(len(op.Value)) >= min(directBytes, db.config.SegmentBytes/4) || op.If.kind == damaged, // damage is in the file
+		direct: int64(len(op.Value)) >= min(format.DirectBytes, db.config.SegmentBytes/4) || op.If.kind == damaged, // damage is in the file
 	}}
 	w.plan = w.planOp
 	if op.If.kind == damaged {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -18,11 +19,11 @@ type batch struct {
 	db     *DB
 	now    time.Time
 	began  time.Time
-	state  state
+	state  format.State
 	staged map[string]*staged
-	order  []*staged // those that are changed
-	lapsed []staged  // see noteLapse
-	census census    // what it changes
+	order  []*staged     // those that are changed
+	lapsed []staged      // see noteLapse
+	census format.Census // what it changes
 	user   userWrites
 	writes []*write // whose outcome it decides
 	bytes  int64    // that it takes in the log, at most
@@ -44,7 +45,7 @@ type staged struct {
 func (db *DB) newBatch(logged bool) *batch {
 	return &batch{
 		db: db, now: db.clock.Now(), began: time.Now(), state: db.planned,
-		staged: make(map[string]*staged), census: make(census), logged: logged, bytes: batchOverhead,
+		staged: make(map[string]*staged), census: make(format.Census), logged: logged, bytes: batchOverhead,
 	}
 }
 
@@ -106,7 +107,7 @@ func (db *DB) removable(value []byte, now time.Time) bool {
 func (b *batch) set(st *staged, value []byte, expires time.Time, newKey bool) {
 	b.change(st)
 	item.Stamp(st.key, value, st.version, clock.Micros(expires))
-	b.census.enter(value, b.now)
+	b.census.Enter(value, b.now)
 	st.value, st.newKey = value, st.newKey || newKey
 }
 
@@ -118,15 +119,15 @@ func (b *batch) remove(st *staged) {
 
 func (b *batch) change(st *staged) {
 	if st.value != nil {
-		b.leave(st.value)
+		b.census.Leave(b.db.clock, st.value, b.now)
 		b.noteLapse(st)
 	}
 	if !st.changed {
 		st.changed = true
 		b.order = append(b.order, st)
 	}
-	b.state.version++
-	st.version = b.state.version
+	b.state.Version++
+	st.version = b.state.Version
 }
 
 // full refuses new items when a limit is reached.
@@ -138,9 +139,9 @@ func (b *batch) full(added int64) error {
 		}
 	}
 	if limit := b.db.config.MaxItems; limit > 0 {
-		items := b.db.totals().items
+		items := b.db.totals().Items
 		for _, t := range b.census {
-			items += t.items
+			items += t.Items
 		}
 		if items+added > limit {
 			return fmt.Errorf("%w: it holds %d records, the limit is %d", storage.ErrFull, items, limit)
@@ -172,12 +173,12 @@ func (b *batch) keys() [][]byte {
 }
 
 // changes returns the changes as the tree takes them.
-func (b *batch) changes(l *levels) []change {
-	changes := make([]change, len(b.order))
+func (b *batch) changes(l *levels) []format.Change {
+	changes := make([]format.Change, len(b.order))
 	for i, st := range b.order {
-		changes[i] = change{
-			key: st.key, value: st.value, version: st.version, newKey: st.newKey, damaged: st.damaged,
-			hides: st.value == nil && l.hides(st.key),
+		changes[i] = format.Change{
+			Key: st.key, Value: st.value, Version: st.version, NewKey: st.newKey, Damaged: st.damaged,
+			Hides: st.value == nil && l.hides(st.key),
 		}
 	}
 	return changes

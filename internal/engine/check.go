@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -97,23 +98,23 @@ func (k *check) goOn(read int) error {
 
 // tree compares the tree, its index and its totals.
 func (k *check) tree(l *levels) error {
-	_, s, err := readMeta(checked.Root(k.tx))
+	_, s, err := format.ReadMeta(checked.Root(k.tx))
 	if err != nil {
 		k.Report(AreaTotals, nil, err)
 	}
-	items, expiry := k.tx.Bucket(bucketTree), k.tx.Bucket(bucketExpiry)
-	var sum tally
+	items, expiry := k.tx.Bucket(format.BucketTree), k.tx.Bucket(format.BucketExpiry)
+	var sum format.Tally
 	err = items.ForEach(func(key, value []byte) error {
 		if len(value) != item.HeadBytes {
-			sum = sum.plus(tally{1, int64(len(value))})
+			sum = sum.Plus(format.Tally{Items: 1, Bytes: int64(len(value))})
 		}
 		if !item.IsWhole(key, value) {
 			return k.goOn(len(value)) // which items has told
 		}
-		if v := item.Version(value); v > s.version {
-			k.Report(AreaTotals, key, fmt.Errorf("its version %d is above the store's highest, %d", v, s.version))
+		if v := item.Version(value); v > s.Version {
+			k.Report(AreaTotals, key, fmt.Errorf("its version %d is above the store's highest, %d", v, s.Version))
 		}
-		if expiry.Get(due{item.Expires(value), key}.encode()) == nil && !l.inLog(key) { // format 1 flushes the index last
+		if expiry.Get(format.Due{At: item.Expires(value), Key: key}.Encode()) == nil && !l.inLog(key) { // format 1 flushes the index last
 			k.Report(AreaIndex, key, errors.New("it has no entry and would never expire"))
 		}
 		return k.goOn(len(value))
@@ -121,18 +122,18 @@ func (k *check) tree(l *levels) error {
 	if err != nil {
 		return err
 	}
-	if sum != (tally{s.items, s.bytes}) {
-		k.Report(AreaTotals, nil, fmt.Errorf("%d records of %d bytes, but %d of %d are recorded", sum.items, sum.bytes, s.items, s.bytes))
+	if sum != (format.Tally{Items: s.Items, Bytes: s.Bytes}) {
+		k.Report(AreaTotals, nil, fmt.Errorf("%d records of %d bytes, but %d of %d are recorded", sum.Items, sum.Bytes, s.Items, s.Bytes))
 	}
 	return expiry.ForEach(func(entry, _ []byte) error {
 		k.entries++
-		d, err := decodeDue(entry)
+		d, err := format.DecodeDue(entry)
 		if err != nil {
 			k.Report(AreaIndex, nil, err)
 			return k.goOn(len(entry))
 		}
-		if value := items.Get(d.key); value == nil || item.Expires(value) != d.at {
-			k.Report(AreaIndex, d.key, fmt.Errorf("an entry for %s points at nothing", clock.FromMicros(d.at)))
+		if value := items.Get(d.Key); value == nil || item.Expires(value) != d.At {
+			k.Report(AreaIndex, d.Key, fmt.Errorf("an entry for %s points at nothing", clock.FromMicros(d.At)))
 		}
 		return k.goOn(len(entry))
 	})
@@ -165,7 +166,7 @@ func (k *check) items(l *levels, memory []memtable.Item) error {
 			}
 			return m.Err()
 		}
-		if isTombstone(key, value) {
+		if format.IsTombstone(key, value) {
 			continue
 		}
 		if problem := k.Item(key, value); problem != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 )
 
@@ -33,41 +34,41 @@ func TestCheckFinds(t *testing.T) {
 	const key = "k00010"
 	items := func(tx *bolt.Tx, w where) *bolt.Bucket {
 		if w == inTree {
-			return tx.Bucket(bucketTree)
+			return tx.Bucket(format.BucketTree)
 		}
 		table, _ := tx.Bucket([]byte("idem.runs")).Cursor().First()
 		return tx.Bucket([]byte("idem.runs")).Bucket(table)
 	}
 	tests := map[string]struct {
 		where  where
-		damage func(items *bolt.Bucket, t tree) error
+		damage func(items *bolt.Bucket, tx *format.Tx) error
 		want   []finding
 	}{
-		"nothing": {inTree, func(*bolt.Bucket, tree) error { return nil }, nil},
-		"a version that was never given": {inTree, func(items *bolt.Bucket, t tree) error {
+		"nothing": {inTree, func(*bolt.Bucket, *format.Tx) error { return nil }, nil},
+		"a version that was never given": {inTree, func(items *bolt.Bucket, tx *format.Tx) error {
 			value := append([]byte{}, items.Get([]byte(key))...)
-			item.Stamp([]byte(key), value, t.state.version+1, item.Expires(value))
+			item.Stamp([]byte(key), value, tx.State.Version+1, item.Expires(value))
 			return items.Put([]byte(key), value)
 		}, []finding{{AreaTotals, key}}},
-		"an item that would never expire": {inTree, func(items *bolt.Bucket, t tree) error {
-			return t.expiry.Delete(due{item.Expires(items.Get([]byte(key))), []byte(key)}.encode())
+		"an item that would never expire": {inTree, func(items *bolt.Bucket, tx *format.Tx) error {
+			return tx.Tree.Expiry.Delete(format.Due{At: item.Expires(items.Get([]byte(key))), Key: []byte(key)}.Encode())
 		}, []finding{{AreaIndex, key}}},
-		"an entry without an item": {inTree, func(_ *bolt.Bucket, t tree) error {
-			return t.expiry.Put(due{1, []byte("gone")}.encode(), nil)
+		"an entry without an item": {inTree, func(_ *bolt.Bucket, tx *format.Tx) error {
+			return tx.Tree.Expiry.Put(format.Due{At: 1, Key: []byte("gone")}.Encode(), nil)
 		}, []finding{{AreaIndex, "gone"}}},
-		"an entry of another time": {inTree, func(_ *bolt.Bucket, t tree) error {
-			return t.expiry.Put(due{1, []byte(key)}.encode(), nil)
+		"an entry of another time": {inTree, func(_ *bolt.Bucket, tx *format.Tx) error {
+			return tx.Tree.Expiry.Put(format.Due{At: 1, Key: []byte(key)}.Encode(), nil)
 		}, []finding{{AreaIndex, key}}},
-		"an entry without a time": {inTree, func(_ *bolt.Bucket, t tree) error {
-			return t.expiry.Put([]byte("short"), nil)
+		"an entry without a time": {inTree, func(_ *bolt.Bucket, tx *format.Tx) error {
+			return tx.Tree.Expiry.Put([]byte("short"), nil)
 		}, []finding{{AreaIndex, ""}}},
-		"a wrong total": {inTree, func(_ *bolt.Bucket, t tree) error { t.state.bytes++; return nil }, []finding{{AreaTotals, ""}}},
-		"a damaged item": {inTree, func(items *bolt.Bucket, _ tree) error {
+		"a wrong total": {inTree, func(_ *bolt.Bucket, tx *format.Tx) error { tx.State.Bytes++; return nil }, []finding{{AreaTotals, ""}}},
+		"a damaged item": {inTree, func(items *bolt.Bucket, _ *format.Tx) error {
 			value := append([]byte{}, items.Get([]byte(key))...)
 			value[len(value)-1]++
 			return items.Put([]byte(key), value)
 		}, []finding{{AreaItems, key}}},
-		"a damaged item of a run": {inRun, func(items *bolt.Bucket, _ tree) error {
+		"a damaged item of a run": {inRun, func(items *bolt.Bucket, _ *format.Tx) error {
 			value := append([]byte{}, items.Get([]byte(key))...)
 			value[len(value)-1]++
 			return items.Put([]byte(key), value)
@@ -79,7 +80,7 @@ func TestCheckFinds(t *testing.T) {
 			db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 20, Hooks: tt.where.hooks()})
 			require.NoError(t, err)
 			tt.where.fill(t, db, 20, time.Now().Add(time.Hour))
-			require.NoError(t, db.update(true, time.Now(), func(tx *bolt.Tx, tr tree) error { return tt.damage(items(tx, tt.where), tr) }, nil))
+			require.NoError(t, db.update(true, time.Now(), func(tx *format.Tx) error { return tt.damage(items(tx.Raw, tt.where), tx) }, nil))
 			_, found := checkAll(t, db)
 			require.Equal(t, tt.want, found)
 			require.NoError(t, db.Close())
@@ -100,7 +101,7 @@ func TestCheckOfDamagedPages(t *testing.T) {
 	require.Equal(t, 20, c.IndexEntries)
 
 	var page int64
-	require.NoError(t, db.file.View(func(tx *bolt.Tx) error { page = int64(tx.Bucket(bucketTree).Root()); return nil }))
+	require.NoError(t, db.file.View(func(tx *bolt.Tx) error { page = int64(tx.Bucket(format.BucketTree).Root()); return nil }))
 	raw, err := os.OpenFile(path, os.O_RDWR, 0)
 	require.NoError(t, err)
 	_, err = raw.WriteAt([]byte{0xAA}, page*int64(os.Getpagesize()))

@@ -6,23 +6,16 @@ import (
 	"slices"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/groupcommit"
-	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
 const (
-	// directBytes is the size from which an item goes to the file at once: writing it twice would cost
-	// more than the sync it saves.
-	directBytes = 64 << 10
-	// elementBytes is about what bbolt stores in addition to a key and its value.
-	elementBytes = 20
 	// relaxedDelay is how long a relaxed operation may wait for a sync that is made anyway.
 	relaxedDelay = 2 * time.Millisecond
 
@@ -32,7 +25,7 @@ const (
 	// writeOverhead is what an operation takes in the log at most beside its key and value, and
 	// batchOverhead what the batch does.
 	writeOverhead = 64
-	batchOverhead = stateBytes + 1024
+	batchOverhead = format.StateBytes + 1024
 )
 
 type group = []*groupcommit.Op[*write]
@@ -157,7 +150,7 @@ func (db *DB) commit(b *batch) {
 		b.fail(err)
 		return
 	}
-	b.state.time = db.timeState(b.now)
+	b.state.Time = db.timeState(b.now)
 	if !b.logged {
 		db.commitToFile(b)
 		return
@@ -177,7 +170,7 @@ func (db *DB) commit(b *batch) {
 func (db *DB) timeState(now time.Time) clock.State {
 	s := db.clock.State(now)
 	if db.config.Visitor {
-		last := db.stored.Load().time
+		last := db.stored.Load().Time
 		s.ServedUntil, s.Downtimes = last.ServedUntil, last.Downtimes
 	}
 	return s
@@ -189,12 +182,12 @@ func (db *DB) appendToLog(b *batch) error {
 		return err
 	}
 	counts := db.takeCounts(false)
-	record := wal.Batch{State: encodeBatchState(db.stored.Load().version, b.state, b.census, counts), Entries: make([]wal.Entry, len(b.order))}
+	record := wal.Batch{State: format.EncodeBatchState(db.stored.Load().Version, b.state, b.census, counts), Entries: make([]wal.Entry, len(b.order))}
 	for i, st := range b.order {
 		record.Entries[i] = wal.Entry{Key: st.key, Version: st.version, Value: st.value, Mark: st.newKey}
 	}
 	if record.Size() >= db.log.Room() { // counts are best effort: these are lost in a crash
-		record.State = encodeBatchState(db.stored.Load().version, b.state, b.census, Counts{})
+		record.State = format.EncodeBatchState(db.stored.Load().Version, b.state, b.census, format.Counts{})
 	}
 	db.levels.Load().active.counts.add(counts, db.config.Counter)
 	return db.log.Append(record)
@@ -210,7 +203,7 @@ func (db *DB) publish(b *batch) {
 			}
 			active.Put(st.key, memtable.Entry{Version: st.version, Value: st.value, NewKey: st.newKey})
 		}
-		active.census.addAll(b.census)
+		active.census.AddAll(b.census)
 		active.last.Store(&b.state)
 	})
 }
@@ -221,7 +214,7 @@ func (db *DB) commitToFile(b *batch) {
 	err := db.commitTree(b)
 	nothing := errors.Is(err, boltfile.ErrNoSpace) || errors.Is(err, errRefused) || isLocal(err)
 	if nothing {
-		db.planned.version = b.state.version // a relaxed caller may have been told one that is not to be given again
+		db.planned.Version = b.state.Version // a relaxed caller may have been told one that is not to be given again
 	}
 	if nothing && len(b.writes) > 1 {
 		for _, w := range b.writes {
@@ -258,13 +251,13 @@ func (db *DB) commitTree(b *batch) error {
 		return nil
 	}
 	if len(b.order)+len(b.user.list) == 0 && db.keepsFormat.Load() {
-		err := db.updateClock(func(s *state) { s.follow(b.state) })
+		err := db.updateClock(func(s *format.State) { s.Follow(b.state) })
 		if err == nil {
 			db.planned = b.state
 		}
 		return db.readError(err)
 	}
-	var counts Counts
+	var counts format.Counts
 	if db.log == nil { // else they may be about items that the file does not have yet
 		counts = db.takeCounts(false)
 	}
@@ -272,25 +265,25 @@ func (db *DB) commitTree(b *batch) error {
 	var l *levels // which only a commit can change, but for the segments
 	var err error
 	db.observe(b.keys(), b.user.buckets(), func() {
-		err = db.update(false, b.now, func(tx *bolt.Tx, t tree) error {
+		err = db.update(false, b.now, func(tx *format.Tx) error {
 			l = db.levels.Load()
 			changes := b.changes(l)
-			if err := b.reserve(tx, t, changes); err != nil {
+			if err := b.reserve(tx, changes); err != nil {
 				return err
 			}
 			for _, c := range changes {
-				if err := t.apply(&c); err != nil {
+				if err := tx.Tree.Apply(&c); err != nil {
 					return err
 				}
 			}
-			if err := b.user.apply(tx); err != nil {
+			if err := b.user.apply(tx.Raw); err != nil {
 				return err
 			}
-			t.state.follow(b.state)
-			if err := b.census.apply(tx, db.clock); err != nil {
+			tx.State.Follow(b.state)
+			if err := b.census.Apply(tx.Raw, db.clock); err != nil {
 				return err
 			}
-			return db.applyCounts(tx, t, counts)
+			return db.applyCounts(tx, counts)
 		}, func() { db.stepAside(b, l) })
 	})
 	switch {
@@ -306,7 +299,7 @@ func (db *DB) commitTree(b *batch) error {
 
 // stepAside takes what the file has newer now out of the way of readers.
 func (db *DB) stepAside(b *batch, l *levels) {
-	db.census.addAll(b.census)
+	db.census.AddAll(b.census)
 	for _, st := range b.order {
 		if _, ok := l.inMemory(st.key); ok {
 			l.active.Put(st.key, memtable.Entry{Version: st.version, InFile: true})
@@ -325,28 +318,23 @@ func (b *batch) grows() bool {
 }
 
 // reserve allocates space for what the batch adds to the file. New keys leave the whole reserve, so that running attempts can finish.
-func (b *batch) reserve(tx *bolt.Tx, t tree, changes []change) error {
+func (b *batch) reserve(tx *format.Tx, changes []format.Change) error {
 	size := b.user.size()
 	for _, c := range changes {
-		if c.value != nil || c.hides {
-			size += treeBytes(c.key, c.value)
+		if c.Value != nil || c.Hides {
+			size += format.TreeBytes(c.Key, c.Value)
 		}
 	}
-	if err := b.db.file.Reserve(tx, size); err == nil || b.grows() {
+	if err := b.db.file.Reserve(tx.Raw, size); err == nil || b.grows() {
 		return err
 	}
 	for _, c := range changes {
-		if old := t.items.Get(c.key); old != nil {
-			size -= treeBytes(c.key, old)
+		if old := tx.Tree.Items.Get(c.Key); old != nil {
+			size -= format.TreeBytes(c.Key, old)
 		}
 	}
 	if size <= 0 {
 		return nil
 	}
-	return b.db.file.Allocate(tx, size, boltfile.LeaveHalf)
-}
-
-// treeBytes returns what an item or a tombstone takes in the tree and its index.
-func treeBytes(key, value []byte) int64 {
-	return int64(2*(len(key)+elementBytes) + max(len(value), item.HeadBytes))
+	return b.db.file.Allocate(tx.Raw, size, boltfile.LeaveHalf)
 }

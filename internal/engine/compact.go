@@ -7,11 +7,9 @@ import (
 	"sync"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -195,19 +193,19 @@ func newCompaction(inputs run.Set) (c compaction) {
 func (db *DB) compact(c compaction) (more bool, err error) {
 	var next run.Set
 	var dropped int64
-	err = db.update(true, db.clock.Now(), func(tx *bolt.Tx, t tree) error {
+	err = db.update(true, db.clock.Now(), func(tx *format.Tx) error {
 		l := db.levels.Load()
 		if len(c) > 1 { // one alone is merged for the space that it gives back
-			if err := db.file.Reserve(tx, min(1<<20, c.left(l.runs))); err != nil {
+			if err := db.file.Reserve(tx.Raw, min(1<<20, c.left(l.runs))); err != nil {
 				return err
 			}
 		}
-		s := &compactStep{db: db, tx: tx, tree: t, levels: l}
+		s := &compactStep{db: db, tx: tx, levels: l}
 		if err := s.merge(c); err != nil {
 			return err
 		}
 		next, dropped, more = s.next, s.dropped, !s.finished
-		return next.Save(tx)
+		return next.Save(tx.Raw)
 	}, func() {
 		db.setLevels(func(l *levels) { l.runs = next })
 		db.dropped.Add(dropped)
@@ -218,8 +216,7 @@ func (db *DB) compact(c compaction) (more bool, err error) {
 // compactStep is one transaction of a compaction.
 type compactStep struct {
 	db     *DB
-	tx     *bolt.Tx
-	tree   tree
+	tx     *format.Tx
 	levels *levels
 
 	run      run.Run // that is made
@@ -239,7 +236,7 @@ func (s *compactStep) merge(c compaction) (err error) {
 	newer, inputs, older := runs[:first], runs[first:end], runs[end:]
 	if first > 0 && runs[first-1].EndsBefore(inputs) {
 		s.run, newer = *runs[first-1], runs[:first-1] // which an earlier step has made
-	} else if s.run.ID, err = run.NewID(s.tx); err != nil {
+	} else if s.run.ID, err = run.NewID(s.tx.Raw); err != nil {
 		return err
 	}
 	last, err := s.write(inputs, newer, older)
@@ -269,10 +266,10 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 	sources := make([]run.Source, len(inputs))
 	for i, r := range inputs {
 		s.unmap()
-		sources[i] = r.Cursor(checked.Root(s.tx), nil)
+		sources[i] = r.Cursor(s.tx.Root, nil)
 	}
-	m, now := run.NewMerge(sources...), s.tree.now
-	out := &tableWriter{tx: s.tx, run: &s.run}
+	m, now := run.NewMerge(sources...), s.tx.Now
+	out := &tableWriter{tx: s.tx.Raw, run: &s.run}
 	limit, short := stepItems, len(inputs) == 1 && len(inputs[0].Tables) > 0 && s.db.isShort()
 	if short {
 		limit = inputs[0].Tables[0].Items // the smallest step that releases a table
@@ -290,15 +287,15 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 			return nil, fmt.Errorf("%w: the item of %q", storage.ErrCorrupt, key)
 		}
 		last = append(last[:0], key...)
-		if s.db.inTree.mayHave(key) && s.tree.get(key) != nil {
+		if s.db.inTree.MayHave(key) && s.tx.Tree.Get(key) != nil {
 			continue // what the tree has is newer
 		}
-		if short && s.levels.supersedes(checked.Root(s.tx), newer, key) {
+		if short && s.levels.supersedes(s.tx.Root, newer, key) {
 			continue // there is no space to merge it with its successor
 		}
 		removal := item.IsRemoval(value)
 		over := removal || s.db.removable(value, now)
-		if over && !inRuns(checked.Root(s.tx), older, key) {
+		if over && !inRuns(s.tx.Root, older, key) {
 			if err := s.drop(key, value, newer, removal); err != nil {
 				return nil, err
 			}
@@ -320,7 +317,7 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 // unmap bounds the memory of a command: a step reads pages all over the file, and the kernel maps their neighbours too.
 func (s *compactStep) unmap() {
 	if s.db.config.Visitor {
-		s.db.file.Release(checked.Root(s.tx))
+		s.db.file.Release(s.tx.Root)
 	}
 }
 
@@ -329,16 +326,16 @@ func (s *compactStep) drop(key, value []byte, newer run.Set, removal bool) error
 	if _, ok := s.levels.inMemory(key); ok {
 		return nil
 	}
-	if value, err := newer.Find(checked.Root(s.tx), key); value != nil || err != nil {
+	if value, err := newer.Find(s.tx.Root, key); value != nil || err != nil {
 		return err
 	}
 	if !removal {
 		s.dropped++
-		if err := s.db.lapse(s.tx, s.tree, key, value); err != nil {
+		if err := s.db.lapse(s.tx, key, value); err != nil {
 			return err
 		}
 	}
-	return s.tree.counts.Delete(key)
+	return s.tx.Tree.Counts.Delete(key)
 }
 
 // cut returns a run without what has been merged, and drops its tables. An earlier compaction, of other inputs, may have come further
@@ -348,7 +345,7 @@ func (s *compactStep) cut(r *run.Run, last []byte) (*run.Run, error) {
 	for _, t := range r.Tables {
 		if !s.finished && t.Last > string(last) {
 			left.Tables = append(left.Tables, t)
-		} else if err := t.Drop(s.tx); err != nil {
+		} else if err := t.Drop(s.tx.Raw); err != nil {
 			return nil, err
 		}
 	}

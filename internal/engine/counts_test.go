@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -25,7 +26,7 @@ func TestCountsOfRenewedItem(t *testing.T) {
 				require.NoError(t, err)
 				inLog.fill(t, db, 2, time.Now().Add(time.Minute))
 				hour := time.Now().Add(time.Hour)
-				c.take = Counts{Keys: map[string][]byte{"k00000": []byte("1"), "k00001": []byte("2")}}
+				c.take = format.Counts{Keys: map[string][]byte{"k00000": []byte("1"), "k00001": []byte("2")}}
 				_, _, err = db.Apply(t.Context(), Op{Key: []byte("other"), Value: testValue(100, 7), Expires: hour, If: Absent()})
 				require.NoError(t, err)
 				require.NoError(t, db.Flush(t.Context()))
@@ -49,8 +50,8 @@ func TestCountsOfRenewedItem(t *testing.T) {
 				require.NoError(t, err)
 				counted := map[string]string{}
 				require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
-					return tx.Bucket(bucketCounts).ForEach(func(key, sum []byte) error {
-						counted[string(key)] = string(storedNotes.open(key, sum))
+					return tx.Bucket(format.BucketCounts).ForEach(func(key, sum []byte) error {
+						counted[string(key)] = string(format.StoredNotes.Open(key, sum))
 						return nil
 					})
 				}))
@@ -67,14 +68,14 @@ func TestHoursAreDropped(t *testing.T) {
 	c := &counter{}
 	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 20, Counter: c, Hooks: inTree.hooks()})
 	require.NoError(t, err)
-	for i, hour := range []int64{1000, 1001, 1001 + HoursKept} {
-		c.take = Counts{Hours: map[int64]HourCounts{hour: HourCounts("1")}}
+	for i, hour := range []int64{1000, 1001, 1001 + format.HoursKept} {
+		c.take = format.Counts{Hours: map[int64]format.HourCounts{hour: format.HourCounts("1")}}
 		_, _, err = db.Apply(t.Context(), Op{Key: []byte{byte(i)}, Value: testValue(30, 7), Expires: time.Now().Add(time.Hour), If: Absent()})
 		require.NoError(t, err)
 	}
 	var hours []int64
 	require.NoError(t, db.HourCounts(t.Context(), func(hour int64, _ []byte) error { hours = append(hours, hour); return nil }))
-	require.Equal(t, []int64{1001, 1001 + HoursKept}, hours)
+	require.Equal(t, []int64{1001, 1001 + format.HoursKept}, hours)
 	require.NoError(t, db.Close())
 }
 
@@ -121,7 +122,7 @@ func TestCountsInTree(t *testing.T) {
 	require.NoError(t, err)
 	for key, want := range map[string]string{"k00000": "1", "none": "", "other": ""} {
 		require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
-			require.Equal(t, want, string(storedNotes.open([]byte(key), tx.Bucket(bucketCounts).Get([]byte(key)))), key)
+			require.Equal(t, want, string(format.StoredNotes.Open([]byte(key), tx.Bucket(format.BucketCounts).Get([]byte(key)))), key)
 			return nil
 		}))
 	}

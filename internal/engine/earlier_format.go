@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 
-	bolt "go.etcd.io/bbolt"
-
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/housekeeping"
 )
 
@@ -15,17 +14,14 @@ import (
 // errFlushPostponed is the outcome of a flush that waits for the conversion.
 var errFlushPostponed = errors.New("the journal is flushed when the file is converted")
 
-// IsEarlierFormat reports whether a write converts a file with this Info.Format.
-func IsEarlierFormat(format int) bool { return format >= firstFormat && format < fileFormat }
-
 // postpones reports whether the writes of ctx must wait for the conversion.
 func (db *DB) postpones(ctx context.Context) bool {
 	return db.keepsFormat.Load() && housekeeping.Marked(ctx)
 }
 
 // updateClock is update for a change of the state alone. Every format can store that, so it converts nothing.
-func (db *DB) updateClock(change func(*state)) error {
-	fn := func(_ *bolt.Tx, t tree) error { change(t.state); return nil }
+func (db *DB) updateClock(change func(*format.State)) error {
+	fn := func(tx *format.Tx) error { change(tx.State); return nil }
 	if db.keepsFormat.Load() {
 		return db.updateOnce(commitInFormat, db.clock.Now(), fn, nil)
 	}
@@ -41,7 +37,7 @@ func (db *DB) commitTime() error {
 }
 
 // saveInFormat is the last write to a file that keeps its format. Counts that do not fit into the memo are dropped.
-func (db *DB) saveInFormat(counts Counts) error {
+func (db *DB) saveInFormat(counts format.Counts) error {
 	all := db.withMemo(counts) // a commit erases the memo
 	if !db.config.Visitor || !db.clockIsSaved() {
 		if err := db.commitTime(); err != nil {
@@ -49,7 +45,7 @@ func (db *DB) saveInFormat(counts Counts) error {
 		}
 	}
 	if !db.setMemo(all) {
-		db.setMemo(Counts{Hours: all.Hours})
+		db.setMemo(format.Counts{Hours: all.Hours})
 	}
 	return nil
 }

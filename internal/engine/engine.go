@@ -25,6 +25,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/groupcommit"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -76,7 +77,7 @@ type Config struct {
 	Unresolved func(key, value []byte) bool
 	Lapsed     func(key, value []byte)
 	// Counter has counts that commits take along. Nil means none.
-	Counter Counter
+	Counter format.Counter
 	// Hooks are for tests.
 	Hooks Hooks
 }
@@ -104,22 +105,22 @@ type Hooks struct {
 type DB struct {
 	path   string
 	config Config
-	about  identity
+	about  format.Identity
 	file   *boltfile.File
 	clock  *clock.Clock
 	levels atomic.Pointer[levels]
 	txs    transactions
 	queue  groupcommit.Queue[*write]
 
-	stored   atomic.Pointer[state] // of the file, as its last commit has left it
-	census   sharedCensus          // of the file
-	inTree   treeKeys
+	stored   atomic.Pointer[format.State] // of the file, as its last commit has left it
+	census   format.SharedCensus          // of the file
+	inTree   format.TreeKeys
 	noCounts atomic.Uint64 // id of a transaction that has seen no counts of keys in the file
 	wrote    atomic.Bool   // there was a commit since the opening
 	notesMu  sync.Mutex
 	notes    map[string][]byte // of the meta bucket, for the next commit to write; nil removes one
 
-	memo    atomic.Pointer[Counts] // see memoCounts
+	memo    atomic.Pointer[format.Counts] // see memoCounts
 	sharing sharing
 
 	savedMachine atomic.Pointer[clock.Machine] // as of the opening or the last commit of the file
@@ -140,8 +141,8 @@ type DB struct {
 	foundMachine clock.Machine // as the file had it at opening
 
 	// Of whoever leads the queue.
-	planned   state  // of the last batch that was planned
-	deferred  *batch // planned, and put off
+	planned   format.State // of the last batch that was planned
+	deferred  *batch       // planned, and put off
 	timer     *time.Timer
 	log       *wal.Log // nil until it is begun
 	logAfter  int      // commits that are still made without it
@@ -175,7 +176,7 @@ func (e *PoisonedError) Unwrap() error { return e.Cause }
 func (db *DB) Clock() *clock.Clock { return db.clock }
 
 // Secret returns random bytes that were made with the file.
-func (db *DB) Secret() []byte { return db.about.secret }
+func (db *DB) Secret() []byte { return db.about.Secret }
 
 // Ready returns the error that every call would return now, or nil.
 func (db *DB) Ready() error {
@@ -260,8 +261,8 @@ func (db *DB) Info(ctx context.Context) (Info, error) {
 	}
 	total, runs := db.totals(), db.levels.Load().runs
 	info := Info{
-		ID: hex.EncodeToString(db.about.id[:]), Created: db.about.created, Stat: stat, Wide: db.file.IsWide(),
-		Used: db.used(), Items: total.items, Bytes: total.bytes, Runs: len(runs), Tolerated: cmp.Or(db.tolerated, db.file.CorruptAtOpening()),
+		ID: hex.EncodeToString(db.about.ID[:]), Created: db.about.Created, Stat: stat, Wide: db.file.IsWide(),
+		Used: db.used(), Items: total.Items, Bytes: total.Bytes, Runs: len(runs), Tolerated: cmp.Or(db.tolerated, db.file.CorruptAtOpening()),
 		Ahead: -max(db.clock.Observe().Round(time.Second), -math.MaxInt64),
 	}
 	for _, r := range runs {
@@ -269,21 +270,21 @@ func (db *DB) Info(ctx context.Context) (Info, error) {
 	}
 	for _, s := range db.levels.Load().segments() { // before the file: a flush moves versions from here to there
 		if last := s.last.Load(); last != nil {
-			info.Version = max(info.Version, last.version)
+			info.Version = max(info.Version, last.Version)
 		}
 	}
-	newer, noted := db.noted(metaNoLog)
+	newer, noted := db.noted(format.MetaNoLog)
 	err = db.file.Read(func(root pagewalk.Bucket) error {
-		meta, err := loadMeta(root)
+		meta, err := format.LoadMeta(root)
 		if err != nil {
 			return err
 		}
-		s, err := decodeState(meta.get(metaState))
+		s, err := format.DecodeState(meta.Get(format.MetaState))
 		if err == nil {
-			info.Format, info.Version, info.Flushed = meta.format(), max(info.Version, s.version), s.flushed
-			info.NoLog = string(meta.get(metaNoLog))
-			if from, ok := decodeOrigin(meta.get(metaOrigin)); ok {
-				info.SnapshotOf, info.SnapshotAt = hex.EncodeToString(from.id[:]), db.foundMachine.Wall(from.at)
+			info.Format, info.Version, info.Flushed = meta.Format(), max(info.Version, s.Version), s.Flushed
+			info.NoLog = string(meta.Get(format.MetaNoLog))
+			if from, ok := format.DecodeOrigin(meta.Get(format.MetaOrigin)); ok {
+				info.SnapshotOf, info.SnapshotAt = hex.EncodeToString(from.ID[:]), db.foundMachine.Wall(from.At)
 			}
 		}
 		return err
@@ -295,17 +296,17 @@ func (db *DB) Info(ctx context.Context) (Info, error) {
 }
 
 // totals returns what there is of items. Some that have expired may still count, see census.
-func (db *DB) totals() tally {
-	sum := db.census.alive(db.clock)
+func (db *DB) totals() format.Tally {
+	sum := db.census.Alive(db.clock)
 	for _, s := range db.levels.Load().segments() {
-		sum = sum.plus(s.census.alive(db.clock))
+		sum = sum.Plus(s.census.Alive(db.clock))
 	}
-	return tally{max(0, sum.items), max(0, sum.bytes)}
+	return format.Tally{Items: max(0, sum.Items), Bytes: max(0, sum.Bytes)}
 }
 
 // used returns how many bytes of the file are in use, as if the log were flushed and the runs merged.
 func (db *DB) used() int64 {
-	used := db.file.Used() - db.unfinished.Load() + db.totals().bytes - db.stored.Load().bytes
+	used := db.file.Used() - db.unfinished.Load() + db.totals().Bytes - db.stored.Load().Bytes
 	for _, r := range db.levels.Load().runs {
 		used -= r.Bytes()
 	}
@@ -387,39 +388,37 @@ const (
 
 // updateOnce makes one transaction of the file, which brings its state up to date. done is as for boltfile.File.Update, and may
 // be nil.
-func (db *DB) updateOnce(kind commitKind, now time.Time, fn func(tx *bolt.Tx, t tree) error, done func()) error {
+func (db *DB) updateOnce(kind commitKind, now time.Time, fn func(*format.Tx) error, done func()) error {
 	if err := db.Pending(nil)(); err != nil { // the commit may depend on any batch
 		return err
 	}
-	var next state // escapes to readers
+	var next format.State // escapes to readers
 	var machine *clock.Machine
 	var rewrites uint32
 	notes := db.takeNotes()
 	err := db.file.Update(kind == commitBulk, func(tx *bolt.Tx) error {
 		next = *db.stored.Load()
-		if next.version < db.resumed {
+		if next.Version < db.resumed {
 			db.writeFence()
-			next.version = db.resumed
+			next.Version = db.resumed
 		}
 		if kind != commitInFormat {
 			rewrites = db.rewrites.Load()
 		}
-		meta, err := loadMeta(checked.Root(tx))
+		meta, err := format.LoadMeta(checked.Root(tx))
 		if err != nil {
 			return err
 		}
-		if err := db.rewrite(tx, meta, rewrites); err != nil {
+		if err := format.Rewrite(tx, meta, rewrites, &db.census, db.clock); err != nil {
 			return err
 		}
 		machine = db.putMachine(meta)
-		t := db.treeOf(tx, &next, now)
-		t.meta = meta
-		if err := fn(tx, t); err != nil {
+		if err := fn(format.NewTx(tx, &next, meta, db.levels.Load().runs, &db.inTree, now)); err != nil {
 			return err
 		}
-		meta.set(metaState, next.encode())
+		meta.Set(format.MetaState, next.Encode())
 		maps.Copy(meta, notes)
-		return meta.put(tx)
+		return meta.Put(tx)
 	}, func() {
 		db.rewrites.And(^rewrites)
 		if kind != commitInFormat {
@@ -436,13 +435,6 @@ func (db *DB) updateOnce(kind commitKind, now time.Time, fn func(tx *bolt.Tx, t 
 	})
 	db.keepNotes(notes)
 	return err
-}
-
-func putOrDelete(b *checked.Bucket, key, value []byte) error {
-	if value == nil {
-		return b.Delete(key)
-	}
-	return b.Put(key, value)
 }
 
 // note has the next commit write an entry of the meta bucket, or remove it if value is nil.

@@ -10,6 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/format"
 )
 
 // TestNotesOutliveFailedCommit: what a commit was to take along is the next one's, unless there is something newer by then.
@@ -18,7 +19,7 @@ func TestNotesOutliveFailedCommit(t *testing.T) {
 	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16})
 	require.NoError(t, err)
 	commit := func(outcome error) error {
-		return db.update(false, db.clock.Now(), func(*bolt.Tx, tree) error {
+		return db.update(false, db.clock.Now(), func(*format.Tx) error {
 			if outcome != nil {
 				db.note([]byte("b"), []byte("newer"))
 			}
@@ -34,7 +35,7 @@ func TestNotesOutliveFailedCommit(t *testing.T) {
 		_, will := db.noted([]byte(name))
 		require.False(t, will, "it is written")
 		require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
-			m, err := loadMeta(checked.Root(tx))
+			m, err := format.LoadMeta(checked.Root(tx))
 			require.Equal(t, want, string(m[name]))
 			return err
 		}))

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
@@ -43,7 +44,7 @@ func TestShrinkErases(t *testing.T) {
 			bodies[key] = fmt.Sprintf("BODY-%06d", serial)
 			if size := 200; life > 0 {
 				if random.IntN(40) == 0 {
-					size = directBytes
+					size = format.DirectBytes
 				}
 				op.Value = append(testValue(size, 7), bodies[key]...)
 			}

@@ -9,11 +9,9 @@ import (
 	"slices"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -135,7 +133,7 @@ func inRuns(root pagewalk.Bucket, runs run.Set, key []byte) bool {
 }
 
 // Version returns the highest version that the file itself has.
-func (db *DB) Version() uint64 { return db.stored.Load().version }
+func (db *DB) Version() uint64 { return db.stored.Load().Version }
 
 // full gives a commit that has found no space its meaning for callers.
 func full(err error) error {
@@ -190,9 +188,9 @@ func (db *DB) dueItems(limit int) (fromTree, fromLog [][]byte, err error) {
 		logged := len(entries)
 		err := db.file.Read(func(root pagewalk.Bucket) error {
 			entries = entries[:logged]
-			items := readTree(root, db.levels.Load().runs)
-			for after := (*due)(nil); ; {
-				page, err := dueWithin(root, interval, after, scanPage)
+			items := format.ReadTree(root, db.levels.Load().runs)
+			for after := (*format.Due)(nil); ; {
+				page, err := format.DueWithin(root, interval, after, scanPage)
 				if err != nil {
 					return err
 				}
@@ -200,14 +198,14 @@ func (db *DB) dueItems(limit int) (fromTree, fromLog [][]byte, err error) {
 					if len(entries) == logged+limit {
 						return nil // to look at more would take memory: they may be large
 					}
-					value, err := items.get(d.key)
+					value, err := items.Get(d.Key)
 					switch {
 					case err != nil:
 						bad = err
-					case l.inLog(d.key) || value == nil || item.Expires(value) != d.at && item.IsWhole(d.key, value):
+					case l.inLog(d.Key) || value == nil || item.Expires(value) != d.At && item.IsWhole(d.Key, value):
 						// the flush takes it, or the entry is out of date
-					case !item.IsWhole(d.key, value):
-						bad = fmt.Errorf("%w: what is stored under %q", storage.ErrCorrupt, d.key)
+					case !item.IsWhole(d.Key, value):
+						bad = fmt.Errorf("%w: what is stored under %q", storage.ErrCorrupt, d.Key)
 					case item.IsRemoval(value) || db.expired(value, now):
 						entries = append(entries, d)
 					}
@@ -221,15 +219,15 @@ func (db *DB) dueItems(limit int) (fromTree, fromLog [][]byte, err error) {
 		if err != nil {
 			return nil, nil, db.readError(err)
 		}
-		slices.SortStableFunc(entries, func(a, b due) int { return cmp.Compare(a.at, b.at) })
+		slices.SortStableFunc(entries, func(a, b format.Due) int { return cmp.Compare(a.At, b.At) })
 		for _, d := range entries {
 			if len(fromTree)+len(fromLog) == limit {
 				return fromTree, fromLog, nil
 			}
-			if l.inLog(d.key) {
-				fromLog = append(fromLog, d.key)
+			if l.inLog(d.Key) {
+				fromLog = append(fromLog, d.Key)
 			} else {
-				fromTree = append(fromTree, d.key)
+				fromTree = append(fromTree, d.Key)
 			}
 		}
 	}
@@ -241,19 +239,19 @@ func (db *DB) dueItems(limit int) (fromTree, fromLog [][]byte, err error) {
 
 // dueInLog returns what has run out within the interval of what the log has, without what is being flushed: that removes it, too, and
 // it would count twice.
-func (db *DB) dueInLog(l *levels, interval clock.Span) []due {
+func (db *DB) dueInLog(l *levels, interval clock.Span) []format.Due {
 	if db.isShort() {
 		return nil // tombstones would take space; freeSpace flushes instead
 	}
 	from, to, now := clock.Micros(interval.From), clock.Micros(interval.To), db.clock.Now()
-	var entries []due
+	var entries []format.Due
 	items, _ := l.active.Page(nil, nil, math.MaxInt)
 	for _, it := range items {
-		if it.Value == nil || it.InFile || l.lost.covers(it.Key) {
+		if it.Value == nil || it.InFile || l.lost.Covers(it.Key) {
 			continue
 		}
 		if at := item.Expires(it.Value); at > from && at <= to && db.expired(it.Value, now) {
-			entries = append(entries, due{at, []byte(it.Key)})
+			entries = append(entries, format.Due{At: at, Key: []byte(it.Key)})
 		}
 	}
 	return entries
@@ -266,34 +264,34 @@ func (db *DB) removeFromTree(keys [][]byte) (removed int, err error) {
 	if len(keys) == 0 {
 		return 0, nil
 	}
-	var gone census
+	var gone format.Census
 	db.observe(keys, nil, func() {
-		err = db.update(true, db.clock.Now(), func(tx *bolt.Tx, t tree) error {
-			removed, gone = 0, make(census)
+		err = db.update(true, db.clock.Now(), func(tx *format.Tx) error {
+			removed, gone = 0, make(format.Census)
 			l, touched := db.levels.Load(), false
 			for _, key := range keys {
-				value := t.items.Get(key)
-				if l.inLog(key) || !item.IsWhole(key, value) || !item.IsRemoval(value) && !db.expired(value, t.now) {
+				value := tx.Tree.Items.Get(key)
+				if l.inLog(key) || !item.IsWhole(key, value) || !item.IsRemoval(value) && !db.expired(value, tx.Now) {
 					continue // it has changed since it was looked up
 				}
 				touched = true
 				if !item.IsRemoval(value) {
 					removed++
-					db.leave(gone, value, t.now)
-					if err := db.lapse(tx, t, key, value); err != nil {
+					gone.Leave(db.clock, value, tx.Now)
+					if err := db.lapse(tx, key, value); err != nil {
 						return err
 					}
 				}
 				_, logged := l.inMemory(key) // the log has an older item
-				if err := t.expire(key, value, logged || inRuns(checked.Root(tx), l.runs, key)); err != nil {
+				if err := tx.Tree.Expire(key, value, logged || inRuns(tx.Root, l.runs, key)); err != nil {
 					return err
 				}
 			}
 			if !touched {
 				return boltfile.ErrRollback
 			}
-			return gone.apply(tx, db.clock)
-		}, func() { db.census.addAll(gone) })
+			return gone.Apply(tx.Raw, db.clock)
+		}, func() { db.census.AddAll(gone) })
 	})
 	if err != nil {
 		return 0, full(db.readError(err))

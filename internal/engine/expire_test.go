@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -27,14 +28,14 @@ func TestExpireBehindRemovals(t *testing.T) {
 				}
 			}
 			for i := range 15 {
-				if err := tx.Set(fmt.Appendf(nil, "later%d", i), testValue(30, 7), time.Now().Add(2*buriedFor)); err != nil {
+				if err := tx.Set(fmt.Appendf(nil, "later%d", i), testValue(30, 7), time.Now().Add(2*format.BuriedFor)); err != nil {
 					return err
 				}
 			}
 			return nil
 		})
 		require.NoError(t, err)
-		time.Sleep(3 * buriedFor)
+		time.Sleep(3 * format.BuriedFor)
 		removed, err := db.Expire(t.Context(), 10)
 		require.NoError(t, err)
 		require.Equal(t, 10, removed, "and no more")
@@ -153,7 +154,7 @@ func TestExpireBesideOthers(t *testing.T) {
 		inLog.fill(t, db, 4, time.Now().Add(time.Minute))
 		for _, op := range []Op{
 			{Key: []byte("k00000"), If: At(1)},
-			{Key: []byte("k00001"), If: At(2), Value: testValue(directBytes, 7), Expires: time.Now().Add(time.Hour)},
+			{Key: []byte("k00001"), If: At(2), Value: testValue(format.DirectBytes, 7), Expires: time.Now().Add(time.Hour)},
 			{Key: []byte("k00002"), If: At(3), Value: testValue(30, 7), Expires: time.Now().Add(time.Hour)},
 		} {
 			_, _, err := db.Apply(t.Context(), op)
@@ -189,8 +190,8 @@ func TestExpireOfRenewedItem(t *testing.T) {
 			require.NoError(t, err)
 		}
 		apply("small", 30, time.Hour)
-		apply("a", directBytes, time.Minute)
-		apply("b", directBytes, time.Minute)
+		apply("a", format.DirectBytes, time.Minute)
+		apply("b", format.DirectBytes, time.Minute)
 		time.Sleep(2 * time.Minute)
 		renew = func() { renew = nil; apply("a", 30, time.Hour) }
 		removed, err := db.Expire(t.Context(), 100)
@@ -212,7 +213,7 @@ func TestExpireOldestFirst(t *testing.T) {
 		for i, key := range keys {
 			size := 30
 			if i%2 == 1 {
-				size = directBytes // to the tree
+				size = format.DirectBytes // to the tree
 			}
 			expires := time.Now().Add(time.Duration(i+1) * time.Minute)
 			_, _, err := db.Apply(t.Context(), Op{Key: []byte(key), Value: testValue(size, 7), Expires: expires, If: Absent()})

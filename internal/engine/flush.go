@@ -12,7 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -163,23 +163,23 @@ type flusher struct {
 type flushStep struct {
 	*flusher
 	levels  *levels
-	tree    tree
+	tx      *format.Tx
 	left    []memtable.Item
 	run     *run.Run
-	dropped int64  // items that had expired, and were the newest of their keys
-	census  census // of the segment, when all is done
+	dropped int64         // items that had expired, and were the newest of their keys
+	census  format.Census // of the segment, when all is done
 	last    bool
 }
 
 // step makes the next transaction.
 func (w *flusher) step() error {
 	var s *flushStep
-	err := w.db.update(true, w.db.clock.Now(), func(tx *bolt.Tx, t tree) error {
-		s = &flushStep{flusher: w, levels: w.db.levels.Load(), tree: t, left: w.items, run: &run.Run{}}
+	err := w.db.update(true, w.db.clock.Now(), func(tx *format.Tx) error {
+		s = &flushStep{flusher: w, levels: w.db.levels.Load(), tx: tx, left: w.items, run: &run.Run{}}
 		if w.run != nil {
 			*s.run = *w.run
 		}
-		return s.make(tx)
+		return s.make()
 	}, func() {
 		w.removed += s.dropped
 		w.db.unfinished.Store(s.run.Bytes())
@@ -195,38 +195,38 @@ func (w *flusher) step() error {
 	return err
 }
 
-func (s *flushStep) make(tx *bolt.Tx) (err error) {
-	if err := s.reserve(tx); err != nil {
+func (s *flushStep) make() (err error) {
+	if err := s.reserve(); err != nil {
 		return err
 	}
 	if last := s.flush.segment.last.Load(); last != nil {
-		s.tree.state.follow(*last)
+		s.tx.State.Follow(*last)
 	}
 	switch {
 	case len(s.left) == 0:
 	case s.toTree:
 		err = s.intoTree()
 	default:
-		err = s.intoRun(tx)
+		err = s.intoRun()
 	}
 	if err != nil || len(s.left) > 0 {
 		return err
 	}
 	s.last = true
-	return s.finish(tx)
+	return s.finish()
 }
 
 // reserve allocates space for the whole rest of the flush, so that one that cannot finish writes nothing.
-func (s *flushStep) reserve(tx *bolt.Tx) error {
+func (s *flushStep) reserve() error {
 	if len(s.left) == 0 {
 		return nil
 	}
 	if s.toTree {
 		var size int64
 		for _, it := range s.left {
-			size += treeBytes(it.Key, it.Value)
+			size += format.TreeBytes(it.Key, it.Value)
 		}
-		return s.db.file.Reserve(tx, size)
+		return s.db.file.Reserve(s.tx.Raw, size)
 	}
 	if s.run.ID == 0 {
 		s.perItem = float64(s.growth()) / float64(len(s.left))
@@ -235,7 +235,7 @@ func (s *flushStep) reserve(tx *bolt.Tx) error {
 	if !s.flush.background || s.perItem <= 0 { // removing the log, or the flush itself, releases space
 		leave = boltfile.LeaveNone
 	}
-	return s.db.file.Allocate(tx, int64(s.perItem*float64(len(s.left))), leave)
+	return s.db.file.Allocate(s.tx.Raw, int64(s.perItem*float64(len(s.left))), leave)
 }
 
 // growth estimates by how many bytes of pages a run of the remaining items grows the file.
@@ -245,12 +245,12 @@ func (s *flushStep) growth() (bytes int64) {
 		if it.InFile {
 			continue
 		}
-		if it.Value != nil && !s.db.removable(it.Value, s.tree.now) || it.Value == nil && s.levels.runs.MayHold(it.Key) {
-			size := int64(len(it.Key) + max(len(it.Value), item.HeadBytes) + elementBytes)
+		if it.Value != nil && !s.db.removable(it.Value, s.tx.Now) || it.Value == nil && s.levels.runs.MayHold(it.Key) {
+			size := int64(len(it.Key) + max(len(it.Value), item.HeadBytes) + format.ElementBytes)
 			bytes += size + min(size*size/halfPage, halfPage) // larger items leave more of a page unused
 		}
-		if s.db.inTree.mayHave(it.Key) {
-			bytes -= int64(len(s.tree.items.Get(it.Key)))
+		if s.db.inTree.MayHave(it.Key) {
+			bytes -= int64(len(s.tx.Tree.Items.Get(it.Key)))
 		}
 	}
 	return bytes
@@ -264,15 +264,15 @@ func (s *flushStep) intoTree() error {
 		if it.InFile {
 			continue
 		}
-		if old := s.tree.get(key); s.tree.isNewer(old, it.Version) {
+		if old := s.tx.Tree.Get(key); s.tx.State.IsNewer(old, it.Version) {
 			// A flush that was cut short may have put it there. That of an earlier build made the index last.
-			if err := s.tree.expiry.Put(due{item.Expires(old), key}.encode(), nil); err != nil {
+			if err := s.tx.Tree.Expiry.Put(format.Due{At: item.Expires(old), Key: key}.Encode(), nil); err != nil {
 				return err
 			}
 			continue
 		}
-		err := s.tree.apply(&change{
-			key: key, value: it.Value, version: it.Version, newKey: it.NewKey, hides: it.Value == nil && s.levels.runs.MayHold(key),
+		err := s.tx.Tree.Apply(&format.Change{
+			Key: key, Value: it.Value, Version: it.Version, NewKey: it.NewKey, Hides: it.Value == nil && s.levels.runs.MayHold(key),
 		})
 		if err != nil {
 			return err
@@ -283,27 +283,27 @@ func (s *flushStep) intoTree() error {
 }
 
 // intoRun writes the next table of the run, and removes from the tree what its items replace.
-func (s *flushStep) intoRun(tx *bolt.Tx) (err error) {
+func (s *flushStep) intoRun() (err error) {
 	if s.run.ID == 0 {
-		if s.run.ID, err = run.NewID(tx); err != nil {
+		if s.run.ID, err = run.NewID(s.tx.Raw); err != nil {
 			return err
 		}
 	}
-	out := &tableWriter{tx: tx, run: s.run}
+	out := &tableWriter{tx: s.tx.Raw, run: s.run}
 	rewritten := 0 // bytes of the tree; counted only on a full disk
 	for ; len(s.left) > 0 && !out.full() && rewritten < shortRewrite; s.left = s.left[1:] {
 		it := s.left[0]
 		key := it.Key
-		old := s.tree.get(key)
-		if it.InFile || s.tree.isNewer(old, it.Version+1) { // the same version was put there by a flush that was cut short
+		old := s.tx.Tree.Get(key)
+		if it.InFile || s.tx.State.IsNewer(old, it.Version+1) { // the same version was put there by a flush that was cut short
 			continue
 		}
 		if old != nil && s.db.isShort() {
 			rewritten += max(len(old), pageBytes)
 		}
-		err := s.tree.take(key, old, false)
+		err := s.tx.Tree.Take(key, old, false)
 		if err == nil && it.NewKey {
-			err = s.tree.counts.Delete(key)
+			err = s.tx.Tree.Counts.Delete(key)
 		}
 		if err == nil {
 			err = s.add(out, it)
@@ -318,20 +318,20 @@ func (s *flushStep) intoRun(tx *bolt.Tx) (err error) {
 // add adds an item, or its removal, to the run, unless nobody would miss it: it does not count any more, and no older run may have the
 // key.
 func (s *flushStep) add(out *tableWriter, it memtable.Item) error {
-	value, over := it.Value, it.Value == nil || s.db.removable(it.Value, s.tree.now)
-	if over && !inRuns(checked.Root(out.tx), s.levels.runs, it.Key) {
+	value, over := it.Value, it.Value == nil || s.db.removable(it.Value, s.tx.Now)
+	if over && !inRuns(s.tx.Root, s.levels.runs, it.Key) {
 		if value != nil && !s.isReplaced(it.Key) {
 			s.dropped++
-			if err := s.db.lapse(out.tx, s.tree, it.Key, value); err != nil {
+			if err := s.db.lapse(s.tx, it.Key, value); err != nil {
 				return err
 			}
 		}
-		return s.tree.counts.Delete(it.Key)
+		return s.tx.Tree.Counts.Delete(it.Key)
 	}
 	if value == nil {
 		value = item.Removal(it.Key, it.Version, 0)
 	}
-	return out.put(it.Key, value, over || s.db.overdue(value, s.tree.now))
+	return out.put(it.Key, value, over || s.db.overdue(value, s.tx.Now))
 }
 
 // isReplaced reports whether a newer segment has the key.
@@ -341,28 +341,28 @@ func (s *flushStep) isReplaced(key []byte) bool {
 }
 
 // finish says that the file has all of the segment.
-func (s *flushStep) finish(tx *bolt.Tx) error {
-	s.tree.state.flushed = s.flush.generation
+func (s *flushStep) finish() error {
+	s.tx.State.Flushed = s.flush.generation
 	if len(s.run.Tables) > 0 {
-		if err := append(run.Set{s.run}, s.levels.runs...).Save(tx); err != nil {
+		if err := append(run.Set{s.run}, s.levels.runs...).Save(s.tx.Raw); err != nil {
 			return err
 		}
 	}
 	exists := func(key []byte) bool {
-		if s.isReplaced(key) || s.tree.items.Get(key) != nil {
+		if s.isReplaced(key) || s.tx.Tree.Items.Get(key) != nil {
 			return true
 		}
 		if e, ok := s.flush.segment.Get(key); ok && !e.InFile {
-			return e.Value != nil && !s.db.removable(e.Value, s.tree.now)
+			return e.Value != nil && !s.db.removable(e.Value, s.tx.Now)
 		}
-		value, err := s.levels.runs.Find(checked.Root(tx), key)
+		value, err := s.levels.runs.Find(s.tx.Root, key)
 		return err != nil || value != nil && !item.IsRemoval(value)
 	}
-	if err := s.db.affordable(tx, s.flush.segment.counts.copy()).apply(tx, s.db.config.Counter, exists); err != nil {
+	if err := s.db.affordable(s.tx.Raw, s.flush.segment.counts.copy()).Apply(s.tx.Raw, s.db.config.Counter, exists); err != nil {
 		return err
 	}
-	s.census = s.flush.segment.census.copy()
-	return s.census.apply(tx, s.db.clock)
+	s.census = s.flush.segment.census.Copy()
+	return s.census.Apply(s.tx.Raw, s.db.clock)
 }
 
 // publish shows the file's part to readers, and takes the segment away.
@@ -373,7 +373,7 @@ func (s *flushStep) publish(l *levels) {
 	if len(s.run.Tables) > 0 {
 		l.runs = append(run.Set{s.run}, l.runs...)
 	}
-	s.db.census.addAll(s.census)
+	s.db.census.AddAll(s.census)
 }
 
 // tableWriter writes a table of a run, if there is anything to write.

@@ -9,7 +9,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -23,15 +23,15 @@ type levels struct {
 	active *segment
 	frozen *segment // being flushed to the file, or nil
 	runs   run.Set
-	lost   losses // override every level
+	lost   format.Losses // override every level
 }
 
 // segment is what one segment of the log holds.
 type segment struct {
 	*memtable.Table
 	counts pendingCounts
-	census sharedCensus          // what it changes in that of the file
-	last   atomic.Pointer[state] // of its last batch; nil if it has none
+	census format.SharedCensus          // what it changes in that of the file
+	last   atomic.Pointer[format.State] // of its last batch; nil if it has none
 }
 
 func newSegment() *segment { return &segment{Table: memtable.New()} }
@@ -117,13 +117,13 @@ func (db *DB) get(key []byte, fn func(root pagewalk.Bucket, value []byte) error)
 		if e, ok := l.inMemory(key); ok && !e.InFile {
 			return fn(pagewalk.Bucket{}, e.Value)
 		}
-		if !db.inTree.mayHave(key) && !l.runs.MayHold(key) {
+		if !db.inTree.MayHave(key) && !l.runs.MayHold(key) {
 			return fn(pagewalk.Bucket{}, nil)
 		}
 		err := db.view(l, func(root pagewalk.Bucket) (err error) {
 			var value []byte
-			if db.inTree.mayHave(key) {
-				if value, err = readTree(root, l.runs).get(key); err != nil {
+			if db.inTree.MayHave(key) {
+				if value, err = format.ReadTree(root, l.runs).Get(key); err != nil {
 					return err
 				}
 			}
@@ -132,7 +132,7 @@ func (db *DB) get(key []byte, fn func(root pagewalk.Bucket, value []byte) error)
 					return err
 				}
 			}
-			if isTombstone(key, value) {
+			if format.IsTombstone(key, value) {
 				return fn(root, nil)
 			}
 			return fn(root, value)
@@ -158,7 +158,7 @@ func (db *DB) scan(prefix, after []byte, fn func(key, value, counts []byte) bool
 			if corrupt {
 				merge = l.mergeCorrupt
 			}
-			m, counts := db.lostIn(l).overlay(merge(root, prefix, after, memory), prefix, after), db.countsIn(root, l)
+			m, counts := overlay(db.lostIn(l), merge(root, prefix, after, memory), prefix, after), db.countsIn(root, l)
 			for more {
 				key, value := m.Next()
 				if key == nil || !bytes.HasPrefix(key, prefix) || end != nil && bytes.Compare(key, end) > 0 {
@@ -167,10 +167,10 @@ func (db *DB) scan(prefix, after []byte, fn func(key, value, counts []byte) bool
 				if len(after) > 0 && bytes.Compare(key, after) <= 0 { // to go on from here could be for ever
 					return fmt.Errorf("%w: %q comes after %q", storage.ErrCorrupt, key, after)
 				}
-				if !isTombstone(key, value) {
+				if !format.IsTombstone(key, value) {
 					more = fn(key, value, counts.of(key))
 				}
-				if db.file.Touched(root, len(value)); db.config.Visitor && len(value) >= directBytes {
+				if db.file.Touched(root, len(value)); db.config.Visitor && len(value) >= format.DirectBytes {
 					db.file.Release(root) // a command streams large output in constant memory
 				}
 				after = append(after[:0], key...)
@@ -219,12 +219,7 @@ func (l *levels) allInMemory() []memtable.Item {
 
 // merge returns the items of all levels whose key is greater than after and not less than prefix.
 func (l *levels) merge(root pagewalk.Bucket, prefix, after []byte, memory []memtable.Item) *run.Merge {
-	from := scanStart(prefix, after)
-	sources := []run.Source{(*memorySource)(&memory), readTree(root, l.runs).source(from)}
-	for _, r := range l.runs {
-		sources = append(sources, r.Cursor(root, from))
-	}
-	return run.NewMerge(sources...)
+	return run.NewMerge(append([]run.Source{(*memorySource)(&memory)}, format.ReadTree(root, l.runs).Sources(scanStart(prefix, after))...)...)
 }
 
 func scanStart(prefix, after []byte) []byte {
@@ -237,13 +232,6 @@ func scanStart(prefix, after []byte) []byte {
 // memorySource yields a page of the segments. What went to the file directly is the file's to show.
 type memorySource []memtable.Item
 
-var removed = make([]byte, item.HeadBytes)
-
-// isTombstone reports whether a merged item marks its key as absent. A zeroed value in the file does not.
-func isTombstone(key, value []byte) bool {
-	return len(value) == item.HeadBytes && (&value[0] == &removed[0] || item.IsRemoval(value) && item.IsWhole(key, value))
-}
-
 func (s *memorySource) Next() (key, value []byte) {
 	for len(*s) > 0 {
 		next := (*s)[0]
@@ -251,7 +239,7 @@ func (s *memorySource) Next() (key, value []byte) {
 		switch {
 		case next.InFile:
 		case next.Value == nil:
-			return next.Key, removed
+			return next.Key, format.Removed
 		default:
 			return next.Key, next.Value
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/memtable"
 )
 
@@ -64,16 +65,16 @@ func TestWhoHasTheCounts(t *testing.T) {
 // TestTreeKeys: the filter never denies a key that was added, and denies nearly all others once it knows what there was before.
 func TestTreeKeys(t *testing.T) {
 	t.Parallel()
-	k := &treeKeys{seed: maphash.MakeSeed()}
-	require.True(t, k.mayHave([]byte("any")), "it has not learned yet")
-	k.learned.Store(true)
-	require.False(t, k.mayHave([]byte("any")))
+	k := &format.TreeKeys{Seed: maphash.MakeSeed()}
+	require.True(t, k.MayHave([]byte("any")), "it has not learned yet")
+	k.Learned.Store(true)
+	require.False(t, k.MayHave([]byte("any")))
 	for i := range 10_000 {
-		k.add(fmt.Appendf(nil, "k%d", 2*i))
+		k.Add(fmt.Appendf(nil, "k%d", 2*i))
 	}
 	let := 0
 	for i := range 20_000 {
-		if k.mayHave(fmt.Appendf(nil, "k%d", i)) {
+		if k.MayHave(fmt.Appendf(nil, "k%d", i)) {
 			let += i % 2
 		} else {
 			require.Equal(t, 1, i%2, "it was added")

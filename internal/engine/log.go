@@ -10,12 +10,11 @@ import (
 	"strings"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/memtable"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
@@ -25,9 +24,6 @@ import (
 // logAfter is how many commits a holder makes before it begins a log: one that writes only a little should not have to fill two
 // segments first.
 const logAfter = 32
-
-// lostVersions is more than a log can have given. Those of one that is lost are left out: they must not come twice.
-const lostVersions = 1 << 32
 
 // errMountedAlone is why a file in a container has no log: the log would be lost with the container, and nobody outside could read it.
 var errMountedAlone = errors.New("the store is mounted as a single file: mount its directory instead")
@@ -49,7 +45,7 @@ func (db *DB) useLog() bool {
 		return false
 	}
 	if err := db.beginLog(); err != nil {
-		db.note(metaNoLog, []byte(boltfile.Explain(err).Error()))
+		db.note(format.MetaNoLog, []byte(boltfile.Explain(err).Error()))
 		db.logAfter = logAfter
 		return false
 	}
@@ -65,13 +61,13 @@ func (db *DB) beginLog() error {
 	if fileid.IsMountPoint(db.path) {
 		return errMountedAlone
 	}
-	log, err := wal.Create(db.logPath(), db.logConfig, db.stored.Load().flushed)
+	log, err := wal.Create(db.logPath(), db.logConfig, db.stored.Load().Flushed)
 	if err != nil {
 		return err
 	}
 	if err = durable.SyncDir(filepath.Dir(db.path)); err == nil {
-		db.note(metaNoLog, nil)
-		err = db.update(false, db.clock.Now(), func(_ *bolt.Tx, t tree) error { t.meta.set(metaLog, []byte{1}); return nil }, nil)
+		db.note(format.MetaNoLog, nil)
+		err = db.update(false, db.clock.Now(), func(tx *format.Tx) error { tx.Meta.Set(format.MetaLog, []byte{1}); return nil }, nil)
 	}
 	if errors.Is(err, boltfile.ErrUnknown) {
 		return db.poison(errors.Join(err, log.Close())) // the file may say already that there is a log
@@ -91,18 +87,18 @@ type leftLog struct {
 	exists     bool
 	recovered  wal.Recovered
 	generation uint64
-	state      state // of the last batch
-	census     census
+	state      format.State // of the last batch
+	census     format.Census
 	uncounted  bool // an earlier build has written it, which kept no census
-	counts     []Counts
+	counts     []format.Counts
 }
 
 // readLog reads the log and makes it durable, because a partial flush must not get ahead of it. Batches that the file has are left out.
-func (db *DB) readLog(found *stored) (left leftLog, err error) {
-	left.generation, left.census = found.state.flushed, make(census)
-	recovered, err := wal.Read(db.logPath(), db.logConfig, found.state.flushed)
+func (db *DB) readLog(found *format.Stored) (left leftLog, err error) {
+	left.generation, left.census = found.State.Flushed, make(format.Census)
+	recovered, err := wal.Read(db.logPath(), db.logConfig, found.State.Flushed)
 	switch {
-	case errors.Is(err, fs.ErrNotExist) && found.hasLog && !db.config.GiveUpLog:
+	case errors.Is(err, fs.ErrNotExist) && found.HasLog && !db.config.GiveUpLog:
 		advice := "put it back, or give it up with idemctl reset-journal"
 		if fileid.IsMountPoint(db.path) {
 			advice = "the store is mounted as a single file, so look for the journal next to the original file and mount that directory; " +
@@ -110,10 +106,10 @@ func (db *DB) readLog(found *stored) (left leftLog, err error) {
 		}
 		return left, fmt.Errorf("%w: %s is missing, and with it the newest records: %s", storage.ErrJournal, db.logPath(), advice)
 	case errors.Is(err, fs.ErrNotExist):
-		if found.hasLog {
+		if found.HasLog {
 			left.generation += 2 // whose batches do not count any more, should they come back
-			left.state = found.state
-			left.state.version += lostVersions
+			left.state = found.State
+			left.state.Version += format.LostVersions
 		}
 		return left, nil
 	case err != nil:
@@ -121,15 +117,15 @@ func (db *DB) readLog(found *stored) (left leftLog, err error) {
 	}
 	left.exists, left.recovered, left.generation = true, recovered, recovered.Generation
 	for _, b := range recovered.Batches {
-		version, s, delta, counts, err := decodeBatchState(b.State)
-		if err == nil && version > found.state.version {
-			err = fmt.Errorf("%w: it was written for a file with version %d, this one has %d", wal.ErrForeign, version, found.state.version)
+		version, s, delta, counts, err := format.DecodeBatchState(b.State)
+		if err == nil && version > found.State.Version {
+			err = fmt.Errorf("%w: it was written for a file with version %d, this one has %d", wal.ErrForeign, version, found.State.Version)
 		}
 		if err != nil {
 			return left, logError(fmt.Errorf("read journal %s: %w", db.logPath(), err))
 		}
-		left.state.follow(s)
-		left.census.addAll(delta)
+		left.state.Follow(s)
+		left.census.AddAll(delta)
 		left.uncounted = left.uncounted || delta == nil
 		left.counts = append(left.counts, counts)
 	}
@@ -156,34 +152,34 @@ func (db *DB) replay(left leftLog) error {
 	for i, b := range left.recovered.Batches {
 		db.replayBatch(active, b, left.counts[i])
 	}
-	if left.state.version > 0 {
+	if left.state.Version > 0 {
 		active.last.Store(&left.state)
 	}
-	active.census.addAll(left.census)
+	active.census.AddAll(left.census)
 	items, _ := active.Page(nil, nil, math.MaxInt)
-	compare := func(tx *bolt.Tx) error {
-		t := db.treeOf(tx, db.stored.Load(), db.clock.Now())
+	compare := func(root pagewalk.Bucket) error {
+		stored, now := db.stored.Load(), db.clock.Now()
 		for _, it := range items {
-			old, err := readTree(checked.Root(tx), db.levels.Load().runs).get(it.Key)
+			old, err := format.ReadTree(root, db.levels.Load().runs).Get(it.Key)
 			if old != nil && !item.IsWhole(it.Key, old) {
 				old, err = nil, db.check(it.Key, old)
 			}
-			doubtful := err != nil && it.Version <= t.state.version // the unreadable item may be newer
+			doubtful := err != nil && it.Version <= stored.Version // the unreadable item may be newer
 			if doubtful && !db.config.ReadOnly {
 				return err
 			}
-			if doubtful || t.isNewer(old, it.Version+1) {
+			if doubtful || stored.IsNewer(old, it.Version+1) {
 				active.Put(it.Key, memtable.Entry{Version: it.Version + 1, InFile: true})
 			} else if left.uncounted {
-				db.recount(active, old, it.Value, t.now)
+				db.recount(active, old, it.Value, now)
 			}
 		}
 		return nil
 	}
-	return db.repairing(db.stored.Load().version, func() error { return db.file.View(compare) })
+	return db.repairing(db.stored.Load().Version, func() error { return db.file.Read(compare) })
 }
 
-func (db *DB) replayBatch(s *segment, b wal.Batch, counts Counts) {
+func (db *DB) replayBatch(s *segment, b wal.Batch, counts format.Counts) {
 	for _, e := range b.Entries {
 		s.Put(e.Key, memtable.Entry{Version: e.Version, Value: e.Value, NewKey: e.Mark})
 		if e.Mark {
@@ -197,14 +193,14 @@ func (db *DB) replayBatch(s *segment, b wal.Batch, counts Counts) {
 
 // recount enters into the census of a segment that one value has replaced another; nil stands for none.
 func (db *DB) recount(s *segment, old, value []byte, now time.Time) {
-	c := make(census)
+	c := make(format.Census)
 	if len(old) > item.HeadBytes {
-		db.leave(c, old, now)
+		c.Leave(db.clock, old, now)
 	}
 	if value != nil {
-		c.enter(value, now)
+		c.Enter(value, now)
 	}
-	s.census.addAll(c)
+	s.census.AddAll(c)
 }
 
 // takeOver flushes and removes the log of an earlier holder, which replay has read. If there is no space for that, or the file keeps
@@ -220,7 +216,7 @@ func (db *DB) takeOver(left *leftLog) error {
 		return full(f.err)
 	}
 	newest := *db.stored.Load()
-	newest.follow(left.state)
+	newest.Follow(left.state)
 	db.stored.Store(&newest)
 	return nil
 }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -11,21 +10,21 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
-	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
 // Lost returns the lost ranges that have not expired. The caller must not change them.
-func (db *DB) Lost() []LostRange { return db.lostIn(db.levels.Load()) }
+func (db *DB) Lost() []format.LostRange { return db.lostIn(db.levels.Load()) }
 
-func (db *DB) lostIn(l *levels) losses {
-	return l.lost.without(func(r LostRange) bool { return db.clock.Expired(r.Until, db.clock.Now()) })
+func (db *DB) lostIn(l *levels) format.Losses {
+	return l.lost.Without(func(r format.LostRange) bool { return db.clock.Expired(r.Until, db.clock.Now()) })
 }
 
 // Loss returns the key that names the lost ranges, or "" if there are none.
 func (db *DB) Loss() string {
 	if lost := db.lostIn(db.levels.Load()); len(lost) > 0 {
-		return lost.name()
+		return lost.Name()
 	}
 	return ""
 }
@@ -36,9 +35,9 @@ func (db *DB) LossWarning() string {
 	if len(lost) == 0 {
 		return ""
 	}
-	last := slices.MaxFunc(lost, func(a, b LostRange) int { return a.Until.Compare(b.Until) })
+	last := slices.MaxFunc(lost, func(a, b format.LostRange) int { return a.Until.Compare(b.Until) })
 	return fmt.Sprintf("records were lost to corruption, and their keys are rejected until %s; to let them run again: idemctl purge --damaged %s",
-		db.clock.Machine().Wall(last.Until).UTC().Format(time.RFC3339), lost.name())
+		db.clock.Machine().Wall(last.Until).UTC().Format(time.RFC3339), lost.Name())
 }
 
 // lostError returns ErrCorrupt for a key that may have been lost, and for the name of the loss.
@@ -46,29 +45,25 @@ func (db *DB) lostError(l *levels, key []byte) error {
 	if len(l.lost) == 0 {
 		return nil
 	}
-	if lost := db.lostIn(l); lost.covers(key) || lost.isNamed(key) {
+	if lost := db.lostIn(l); lost.Covers(key) || lost.IsNamed(key) {
 		return fmt.Errorf("%w: the record of %q may have been lost; see idemctl check", storage.ErrCorrupt, key)
 	}
 	return nil
 }
 
-func (s losses) isNamed(key []byte) bool {
-	return len(s) > 0 && bytes.HasPrefix(key, []byte(lossScope)) && string(key) == s.name()
-}
-
 // Lose durably adds lost ranges. Each lasts at least as long as the items that it covers, which may be out of date.
-func (db *DB) Lose(ctx context.Context, ranges ...LostRange) error {
+func (db *DB) Lose(ctx context.Context, ranges ...format.LostRange) error {
 	if err := db.enter(ctx); err != nil {
 		return err
 	}
 	defer db.calls.leave()
-	return db.changeLost(func(tx *bolt.Tx, l *levels) (losses, error) {
+	return db.changeLost(func(tx *bolt.Tx, l *levels) (format.Losses, error) {
 		lost, memory := slices.Clone(l.lost), l.allInMemory()
 		for _, r := range ranges {
-			r = r.prepared()
+			r = r.Prepared()
 			m := l.merge(checked.Root(tx), []byte(r.From), nil, memory)
 			for key, value := m.Next(); key != nil && (r.To == "" || string(key) < r.To); key, value = m.Next() {
-				r.outlast(key, value)
+				r.Outlast(key, value)
 			}
 			if m.Err() != nil {
 				return nil, m.Err()
@@ -79,25 +74,18 @@ func (db *DB) Lose(ctx context.Context, ranges ...LostRange) error {
 	})
 }
 
-// outlast extends the range to the expiry of an older item that it covers, which would otherwise reappear.
-func (r *LostRange) outlast(key, value []byte) {
-	if at := clock.FromMicros(item.Expires(value)); at.After(r.Until) && r.covers(key) && item.IsWhole(key, value) && !item.IsRemoval(value) {
-		r.Until = at
-	}
-}
-
 // changeLost replaces the lost ranges in one commit.
-func (db *DB) changeLost(change func(*bolt.Tx, *levels) (losses, error)) error {
+func (db *DB) changeLost(change func(*bolt.Tx, *levels) (format.Losses, error)) error {
 	if db.config.ReadOnly {
 		return storage.ErrReadOnly
 	}
-	var next losses
-	return full(db.readError(db.update(false, db.clock.Now(), func(tx *bolt.Tx, t tree) (err error) {
-		if next, err = change(tx, db.levels.Load()); err != nil {
+	var next format.Losses
+	return full(db.readError(db.update(false, db.clock.Now(), func(tx *format.Tx) (err error) {
+		if next, err = change(tx.Raw, db.levels.Load()); err != nil {
 			return err
 		}
-		next = next.without(LostRange.isEmpty)
-		t.meta.set(metaLost, next.encode())
+		next = next.Without(format.LostRange.IsEmpty)
+		tx.Meta.Set(format.MetaLost, next.Encode())
 		return nil
 	}, func() { db.setLevels(func(l *levels) { l.lost = next }) })))
 }
@@ -109,23 +97,23 @@ func (db *DB) discard(ctx context.Context, w *opWrite) error {
 	}
 	defer db.calls.leave()
 	key := w.op.Key
-	if db.lostIn(db.levels.Load()).isNamed(key) {
-		return db.changeLost(func(_ *bolt.Tx, l *levels) (losses, error) {
-			if !db.lostIn(l).isNamed(key) {
+	if db.lostIn(db.levels.Load()).IsNamed(key) {
+		return db.changeLost(func(_ *bolt.Tx, l *levels) (format.Losses, error) {
+			if !db.lostIn(l).IsNamed(key) {
 				return nil, storage.ErrConflict
 			}
 			return nil, nil
 		})
 	}
 	// The tombstone comes first, so that an older item never reappears.
-	if err := db.write(ctx, &w.write); err != nil || !db.levels.Load().lost.covers(key) {
+	if err := db.write(ctx, &w.write); err != nil || !db.levels.Load().lost.Covers(key) {
 		return err
 	}
-	return db.changeLost(func(_ *bolt.Tx, l *levels) (losses, error) {
+	return db.changeLost(func(_ *bolt.Tx, l *levels) (format.Losses, error) {
 		lost := slices.Clone(l.lost)
 		for i, r := range lost {
-			if r.covers(key) {
-				lost[i].Except = sortedSet(append(slices.Clip(r.Except), string(key)))
+			if r.Covers(key) {
+				lost[i].Except = format.SortedSet(append(slices.Clip(r.Except), string(key)))
 			}
 		}
 		return lost, nil
@@ -134,11 +122,11 @@ func (db *DB) discard(ctx context.Context, w *opWrite) error {
 
 // expireLost removes a range when an item with the same expiry could be removed.
 func (db *DB) expireLost() error {
-	over := func(r LostRange) bool {
+	over := func(r format.LostRange) bool {
 		return slices.ContainsFunc(db.clock.Removable(db.clock.Now()), func(s clock.Span) bool { return r.Until.After(s.From) && !r.Until.After(s.To) })
 	}
 	if db.config.ReadOnly || !slices.ContainsFunc(db.levels.Load().lost, over) {
 		return nil
 	}
-	return db.changeLost(func(_ *bolt.Tx, l *levels) (losses, error) { return l.lost.without(over), nil })
+	return db.changeLost(func(_ *bolt.Tx, l *levels) (format.Losses, error) { return l.lost.Without(over), nil })
 }

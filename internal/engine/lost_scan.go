@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -11,23 +12,23 @@ import (
 
 // overlay makes the loss visible to a scan, so that no copy of the store looks complete. A covered key has an empty value. A range
 // that lists no keys also appears once, where the scan enters it, under a key that ends with a zero byte.
-func (s losses) overlay(items run.Source, prefix, after []byte) run.Source {
+func overlay(s format.Losses, items run.Source, prefix, after []byte) run.Source {
 	if len(s) == 0 {
 		return items
 	}
 	var keys []string
 	for _, r := range s {
-		if start := max(r.From, string(prefix)); len(r.Keys) == 0 && r.spans([]byte(start)) {
+		if start := max(r.From, string(prefix)); len(r.Keys) == 0 && r.Spans([]byte(start)) {
 			keys = append(keys, start+"\x00")
 		}
 		for _, key := range r.Keys {
-			if key >= string(prefix) && r.covers([]byte(key)) {
+			if key >= string(prefix) && r.Covers([]byte(key)) {
 				keys = append(keys, key)
 			}
 		}
 	}
 	var marks memorySource
-	for _, key := range sortedSet(keys) {
+	for _, key := range format.SortedSet(keys) {
 		if key > string(after) {
 			marks = append(marks, memtable.Item{Key: []byte(key), Entry: memtable.Entry{Value: []byte{}}})
 		}
@@ -38,12 +39,12 @@ func (s losses) overlay(items run.Source, prefix, after []byte) run.Source {
 // maskedSource empties the values of covered keys.
 type maskedSource struct {
 	run.Source
-	lost losses
+	lost format.Losses
 }
 
 // Next implements run.Source.
 func (s maskedSource) Next() (key, value []byte) {
-	if key, value = s.Source.Next(); key != nil && s.lost.covers(key) {
+	if key, value = s.Source.Next(); key != nil && s.lost.Covers(key) {
 		value = []byte{}
 	}
 	return key, value
@@ -52,9 +53,9 @@ func (s maskedSource) Next() (key, value []byte) {
 // mergeCorrupt is merge for a file with unrepaired corruption, which it shows as overlay shows a loss.
 func (l *levels) mergeCorrupt(root pagewalk.Bucket, prefix, after []byte, memory []memtable.Item) *run.Merge {
 	from := scanStart(prefix, after)
-	sources := []run.Source{run.Tolerant(readTree(root, l.runs).source(from), from)}
-	for _, r := range l.runs {
-		sources = append(sources, run.Tolerant(r.Cursor(root, from), from))
+	sources := format.ReadTree(root, l.runs).Sources(from)
+	for i, s := range sources {
+		sources[i] = run.Tolerant(s, from)
 	}
 	return run.NewMerge((*memorySource)(&memory), &provedSource{keys: run.NewMerge(sources...), root: root, runs: l.runs})
 }
@@ -72,10 +73,7 @@ func (s *provedSource) Next() (key, value []byte) {
 	if key, _ = s.keys.Next(); key == nil {
 		return nil, nil
 	}
-	value, err := readTree(s.root, s.runs).get(key)
-	if value == nil && err == nil {
-		value, err = s.runs.Find(s.root, key)
-	}
+	value, err := format.ReadTree(s.root, s.runs).Find(key)
 	if errors.Is(err, run.ErrGone) {
 		s.gone = err
 		return nil, nil

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
@@ -72,7 +73,7 @@ func (m *model) apply() {
 	if op.If == Absent() || m.random.IntN(3) > 0 {
 		size := 30 + m.random.IntN(300)
 		if m.random.IntN(200) == 0 {
-			size = directBytes + m.random.IntN(10000)
+			size = format.DirectBytes + m.random.IntN(10000)
 		}
 		op.Value = testValue(size, byte(m.random.IntN(255)+1))
 		op.Expires = m.db.clock.Now().Add(time.Duration(1+m.random.IntN(100)) * time.Second).Truncate(time.Microsecond)
@@ -179,8 +180,8 @@ func (m *model) check() {
 	require.NoError(m.t, err)
 	require.Len(m.t, want, checked)
 	total := m.db.totals()
-	require.GreaterOrEqual(m.t, int(total.items), len(want)*99/100-5) // one that was replaced just when it ran out counts less than nothing
-	require.LessOrEqual(m.t, int(total.items), 2*len(want)+500, "what has run out counts for a minute at most")
+	require.GreaterOrEqual(m.t, int(total.Items), len(want)*99/100-5) // one that was replaced just when it ran out counts less than nothing
+	require.LessOrEqual(m.t, int(total.Items), 2*len(want)+500, "what has run out counts for a minute at most")
 }
 
 func (m *model) stored(value []byte) modelItem {

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,11 +10,9 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/checked"
-	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/groupcommit"
-	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
-	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
 )
@@ -34,7 +31,7 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 	}
 	db := &DB{path: path, config: c, logAfter: logAfter}
 	db.space.turn = make(chan struct{}, 1)
-	db.inTree.seed = maphash.MakeSeed()
+	db.inTree.Seed = maphash.MakeSeed()
 	switch {
 	case c.Hooks.LogAfter > 0:
 		db.logAfter = c.Hooks.LogAfter
@@ -47,13 +44,13 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 		Size:   func(w *write) int { return w.size + writeOverhead },
 		MaxOps: maxBatchOps, MaxBytes: int(min(maxBatchBytes, c.SegmentBytes/4)),
 	}
-	var found stored
+	var found format.Stored
 	var bdb *bolt.DB
 	file, err := boltfile.Open(ctx, path, boltfile.Config{
 		LockTimeout: c.LockTimeout, ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate, Scratch: c.Scratch,
-		Create: func(tx *bolt.Tx) error { return createBuckets(tx, c.Hooks.source()().Wall, c.Secret) },
-		Marker: bucketTree,
-		Accept: func(tx *bolt.Tx) (err error) { found, err = readStored(checked.Root(tx)); return err },
+		Create: func(tx *bolt.Tx) error { return format.CreateBuckets(tx, c.Hooks.source()().Wall, c.Secret) },
+		Marker: format.BucketTree,
+		Accept: func(tx *bolt.Tx) (err error) { found, err = format.ReadStored(checked.Root(tx)); return err },
 		Tap:    func(opened *bolt.DB) { bdb = opened },
 		Commit: c.Hooks.Commit,
 		Disk:   c.Hooks.Disk,
@@ -68,8 +65,8 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 		}
 		return Open(ctx, path, c)
 	}
-	db.file, db.about = file, found.about
-	db.logConfig = wal.Config{Store: db.about.id, SegmentBytes: c.SegmentBytes, Shared: c.Sharer != nil, ReadOnly: c.ReadOnly, Disk: c.Hooks.Disk}
+	db.file, db.about = file, found.About
+	db.logConfig = wal.Config{Store: db.about.ID, SegmentBytes: c.SegmentBytes, Shared: c.Sharer != nil, ReadOnly: c.ReadOnly, Disk: c.Hooks.Disk}
 	if c.Hooks.Tap != nil {
 		c.Hooks.Tap(bdb, &db.logConfig)
 	}
@@ -79,89 +76,29 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 	return db, nil
 }
 
-// stored is what an opening reads of a file.
-type stored struct {
-	about   identity
-	state   state
-	machine clock.Machine
-	runs    run.Set
-	lost    losses
-	census  census
-	hasLog  bool
-	// snapshot says that nobody has written to the file since it was made as one.
-	snapshot bool
-	origin   origin
-	replaced []byte // see metaReplaced
-
-	format    int
-	rewrites  uint32 // see DB
-	tolerated error
-	cleanRuns bool // see run.LoadChecked
-}
-
-func readStored(root pagewalk.Bucket) (s stored, err error) {
-	if s.about, s.state, err = readMeta(root); err != nil {
-		return s, err
-	}
-	if s.runs, s.cleanRuns, err = run.LoadChecked(root); err != nil {
-		return s, err
-	}
-	meta, err := loadMeta(root)
-	if err != nil {
-		return s, err
-	}
-	s.format, s.machine = meta.format(), clock.DecodeMachine(meta.get(metaMachine))
-	s.hasLog, s.snapshot = meta.get(metaLog) != nil, meta.get(metaOrigin) != nil
-	if s.lost, err = decodeLost(meta.get(metaLost)); err != nil {
-		return s, err
-	}
-	s.origin, _ = decodeOrigin(meta.get(metaOrigin))
-	s.replaced = meta.get(metaReplaced)
-	if meta.format() < fileFormat && !s.hasLog && run.LacksList(root) {
-		return s, fmt.Errorf("%w: the list of runs is missing", storage.ErrCorrupt)
-	}
-	if s.tolerated = checkCopies(root, meta, !s.cleanRuns); s.tolerated != nil || meta.format() < fileFormat {
-		s.rewrites |= rewriteCopies
-	}
-	if storedNotes.isMissing(root) || storedHours.isMissing(root) {
-		s.rewrites |= rewriteCopies
-	}
-	if meta.format() == firstFormat {
-		s.rewrites |= rewriteCensus
-		s.census, err = censusOfIndex(root, s.state)
-		return s, err
-	}
-	var problem error
-	if s.census, problem = readCensus(root, s.runs, s.state.time.Now); problem != nil {
-		s.rewrites |= rewriteCensus
-		s.tolerated = cmp.Or(s.tolerated, problem)
-	}
-	return s, nil
-}
-
 // load starts the store as the file and the log have left it.
-func (db *DB) load(found *stored) error {
+func (db *DB) load(found *format.Stored) error {
 	left, err := db.readOwnLog(found)
 	if err != nil {
 		return err
 	}
-	newest := found.state
-	newest.follow(left.state)
-	db.stored.Store(&found.state)
-	db.startClock(found.machine, newest)
-	db.planned, db.foundMachine = newest, found.machine
-	if found.snapshot && !db.config.ReadOnly && !db.config.Scratch {
-		db.note(metaOrigin, nil)
-		db.note(metaReplaced, nil)
-		db.resumeVersions(found.origin)
+	newest := found.State
+	newest.Follow(left.state)
+	db.stored.Store(&found.State)
+	db.startClock(found.Machine, newest)
+	db.planned, db.foundMachine = newest, found.Machine
+	if found.Snapshot && !db.config.ReadOnly && !db.config.Scratch {
+		db.note(format.MetaOrigin, nil)
+		db.note(format.MetaReplaced, nil)
+		db.resumeVersions(found.Origin)
 	}
-	db.tolerated = found.tolerated
-	db.rewrites.Store(found.rewrites)
-	db.awaitsConversion = IsEarlierFormat(found.format)
+	db.tolerated = found.Tolerated
+	db.rewrites.Store(found.Rewrites)
+	db.awaitsConversion = format.IsEarlier(found.Format)
 	db.keepsFormat.Store(db.awaitsConversion)
-	db.census.addAll(found.census)
-	found.runs.Publish()
-	db.levels.Store(&levels{active: newSegment(), runs: found.runs, lost: found.lost})
+	db.census.AddAll(found.Census)
+	found.Runs.Publish()
+	db.levels.Store(&levels{active: newSegment(), runs: found.Runs, lost: found.Lost})
 	if err := db.loadMemo(); err != nil {
 		return err
 	}
@@ -175,15 +112,15 @@ func (db *DB) load(found *stored) error {
 	if !db.config.Visitor {
 		durable.RemoveLeftovers(db.logPath())
 	}
-	if !joined && (left.exists || found.hasLog) {
+	if !joined && (left.exists || found.HasLog) {
 		if err := db.takeOver(&left); err != nil {
 			return fmt.Errorf("replay the journal: %w", err)
 		}
 	}
 	if db.tolerated != nil && db.rewrites.Load() != 0 && !db.keepsFormat.Load() {
-		_ = db.update(true, db.clock.Now(), func(*bolt.Tx, tree) error { return nil }, nil) // else the next commit repairs it
+		_ = db.update(true, db.clock.Now(), func(*format.Tx) error { return nil }, nil) // else the next commit repairs it
 	}
-	if (!found.cleanRuns || db.wrote.Load()) && !db.keepsFormat.Load() {
+	if (!found.CleanRuns || db.wrote.Load()) && !db.keepsFormat.Load() {
 		if err := db.dropUnfinished(); err != nil {
 			return err
 		}
@@ -208,10 +145,10 @@ func (db *DB) flushAll(generation uint64) error {
 // finalCommit says in the file that it needs no log any more, and takes along the time and counts that no other commit has.
 func (db *DB) finalCommit() error {
 	now, counts := db.clock.Now(), db.takeCounts(true)
-	return full(db.update(true, now, func(tx *bolt.Tx, t tree) error {
-		t.state.time = db.timeState(now)
-		t.meta.set(metaLog, nil)
-		return db.applyCounts(tx, t, counts)
+	return full(db.update(true, now, func(tx *format.Tx) error {
+		tx.State.Time = db.timeState(now)
+		tx.Meta.Set(format.MetaLog, nil)
+		return db.applyCounts(tx, counts)
 	}, nil))
 }
 
@@ -223,9 +160,9 @@ func (db *DB) dropUnfinished() error {
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	err = db.update(true, db.clock.Now(), func(tx *bolt.Tx, _ tree) error {
-		for _, t := range run.Unfinished(checked.Root(tx), db.levels.Load().runs) { // a merge may have made a run meanwhile
-			if err := t.Drop(tx); err != nil {
+	err = db.update(true, db.clock.Now(), func(tx *format.Tx) error {
+		for _, t := range run.Unfinished(tx.Root, db.levels.Load().runs) { // a merge may have made a run meanwhile
+			if err := t.Drop(tx.Raw); err != nil {
 				return err
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
 )
@@ -66,7 +67,7 @@ func TestVersionsOfLostLog(t *testing.T) {
 	require.NoError(t, err)
 	next := apply(db)
 	require.Greater(t, next, lost)
-	require.Less(t, next, uint64(2*lostVersions), "nearly all of them are left")
+	require.Less(t, next, uint64(2*format.LostVersions), "nearly all of them are left")
 	require.NoError(t, db.Close())
 }
 
@@ -101,10 +102,10 @@ func TestOpenRefusesDamage(t *testing.T) {
 	t.Parallel()
 	put := func(key, value string) func(*bolt.Tx) error {
 		return func(tx *bolt.Tx) error {
-			m, err := loadMeta(checked.Root(tx))
+			m, err := format.LoadMeta(checked.Root(tx))
 			require.NoError(t, err)
-			m.set([]byte(key), []byte(value))
-			return metaMirror.Put(tx, keyEntries, m.encode())
+			m.Set([]byte(key), []byte(value))
+			return format.MetaMirror.Put(tx, format.KeyEntries, m.Encode())
 		}
 	}
 	drop := func(buckets ...[]byte) func(*bolt.Tx) error {
@@ -119,8 +120,8 @@ func TestOpenRefusesDamage(t *testing.T) {
 		damage func(*bolt.Tx) error
 		want   error
 	}{
-		"another application's": {drop(bucketMeta, []byte("idem.meta.copy"), bucketTree), storage.ErrNotIdem},
-		"without metadata":      {drop(bucketMeta, []byte("idem.meta.copy")), storage.ErrCorrupt},
+		"another application's": {drop(format.BucketMeta, []byte("idem.meta.copy"), format.BucketTree), storage.ErrNotIdem},
+		"without metadata":      {drop(format.BucketMeta, []byte("idem.meta.copy")), storage.ErrCorrupt},
 		"without a format":      {put("format", ""), storage.ErrCorrupt},
 		"of no format":          {put("format", "\x00\x00\x00\x00"), storage.ErrFormat},
 		"of a later format":     {put("format", "\x00\x00\x00\x04"), storage.ErrFormat},
@@ -128,8 +129,8 @@ func TestOpenRefusesDamage(t *testing.T) {
 		"without a secret":      {put("secret", ""), storage.ErrCorrupt},
 		"without a time":        {put("created", ""), storage.ErrCorrupt},
 		"without a state":       {put("state", ""), storage.ErrCorrupt},
-		"without items":         {drop(bucketTree), storage.ErrCorrupt},
-		"without an index":      {drop(bucketExpiry), storage.ErrCorrupt},
+		"without items":         {drop(format.BucketTree), storage.ErrCorrupt},
+		"without an index":      {drop(format.BucketExpiry), storage.ErrCorrupt},
 		"with a damaged set of runs": {func(tx *bolt.Tx) error {
 			b, err := tx.CreateBucketIfNotExists([]byte("idem.tables"))
 			require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -57,16 +58,16 @@ func isLocal(err error) bool {
 }
 
 // update is updateOnce, repeated after a repair if it meets corruption.
-func (db *DB) update(bulk bool, now time.Time, fn func(tx *bolt.Tx, t tree) error, done func()) error {
+func (db *DB) update(bulk bool, now time.Time, fn func(*format.Tx) error, done func()) error {
 	kind := commitOrdinary
 	if bulk {
 		kind = commitBulk
 	}
-	next := func(tx *bolt.Tx, t tree) error {
-		if err := db.applyMemo(tx, t); err != nil {
+	next := func(tx *format.Tx) error {
+		if err := db.applyMemo(tx); err != nil {
 			return err
 		}
-		return fn(tx, t)
+		return fn(tx)
 	}
 	return db.repairing(0, func() error {
 		defer func() { next = fn }() // the counts may be what is corrupt
@@ -105,16 +106,15 @@ func (db *DB) repair(ctx context.Context) error {
 // rebuild is one transaction of a repair.
 type rebuild struct {
 	db     *DB
-	tx     *bolt.Tx
+	tx     *format.Tx
 	pages  *pagewalk.Pages
-	tree   tree
 	levels *levels
 	// doubtful is the version up to which a lost item of the tree may have replaced one in memory. It is 0 except during recovery.
 	doubtful uint64
 	orphans  []uint64 // pages that a corrupt branch may have led to
 
 	runs run.Set // afterwards
-	lost losses
+	lost format.Losses
 }
 
 func (db *DB) rebuildAll(ctx context.Context, doubtful uint64) error {
@@ -139,16 +139,16 @@ func (db *DB) rebuildAll(ctx context.Context, doubtful uint64) error {
 	for _, step := range steps {
 		var r *rebuild
 		// Not bulk: no reader may see the new bucket without its lost ranges.
-		err = errors.Join(err, db.updateOnce(commitOrdinary, db.clock.Now(), func(tx *bolt.Tx, t tree) error {
+		err = errors.Join(err, db.updateOnce(commitOrdinary, db.clock.Now(), func(tx *format.Tx) error {
 			l := db.levels.Load()
 			r = &rebuild{
-				db: db, tx: tx, pages: db.file.Unmapped(tx), tree: t, levels: l,
+				db: db, tx: tx, pages: db.file.Unmapped(tx.Raw), levels: l,
 				doubtful: doubtful, orphans: orphans, runs: l.runs, lost: slices.Clone(l.lost),
 			}
 			if err := step(r); err != nil {
 				return err
 			}
-			t.meta.set(metaLost, r.lost.encode())
+			tx.Meta.Set(format.MetaLost, r.lost.Encode())
 			return nil
 		}, func() { db.setLevels(func(l *levels) { l.runs, l.lost = r.runs, r.lost }) }))
 	}
@@ -162,9 +162,9 @@ func (db *DB) relinkTables() error {
 	if err != nil || linked {
 		return err
 	}
-	return db.updateOnce(commitOrdinary, db.clock.Now(), func(tx *bolt.Tx, _ tree) error {
-		orphans, _ := db.file.Leaked(tx)
-		return run.Relink(tx, db.file.Unmapped(tx), orphans)
+	return db.updateOnce(commitOrdinary, db.clock.Now(), func(tx *format.Tx) error {
+		orphans, _ := db.file.Leaked(tx.Raw)
+		return run.Relink(tx.Raw, db.file.Unmapped(tx.Raw), orphans)
 	}, nil)
 }
 
@@ -211,11 +211,11 @@ func (r *rebuild) auxiliary(name []byte) error {
 
 // replace gives a top-level bucket new pages and content.
 func (r *rebuild) replace(name []byte, sorted []pagewalk.Item) error {
-	b, err := checked.Replace(r.tx, name)
+	b, err := checked.Replace(r.tx.Raw, name)
 	if err != nil {
 		return err
 	}
-	b.FillPercent = indexFill
+	b.FillPercent = format.IndexFill
 	for _, it := range sorted {
 		if err := b.Put(it.Key, it.Value); err != nil {
 			return err

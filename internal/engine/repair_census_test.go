@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -24,8 +25,8 @@ func TestLossOutlastsUnknownExpiry(t *testing.T) {
 				s.rewrite(fmt.Sprintf("k%05d", i), time.Duration(10+i)*time.Minute)
 			}
 			s.rewrite("k00150", 72*time.Hour)
-			s.corrupt(zeroLeaf, bucketTree, bucketCensus)
-			s.corrupt(func(at spot) { clear(at.root) }, bucketExpiry)
+			s.corrupt(zeroLeaf, format.BucketTree, format.BucketCensus)
+			s.corrupt(func(at spot) { clear(at.root) }, format.BucketExpiry)
 			if salvage {
 				require.NoError(t, s.Close())
 				_, err := Salvage(t.Context(), s.path, s.path+".new")
@@ -47,11 +48,11 @@ func TestSalvageDistrustsCorruptCensus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newHurtStore(t, inTree, time.Hour)
 		s.rewrite("k00150", 72*time.Hour)
-		s.corrupt(func(at spot) { clear(at.root) }, bucketExpiry)
-		s.corrupt(zeroLeaf, bucketTree)
+		s.corrupt(func(at spot) { clear(at.root) }, format.BucketExpiry)
+		s.corrupt(zeroLeaf, format.BucketTree)
 		require.NoError(t, s.Close())
 		in := func(d time.Duration) []byte {
-			return append(binary.BigEndian.AppendUint64(nil, uint64(bucketOf(time.Now().Add(d).UnixMicro(), time.Now()))), sealedMark)
+			return append(binary.BigEndian.AppendUint64(nil, uint64(format.BucketOf(time.Now().Add(d).UnixMicro(), time.Now()))), format.SealedMark)
 		}
 		content, err := os.ReadFile(s.path)
 		require.NoError(t, err)

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -19,8 +19,8 @@ import (
 const treeLevel = -1
 
 func treeBuckets(root pagewalk.Bucket, runs run.Set) (items, index pagewalk.Bucket, err error) {
-	items, err = readTree(root, runs).bucket(bucketTree)
-	index, indexErr := readTree(root, runs).bucket(bucketExpiry)
+	items, err = format.ReadTree(root, runs).Bucket(format.BucketTree)
+	index, indexErr := format.ReadTree(root, runs).Bucket(format.BucketExpiry)
 	return items, index, errors.Join(err, indexErr)
 }
 
@@ -31,7 +31,9 @@ func treeIsSound(root pagewalk.Bucket, runs run.Set) bool {
 		return false
 	}
 	seed, sum := maphash.MakeSeed(), uint64(0)
-	holes := walkWhole(items, LostRange{}, func(it pagewalk.Item) { sum += maphash.Bytes(seed, due{item.Expires(it.Value), it.Key}.encode()) })
+	holes := walkWhole(items, format.LostRange{}, func(it pagewalk.Item) {
+		sum += maphash.Bytes(seed, format.Due{At: item.Expires(it.Value), Key: it.Key}.Encode())
+	})
 	index.Walk(nil, func(entry pagewalk.Item) bool { sum -= maphash.Bytes(seed, entry.Key); return true }, func(pagewalk.Damage) bool { return false })
 	return len(holes) == 0 && sum == 0
 }
@@ -43,26 +45,26 @@ func (r *rebuild) treeAndIndex() error {
 		return err
 	}
 	items, holes := readWhole(b)
-	if short := r.tree.state.items - tallyOf(items).items; len(holes) > 0 || short > 0 || b.Verify() != nil {
+	if short := r.tx.State.Items - tallyOf(items).Items; len(holes) > 0 || short > 0 || b.Verify() != nil {
 		r.loseFromTree(index, items, holes, short)
 		items = r.adopt(items)
-		if err := r.replace(bucketTree, items); err != nil {
+		if err := r.replace(format.BucketTree, items); err != nil {
 			return err
 		}
 	}
 	sum := tallyOf(items)
-	r.tree.state.items, r.tree.state.bytes = sum.items, sum.bytes
+	r.tx.State.Items, r.tx.State.Bytes = sum.Items, sum.Bytes
 	for i, it := range items {
-		r.tree.keys.add(it.Key)
-		items[i] = pagewalk.Item{Key: due{item.Expires(it.Value), it.Key}.encode()}
+		r.tx.Tree.Keys.Add(it.Key)
+		items[i] = pagewalk.Item{Key: format.Due{At: item.Expires(it.Value), Key: it.Key}.Encode()}
 	}
-	return r.replace(bucketExpiry, newestByKey(items))
+	return r.replace(format.BucketExpiry, newestByKey(items))
 }
 
-func tallyOf(items []pagewalk.Item) (sum tally) {
+func tallyOf(items []pagewalk.Item) (sum format.Tally) {
 	for _, it := range items {
 		if !item.IsRemoval(it.Value) {
-			sum = sum.plus(tally{1, int64(len(it.Value))})
+			sum = sum.Plus(format.Tally{Items: 1, Bytes: int64(len(it.Value))})
 		}
 	}
 	return sum
@@ -71,11 +73,11 @@ func tallyOf(items []pagewalk.Item) (sum tally) {
 // loseFromTree records the keys that only the index still has. If the index cannot account for the short items, every key in a
 // hole may be lost.
 func (r *rebuild) loseFromTree(index pagewalk.Bucket, items []pagewalk.Item, holes []hole, short int64) {
-	var named LostRange
+	var named format.LostRange
 	complete := true
 	index.Walk(nil, func(entry pagewalk.Item) bool {
-		if d, err := decodeDue(entry.Key); err == nil && !containsKey(items, d.key) {
-			named.Keys, named.Until = append(named.Keys, string(d.key)), clock.FromMicros(max(d.at, clock.Micros(named.Until)))
+		if d, err := format.DecodeDue(entry.Key); err == nil && !containsKey(items, d.Key) {
+			named.Keys, named.Until = append(named.Keys, string(d.Key)), clock.FromMicros(max(d.At, clock.Micros(named.Until)))
 		}
 		return true
 	}, func(pagewalk.Damage) bool { complete = false; return true })
@@ -92,8 +94,8 @@ func (r *rebuild) loseFromTree(index pagewalk.Bucket, items []pagewalk.Item, hol
 
 // latestExpiry bounds the expiry of lost items that left no record of their own.
 func (r *rebuild) latestExpiry(survivors []pagewalk.Item) time.Time {
-	latest := clock.Micros(r.tree.now)
-	for until := range r.db.census.copy() {
+	latest := clock.Micros(r.tx.Now)
+	for until := range r.db.census.Copy() {
 		latest = max(latest, until)
 	}
 	for _, it := range survivors {
@@ -119,7 +121,7 @@ func (r *rebuild) table(t *run.Table) error {
 	}
 	old := r.runs[level]
 	at := slices.Index(old.Tables, t)
-	out := &tableWriter{tx: r.tx, run: &run.Run{ID: old.ID, After: old.After, Tables: old.Tables[:at]}}
+	out := &tableWriter{tx: r.tx.Raw, run: &run.Run{ID: old.ID, After: old.After, Tables: old.Tables[:at]}}
 	for _, it := range items {
 		if key := string(it.Key); key > old.After && key >= t.First && key <= t.Last {
 			if err := out.put(it.Key, it.Value, item.IsRemoval(it.Value)); err != nil {
@@ -127,7 +129,7 @@ func (r *rebuild) table(t *run.Table) error {
 			}
 		}
 	}
-	if err := errors.Join(out.close(), t.Drop(r.tx)); err != nil {
+	if err := errors.Join(out.close(), t.Drop(r.tx.Raw)); err != nil {
 		return err
 	}
 	out.run.Tables = slices.Concat(out.run.Tables, old.Tables[at+1:])
@@ -135,7 +137,7 @@ func (r *rebuild) table(t *run.Table) error {
 	if r.runs[level] = out.run; len(out.run.Tables) == 0 {
 		r.runs = slices.Delete(r.runs, level, level+1)
 	}
-	return r.runs.Save(r.tx)
+	return r.runs.Save(r.tx.Raw)
 }
 
 // loseFromTable records the keys in a table's holes that its filter matches.
@@ -148,11 +150,11 @@ func (r *rebuild) loseFromTable(t *run.Table, level int, items []pagewalk.Item, 
 		holes = []hole{{}} // they could be anywhere
 	}
 	for _, h := range holes {
-		h.From, h.Until, h.Filter = max(h.From, t.First, r.runs[level].After+"\x00"), until, t.StoredFilter(checked.Root(r.tx))
+		h.From, h.Until, h.Filter = max(h.From, t.First, r.runs[level].After+"\x00"), until, t.StoredFilter(r.tx.Root)
 		if h.To == "" || h.To > t.Last {
 			h.To = t.Last + "\x00"
 		}
-		if it := h.only; it.Key != nil && h.spans(it.Key) && t.KeyIntact(checked.Root(r.tx), it.Key, it.Value) {
+		if it := h.only; it.Key != nil && h.Spans(it.Key) && t.KeyIntact(r.tx.Root, it.Key, it.Value) {
 			h.Keys, h.Filter = []string{string(it.Key)}, nil
 		}
 		if h.From < h.To {
@@ -162,13 +164,13 @@ func (r *rebuild) loseFromTable(t *run.Table, level int, items []pagewalk.Item, 
 }
 
 // lose records a range that a level has lost. It spares keys that survive there or in a newer level, and outlasts older items.
-func (r *rebuild) lose(lost LostRange, level int) {
-	lost = lost.prepared()
+func (r *rebuild) lose(lost format.LostRange, level int) {
+	lost = lost.Prepared()
 	var known []string
 	meet := func(key, value []byte, current bool) {
 		if !current {
-			lost.outlast(key, value)
-		} else if lost.covers(key) {
+			lost.Outlast(key, value)
+		} else if lost.Covers(key) {
 			known = append(known, string(key))
 		}
 	}
@@ -184,7 +186,7 @@ func (r *rebuild) lose(lost LostRange, level int) {
 			}
 		}
 	}
-	if lost.Except = sortedSet(known); !lost.isEmpty() {
+	if lost.Except = format.SortedSet(known); !lost.IsEmpty() {
 		r.lost = append(r.lost, lost)
 	}
 }

@@ -5,13 +5,14 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
 // countWhole returns the number of items in a bucket, or -1 if any page or item is corrupt.
 func countWhole(b pagewalk.Bucket) (n int) {
-	if b.Verify() != nil || len(walkWhole(b, LostRange{}, func(pagewalk.Item) { n++ })) > 0 {
+	if b.Verify() != nil || len(walkWhole(b, format.LostRange{}, func(pagewalk.Item) { n++ })) > 0 {
 		return -1
 	}
 	return n
@@ -19,19 +20,19 @@ func countWhole(b pagewalk.Bucket) (n int) {
 
 // hole is a corrupt part of a bucket, bounded by the whole items around it.
 type hole struct {
-	LostRange
+	format.LostRange
 	only pagewalk.Item // set if the part is a single item of a sound leaf
 }
 
 // walkWhole visits the whole items within the bounds of a range, including those of corrupt leaves, and returns the corrupt parts.
-func walkWhole(b pagewalk.Bucket, within LostRange, visit func(pagewalk.Item)) (holes []hole) {
+func walkWhole(b pagewalk.Bucket, within format.LostRange, visit func(pagewalk.Item)) (holes []hole) {
 	var last []byte
 	open := false
 	corrupt := func(it pagewalk.Item) {
 		if open {
 			holes[len(holes)-1].only = pagewalk.Item{}
 		} else {
-			holes, open = append(holes, hole{LostRange{From: string(last) + "\x00"}, it}), true
+			holes, open = append(holes, hole{format.LostRange{From: string(last) + "\x00"}, it}), true
 		}
 	}
 	b.Walk([]byte(within.From), func(it pagewalk.Item) bool {
@@ -42,14 +43,14 @@ func walkWhole(b pagewalk.Bucket, within LostRange, visit func(pagewalk.Item)) (
 		if open {
 			holes[len(holes)-1].To, open = string(it.Key), false
 		}
-		if last = it.Key; within.spans(it.Key) {
+		if last = it.Key; within.Spans(it.Key) {
 			visit(it)
 		}
 		return within.To == "" || string(it.Key) < within.To
 	}, func(d pagewalk.Damage) bool {
 		corrupt(pagewalk.Item{})
 		for _, it := range d.Remains {
-			if within.spans(it.Key) && item.IsWhole(it.Key, it.Value) {
+			if within.Spans(it.Key) && item.IsWhole(it.Key, it.Value) {
 				visit(it)
 			}
 		}
@@ -60,7 +61,7 @@ func walkWhole(b pagewalk.Bucket, within LostRange, visit func(pagewalk.Item)) (
 
 // readWhole returns the whole items of a bucket in key order, and its corrupt parts.
 func readWhole(b pagewalk.Bucket) (items []pagewalk.Item, holes []hole) {
-	holes = walkWhole(b, LostRange{}, func(it pagewalk.Item) { items = append(items, it) })
+	holes = walkWhole(b, format.LostRange{}, func(it pagewalk.Item) { items = append(items, it) })
 	return newestByKey(items), holes
 }
 
@@ -82,13 +83,13 @@ func containsKey(sorted []pagewalk.Item, key []byte) bool {
 func (r *rebuild) adopt(items []pagewalk.Item) []pagewalk.Item {
 	added := r.lost[len(r.levels.lost):]
 	for _, id := range r.orphans {
-		walkWhole(r.pages.At(id), LostRange{}, func(it pagewalk.Item) {
-			if it.Page != id || !added.covers(it.Key) || item.Version(it.Value) > r.tree.state.version {
+		walkWhole(r.pages.At(id), format.LostRange{}, func(it pagewalk.Item) {
+			if it.Page != id || !added.Covers(it.Key) || item.Version(it.Value) > r.tx.State.Version {
 				return
 			}
 			items = append(items, it)
 			for i := range added {
-				added[i].outlast(it.Key, it.Value)
+				added[i].Outlast(it.Key, it.Value)
 			}
 		})
 	}

@@ -15,6 +15,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -124,10 +125,10 @@ func TestCorruptionStaysLocal(t *testing.T) {
 		"run leaf":       {inRun, [][]byte{nil}, zeroLeaf, leaf},
 		"run key":        {inRun, [][]byte{nil}, func(at spot) { at.item[1] ^= 4 }, 1},
 		"run value":      {inRun, [][]byte{nil}, func(at spot) { at.item[60] ^= 1 }, 1},
-		"tree leaf":      {inTree, [][]byte{bucketTree}, zeroLeaf, leaf},
-		"tree key":       {inTree, [][]byte{bucketTree}, func(at spot) { at.item[1] ^= 4 }, 1},
-		"index leaf":     {inTree, [][]byte{bucketExpiry}, zeroLeaf, 0},
-		"tree and index": {inTree, [][]byte{bucketTree, bucketExpiry}, zeroLeaf, leaf},
+		"tree leaf":      {inTree, [][]byte{format.BucketTree}, zeroLeaf, leaf},
+		"tree key":       {inTree, [][]byte{format.BucketTree}, func(at spot) { at.item[1] ^= 4 }, 1},
+		"index leaf":     {inTree, [][]byte{format.BucketExpiry}, zeroLeaf, 0},
+		"tree and index": {inTree, [][]byte{format.BucketTree, format.BucketExpiry}, zeroLeaf, leaf},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -160,7 +161,7 @@ func TestCorruptionStaysLocal(t *testing.T) {
 				require.NoError(t, err)
 				require.Empty(t, s.levels.Load().lost)
 				require.Empty(t, s.levels.Load().runs)
-				require.Zero(t, s.stored.Load().items)
+				require.Zero(t, s.stored.Load().Items)
 				require.NoError(t, s.put("k00150", Absent(), time.Hour))
 			})
 		})
@@ -202,7 +203,7 @@ func TestLossHidesOlderItems(t *testing.T) {
 		for i := 100; i < 200; i++ {
 			s.rewrite(fmt.Sprintf("k%05d", i), time.Hour) // Close flushes them to the tree
 		}
-		s.corrupt(zeroLeaf, bucketTree)
+		s.corrupt(zeroLeaf, format.BucketTree)
 		require.NoError(t, s.repair(t.Context()))
 		time.Sleep(2 * time.Hour)
 		require.Contains(t, s.closedKeys(), "k00150")
@@ -213,7 +214,7 @@ func TestLossHidesOlderItems(t *testing.T) {
 
 func TestRepairKeepsOrphanedLeaves(t *testing.T) {
 	t.Parallel()
-	for w, name := range map[where][]byte{inRun: nil, inTree: bucketTree} {
+	for w, name := range map[where][]byte{inRun: nil, inTree: format.BucketTree} {
 		s := newHurtStore(t, w, time.Hour)
 		s.corrupt(func(at spot) { clear(at.root) }, name)
 		require.NoError(t, s.repair(t.Context()))
@@ -232,7 +233,7 @@ func TestRecoveryAroundCorruptTree(t *testing.T) {
 	require.NoError(t, s.SkipVersions(t.Context(), 1<<20)) // a commit that could have replaced it
 	s.rewrite("k00151", time.Hour)
 	_ = s.poison(storage.ErrClosed) // keeps the journal
-	s.corrupt(zeroLeaf, bucketTree)
+	s.corrupt(zeroLeaf, format.BucketTree)
 	closed := s.closedKeys()
 	require.Contains(t, closed, "k00150")
 	require.NotContains(t, closed, "k00151")
@@ -247,7 +248,7 @@ func TestCorruptKeyImpersonates(t *testing.T) {
 		for i := 130; i <= 170; i += 2 {
 			s.rewrite(fmt.Sprintf("k%05d", i), time.Hour)
 		}
-		s.corrupt(func(at spot) { at.item[5] ^= 1 }, bucketTree)
+		s.corrupt(func(at spot) { at.item[5] ^= 1 }, format.BucketTree)
 		if discard {
 			s.accept("k00151")
 			require.ErrorIs(t, get(t, s.DB, "k00150"), storage.ErrCorrupt)

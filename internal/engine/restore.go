@@ -14,13 +14,10 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
 )
-
-// metaReplaced identifies the journal of the store that a restored file has replaced. Two files cannot be replaced atomically, so
-// that journal may still be there. The first commit removes the entry.
-var metaReplaced = []byte("replaced")
 
 // Restore replaces a store, which may be corrupt or missing, with a verified copy of another one.
 type Restore struct {
@@ -139,11 +136,11 @@ func isReplacedLog(store string, digest []byte) bool {
 }
 
 // readOwnLog is readLog, except that it discards a journal which Restore has set aside.
-func (db *DB) readOwnLog(found *stored) (leftLog, error) {
-	if !isReplacedLog(db.path, found.replaced) {
+func (db *DB) readOwnLog(found *format.Stored) (leftLog, error) {
+	if !isReplacedLog(db.path, found.Replaced) {
 		return db.readLog(found)
 	}
-	none := leftLog{generation: found.state.flushed}
+	none := leftLog{generation: found.State.Flushed}
 	if db.config.ReadOnly {
 		return none, nil
 	}
@@ -163,5 +160,5 @@ func ReadExtent(ctx context.Context, path string, lockTimeout time.Duration) (Ex
 	if err != nil {
 		return Extent{}, err
 	}
-	return Extent{db.planned.version, db.foundMachine.Wall(db.planned.time.Now), db.Secret()}, db.Close()
+	return Extent{db.planned.Version, db.foundMachine.Wall(db.planned.Time.Now), db.Secret()}, db.Close()
 }

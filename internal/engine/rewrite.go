@@ -2,75 +2,30 @@ package engine
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
-	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/sealed"
 )
 
-// Bits of DB.rewrites: the parts of the file that the next commit writes anew, because they are corrupt or have an earlier format.
-const (
-	rewriteCopies = 1 << iota // the metadata, the run list and the table descriptors; also creates missing statistics
-	rewriteCensus
-)
-
-// rewrite is the first step of a commit, so a conversion to the current format is atomic.
-func (db *DB) rewrite(tx *bolt.Tx, m metadata, parts uint32) error {
-	if parts&rewriteCopies != 0 {
-		if err := errors.Join(m.reset(tx), run.Rewrite(tx)); err != nil {
-			return err
-		}
-		for _, name := range [][]byte{bucketCounts, bucketHours} {
-			if _, err := checked.Create(tx, name); err != nil {
-				return err
-			}
-		}
-	}
-	if parts&rewriteCensus != 0 {
-		if _, err := checked.Empty(tx, bucketCensus); err != nil {
-			return err
-		}
-		if err := db.census.copy().apply(tx, db.clock); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkCopies returns what is wrong with either copy of the values that the store depends on.
-func checkCopies(root pagewalk.Bucket, m metadata, runs bool) error {
-	if m.format() < fileFormat {
-		return nil
-	}
-	_, problem := metaMirror.Read(root, string(metaFormat))
-	if number, _ := root.Readable(bucketMeta).Get(metaFormat, nil); problem == nil && !bytes.Equal(number.Value, m.get(metaFormat)) {
-		problem = fmt.Errorf("bucket %s: the format number is corrupt", bucketMeta)
-	}
-	if !runs {
-		return problem
-	}
-	return errors.Join(problem, run.CheckCopies(root))
-}
-
 // surveyValues returns the steps that repair the metadata and the statistics.
 func (db *DB) surveyValues(tx *bolt.Tx) (steps []func(*rebuild) error) {
-	if m, err := loadMeta(checked.Root(tx)); err == nil && checkCopies(checked.Root(tx), m, true) != nil {
-		db.rewrites.Or(rewriteCopies)
+	if m, err := format.LoadMeta(checked.Root(tx)); err == nil && format.CheckCopies(checked.Root(tx), m, true) != nil {
+		db.rewrites.Or(format.RewriteCopies)
 	}
-	if storedCensus.check(checked.Root(tx)) != nil {
-		db.rewrites.Or(rewriteCensus)
+	if format.StoredCensus.Check(checked.Root(tx)) != nil {
+		db.rewrites.Or(format.RewriteCensus)
 	}
 	if db.rewrites.Load() != 0 {
 		steps = append(steps, func(*rebuild) error { return nil }) // any commit rewrites them
 	}
-	for _, s := range []statistics{storedNotes, storedHours} {
-		if s.check(checked.Root(tx)) != nil {
-			steps = append(steps, func(r *rebuild) error { return s.repair(r.tx) })
+	for _, s := range []format.Statistics{format.StoredNotes, format.StoredHours} {
+		if s.Check(checked.Root(tx)) != nil {
+			steps = append(steps, func(r *rebuild) error { return s.Repair(r.tx.Raw) })
 		}
 	}
 	return steps
@@ -78,9 +33,9 @@ func (db *DB) surveyValues(tx *bolt.Tx) (steps []func(*rebuild) error) {
 
 // values verifies the checksums of everything but items.
 func (k *check) values() {
-	problems := []error{storedNotes.check(checked.Root(k.tx)), storedHours.check(checked.Root(k.tx))}
-	if m, err := loadMeta(checked.Root(k.tx)); err == nil && m.format() > firstFormat { // tree reports the error
-		problems = append(problems, checkCopies(checked.Root(k.tx), m, true), storedCensus.check(checked.Root(k.tx)))
+	problems := []error{format.StoredNotes.Check(checked.Root(k.tx)), format.StoredHours.Check(checked.Root(k.tx))}
+	if m, err := format.LoadMeta(checked.Root(k.tx)); err == nil && m.Format() > format.First { // tree reports the error
+		problems = append(problems, format.CheckCopies(checked.Root(k.tx), m, true), format.StoredCensus.Check(checked.Root(k.tx)))
 	}
 	for _, problem := range problems {
 		if problem != nil {
@@ -89,7 +44,7 @@ func (k *check) values() {
 	}
 	root, reported := checked.Root(k.tx), func(pagewalk.Damage) bool { return true }
 	root.Walk(nil, func(bucket pagewalk.Item) bool {
-		if !bucket.Nested || bytes.HasPrefix(bucket.Key, []byte(ReservedPrefix)) {
+		if !bucket.Nested || bytes.HasPrefix(bucket.Key, []byte(format.ReservedPrefix)) {
 			return true
 		}
 		root.Open(bucket).Walk(nil, func(it pagewalk.Item) bool {

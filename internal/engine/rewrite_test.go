@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -26,7 +27,7 @@ func usedFile(t *testing.T) (content, secret []byte) {
 	require.NoError(t, err)
 	for i := range usedItems {
 		key := fmt.Sprint("k", i)
-		c.take = Counts{Keys: map[string][]byte{fmt.Sprint("k", i-1): []byte("note")}, Hours: map[int64]HourCounts{int64(i): []byte("hour")}}
+		c.take = format.Counts{Keys: map[string][]byte{fmt.Sprint("k", i-1): []byte("note")}, Hours: map[int64]format.HourCounts{int64(i): []byte("hour")}}
 		_, _, err := db.Apply(t.Context(), Op{Key: []byte(key), Value: testValue(50, 7), Expires: time.Now().Add(time.Duration(i+1) * time.Hour), If: Absent()})
 		require.NoError(t, err)
 	}
@@ -49,7 +50,7 @@ func corruptFile(t *testing.T, content []byte, change func(page, key, value []by
 		it, err := b.Cursor(nil).Next()
 		require.NoError(t, err)
 		if name == "idem.meta" {
-			it, err = b.Get(keyEntries, nil)
+			it, err = b.Get(format.KeyEntries, nil)
 			require.NoError(t, err)
 		}
 		change(content[int64(it.Page)*meta.PageSize:][:meta.PageSize], it.Key, it.Value)
@@ -104,7 +105,7 @@ func TestRedundantValuesAreRepaired(t *testing.T) {
 
 func requireUsed(t *testing.T, db *DB) {
 	t.Helper()
-	require.EqualValues(t, usedItems, db.totals().items)
+	require.EqualValues(t, usedItems, db.totals().Items)
 	for i := range usedItems {
 		require.NoError(t, db.Get(t.Context(), fmt.Append(nil, "k", i), func(value, note []byte) error {
 			require.NotNil(t, value)
@@ -156,8 +157,8 @@ func TestAbsenceIsNoEvidence(t *testing.T) {
 				db, err := without(bucket)
 				require.NoError(t, err)
 				requireUsed(t, db)
-				require.NoError(t, db.update(false, db.clock.Now(), func(tx *bolt.Tx, _ tree) error {
-					id, err := run.NewID(tx)
+				require.NoError(t, db.update(false, db.clock.Now(), func(tx *format.Tx) error {
+					id, err := run.NewID(tx.Raw)
 					require.Greater(t, id, db.levels.Load().runs[0].Tables[0].ID)
 					return err
 				}, nil))

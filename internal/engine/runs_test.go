@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -102,7 +103,7 @@ func TestMissingTable(t *testing.T) {
 	require.NoError(t, err)
 	inRun.fill(t, db, 20, time.Now().Add(time.Hour))
 	table := db.levels.Load().runs[0].Tables[0]
-	require.NoError(t, db.update(true, time.Now(), func(tx *bolt.Tx, _ tree) error { return table.Drop(tx) }, nil))
+	require.NoError(t, db.update(true, time.Now(), func(tx *format.Tx) error { return table.Drop(tx.Raw) }, nil))
 	require.ErrorIs(t, get(t, db, "k00010"), storage.ErrCorrupt)
 	var found []error
 	_, err = db.Check(t.Context(), Checker{
@@ -159,10 +160,13 @@ func TestVisitorLeavesWhatRanOut(t *testing.T) {
 }
 
 // counter has counts for one commit.
-type counter struct{ take Counts }
+type counter struct{ take format.Counts }
 
-func (c *counter) Take(bool) (taken Counts)        { taken, c.take = c.take, Counts{}; return taken }
-func (c *counter) Pending() bool                   { return !c.take.empty() }
+func (c *counter) Take(bool) (taken format.Counts) {
+	taken, c.take = c.take, format.Counts{}
+	return taken
+}
+func (c *counter) Pending() bool                   { return !c.take.Empty() }
 func (c *counter) AddKey(sum, delta []byte) []byte { return append(bytes.Clone(sum), delta...) }
 func (c *counter) AddHour(_, delta []byte) []byte  { return delta }
 
@@ -174,14 +178,14 @@ func TestCountsGoWithTheirItem(t *testing.T) {
 		db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 20, Counter: c, Hooks: inLog.hooks()})
 		require.NoError(t, err)
 		inLog.fill(t, db, 2, time.Now().Add(time.Minute))
-		c.take = Counts{Keys: map[string][]byte{"k00000": []byte("1"), "later": []byte("2")}}
+		c.take = format.Counts{Keys: map[string][]byte{"k00000": []byte("1"), "later": []byte("2")}}
 		_, _, err = db.Apply(t.Context(), Op{Key: []byte("later"), Value: testValue(100, 7), Expires: time.Now().Add(time.Hour), If: Absent()})
 		require.NoError(t, err)
 		time.Sleep(2 * time.Minute)
 		require.NoError(t, db.Flush(t.Context()))
 		var counted []string
 		require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
-			return tx.Bucket(bucketCounts).ForEach(func(key, _ []byte) error { counted = append(counted, string(key)); return nil })
+			return tx.Bucket(format.BucketCounts).ForEach(func(key, _ []byte) error { counted = append(counted, string(key)); return nil })
 		}))
 		require.Empty(t, counted, "the counts of a new item begin when it is there")
 		require.NoError(t, db.Close())

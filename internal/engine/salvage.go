@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -23,7 +24,7 @@ type Salvaged struct {
 	// Records is how many records answer in the new store. Withheld more are in it, but may be outdated and lie in a lost range.
 	Records, Withheld int
 	Buckets           []SalvagedBucket
-	Lost              []LostRange
+	Lost              []format.LostRange
 	// Offset is the wall clock minus the new store's time.
 	Offset time.Duration
 	// Accept is the key that stands for all of Lost, or "".
@@ -55,8 +56,8 @@ type salvage struct {
 
 	current  directory // buckets as of the last commit
 	outdated directory // the others, as of an earlier one; nil if the root is sound
-	meta     metadata
-	state    state
+	meta     format.Meta
+	state    format.State
 	// unlisted means that buckets from before the last commit may be in neither directory.
 	unlisted bool
 	// exact means that every page which is not free belongs to the last commit.
@@ -67,7 +68,7 @@ type salvage struct {
 	parts   []*part // the tree, then the tables
 	plain   []*plainBucket
 	journal map[string][]byte // the newest item of each key
-	newest  state             // of file and journal
+	newest  format.State      // of file and journal
 }
 
 // Salvage writes everything that is readable of the store at from into a new store at to. Both paths are absolute, and from is
@@ -123,24 +124,24 @@ func (s *salvage) run(from, to string) error {
 	return s.ctx.Err() // which ends every walk early
 }
 
-func (s *salvage) problem(format string, args ...any) {
+func (s *salvage) problem(text string, args ...any) {
 	if len(s.Problems) < maxProblems {
-		s.Problems = append(s.Problems, fmt.Sprintf(format, args...))
+		s.Problems = append(s.Problems, fmt.Sprintf(text, args...))
 	}
 }
 
 func (s *salvage) readJournal(path string) error {
 	s.newest, s.journal = s.state, make(map[string][]byte)
-	batches, err := wal.Salvage(path, s.meta.get(metaID), s.state.flushed)
+	batches, err := wal.Salvage(path, s.meta.Get(format.MetaID), s.state.Flushed)
 	if errors.Is(err, fs.ErrPermission) {
 		return err
 	}
 	for _, b := range batches {
-		version, after, _, _, bad := decodeBatchState(b.State)
-		if bad != nil || version > s.state.version {
+		version, after, _, _, bad := format.DecodeBatchState(b.State)
+		if bad != nil || version > s.state.Version {
 			s.fileUnknown, err = true, errors.New("it continues a later state of the file")
 		}
-		s.newest.follow(after)
+		s.newest.Follow(after)
 		for _, e := range b.Entries {
 			if e.Value == nil {
 				e.Value = item.Removal(e.Key, e.Version, 0)
@@ -152,12 +153,9 @@ func (s *salvage) readJournal(path string) error {
 			}
 		}
 	}
-	s.journalUnknown = err != nil && (len(batches) > 0 || s.meta.get(metaLog) != nil)
+	s.journalUnknown = err != nil && (len(batches) > 0 || s.meta.Get(format.MetaLog) != nil)
 	if s.journalUnknown || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.problem("journal: %v", err)
 	}
 	return nil
 }
-
-// unknownRetention is how long a loss lasts if nothing bounds its expiry: the longest retention of any record.
-const unknownRetention = 5 * 366 * 24 * time.Hour

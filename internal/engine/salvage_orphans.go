@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -24,7 +25,7 @@ type plainBucket struct {
 	name     string
 	sequence uint64
 	subtrees []pagewalk.Bucket
-	holes    []LostRange
+	holes    []format.LostRange
 	earlier  pagewalk.Bucket // an outdated version, if the current one is not listed
 }
 
@@ -41,8 +42,8 @@ type orphan struct {
 }
 
 // hole returns the index of the hole that contains the orphan, or -1.
-func (o *orphan) hole(holes []LostRange) int {
-	return slices.IndexFunc(holes, func(h LostRange) bool { return h.spans(o.first) && h.spans(o.last) })
+func (o *orphan) hole(holes []format.LostRange) int {
+	return slices.IndexFunc(holes, func(h format.LostRange) bool { return h.Spans(o.first) && h.Spans(o.last) })
 }
 
 func (s *salvage) reach(it pagewalk.Item) bool {
@@ -73,13 +74,13 @@ func (s *salvage) survey() {
 }
 
 func (s *salvage) linkPlain() {
-	for _, name := range sortedSet(slices.AppendSeq(slices.Collect(maps.Keys(s.current)), maps.Keys(s.outdated))) {
-		if name == string(bucketTree) || name == run.ItemsBucket {
+	for _, name := range format.SortedSet(slices.AppendSeq(slices.Collect(maps.Keys(s.current)), maps.Keys(s.outdated))) {
+		if name == string(format.BucketTree) || name == run.ItemsBucket {
 			continue
 		}
 		b := &plainBucket{name: name, sequence: s.anyVersion(name).Sequence, earlier: s.outdated[name]}
 		if s.plain = append(s.plain, b); b.earlier.Exists() {
-			b.holes, b.sequence = []LostRange{{}}, b.sequence+lostVersions
+			b.holes, b.sequence = []format.LostRange{{}}, b.sequence+format.LostVersions
 			continue
 		}
 		b.subtrees = []pagewalk.Bucket{s.current[name]}
@@ -128,7 +129,7 @@ func (s *salvage) orphanAt(id uint64) *orphan {
 func (s *salvage) ownerOf(o *orphan) *part {
 	var owners []*part
 	for _, p := range s.parts {
-		if p.complete(p) || !p.extent.spans(o.first) {
+		if p.complete(p) || !p.extent.Spans(o.first) {
 			continue
 		}
 		alone := part{inventory: s.inventory(o.Bucket, p.holds), subtrees: []pagewalk.Bucket{o.Bucket}}
@@ -165,8 +166,8 @@ func (s *salvage) adopt(p *part, orphans []*orphan) {
 			continue // its first or last key may be corrupt
 		}
 		h := filled.holes[i]
-		filled.holes = slices.Replace(filled.holes, i, i+1, LostRange{From: h.From, To: string(o.first)}, between(o.last, []byte(h.To)))
-		filled.all, filled.records, filled.digest = filled.all.plus(v.all), filled.records.plus(v.records), filled.digest+v.digest
+		filled.holes = slices.Replace(filled.holes, i, i+1, format.LostRange{From: h.From, To: string(o.first)}, between(o.last, []byte(h.To)))
+		filled.all, filled.records, filled.digest = filled.all.Plus(v.all), filled.records.Plus(v.records), filled.digest+v.digest
 		filled.subtrees = append(filled.subtrees, o.Bucket)
 	}
 	*p = filled

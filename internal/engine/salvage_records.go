@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -26,10 +27,10 @@ const maxHoles = 16
 
 // inventory summarises the sound items of a subtree.
 type inventory struct {
-	all     tally  // with keys, as a descriptor counts
-	records tally  // without keys and tombstones, as the state counts
-	digest  uint64 // of their entries in the expiry index
-	holes   []LostRange
+	all     format.Tally // with keys, as a descriptor counts
+	records format.Tally // without keys and tombstones, as the state counts
+	digest  uint64       // of their entries in the expiry index
+	holes   []format.LostRange
 	damage  error
 	foreign bool // an item belongs elsewhere
 }
@@ -44,7 +45,7 @@ type part struct {
 	after    string
 	subtrees []pagewalk.Bucket // after the first, they are disjoint and in key order
 
-	extent    LostRange // of all that it can hold
+	extent    format.LostRange // of all that it can hold
 	holds     func(key, value []byte) bool
 	selective bool // holds has a filter or an index to go by
 	complete  func(*part) bool
@@ -57,7 +58,7 @@ const (
 )
 
 // soundItems yields the items of a subtree that match their checksums, in key order, and reports the ranges where others may have been.
-func (s *salvage) soundItems(b pagewalk.Bucket, hole func(LostRange, error)) iter.Seq2[[]byte, []byte] {
+func (s *salvage) soundItems(b pagewalk.Bucket, hole func(format.LostRange, error)) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		var last, from []byte
 		var damage error
@@ -85,8 +86,8 @@ func (s *salvage) soundItems(b pagewalk.Bucket, hole func(LostRange, error)) ite
 }
 
 // between returns the keys strictly between two, of which nil is unbounded.
-func between(after, before []byte) LostRange {
-	r := LostRange{To: string(before)}
+func between(after, before []byte) format.LostRange {
+	r := format.LostRange{To: string(before)}
 	if after != nil {
 		r.From = string(after) + "\x00"
 	}
@@ -94,15 +95,15 @@ func between(after, before []byte) LostRange {
 }
 
 func (s *salvage) inventory(b pagewalk.Bucket, holds func(key, value []byte) bool) (v inventory) {
-	for key, value := range s.soundItems(b, func(r LostRange, err error) { v.holes, v.damage = append(v.holes, r), cmp.Or(v.damage, err) }) {
+	for key, value := range s.soundItems(b, func(r format.LostRange, err error) { v.holes, v.damage = append(v.holes, r), cmp.Or(v.damage, err) }) {
 		if v.foreign = holds != nil && !holds(key, value); v.foreign {
 			break
 		}
-		v.all = v.all.plus(tally{1, int64(len(key) + len(value))})
+		v.all = v.all.Plus(format.Tally{Items: 1, Bytes: int64(len(key) + len(value))})
 		if !item.IsRemoval(value) {
-			v.records = v.records.plus(tally{1, int64(len(value))})
+			v.records = v.records.Plus(format.Tally{Items: 1, Bytes: int64(len(value))})
 		}
-		v.digest += digestOf(due{item.Expires(value), key}.encode())
+		v.digest += digestOf(format.Due{At: item.Expires(value), Key: key}.Encode())
 	}
 	return v
 }
@@ -112,7 +113,7 @@ func (s *salvage) link(p *part, b pagewalk.Bucket, holds func(key, value []byte)
 	s.parts = append(s.parts, p)
 	p.inventory, p.subtrees = s.inventory(b, holds), []pagewalk.Bucket{b}
 	if !b.Exists() || p.foreign || p.damage == nil && !p.complete(p) {
-		p.inventory, p.subtrees = inventory{holes: []LostRange{{}}}, nil
+		p.inventory, p.subtrees = inventory{holes: []format.LostRange{{}}}, nil
 		s.problem("%s: it is missing or incomplete", p.name)
 		return
 	}
@@ -131,8 +132,8 @@ func (s *salvage) link(p *part, b pagewalk.Bucket, holds func(key, value []byte)
 
 // expiryIndex returns the index and the digest of its entries, or the zero Bucket if it is damaged.
 func (s *salvage) expiryIndex() (index pagewalk.Bucket, digest uint64) {
-	index, entries := s.current[string(bucketExpiry)], int64(0)
-	if s.each(index, func(it pagewalk.Item) { digest += digestOf(it.Key); entries++ }) != nil || entries < s.state.items {
+	index, entries := s.current[string(format.BucketExpiry)], int64(0)
+	if s.each(index, func(it pagewalk.Item) { digest += digestOf(it.Key); entries++ }) != nil || entries < s.state.Items {
 		return pagewalk.Bucket{}, 0
 	}
 	return index, digest
@@ -141,17 +142,17 @@ func (s *salvage) expiryIndex() (index pagewalk.Bucket, digest uint64) {
 func (s *salvage) linkTree() {
 	index, digest := s.expiryIndex()
 	runs, _ := s.readRuns(nil) // linkTables reports a failure
-	items := s.current[string(bucketTree)]
+	items := s.current[string(format.BucketTree)]
 	items.Owns = runs.TreeOwns
 	s.link(&part{
-		name: string(bucketTree), rank: treeRank, selective: index.Exists(),
+		name: string(format.BucketTree), rank: treeRank, selective: index.Exists(),
 		holds: func(key, value []byte) bool {
-			entry, _ := index.Get(due{item.Expires(value), key}.encode(), nil) // its pages are sound
+			entry, _ := index.Get(format.Due{At: item.Expires(value), Key: key}.Encode(), nil) // its pages are sound
 			return entry.Key != nil || !index.Exists()
 		},
 		complete: func(p *part) bool { // the totals omit tombstones, so they cannot vouch for a tree that is in pieces
 			return index.Exists() && p.digest == digest ||
-				p.damage == nil && len(p.subtrees) == 1 && p.records == tally{s.state.items, s.state.bytes}
+				p.damage == nil && len(p.subtrees) == 1 && p.records == format.Tally{Items: s.state.Items, Bytes: s.state.Bytes}
 		},
 	}, items, nil)
 }
@@ -161,7 +162,7 @@ func (s *salvage) readRuns(tables directory) (run.Set, bool) {
 	values, copies := make(map[string][]byte), make(map[string]mirrorCopy)
 	keep := func(it pagewalk.Item) { keepCopy(copies, it) }
 	damage := s.each(s.current[run.CatalogBucket], func(it pagewalk.Item) { values[string(it.Key)] = it.Value; keep(it) })
-	if s.meta == nil || s.meta.format() < fileFormat {
+	if s.meta == nil || s.meta.Format() < format.Current {
 		runs, ok := run.FromCatalog(values, false)
 		for key := range tables {
 			ok = ok && values[key] != nil
@@ -250,28 +251,28 @@ func (s *salvage) linkTable(p *part, t *run.Table, b pagewalk.Bucket, filter []b
 	if t != nil {
 		b.Owns = t.Owns
 		p.name, p.extent.From, p.extent.To = fmt.Sprint("table ", t.ID), t.First, t.Last+"\x00"
-		p.complete = func(p *part) bool { return p.all == tally{int64(t.Items), t.Bytes} }
+		p.complete = func(p *part) bool { return p.all == format.Tally{Items: int64(t.Items), Bytes: t.Bytes} }
 		if end := t.Ends[len(t.Ends)-1]; end < math.MaxInt64 {
 			p.extent.Until = clock.FromMicros(max(1, end))
 		}
 	}
-	extent := p.extent.prepared()
-	p.holds = func(key, _ []byte) bool { return extent.covers(key) }
+	extent := p.extent.Prepared()
+	p.holds = func(key, _ []byte) bool { return extent.Covers(key) }
 	s.link(p, b, p.holds)
 }
 
 // lostRanges returns the keys that may be missing from a part. until applies where their expiry is unknown.
-func (s *salvage) lostRanges(p *part, until time.Time) (lost []LostRange) {
+func (s *salvage) lostRanges(p *part, until time.Time) (lost []format.LostRange) {
 	if p.complete(p) {
 		return nil
 	}
 	holes := p.holes
 	if p.rank == treeRank {
 		if named := s.indexedKeys(holes); len(named.Keys) > 0 {
-			return []LostRange{named}
+			return []format.LostRange{named}
 		}
 	} else if len(holes) > maxHoles {
-		holes = []LostRange{{}}
+		holes = []format.LostRange{{}}
 	}
 	for _, h := range holes {
 		r := p.extent
@@ -286,11 +287,11 @@ func (s *salvage) lostRanges(p *part, until time.Time) (lost []LostRange) {
 }
 
 // indexedKeys returns the keys that the expiry index has within holes of the tree.
-func (s *salvage) indexedKeys(holes []LostRange) (r LostRange) {
+func (s *salvage) indexedKeys(holes []format.LostRange) (r format.LostRange) {
 	index, _ := s.expiryIndex()
 	_ = s.each(index, func(it pagewalk.Item) { // it is sound, and in order of expiry
-		if d, err := decodeDue(it.Key); err == nil && slices.ContainsFunc(holes, func(h LostRange) bool { return h.spans(d.key) }) {
-			r.Keys, r.Until = append(r.Keys, string(d.key)), clock.FromMicros(d.at)
+		if d, err := format.DecodeDue(it.Key); err == nil && slices.ContainsFunc(holes, func(h format.LostRange) bool { return h.Spans(d.Key) }) {
+			r.Keys, r.Until = append(r.Keys, string(d.Key)), clock.FromMicros(d.At)
 		}
 	})
 	return r
@@ -299,8 +300,8 @@ func (s *salvage) indexedKeys(holes []LostRange) (r LostRange) {
 // lastExpiry returns when every record in the file has expired according to the census, or the zero time.
 func (s *salvage) lastExpiry() time.Time {
 	var last pagewalk.Item
-	damage := s.each(s.current[string(bucketCensus)], func(it pagewalk.Item) { last = it })
-	if damage != nil || len(last.Key) != 8 || storedCensus.open(last.Key, last.Value) == nil {
+	damage := s.each(s.current[string(format.BucketCensus)], func(it pagewalk.Item) { last = it })
+	if damage != nil || len(last.Key) != 8 || format.StoredCensus.Open(last.Key, last.Value) == nil {
 		return time.Time{}
 	}
 	return clock.FromMicros(int64(binary.BigEndian.Uint64(last.Key)))

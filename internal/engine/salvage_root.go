@@ -8,6 +8,7 @@ import (
 	"iter"
 	"math"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/sealed"
@@ -31,27 +32,27 @@ type commitRoot struct {
 	page    uint64
 	buckets directory
 	damage  error
-	meta    metadata // nil if it is unreadable
-	state   state
+	meta    format.Meta // nil if it is unreadable
+	state   format.State
 	txid    uint64 // of the commit before; 0 in formats 1 and 2
 }
 
 func (r *commitRoot) isAfter(o *commitRoot) bool {
 	return r.meta != nil && (o.meta == nil || cmp.Or(
-		cmp.Compare(r.txid, o.txid), cmp.Compare(r.state.version, o.state.version), r.state.time.Now.Compare(o.state.time.Now),
-		cmp.Compare(r.state.flushed, o.state.flushed), cmp.Compare(len(r.buckets), len(o.buckets))) > 0)
+		cmp.Compare(r.txid, o.txid), cmp.Compare(r.state.Version, o.state.Version), r.state.Time.Now.Compare(o.state.Time.Now),
+		cmp.Compare(r.state.Flushed, o.state.Flushed), cmp.Compare(len(r.buckets), len(o.buckets))) > 0)
 }
 
 // setMeta accepts metadata that has every required entry.
-func (r *commitRoot) setMeta(m metadata) {
-	s, err := decodeState(m.get(metaState))
-	if err == nil && len(m.get(metaFormat)) == 4 && len(m.get(metaID)) == 16 && len(m.get(metaSecret)) == 32 {
+func (r *commitRoot) setMeta(m format.Meta) {
+	s, err := format.DecodeState(m.Get(format.MetaState))
+	if err == nil && len(m.Get(format.MetaFormat)) == 4 && len(m.Get(format.MetaID)) == 16 && len(m.Get(format.MetaSecret)) == 32 {
 		r.meta, r.state = m, s
 	}
 }
 
 func (r *commitRoot) setEntries(c mirrorCopy) {
-	if m, err := decodeMeta(c.value); err == nil {
+	if m, err := format.DecodeMeta(c.value); err == nil {
 		r.setMeta(m)
 		r.txid = c.txid
 	}
@@ -105,13 +106,13 @@ func keepCopy(copies map[string]mirrorCopy, it pagewalk.Item) {
 func (s *salvage) readRoot(pages *pagewalk.Pages, page uint64) *commitRoot {
 	r := &commitRoot{page: page, buckets: make(directory)}
 	r.damage = s.list(pages.At(page), r.buckets)
-	plain, copies := make(metadata), make(map[string]mirrorCopy)
-	_ = s.each(r.buckets[string(bucketMeta)], func(it pagewalk.Item) { plain[string(it.Key)] = it.Value; keepCopy(copies, it) })
+	plain, copies := make(format.Meta), make(map[string]mirrorCopy)
+	_ = s.each(r.buckets[string(format.BucketMeta)], func(it pagewalk.Item) { plain[string(it.Key)] = it.Value; keepCopy(copies, it) })
 	if len(copies) == 0 && pages == s.pages { // in an earlier commit, the page of the copy may have been reused
-		_ = s.each(r.buckets[string(bucketMeta)+".copy"], func(it pagewalk.Item) { keepCopy(copies, it) })
+		_ = s.each(r.buckets[string(format.BucketMeta)+".copy"], func(it pagewalk.Item) { keepCopy(copies, it) })
 	}
 	r.setMeta(plain)
-	r.setEntries(copies[string(keyEntries)])
+	r.setEntries(copies[string(format.KeyEntries)])
 	return r
 }
 
@@ -126,30 +127,30 @@ type traces struct {
 func (s *salvage) search(header pagewalk.Meta) traces {
 	t, copies := traces{root: &commitRoot{}}, make(map[string]mirrorCopy)
 	var own uint64 // the current leaf with idem.meta
-	if it, err := s.pages.Root().Get(bucketMeta, nil); err == nil {
+	if it, err := s.pages.Root().Get(format.BucketMeta, nil); err == nil {
 		own = it.Page
 	}
 	for it := range s.leaves(s.all) {
 		switch {
-		case it.Nested && bytes.Equal(it.Key, bucketMeta) && it.Page != own && it.Page != header.Root:
+		case it.Nested && bytes.Equal(it.Key, format.BucketMeta) && it.Page != own && it.Page != header.Root:
 			t.leaked = t.leaked || it.Page < header.Pages && !s.pages.IsFree(it.Page)
 			if r := s.readRoot(s.all, it.Page); r.isAfter(t.root) {
 				t.root = r
 			}
-		case bytes.Equal(it.Key, keyEntries):
+		case bytes.Equal(it.Key, format.KeyEntries):
 			keepCopy(copies, it)
 		case item.IsWhole(it.Key, it.Value):
 			t.version = max(t.version, item.Version(it.Value))
 		}
 	}
-	t.entries = copies[string(keyEntries)]
+	t.entries = copies[string(format.KeyEntries)]
 	return t
 }
 
 // widen returns the root whose branch page leads to r, which is only a leaf if there are many buckets.
 func (s *salvage) widen(r *commitRoot) *commitRoot {
 	for id, leaf := uint64(2), r.page; id < s.size && r.meta != nil && s.ctx.Err() == nil; id++ {
-		if it, err := s.all.At(id).Get(bucketMeta, nil); err == nil && it.Page == leaf && id != leaf {
+		if it, err := s.all.At(id).Get(format.BucketMeta, nil); err == nil && it.Page == leaf && id != leaf {
 			if wider := s.readRoot(s.all, id); wider.damage == nil && wider.isAfter(r) {
 				r = wider
 			}
@@ -182,7 +183,7 @@ func (s *salvage) locate(f io.ReaderAt, size int64) error {
 			root, s.pages, s.exact = s.widen(found.root), s.all, false
 		}
 		// The last root may have been lost with the header.
-		s.fileUnknown = found.entries.txid > root.txid || found.version > root.state.version || headless && !s.all.StartsAt(2)
+		s.fileUnknown = found.entries.txid > root.txid || found.version > root.state.Version || headless && !s.all.StartsAt(2)
 		if s.fileUnknown && headless {
 			root = &commitRoot{buckets: make(directory)}
 		}
@@ -195,9 +196,9 @@ func (s *salvage) locate(f io.ReaderAt, size int64) error {
 	}
 	s.current, s.meta, s.state = root.buckets, root.meta, root.state
 	if s.NewSecret = s.meta == nil; s.NewSecret {
-		s.state.version = found.version
-	} else if s.meta.format() > fileFormat {
-		return fmt.Errorf("%w: the file has format %d, this build supports 1 to %d", storage.ErrFormat, s.meta.format(), fileFormat)
+		s.state.Version = found.version
+	} else if s.meta.Format() > format.Current {
+		return fmt.Errorf("%w: the file has format %d, this build supports 1 to %d", storage.ErrFormat, s.meta.Format(), format.Current)
 	}
 	return nil
 }
@@ -212,13 +213,13 @@ func (s *salvage) complete(root, earlier *commitRoot, entries mirrorCopy, previo
 		root.meta, root.state = earlier.meta, earlier.state
 	}
 	was, is := earlier.state, root.state
-	sameTree := !s.fileUnknown && was.version == is.version && was.items == is.items && was.bytes == is.bytes && was.flushed == is.flushed
+	sameTree := !s.fileUnknown && was.Version == is.Version && was.Items == is.Items && was.Bytes == is.Bytes && was.Flushed == is.Flushed
 	s.outdated, s.unlisted = make(directory), !previous
 	for name, b := range earlier.buckets {
 		switch {
 		case root.buckets[name].Exists():
 		case previous && s.exact && b.Page() != 0 && !s.pages.IsFree(b.Page()), // a commit frees the root of every bucket that it changes
-			sameTree && b.Page() == 0 && (name == string(bucketTree) || name == string(bucketExpiry)):
+			sameTree && b.Page() == 0 && (name == string(format.BucketTree) || name == string(format.BucketExpiry)):
 			root.buckets[name] = b
 		default:
 			s.outdated[name] = b

@@ -12,7 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -30,7 +30,7 @@ const (
 
 // partLoss is a lost range of a part, or of the whole file if that is nil.
 type partLoss struct {
-	LostRange
+	format.LostRange
 	part *part
 }
 
@@ -38,7 +38,7 @@ type salvageWriter struct {
 	*salvage
 	db        *DB
 	missing   []partLoss
-	inherited losses // of the source, and of its journal
+	inherited format.Losses // of the source, and of its journal
 }
 
 func (s *salvage) write(path string) (err error) {
@@ -57,17 +57,17 @@ func (s *salvage) write(path string) (err error) {
 
 // create returns an empty store that continues the secret, time and versions of the source.
 func (s *salvage) create(path string) (*DB, error) {
-	config := Config{Visitor: true, Scratch: true, Grace: time.Minute, Secret: s.meta.get(metaSecret)} // any grace keeps the downtimes
+	config := Config{Visitor: true, Scratch: true, Grace: time.Minute, Secret: s.meta.Get(format.MetaSecret)} // any grace keeps the downtimes
 	db, err := Open(s.ctx, path, config)
 	if err != nil {
 		return nil, err
 	}
-	db.note(metaMachine, s.meta.get(metaMachine))
-	if created := s.meta.get(metaCreated); len(created) == 8 {
-		db.note(metaCreated, created)
+	db.note(format.MetaMachine, s.meta.Get(format.MetaMachine))
+	if created := s.meta.Get(format.MetaCreated); len(created) == 8 {
+		db.note(format.MetaCreated, created)
 	}
-	err = db.update(true, db.clock.Now(), func(_ *bolt.Tx, t tree) error {
-		t.state.version, t.state.time = ResumeVersion(s.newest.version, s.newest.time.Now, time.Now()), s.newest.time
+	err = db.update(true, db.clock.Now(), func(tx *format.Tx) error {
+		tx.State.Version, tx.State.Time = format.ResumeVersion(s.newest.Version, s.newest.Time.Now, time.Now()), s.newest.Time
 		return nil
 	}, nil)
 	if err = errors.Join(err, db.Close()); err != nil {
@@ -77,10 +77,10 @@ func (s *salvage) create(path string) (*DB, error) {
 }
 
 func (w *salvageWriter) findLosses() (err error) {
-	if w.inherited, err = decodeLost(w.meta.get(metaLost)); err != nil {
+	if w.inherited, err = format.DecodeLost(w.meta.Get(format.MetaLost)); err != nil {
 		return err
 	}
-	everything := LostRange{Until: w.db.clock.Now().Add(unknownRetention)}.prepared()
+	everything := format.LostRange{Until: w.db.clock.Now().Add(format.UnknownRetention)}.Prepared()
 	if w.fileUnknown {
 		w.missing = []partLoss{{everything, nil}}
 		return nil
@@ -91,14 +91,14 @@ func (w *salvageWriter) findLosses() (err error) {
 	until := cmp.Or(w.lastExpiry(), everything.Until)
 	for _, p := range w.parts {
 		for _, r := range w.lostRanges(p, until) {
-			w.missing = append(w.missing, partLoss{r.prepared(), p})
+			w.missing = append(w.missing, partLoss{r.Prepared(), p})
 		}
 	}
 	return nil
 }
 
 func (w *salvageWriter) isMissing(key []byte) bool {
-	return slices.ContainsFunc(w.missing, func(l partLoss) bool { return l.covers(key) })
+	return slices.ContainsFunc(w.missing, func(l partLoss) bool { return l.Covers(key) })
 }
 
 // stream is the next item of a subtree.
@@ -151,7 +151,7 @@ func (w *salvageWriter) newestItems(yield func(key, value []byte) bool) {
 func (w *salvageWriter) concat(subtrees []pagewalk.Bucket) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for _, b := range subtrees {
-			for key, value := range w.soundItems(b, func(LostRange, error) {}) {
+			for key, value := range w.soundItems(b, func(format.LostRange, error) {}) {
 				if !yield(key, value) {
 					return
 				}
@@ -164,27 +164,27 @@ func (w *salvageWriter) concat(subtrees []pagewalk.Bucket) iter.Seq2[[]byte, []b
 func (w *salvageWriter) except(s *stream) {
 	for i := range w.missing {
 		l := &w.missing[i]
-		if l.part == nil || len(l.Except) == maxExceptions || !l.covers(s.key) {
+		if l.part == nil || len(l.Except) == maxExceptions || !l.Covers(s.key) {
 			continue
 		}
-		if s.part == l.part || s.part.rank < l.part.rank && (l.part.rank != treeRank || item.Version(s.value) > w.state.version) {
+		if s.part == l.part || s.part.rank < l.part.rank && (l.part.rank != treeRank || item.Version(s.value) > w.state.Version) {
 			l.Except = append(l.Except, string(s.key))
 		}
 	}
 }
 
 // inChunks calls put for each pair, in transactions of bounded size. end, unless nil, is called before each commit.
-func (w *salvageWriter) inChunks(pairs iter.Seq2[[]byte, []byte], put func(tx *bolt.Tx, t tree, key, value []byte) error, end func(*bolt.Tx) error) error {
+func (w *salvageWriter) inChunks(pairs iter.Seq2[[]byte, []byte], put func(tx *format.Tx, key, value []byte) error, end func(*bolt.Tx) error) error {
 	next, stop := iter.Pull2(pairs)
 	defer stop()
 	for key, value, ok := next(); ok; {
 		size := 0
-		err := w.db.update(true, w.db.clock.Now(), func(tx *bolt.Tx, t tree) error {
+		err := w.db.update(true, w.db.clock.Now(), func(tx *format.Tx) error {
 			if size > 0 {
 				return boltfile.ErrNoSpace // the commit is being retried, but its pairs are consumed
 			}
 			for ; ok && size < salvageChunk; key, value, ok = next() {
-				if err := put(tx, t, key, value); err != nil {
+				if err := put(tx, key, value); err != nil {
 					return err
 				}
 				size += max(256, len(key)+len(value))
@@ -192,7 +192,7 @@ func (w *salvageWriter) inChunks(pairs iter.Seq2[[]byte, []byte], put func(tx *b
 			if end == nil {
 				return nil
 			}
-			return end(tx)
+			return end(tx.Raw)
 		}, nil)
 		if err != nil {
 			return err
@@ -203,27 +203,27 @@ func (w *salvageWriter) inChunks(pairs iter.Seq2[[]byte, []byte], put func(tx *b
 
 // writeRun writes the items as one run.
 func (w *salvageWriter) writeRun() error {
-	made, counted := &run.Run{}, make(census)
+	made, counted := &run.Run{}, make(format.Census)
 	out := tableWriter{run: made}
-	return w.inChunks(w.newestItems, func(tx *bolt.Tx, t tree, key, value []byte) (err error) {
+	return w.inChunks(w.newestItems, func(tx *format.Tx, key, value []byte) (err error) {
 		switch missing := w.isMissing(key); {
 		case item.IsRemoval(value) && !missing:
 			return nil
 		case item.IsRemoval(value): // it keeps older strays out
 			value = item.Removal(key, item.Version(value), 0)
-		case missing || w.inherited.covers(key):
-			counted.enter(value, t.now)
+		case missing || w.inherited.Covers(key):
+			counted.Enter(value, tx.Now)
 			w.Withheld++
 		default:
-			counted.enter(value, t.now)
+			counted.Enter(value, tx.Now)
 			w.Records++
 		}
-		if out.tx = tx; made.ID == 0 {
-			if made.ID, err = run.NewID(tx); err != nil {
+		if out.tx = tx.Raw; made.ID == 0 {
+			if made.ID, err = run.NewID(tx.Raw); err != nil {
 				return err
 			}
 		}
-		t.state.version = max(t.state.version, item.Version(value))
+		tx.State.Version = max(tx.State.Version, item.Version(value))
 		return out.put(key, value, false)
 	}, func(tx *bolt.Tx) error {
 		if err := out.close(); err != nil || made.ID == 0 {
@@ -232,7 +232,7 @@ func (w *salvageWriter) writeRun() error {
 		defer clear(counted)
 		out = tableWriter{run: made}
 		w.db.setLevels(func(l *levels) { l.runs = run.Set{made} })
-		return errors.Join(run.Set{made}.Save(tx), counted.apply(tx, w.db.clock))
+		return errors.Join(run.Set{made}.Save(tx), counted.Apply(tx, w.db.clock))
 	})
 }
 
@@ -242,7 +242,7 @@ func (w *salvageWriter) writeStrays() error {
 	if len(w.missing) == 0 {
 		return nil
 	}
-	pages, counted := w.pages, make(census)
+	pages, counted := w.pages, make(format.Census)
 	if w.fileUnknown {
 		pages = w.all
 	}
@@ -252,28 +252,28 @@ func (w *salvageWriter) writeStrays() error {
 				return
 			}
 		}
-	}, func(tx *bolt.Tx, t tree, key, value []byte) (err error) {
-		old := t.items.Get(key)
+	}, func(tx *format.Tx, key, value []byte) (err error) {
+		old := tx.Tree.Items.Get(key)
 		if old == nil {
-			old, err = w.db.levels.Load().runs.Find(checked.Root(tx), key)
+			old, err = w.db.levels.Load().runs.Find(tx.Root, key)
 		}
 		if err != nil || item.Version(old) >= item.Version(value) {
 			return err
 		}
 		if old != nil && !item.IsRemoval(old) {
-			w.db.leave(counted, old, t.now)
+			counted.Leave(w.db.clock, old, tx.Now)
 			w.Withheld--
 		}
-		c := change{key: key, version: item.Version(value), hides: true}
-		if t.state.version = max(t.state.version, c.version); !item.IsRemoval(value) {
-			c.value = value
-			counted.enter(value, t.now)
+		c := format.Change{Key: key, Version: item.Version(value), Hides: true}
+		if tx.State.Version = max(tx.State.Version, c.Version); !item.IsRemoval(value) {
+			c.Value = value
+			counted.Enter(value, tx.Now)
 			w.Withheld++
 		}
-		return t.apply(&c)
+		return tx.Tree.Apply(&c)
 	}, func(tx *bolt.Tx) error {
 		defer clear(counted)
-		return counted.apply(tx, w.db.clock)
+		return counted.Apply(tx, w.db.clock)
 	})
 }
 
@@ -282,7 +282,7 @@ func (w *salvageWriter) writeBuckets() error {
 	for _, b := range w.plain {
 		var err error
 		switch {
-		case b.name == string(bucketCounts) || b.name == string(bucketHours):
+		case b.name == string(format.BucketCounts) || b.name == string(format.BucketHours):
 			err = w.writeStatistics(b)
 		case !b.isInternal():
 			err = w.writeBucket(b)
@@ -304,7 +304,7 @@ func (w *salvageWriter) entries(b *plainBucket) iter.Seq2[[]byte, []byte] {
 		for _, subtree := range b.subtrees {
 			_ = w.each(subtree, func(it pagewalk.Item) { // the survey has reported it
 				if it.Nested || len(it.Key) > bolt.MaxKeySize || sealed.IsCorruptJSON(it.Key, it.Value) {
-					b.holes = []LostRange{{}}
+					b.holes = []format.LostRange{{}}
 					w.problem("bucket %s: entry %.60q is unreadable", b.name, it.Key)
 				} else {
 					more = more && yield(it.Key, it.Value)
@@ -315,19 +315,19 @@ func (w *salvageWriter) entries(b *plainBucket) iter.Seq2[[]byte, []byte] {
 }
 
 func (w *salvageWriter) writeStatistics(b *plainBucket) error {
-	return w.inChunks(w.entries(b), func(tx *bolt.Tx, _ tree, key, value []byte) error {
-		if w.meta != nil && w.meta.format() < fileFormat {
+	return w.inChunks(w.entries(b), func(tx *format.Tx, key, value []byte) error {
+		if w.meta != nil && w.meta.Format() < format.Current {
 			value = sealed.Seal(key, value)
 		} else if _, ok := sealed.Open(key, value); !ok {
 			return nil
 		}
-		return tx.Bucket([]byte(b.name)).Put(key, value)
+		return tx.Raw.Bucket([]byte(b.name)).Put(key, value)
 	}, nil)
 }
 
 func (w *salvageWriter) writeBucket(b *plainBucket) error {
-	err := w.db.update(true, w.db.clock.Now(), func(tx *bolt.Tx, _ tree) error {
-		made, err := tx.CreateBucketIfNotExists([]byte(b.name))
+	err := w.db.update(true, w.db.clock.Now(), func(tx *format.Tx) error {
+		made, err := tx.Raw.CreateBucketIfNotExists([]byte(b.name))
 		if err != nil {
 			return err
 		}
@@ -337,9 +337,9 @@ func (w *salvageWriter) writeBucket(b *plainBucket) error {
 		return err
 	}
 	entries := 0
-	err = w.inChunks(w.entries(b), func(tx *bolt.Tx, _ tree, key, value []byte) error {
-		made := tx.Bucket([]byte(b.name))
-		made.FillPercent = indexFill
+	err = w.inChunks(w.entries(b), func(tx *format.Tx, key, value []byte) error {
+		made := tx.Raw.Bucket([]byte(b.name))
+		made.FillPercent = format.IndexFill
 		entries++
 		return made.Put(key, value)
 	}, nil)
@@ -357,7 +357,7 @@ func (w *salvageWriter) finish() error {
 		return err
 	}
 	if w.Lost = w.db.Lost(); len(w.Lost) > 0 {
-		w.Accept, w.Offset = losses(w.Lost).name(), w.db.clock.Observe()
+		w.Accept, w.Offset = format.Losses(w.Lost).Name(), w.db.clock.Observe()
 	}
 	w.Complete = len(w.Lost) == 0 && w.outdated == nil && !slices.ContainsFunc(w.Buckets, func(b SalvagedBucket) bool { return b.Damaged })
 	return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
 	"github.com/idembolt/idem/internal/platform/fileid"
@@ -59,16 +60,16 @@ type sharing struct {
 }
 
 // joinLog continues the log that the opening has read, and reports whether that was possible.
-func (db *DB) joinLog(found *stored, left *leftLog) (joined bool, err error) {
+func (db *DB) joinLog(found *format.Stored, left *leftLog) (joined bool, err error) {
 	if db.config.Sharer == nil {
 		return false, nil
 	}
 	db.sharing.opened, db.sharing.wall = time.Now(), db.config.Hooks.wall()
-	if !found.hasLog || !left.recovered.Joinable || !db.config.ReadOnly && !db.clockIsSaved() || fileid.IsMountPoint(db.path) {
-		db.sharing.unjoined = found.hasLog && db.config.ReadOnly
+	if !found.HasLog || !left.recovered.Joinable || !db.config.ReadOnly && !db.clockIsSaved() || fileid.IsMountPoint(db.path) {
+		db.sharing.unjoined = found.HasLog && db.config.ReadOnly
 		return false, nil
 	}
-	if db.log, err = wal.Join(db.logPath(), db.logConfig, left.recovered, found.state.flushed); err != nil {
+	if db.log, err = wal.Join(db.logPath(), db.logConfig, left.recovered, found.State.Flushed); err != nil {
 		db.sharing.unjoined = db.config.ReadOnly
 		return false, nil //nolint:nilerr // its batches were read, and a writer flushes them
 	}
@@ -111,8 +112,8 @@ func (db *DB) endSharedLog() error {
 }
 
 // logCounts appends a batch without items, or ends the log if it has no room for that.
-func (db *DB) logCounts(counts Counts) (logged bool, err error) {
-	switch err := db.log.Append(wal.Batch{State: encodeBatchState(db.stored.Load().version, db.planned, nil, counts)}); {
+func (db *DB) logCounts(counts format.Counts) (logged bool, err error) {
+	switch err := db.log.Append(wal.Batch{State: format.EncodeBatchState(db.stored.Load().Version, db.planned, nil, counts)}); {
 	case errors.Is(err, wal.ErrSegmentFull):
 		return false, db.endSharedLog()
 	case err != nil:
@@ -130,15 +131,15 @@ func (db *DB) catchUp() bool {
 		return false
 	}
 	return db.log == nil || db.log.Follow(func(b wal.Batch) error {
-		_, s, delta, counts, err := decodeBatchState(b.State)
+		_, s, delta, counts, err := format.DecodeBatchState(b.State)
 		if err != nil {
 			return err
 		}
 		active := db.levels.Load().active
 		db.replayBatch(active, b, counts)
-		active.census.addAll(delta)
+		active.census.AddAll(delta)
 		active.last.Store(&s)
-		db.planned.follow(s)
+		db.planned.Follow(s)
 		return nil
 	}) == nil
 }
@@ -197,7 +198,7 @@ func (db *DB) Pending(key []byte) (sync func() error) {
 	if !needed {
 		return func() error { return nil }
 	}
-	pending, version := db.log.Pending(), db.planned.version
+	pending, version := db.log.Pending(), db.planned.Version
 	return func() error {
 		if err := pending(); err != nil {
 			return db.poison(err)

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -48,8 +47,8 @@ func (db *DB) Shrink(ctx context.Context, progress func(done, all int64)) error 
 }
 
 func (db *DB) shrink(ctx context.Context, progress func(done, all int64)) error {
-	if !db.memoCounts().empty() {
-		_ = db.update(true, db.clock.Now(), func(*bolt.Tx, tree) error { return nil }, nil) // counts are best effort
+	if !db.memoCounts().Empty() {
+		_ = db.update(true, db.clock.Now(), func(*format.Tx) error { return nil }, nil) // counts are best effort
 	}
 	if err := db.repair(ctx); err != nil {
 		return err
@@ -77,7 +76,7 @@ func (db *DB) eraseLog(ctx context.Context) error {
 	for at, next := int64(0), int64(0); ; at = next {
 		err := db.write(ctx, &write{direct: true, plan: func(*batch) (err error) {
 			if next = 0; db.log != nil {
-				next, err = db.log.Erase(at, db.stored.Load().flushed)
+				next, err = db.log.Erase(at, db.stored.Load().Flushed)
 			}
 			return err
 		}})
@@ -177,11 +176,11 @@ func (db *DB) hasObsolete(ctx context.Context, runs run.Set) (found bool, err er
 			for i, r := range runs {
 				sources[i] = r.Cursor(root, from)
 			}
-			m, newer := run.NewMerge(sources...), readTree(root, db.levels.Load().runs)
+			m, newer := run.NewMerge(sources...), format.ReadTree(root, db.levels.Load().runs)
 			for range stepItems {
 				key, value := m.Next()
 				if more = key != nil && item.IsWhole(key, value) && !item.IsRemoval(value) && !db.removable(value, now); more {
-					successor, err := newer.get(key)
+					successor, err := newer.Get(key)
 					more = successor == nil && err == nil
 				}
 				if !more {

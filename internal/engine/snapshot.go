@@ -4,19 +4,18 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
-	"time"
 
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/platform/durable"
 	"github.com/idembolt/idem/internal/platform/scratch"
@@ -86,7 +85,7 @@ type snapshot struct {
 	replaced []byte
 
 	// As of the moment of the snapshot.
-	state    state
+	state    format.State
 	machine  clock.Machine
 	segments []*segment // what the file does not have yet, oldest first
 	copied   chan error
@@ -134,7 +133,7 @@ func (s *snapshot) begin(ctx context.Context) error {
 	s.copied = make(chan error, 1)
 	s.state, s.machine = s.db.planned, s.db.foundMachine
 	if !s.db.config.ReadOnly {
-		s.state.time = s.db.timeState(s.db.clock.Now())
+		s.state.Time = s.db.timeState(s.db.clock.Now())
 		s.machine = *s.db.clock.Machine()
 	}
 	l := s.db.levels.Load()
@@ -142,8 +141,8 @@ func (s *snapshot) begin(ctx context.Context) error {
 	go func() {
 		defer s.db.file.KeepSize()()
 		s.copied <- s.db.file.View(func(tx *bolt.Tx) error {
-			_, stored, err := readMeta(checked.Root(tx))
-			if l.frozen != nil && s.db.flushing.generation > stored.flushed {
+			_, stored, err := format.ReadMeta(checked.Root(tx))
+			if l.frozen != nil && s.db.flushing.generation > stored.Flushed {
 				s.segments = append(s.segments, l.frozen)
 			}
 			close(captured)
@@ -166,10 +165,10 @@ func (s *snapshot) begin(ctx context.Context) error {
 }
 
 // capture returns a function that builds a copy of the segment as it is now.
-func (s *segment) capture(counter Counter) func() *segment {
+func (s *segment) capture(counter format.Counter) func() *segment {
 	c := newSegment()
 	c.counts.add(s.counts.copy(), counter)
-	c.census.addAll(s.census.copy())
+	c.census.AddAll(s.census.Copy())
 	c.last.Store(s.last.Load())
 	items, _ := s.Page(nil, nil, math.MaxInt)
 	return func() *segment {
@@ -197,25 +196,25 @@ func (s *snapshot) recover(ctx context.Context) (err error) {
 		return fmt.Errorf("open the copy: %w", err)
 	}
 	defer func() { err = errors.Join(err, made.Close()) }()
-	if made.about.id != s.db.about.id {
+	if made.about.ID != s.db.about.ID {
 		return fmt.Errorf("another process has removed the copy %s", s.path)
 	}
 	for _, unflushed := range s.segments {
 		made.setLevels(func(l *levels) { l.active = unflushed })
-		if err := made.flushAll(made.stored.Load().flushed + 1); err != nil {
+		if err := made.flushAll(made.stored.Load().Flushed + 1); err != nil {
 			return err
 		}
 	}
-	id := make([]byte, len(s.db.about.id))
+	id := make([]byte, len(s.db.about.ID))
 	rand.Read(id)
-	made.note(metaID, id)
-	made.note(metaOrigin, origin{s.db.about.id, s.state.time.Now}.encode())
-	made.note(metaNoLog, nil)
-	made.note(metaMachine, s.machine.Encode())
-	made.note(metaReplaced, s.replaced)
-	err = made.update(true, made.clock.Now(), func(tx *bolt.Tx, t tree) error {
-		t.state.version, t.state.time = max(s.state.version, s.issued)+lostVersions, s.state.time
-		return errors.Join(storedNotes.repair(tx), storedHours.repair(tx)) // statistics must not prevent a backup
+	made.note(format.MetaID, id)
+	made.note(format.MetaOrigin, format.Origin{ID: s.db.about.ID, At: s.state.Time.Now}.Encode())
+	made.note(format.MetaNoLog, nil)
+	made.note(format.MetaMachine, s.machine.Encode())
+	made.note(format.MetaReplaced, s.replaced)
+	err = made.update(true, made.clock.Now(), func(tx *format.Tx) error {
+		tx.State.Version, tx.State.Time = max(s.state.Version, s.issued)+format.LostVersions, s.state.Time
+		return errors.Join(format.StoredNotes.Repair(tx.Raw), format.StoredHours.Repair(tx.Raw)) // statistics must not prevent a backup
 	}, nil)
 	if err != nil {
 		return err
@@ -234,29 +233,10 @@ func (db *DB) verify(ctx context.Context) error {
 }
 
 // onlyAdds is a Counter whose counts are for another store.
-type onlyAdds struct{ Counter }
+type onlyAdds struct{ format.Counter }
 
-func (onlyAdds) Take(bool) Counts { return Counts{} }
-func (onlyAdds) Pending() bool    { return false }
-
-// origin is where a snapshot is from. The first commit of whoever opens the snapshot removes it: the file is a store like
-// others then.
-type origin struct {
-	id [16]byte
-	at time.Time
-}
-
-func (o origin) encode() []byte {
-	return binary.BigEndian.AppendUint64(o.id[:], uint64(clock.Micros(o.at)))
-}
-
-// decodeOrigin reports false for what encode has not made.
-func decodeOrigin(b []byte) (o origin, ok bool) {
-	if len(b) != 24 {
-		return origin{}, false
-	}
-	return origin{[16]byte(b), clock.FromMicros(int64(binary.BigEndian.Uint64(b[16:])))}, true
-}
+func (onlyAdds) Take(bool) format.Counts { return format.Counts{} }
+func (onlyAdds) Pending() bool           { return false }
 
 // SkipVersions makes all versions that are given from now on higher than above. It refuses a number that no store can have
 // reached: the versions after it would run out.
@@ -265,8 +245,8 @@ func (db *DB) SkipVersions(ctx context.Context, above uint64) error {
 		return fmt.Errorf("%w: no store has given the version %d", storage.ErrInvalidInput, above)
 	}
 	return db.write(ctx, &write{direct: true, plan: func(b *batch) error {
-		b.skips = b.skips || above > b.state.version
-		b.state.version = max(b.state.version, above)
+		b.skips = b.skips || above > b.state.Version
+		b.state.Version = max(b.state.Version, above)
 		return nil
 	}})
 }

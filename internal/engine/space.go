@@ -12,6 +12,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
@@ -112,18 +113,18 @@ func (db *DB) freeSpace(ctx context.Context, wanted func() bool) (gained bool, e
 // recordTime makes the batch commit even if it is empty. A program whose writes are all rejected would otherwise start a new grace
 // period at every opening. The new version gives its time precedence over that of the log.
 func (b *batch) recordTime() {
-	b.state.version++
+	b.state.Version++
 	b.skips = true
 }
 
 // affordable returns the counts, or none if they would use up the reserve. They are best effort.
-func (db *DB) affordable(tx *bolt.Tx, c Counts) Counts {
+func (db *DB) affordable(tx *bolt.Tx, c format.Counts) format.Counts {
 	var size int64
 	for key, counts := range c.Keys {
-		size += 2 * int64(len(key)+len(counts)+elementBytes)
+		size += 2 * int64(len(key)+len(counts)+format.ElementBytes)
 	}
-	if c.empty() || db.file.Allocate(tx, size, boltfile.LeaveHalf) != nil {
-		return Counts{}
+	if c.Empty() || db.file.Allocate(tx, size, boltfile.LeaveHalf) != nil {
+		return format.Counts{}
 	}
 	return c
 }
@@ -203,7 +204,7 @@ func (l *levels) supersedes(root pagewalk.Bucket, newer run.Set, key []byte) boo
 	if l.inLog(key) {
 		return true
 	}
-	value, _ := readTree(root, l.runs).get(key)
+	value, _ := format.ReadTree(root, l.runs).Get(key)
 	if value == nil {
 		value, _ = newer.Find(root, key) // what cannot be read supersedes nothing
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/wal"
 )
@@ -84,7 +85,7 @@ func TestCrashBetweenSteps(t *testing.T) {
 		case random.IntN(4) == 0:
 			op.Value = nil
 		case i%50 == 0:
-			op.Value = testValue(directBytes, 7) // past the log
+			op.Value = testValue(format.DirectBytes, 7) // past the log
 		}
 		version, _, err := db.Apply(t.Context(), op)
 		require.NoError(t, err)

@@ -5,10 +5,9 @@ import (
 	"errors"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
 )
 
 // source returns the clocks of the machine.
@@ -33,14 +32,14 @@ func (db *DB) clockIsSaved() bool {
 }
 
 // startClock resumes store time. Only a commit records the opening.
-func (db *DB) startClock(m clock.Machine, last state) {
+func (db *DB) startClock(m clock.Machine, last format.State) {
 	source := db.config.Hooks.source()
-	if last.version == 0 { // no retention to protect
-		if wall := source().Wall; wall.After(last.time.Now) {
-			last.time.Now = wall
+	if last.Version == 0 { // no retention to protect
+		if wall := source().Wall; wall.After(last.Time.Now) {
+			last.Time.Now = wall
 		}
 	}
-	db.clock = m.Start(source, last.time, db.config.Grace, db.config.Visitor)
+	db.clock = m.Start(source, last.Time, db.config.Grace, db.config.Visitor)
 	if db.savedMachine.Store(db.clock.Machine()); db.clock.Machine().SetBack(&m) {
 		db.savedMachine.Store(&m) // saveClock must record the step: until then, time stalls for every opening
 	}
@@ -78,7 +77,7 @@ func (db *DB) saveClock() error {
 	if db.clock.Observe(); db.config.ReadOnly || db.clock.Machine() == db.savedMachine.Load() {
 		return nil
 	}
-	err := db.updateClock(func(*state) {})
+	err := db.updateClock(func(*format.State) {})
 	if errors.Is(err, boltfile.ErrNoSpace) {
 		return nil
 	}
@@ -87,13 +86,13 @@ func (db *DB) saveClock() error {
 
 // putMachine writes the machine's clocks in the first commit of an opening, and whenever they have changed. It returns what the
 // file then has.
-func (db *DB) putMachine(meta metadata) *clock.Machine {
+func (db *DB) putMachine(meta format.Meta) *clock.Machine {
 	if m := db.clock.Machine(); db.wrote.Load() && m == db.savedMachine.Load() {
 		return m
 	}
 	db.clock.Confirm()
 	m := db.clock.Machine()
-	meta.set(metaMachine, m.Encode())
+	meta.Set(format.MetaMachine, m.Encode())
 	return m
 }
 
@@ -104,12 +103,12 @@ func (db *DB) MoveTime(d time.Duration) error {
 	}
 	db.clock.Move(d)
 	now := db.clock.Now()
-	err := db.update(false, now, func(_ *bolt.Tx, t tree) error {
-		served := t.state.time.ServedUntil
+	err := db.update(false, now, func(tx *format.Tx) error {
+		served := tx.State.Time.ServedUntil
 		if !served.IsZero() {
 			served = now
 		}
-		t.state.time = clock.State{Now: now, ServedUntil: served}
+		tx.State.Time = clock.State{Now: now, ServedUntil: served}
 		return nil
 	}, nil)
 	if err != nil {

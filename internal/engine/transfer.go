@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/transfer"
@@ -18,7 +19,7 @@ func (db *DB) Inventory(ctx context.Context) (transfer.Inventory, error) {
 	if err != nil {
 		return transfer.Inventory{}, err
 	}
-	has := transfer.Inventory{File: true, Lost: EncodeLost(db.Lost()), Buckets: make([]transfer.Bucket, len(names))}
+	has := transfer.Inventory{File: true, Lost: format.Losses(db.Lost()).Encode(), Buckets: make([]transfer.Bucket, len(names))}
 	err = db.look(ctx, func(root pagewalk.Bucket) error {
 		for i, name := range names {
 			b, err := root.Bucket([]byte(name))
@@ -74,7 +75,7 @@ func (db *DB) Merge(ctx context.Context, in transfer.Batch) ([]transfer.Found, e
 		return m.found, db.look(ctx, m.compare)
 	}
 	if len(in.Lost) > 0 {
-		lost, err := DecodeLost(in.Lost)
+		lost, err := format.DecodeLost(in.Lost)
 		if err != nil {
 			return nil, fmt.Errorf("%w: the lost ranges cannot be decoded", storage.ErrInvalidInput)
 		}
@@ -155,12 +156,3 @@ func (m *importBatch) plan(b *batch) error {
 	b.user.add(writes)
 	return nil
 }
-
-// EncodeLost returns the stored form of lost ranges.
-func EncodeLost(ranges []LostRange) []byte { return losses(ranges).encode() }
-
-// DecodeLost reads what EncodeLost wrote.
-func DecodeLost(stored []byte) ([]LostRange, error) { return decodeLost(stored) }
-
-// Covers reports whether a decoded range rejects a key.
-func (r LostRange) Covers(key string) bool { return r.covers([]byte(key)) }

@@ -11,6 +11,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -18,9 +19,6 @@ import (
 
 // MaxTxBytes bounds the keys and values that one transaction may write, and those that it may read.
 const MaxTxBytes = 64 << 20
-
-// ReservedPrefix begins the names of the buckets that are not a caller's.
-const ReservedPrefix = "idem."
 
 // ErrRaced is returned by Update when something that the transaction requires does not hold any more. Nothing was written.
 var ErrRaced = errors.New("what the transaction requires was changed")
@@ -359,8 +357,8 @@ func (tx *Tx) check(bucket string, key []byte, write bool) error {
 	switch {
 	case bucket == "" || len(bucket) > bolt.MaxKeySize:
 		return tx.fail(fmt.Errorf("%w: a bucket needs a name of 1 to %d bytes", storage.ErrInvalidInput, bolt.MaxKeySize))
-	case strings.HasPrefix(bucket, ReservedPrefix):
-		return tx.fail(fmt.Errorf("%w: bucket %q: names that begin with %q are reserved", storage.ErrInvalidInput, bucket, ReservedPrefix))
+	case strings.HasPrefix(bucket, format.ReservedPrefix):
+		return tx.fail(fmt.Errorf("%w: bucket %q: names that begin with %q are reserved", storage.ErrInvalidInput, bucket, format.ReservedPrefix))
 	case len(key) == 0 || len(key) > bolt.MaxKeySize:
 		return tx.fail(fmt.Errorf("%w: bucket %q: a key has 1 to %d bytes, this one %d", storage.ErrInvalidInput, bucket, bolt.MaxKeySize, len(key)))
 	}

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -81,7 +82,7 @@ func (db *DB) Buckets(ctx context.Context) (names []string, err error) {
 	err = db.look(ctx, func(root pagewalk.Bucket) error {
 		names = nil
 		return root.ForEach(func(name, _ []byte) error {
-			if !bytes.HasPrefix(name, []byte(ReservedPrefix)) {
+			if !bytes.HasPrefix(name, []byte(format.ReservedPrefix)) {
 				names = append(names, string(name))
 			}
 			return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -54,8 +55,8 @@ func TestBucketWithinBucket(t *testing.T) {
 	t.Parallel()
 	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16})
 	require.NoError(t, err)
-	require.NoError(t, db.update(false, db.clock.Now(), func(tx *bolt.Tx, _ tree) error {
-		b, err := tx.CreateBucket([]byte("theirs"))
+	require.NoError(t, db.update(false, db.clock.Now(), func(tx *format.Tx) error {
+		b, err := tx.Raw.CreateBucket([]byte("theirs"))
 		require.NoError(t, err)
 		_, err = b.CreateBucket([]byte("b"))
 		require.NoError(t, err)

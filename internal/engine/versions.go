@@ -4,41 +4,19 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/crc32"
-	"math/rand/v2"
 	"os"
-	"time"
 
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/platform/durable"
 )
 
-const (
-	// restoredVersions is how many versions a restored store may issue before only the clock separates it from the next restore.
-	restoredVersions = 1 << 36
-	// plausibleVersions is the year 2076 in microseconds. It keeps a wrong clock from pushing versions beyond what JSON and Lua
-	// represent exactly.
-	plausibleVersions = 3 << 50
-	// fenceSuffix names the file that holds the version at which the last restore of a path resumed.
-	fenceSuffix = "-fence"
-)
-
-// ResumeVersion returns the version above which a backup resumes if it is restored now. A backup cannot know what its source or
-// an earlier restore has issued, but no store sustains one version per microsecond. If the clock is evidently wrong, a random
-// offset makes a collision unlikely.
-func ResumeVersion(version uint64, taken, now time.Time) uint64 {
-	resume := version + uint64(now.Sub(taken).Microseconds())
-	if now.Before(taken) || resume > plausibleVersions {
-		resume = version + rand.Uint64N(16*restoredVersions)
-	}
-	if wall := uint64(now.UnixMicro()); wall < plausibleVersions {
-		resume = max(resume, wall)
-	}
-	return resume + restoredVersions
-}
+// fenceSuffix names the file that holds the version at which the last restore of a path resumed.
+const fenceSuffix = "-fence"
 
 // resumeVersions chooses the versions of a snapshot that is opened for writing. The first commit makes the choice durable.
-func (db *DB) resumeVersions(from origin) {
-	db.resumed = max(ResumeVersion(db.planned.version, from.at, db.config.Hooks.source()().Wall), db.readFence()+restoredVersions)
-	db.planned.version = db.resumed
+func (db *DB) resumeVersions(from format.Origin) {
+	db.resumed = max(format.ResumeVersion(db.planned.Version, from.At, db.config.Hooks.source()().Wall), db.readFence()+format.RestoredVersions)
+	db.planned.Version = db.resumed
 }
 
 // readFence returns 0 if the file is missing or corrupt.

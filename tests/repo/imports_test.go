@@ -35,17 +35,17 @@ var layout = map[string]string{
 	// The families of commands share what is below them, and never each other.
 	"examine":  "app probe render spelling",
 	"inspect":  "admin app idem procid proxy records released render runlog runner spell spelling summary ui walltime",
-	"maintain": "admin app archive chunks dump engine fileid idem idemhttp imported keylist kinds outfile procid proxy records released render runlog scratch spelling table transfer walltime",
+	"maintain": "admin app archive chunks dump engine fileid format idem idemhttp imported keylist kinds outfile procid proxy records released render runlog scratch spelling table transfer walltime",
 	"patterns": "admin app fsm idem outbox records render spelling token walltime",
 	"report":   "admin app chart htmlreport idem outbox quantity records render summary traffic walltime",
 	"runonce":  "app chunks housekeeping idem items outfile procid records render revised runlog runner spelling walltime",
 	"serve":    "admin app idem proxy render",
 	"records":  "admin app idem keyid kinds procid released render runlog runner spell spelling summary traffic walltime",
 	"runlog":   "admin chunks idem idemhttp kinds runner",
-	"app":      "admin capability engine housekeeping idem outfile render sleep spell spelling walltime",
+	"app":      "admin capability engine format housekeeping idem outfile render sleep spell spelling walltime",
 
 	"proxy":      "capability fields idem idemhttp payload refusal reqheader revised sleep spell spelling",
-	"archive":    "admin engine idem keylist render transfer",
+	"archive":    "admin engine format idem keylist render transfer",
 	"keylist":    "idem imported items",
 	"htmlreport": "chart render",
 	"render":     "quantity spelling",
@@ -106,9 +106,10 @@ var layout = map[string]string{
 	"jsclient":    "idem js needs",
 
 	// The root says what a record means, the engine stores bytes.
-	"idem":     "backlog canonjson clock engine fields flockinfo housekeeping imported item jsontype keyid moving position procid readcache replayable retry revised sleep storage transfer watch",
+	"idem":     "backlog canonjson clock engine fields flockinfo format housekeeping imported item jsontype keyid moving position procid readcache replayable retry revised sleep storage transfer watch",
 	"retry":    "storage",
-	"engine":   "bbolt boltfile checked clock durable fileid groupcommit housekeeping item memtable pagewalk run scratch sealed storage transfer wal",
+	"engine":   "bbolt boltfile checked clock durable fileid format groupcommit housekeeping item memtable pagewalk run scratch sealed storage transfer wal",
+	"format":   "bbolt boltfile checked clock item pagewalk run sealed storage",
 	"boltfile": "bbolt checked durable fileid pagewalk storage waitline",
 	"run":      "bbolt checked item pagewalk sealed storage",
 	"sealed":   "bbolt checked pagewalk",

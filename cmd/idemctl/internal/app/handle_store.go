@@ -8,7 +8,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/housekeeping"
 )
 
@@ -33,7 +33,7 @@ func servicePostpones(ctx context.Context, store idem.Store) bool {
 		return false
 	}
 	info, err := service.Info(ctx)
-	return err == nil && engine.IsEarlierFormat(info.Format)
+	return err == nil && format.IsEarlier(info.Format)
 }
 
 // Create implements idem.Store.

@@ -16,7 +16,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -86,14 +86,14 @@ type End struct {
 // Writer writes an export.
 type Writer struct {
 	to   io.Writer
-	lost []engine.LostRange
+	lost []format.LostRange
 	sum  hash.Hash
 	end  End
 }
 
 // NewWriter begins an export with its header.
 func NewWriter(w io.Writer, h Header) (*Writer, error) {
-	lost, err := engine.DecodeLost(h.Lost)
+	lost, err := format.DecodeLost(h.Lost)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +129,7 @@ func (w *Writer) isLost(key idem.Key) bool {
 		text = key.Scope // a mark need not contain a slash
 	}
 	from, isMark := strings.CutSuffix(text, "\x00")
-	return slices.ContainsFunc(w.lost, func(r engine.LostRange) bool { return isMark && r.From == from || !isMark && r.Covers(text) })
+	return slices.ContainsFunc(w.lost, func(r format.LostRange) bool { return isMark && r.From == from || !isMark && r.Covers([]byte(text)) })
 }
 
 // WriteEntry adds an entry. They follow the records, ordered by bucket and key.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -125,7 +126,7 @@ func (r *reader) header() ([]byte, error) {
 	default:
 		return nil, fmt.Errorf("the export has format %d, this build supports 1 and 2", h.Format)
 	}
-	if _, err := engine.DecodeLost(h.Lost); err != nil {
+	if _, err := format.DecodeLost(h.Lost); err != nil {
 		return nil, r.damaged("the lost ranges cannot be decoded")
 	}
 	return text, nil

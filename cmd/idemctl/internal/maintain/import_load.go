@@ -11,7 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/transfer"
 )
@@ -121,7 +121,7 @@ func (l *loader) begin(ctx context.Context, lost []byte) error {
 		if c.Format == 0 { // not an export: no other store has issued versions
 			return nil
 		}
-		return s.SkipVersions(ctx, engine.ResumeVersion(c.Version, c.At, time.Now()))
+		return s.SkipVersions(ctx, format.ResumeVersion(c.Version, c.At, time.Now()))
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
-	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/format"
 )
 
 // maxSpared bounds the exceptions that an import adds to lost ranges, because every commit rewrites them.
@@ -16,7 +16,7 @@ const maxSpared = 1024
 
 // planLost returns the lost ranges of the export that the store does not have yet.
 func (l *loader) planLost(ctx context.Context) ([]byte, error) {
-	lost, err := engine.DecodeLost(l.src.contents.Lost)
+	lost, err := format.DecodeLost(l.src.contents.Lost)
 	if err != nil || len(lost) == 0 {
 		return nil, err
 	}
@@ -24,7 +24,7 @@ func (l *loader) planLost(ctx context.Context) ([]byte, error) {
 		return nil, app.Fail(app.ExitFailure, "a file store of this release, or --accept-loss",
 			"this store cannot block the keys that the source lost to corruption: nothing was imported")
 	}
-	known, err := engine.DecodeLost(l.has.Lost)
+	known, err := format.DecodeLost(l.has.Lost)
 	if err != nil {
 		return nil, err
 	}
@@ -33,19 +33,19 @@ func (l *loader) planLost(ctx context.Context) ([]byte, error) {
 	for i := range lost {
 		lost[i].Until = lost[i].Until.Add(l.longer)
 	}
-	lost = slices.DeleteFunc(lost, func(r engine.LostRange) bool {
-		return slices.ContainsFunc(known, func(k engine.LostRange) bool {
+	lost = slices.DeleteFunc(lost, func(r format.LostRange) bool {
+		return slices.ContainsFunc(known, func(k format.LostRange) bool {
 			return k.From == r.From && k.To == r.To && slices.Equal(k.Keys, r.Keys) && bytes.Equal(k.Filter, r.Filter) && !k.Until.Before(r.Until)
 		})
 	})
 	if !l.absent && len(lost) > 0 {
 		err = l.spare(ctx, lost)
 	}
-	return engine.EncodeLost(lost), err
+	return format.Losses(lost).Encode(), err
 }
 
 // spare exempts the keys that have a record in the store, so that they continue to replay.
-func (l *loader) spare(ctx context.Context, lost []engine.LostRange) error {
+func (l *loader) spare(ctx context.Context, lost []format.LostRange) error {
 	r, err := records.NewReader(ctx, l.App)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (l *loader) spare(ctx context.Context, lost []engine.LostRange) error {
 		}
 		key := e.Key.String()
 		for i := range lost {
-			if lost[i].Covers(key) {
+			if lost[i].Covers([]byte(key)) {
 				at, _ := slices.BinarySearch(lost[i].Except, key)
 				lost[i].Except = slices.Insert(lost[i].Except, at, key)
 				spared++

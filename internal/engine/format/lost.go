@@ -1,6 +1,7 @@
-package engine
+package format
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -8,14 +9,24 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
+func (s Losses) IsNamed(key []byte) bool {
+	return len(s) > 0 && bytes.HasPrefix(key, []byte(lossScope)) && string(key) == s.Name()
+}
+
+// Outlast extends the range to the expiry of an older item that it covers, which would otherwise reappear.
+func (r *LostRange) Outlast(key, value []byte) {
+	if at := clock.FromMicros(item.Expires(value)); at.After(r.Until) && r.Covers(key) && item.IsWhole(key, value) && !item.IsRemoval(value) {
+		r.Until = at
+	}
+}
+
 // mostLostKeys is how many keys a range lists before a filter replaces them: every commit rewrites the ranges.
 const mostLostKeys = 256
-
-var metaLost = []byte("lost")
 
 // LostRange describes keys whose newest item may have been lost to corruption. Reading or writing one fails with ErrCorrupt, even if
 // an older item survives.
@@ -29,9 +40,9 @@ type LostRange struct {
 	matches func(key []byte) bool
 }
 
-// prepared returns the range in the form that covers needs.
-func (r LostRange) prepared() LostRange {
-	r.Keys, r.Except = sortedSet(r.Keys), sortedSet(r.Except)
+// Prepared returns the range in the form that covers needs.
+func (r LostRange) Prepared() LostRange {
+	r.Keys, r.Except = SortedSet(r.Keys), SortedSet(r.Except)
 	if n := len(r.Keys); n > 0 {
 		r.From, r.To = r.Keys[0], r.Keys[n-1]+"\x00"
 	}
@@ -42,14 +53,14 @@ func (r LostRange) prepared() LostRange {
 	return r
 }
 
-func sortedSet(keys []string) []string { return slices.Compact(slices.Sorted(slices.Values(keys))) }
+func SortedSet(keys []string) []string { return slices.Compact(slices.Sorted(slices.Values(keys))) }
 
-func (r LostRange) spans(key []byte) bool {
+func (r LostRange) Spans(key []byte) bool {
 	return string(key) >= r.From && (r.To == "" || string(key) < r.To)
 }
 
-func (r LostRange) covers(key []byte) bool {
-	if !r.spans(key) {
+func (r LostRange) Covers(key []byte) bool {
+	if !r.Spans(key) {
 		return false
 	}
 	_, listed := slices.BinarySearch(r.Keys, string(key))
@@ -57,20 +68,20 @@ func (r LostRange) covers(key []byte) bool {
 	return (listed || len(r.Keys) == 0) && !known && r.matches(key)
 }
 
-// isEmpty reports whether every listed key is an exception.
-func (r LostRange) isEmpty() bool {
-	return len(r.Keys) > 0 && !slices.ContainsFunc(r.Keys, func(key string) bool { return r.covers([]byte(key)) })
+// IsEmpty reports whether every listed key is an exception.
+func (r LostRange) IsEmpty() bool {
+	return len(r.Keys) > 0 && !slices.ContainsFunc(r.Keys, func(key string) bool { return r.Covers([]byte(key)) })
 }
 
-// losses is all lost ranges of a store. It is replaced, never changed.
-type losses []LostRange
+// Losses is all lost ranges of a store. It is replaced, never changed.
+type Losses []LostRange
 
-func (s losses) covers(key []byte) bool {
-	return slices.ContainsFunc(s, func(r LostRange) bool { return r.covers(key) })
+func (s Losses) Covers(key []byte) bool {
+	return slices.ContainsFunc(s, func(r LostRange) bool { return r.Covers(key) })
 }
 
-// without returns the ranges for which drop is false.
-func (s losses) without(drop func(LostRange) bool) losses {
+// Without returns the ranges for which drop is false.
+func (s Losses) Without(drop func(LostRange) bool) Losses {
 	if !slices.ContainsFunc(s, drop) {
 		return s
 	}
@@ -80,9 +91,9 @@ func (s losses) without(drop func(LostRange) bool) losses {
 // lossScope begins the name of a loss.
 const lossScope = "idem.lost/"
 
-// name returns the key that stands for all ranges: discarding it accepts the loss. It depends on the ranges, so that an operator
+// Name returns the key that stands for all ranges: discarding it accepts the loss. It depends on the ranges, so that an operator
 // cannot accept a newer loss by accident.
-func (s losses) name() string {
+func (s Losses) Name() string {
 	var b []byte
 	for _, r := range s {
 		b = fmt.Appendf(b, "%q%q%d", r.From, r.To, clock.Micros(r.Until))
@@ -90,8 +101,8 @@ func (s losses) name() string {
 	return fmt.Sprintf("%s%08x", lossScope, crc32.ChecksumIEEE(b))
 }
 
-// encode returns the stored form, see docs/format.md; nil if there are no ranges.
-func (s losses) encode() (b []byte) {
+// Encode returns the stored form, see docs/format.md; nil if there are no ranges.
+func (s Losses) Encode() (b []byte) {
 	for _, r := range s {
 		b = binary.AppendUvarint(b, uint64(clock.Micros(r.Until)))
 		for _, list := range [][]string{{r.From, r.To, string(r.Filter)}, r.Keys, r.Except} {
@@ -104,7 +115,7 @@ func (s losses) encode() (b []byte) {
 	return b
 }
 
-func decodeLost(b []byte) (s losses, err error) {
+func DecodeLost(b []byte) (s Losses, err error) {
 	ok := true
 	number := func() uint64 {
 		v, n := binary.Uvarint(b)
@@ -125,7 +136,7 @@ func decodeLost(b []byte) (s losses, err error) {
 		if !ok || len(head) != 3 {
 			return nil, fmt.Errorf("%w: the list of lost ranges", storage.ErrCorrupt)
 		}
-		s = append(s, LostRange{From: head[0], To: head[1], Filter: []byte(head[2]), Keys: keys, Except: except, Until: until}.prepared())
+		s = append(s, LostRange{From: head[0], To: head[1], Filter: []byte(head[2]), Keys: keys, Except: except, Until: until}.Prepared())
 	}
 	return s, nil
 }

@@ -1,4 +1,4 @@
-package engine
+package format
 
 import (
 	"encoding/binary"
@@ -16,11 +16,11 @@ import (
 
 var (
 	codecNow   = clock.FromMicros(1_800_000_000_000_000)
-	codecState = state{version: 7, items: 3, bytes: 300, flushed: 9, time: clock.State{
+	codecState = State{Version: 7, Items: 3, Bytes: 300, Flushed: 9, Time: clock.State{
 		Now: codecNow, ServedUntil: codecNow.Add(-time.Minute),
 		Downtimes: []clock.Span{{From: codecNow.Add(-time.Hour), To: codecNow.Add(-time.Minute)}},
 	}}
-	codecCensus = census{60_000_000: {1, 100}, 120_000_000: {-2, -200}}
+	codecCensus = Census{60_000_000: {1, 100}, 120_000_000: {-2, -200}}
 	codecCounts = Counts{
 		Keys:  map[string][]byte{"scope/id": {0, 1, 0xFF}},
 		Hours: map[int64]HourCounts{500_000: HourCounts("\x01counts")},
@@ -30,27 +30,27 @@ var (
 // TestStateOfEarlierBuilds: the first one had no log, and so no generation at 40.
 func TestStateOfEarlierBuilds(t *testing.T) {
 	t.Parallel()
-	stored := codecState.encode()
+	stored := codecState.Encode()
 	require.Len(t, stored, 48+16)
-	got, err := decodeState(stored)
+	got, err := DecodeState(stored)
 	require.NoError(t, err)
 	require.Equal(t, codecState, got)
 
 	withoutLog := append(stored[:40:40], stored[48:]...)
 	want := codecState
-	want.flushed = 0
+	want.Flushed = 0
 	for downtimes := range 2 {
-		want.time.Downtimes = codecState.time.Downtimes[:downtimes:downtimes]
+		want.Time.Downtimes = codecState.Time.Downtimes[:downtimes:downtimes]
 		if downtimes == 0 {
-			want.time.Downtimes = nil
+			want.Time.Downtimes = nil
 		}
-		got, err = decodeState(withoutLog[:40+16*downtimes])
+		got, err = DecodeState(withoutLog[:40+16*downtimes])
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
 	for n := range len(stored) {
 		if n != 40 && n != 48 && n != 40+16 {
-			_, err := decodeState(stored[:n])
+			_, err := DecodeState(stored[:n])
 			require.ErrorIs(t, err, storage.ErrCorrupt, "%d bytes", n)
 		}
 	}
@@ -61,13 +61,13 @@ func TestBatchStateOfEarlierBuild(t *testing.T) {
 	t.Parallel()
 	earlier := Counts{Hours: map[int64]HourCounts{500_000: HourCounts(`{"executed":2}`)}}
 	stored := binary.BigEndian.AppendUint64(nil, 6)
-	stored = binary.BigEndian.AppendUint32(stored, uint32(len(codecState.encode())))
-	stored = append(stored, codecState.encode()...)
+	stored = binary.BigEndian.AppendUint32(stored, uint32(len(codecState.Encode())))
+	stored = append(stored, codecState.Encode()...)
 	for _, counts := range []Counts{{}, earlier} {
-		if !counts.empty() {
+		if !counts.Empty() {
 			stored = append(stored, `{"hours":{"500000":{"executed":2}}}`...)
 		}
-		file, s, c, got, err := decodeBatchState(stored)
+		file, s, c, got, err := DecodeBatchState(stored)
 		require.NoError(t, err)
 		require.EqualValues(t, 6, file)
 		require.Equal(t, codecState, s)
@@ -79,25 +79,25 @@ func TestBatchStateOfEarlierBuild(t *testing.T) {
 // TestCutBatchState: what lacks its end is damaged, wherever it was cut.
 func TestCutBatchState(t *testing.T) {
 	t.Parallel()
-	stored := encodeBatchState(6, codecState, codecCensus, Counts{})
+	stored := EncodeBatchState(6, codecState, codecCensus, Counts{})
 	for n := range len(stored) {
-		_, _, _, _, err := decodeBatchState(stored[:n])
+		_, _, _, _, err := DecodeBatchState(stored[:n])
 		require.ErrorIs(t, err, storage.ErrCorrupt, "%d bytes", n)
 	}
 }
 
 func FuzzDecodeState(f *testing.F) {
 	f.Add([]byte{})
-	f.Add(codecState.encode())
-	f.Add(state{}.encode())
-	f.Add(codecState.encode()[:40])
+	f.Add(codecState.Encode())
+	f.Add(State{}.Encode())
+	f.Add(codecState.Encode()[:40])
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s, err := decodeState(b)
+		s, err := DecodeState(b)
 		if err != nil {
 			require.ErrorIs(t, err, storage.ErrCorrupt)
 			return
 		}
-		again, err := decodeState(s.encode())
+		again, err := DecodeState(s.Encode())
 		require.NoError(t, err)
 		require.Equal(t, s, again)
 	})
@@ -106,8 +106,8 @@ func FuzzDecodeState(f *testing.F) {
 func FuzzDecodeBatchState(f *testing.F) {
 	f.Add([]byte{})
 	for _, counts := range []Counts{{}, codecCounts} {
-		stored := encodeBatchState(6, codecState, codecCensus, counts)
-		file, s, c, got, err := decodeBatchState(stored)
+		stored := EncodeBatchState(6, codecState, codecCensus, counts)
+		file, s, c, got, err := DecodeBatchState(stored)
 		require.NoError(f, err)
 		require.EqualValues(f, 6, file)
 		require.Equal(f, codecState, s)
@@ -117,15 +117,15 @@ func FuzzDecodeBatchState(f *testing.F) {
 		f.Add(stored[:12+64+30]) // within the census
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		file, s, c, counts, err := decodeBatchState(b)
+		file, s, c, counts, err := DecodeBatchState(b)
 		if err != nil {
 			require.ErrorIs(t, err, storage.ErrCorrupt)
 			return
 		}
 		if c == nil {
-			c = census{}
+			c = Census{}
 		}
-		fileAgain, sAgain, cAgain, _, err := decodeBatchState(encodeBatchState(file, s, c, counts))
+		fileAgain, sAgain, cAgain, _, err := DecodeBatchState(EncodeBatchState(file, s, c, counts))
 		require.NoError(t, err)
 		require.Equal(t, file, fileAgain)
 		require.Equal(t, s, sAgain)
@@ -135,13 +135,13 @@ func FuzzDecodeBatchState(f *testing.F) {
 
 func FuzzDecodeDue(f *testing.F) {
 	f.Add([]byte{})
-	f.Add(due{1_800_000_000_000_000, []byte("scope/id")}.encode())
+	f.Add(Due{1_800_000_000_000_000, []byte("scope/id")}.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		d, err := decodeDue(b)
+		d, err := DecodeDue(b)
 		if err != nil {
 			require.ErrorIs(t, err, storage.ErrCorrupt)
 			return
 		}
-		require.Equal(t, b, d.encode())
+		require.Equal(t, b, d.Encode())
 	})
 }

@@ -1,0 +1,120 @@
+package format
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/run"
+	"github.com/idembolt/idem/internal/engine/storage"
+)
+
+// Stored is what an opening reads of a file.
+type Stored struct {
+	About   Identity
+	State   State
+	Machine clock.Machine
+	Runs    run.Set
+	Lost    Losses
+	Census  Census
+	HasLog  bool
+	// Snapshot says that nobody has written to the file since it was made as one.
+	Snapshot bool
+	Origin   Origin
+	Replaced []byte // see MetaReplaced
+
+	Format    int
+	Rewrites  uint32 // see DB
+	Tolerated error
+	CleanRuns bool // see run.LoadChecked
+}
+
+func ReadStored(root pagewalk.Bucket) (s Stored, err error) {
+	if s.About, s.State, err = ReadMeta(root); err != nil {
+		return s, err
+	}
+	if s.Runs, s.CleanRuns, err = run.LoadChecked(root); err != nil {
+		return s, err
+	}
+	meta, err := LoadMeta(root)
+	if err != nil {
+		return s, err
+	}
+	s.Format, s.Machine = meta.Format(), clock.DecodeMachine(meta.Get(MetaMachine))
+	s.HasLog, s.Snapshot = meta.Get(MetaLog) != nil, meta.Get(MetaOrigin) != nil
+	if s.Lost, err = DecodeLost(meta.Get(MetaLost)); err != nil {
+		return s, err
+	}
+	s.Origin, _ = DecodeOrigin(meta.Get(MetaOrigin))
+	s.Replaced = meta.Get(MetaReplaced)
+	if meta.Format() < Current && !s.HasLog && run.LacksList(root) {
+		return s, fmt.Errorf("%w: the list of runs is missing", storage.ErrCorrupt)
+	}
+	if s.Tolerated = CheckCopies(root, meta, !s.CleanRuns); s.Tolerated != nil || meta.Format() < Current {
+		s.Rewrites |= RewriteCopies
+	}
+	if StoredNotes.isMissing(root) || StoredHours.isMissing(root) {
+		s.Rewrites |= RewriteCopies
+	}
+	if meta.Format() == First {
+		s.Rewrites |= RewriteCensus
+		s.Census, err = censusOfIndex(root, s.State)
+		return s, err
+	}
+	var problem error
+	if s.Census, problem = readCensus(root, s.Runs, s.State.Time.Now); problem != nil {
+		s.Rewrites |= RewriteCensus
+		s.Tolerated = cmp.Or(s.Tolerated, problem)
+	}
+	return s, nil
+}
+
+// The parts of the file that the next commit writes anew, because they are corrupt or have an earlier format.
+const (
+	RewriteCopies = 1 << iota // the metadata, the run list and the table descriptors; also creates missing statistics
+	RewriteCensus
+)
+
+// Rewrite is the first step of a commit, so a conversion to the current format is atomic.
+func Rewrite(tx *bolt.Tx, m Meta, parts uint32, c *SharedCensus, by *clock.Clock) error {
+	if parts&RewriteCopies != 0 {
+		if err := errors.Join(m.reset(tx), run.Rewrite(tx)); err != nil {
+			return err
+		}
+		for _, name := range [][]byte{BucketCounts, BucketHours} {
+			if _, err := checked.Create(tx, name); err != nil {
+				return err
+			}
+		}
+	}
+	if parts&RewriteCensus != 0 {
+		if _, err := checked.Empty(tx, BucketCensus); err != nil {
+			return err
+		}
+		if err := c.Copy().Apply(tx, by); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckCopies returns what is wrong with either copy of the values that the store depends on.
+func CheckCopies(root pagewalk.Bucket, m Meta, runs bool) error {
+	if m.Format() < Current {
+		return nil
+	}
+	_, problem := MetaMirror.Read(root, string(MetaFormat))
+	if number, _ := root.Readable(BucketMeta).Get(MetaFormat, nil); problem == nil && !bytes.Equal(number.Value, m.Get(MetaFormat)) {
+		problem = fmt.Errorf("bucket %s: the format number is corrupt", BucketMeta)
+	}
+	if !runs {
+		return problem
+	}
+	return errors.Join(problem, run.CheckCopies(root))
+}

@@ -1,0 +1,38 @@
+package format
+
+import (
+	"time"
+
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/run"
+)
+
+// Tx is a write transaction of a store's file.
+type Tx struct {
+	Raw  *bolt.Tx
+	Root pagewalk.Bucket // as the transaction found it
+	Tree Tree
+	Now  time.Time
+	// State and meta are stored when the transaction's function has returned.
+	State *State
+	Meta  Meta
+}
+
+// NewTx opens the tree for writing. keys learns of every key that is put there.
+func NewTx(raw *bolt.Tx, s *State, meta Meta, runs run.Set, keys *TreeKeys, now time.Time) *Tx {
+	root := checked.Root(raw)
+	t := Tree{Items: checked.Open(raw, BucketTree), Expiry: checked.Open(raw, BucketExpiry), Counts: openNotes(raw), state: s, Keys: keys, now: now}
+	t.Items.Trust, t.Items.Committed.Owns = ReadTree(root, runs).keyIntact, runs.OnlyTreeReaches
+	t.Expiry.Raw.FillPercent = IndexFill
+	return &Tx{Raw: raw, Root: root, Tree: t, Now: now, State: s, Meta: meta}
+}
+
+func putOrDelete(b *checked.Bucket, key, value []byte) error {
+	if value == nil {
+		return b.Delete(key)
+	}
+	return b.Put(key, value)
+}
