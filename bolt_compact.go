@@ -95,7 +95,7 @@ func (s *BoltStore) mayResetClock(ctx context.Context) error {
 	if s.config.ReadOnly {
 		return ErrReadOnly
 	}
-	if warning := s.db.LossWarning(); warning != "" {
+	if warning := s.db.Reader().LossWarning(); warning != "" {
 		return fmt.Errorf("%w: %s", ErrCorrupt, warning)
 	}
 	for rec, err := range s.Scan(ctx, Query{}) {

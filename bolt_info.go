@@ -8,8 +8,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
 
@@ -77,7 +77,7 @@ func (s *BoltStore) Info(ctx context.Context) (BoltInfo, error) {
 	if until := s.db.Clock().GraceUntil(); info.Now.Before(until) {
 		info.GraceUntil = until
 	}
-	lapses, err := s.db.Lapses(ctx)
+	lapses, err := s.db.Reader().Lapses(ctx)
 	if err != nil {
 		return BoltInfo{}, s.err(err)
 	}
@@ -85,8 +85,8 @@ func (s *BoltStore) Info(ctx context.Context) (BoltInfo, error) {
 	for _, l := range lapses.Latest {
 		info.ExpiredUnresolved.Keys = append(info.ExpiredUnresolved.Keys, l.Key)
 	}
-	if warning := s.db.LossWarning(); warning != "" {
-		info.Loss, info.Warnings = s.db.Loss(), append(info.Warnings, warning)
+	if warning := s.db.Reader().LossWarning(); warning != "" {
+		info.Loss, info.Warnings = s.db.Reader().Loss(), append(info.Warnings, warning)
 	}
 	if about.Wide {
 		info.Warnings = append(info.Warnings, fmt.Sprintf("the file has mode %04o: other users can read or write it, make it 0600", info.Mode))
@@ -156,9 +156,9 @@ func (w *journalWatch) look(ctx context.Context) error {
 
 // logLosses returns a sweep that logs each change of the lost ranges.
 func (s *BoltStore) logLosses(logger *slog.Logger) func(context.Context) error {
-	logged := s.db.LossWarning()
+	logged := s.db.Reader().LossWarning()
 	return func(ctx context.Context) error {
-		if warning := s.db.LossWarning(); warning != "" && warning != logged {
+		if warning := s.db.Reader().LossWarning(); warning != "" && warning != logged {
 			logged = warning
 			logger.WarnContext(ctx, "idem", slog.String("path", s.path), slog.String("warning", warning))
 		}
@@ -212,8 +212,8 @@ const maxFindings = 1000
 // what is wrong in the file is in the report.
 func (s *BoltStore) Check(ctx context.Context) (CheckReport, error) {
 	var r CheckReport
-	checked, err := s.db.Check(ctx, engine.Checker{
-		Report: func(area engine.Area, key []byte, problem error) {
+	checked, err := s.db.Check(ctx, recovery.Checker{
+		Report: func(area recovery.Area, key []byte, problem error) {
 			r.Problems++
 			if len(r.Findings) < maxFindings {
 				r.Findings = append(r.Findings, Finding{Area: CheckAreas()[area-1], Key: string(key), Detail: problem.Error()})

@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/internal/backlog"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/health"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/readcache"
 	"github.com/idembolt/idem/internal/platform/flockinfo"
@@ -146,7 +147,7 @@ func storedKey(text []byte) Key {
 
 // err returns an error of the engine in the words of this package.
 func (s *BoltStore) err(err error) error {
-	if poisoned := (*engine.PoisonedError)(nil); errors.As(err, &poisoned) {
+	if poisoned := (*health.PoisonedError)(nil); errors.As(err, &poisoned) {
 		return &PoisonedError{Path: s.path, Cause: poisoned.Cause}
 	}
 	return err
@@ -159,7 +160,7 @@ func (s *BoltStore) Path() string { return s.path }
 func (s *BoltStore) Now() time.Time { return s.db.Clock().Now() }
 
 // Secret returns the secret that fingerprints in this file are keyed with.
-func (s *BoltStore) Secret() []byte { return bytes.Clone(s.db.Secret()) }
+func (s *BoltStore) Secret() []byte { return bytes.Clone(s.db.Reader().About.Secret) }
 
 // Watch signals the next change of key made through this store. See Waiter.
 func (s *BoltStore) Watch(key Key) (<-chan struct{}, func()) { return s.watch.Next(key) }
@@ -323,7 +324,7 @@ func (s *BoltStore) Get(ctx context.Context, key Key) (Record, error) {
 // stored returns what is stored under the key.
 func (s *BoltStore) stored(ctx context.Context, key Key) (Record, error) {
 	if cached, ok := s.cache.Get(key); ok {
-		switch err := errors.Join(ctx.Err(), s.db.Ready()); {
+		switch err := errors.Join(ctx.Err(), s.db.Reader().Health.Ready()); {
 		case err != nil:
 			return Record{}, s.err(err)
 		case s.expired(cached):

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/txn"
 )
 
 // DoTx is Do for work that is done in the store's own file: fn changes buckets and
@@ -51,7 +51,7 @@ func DoTx[T any](ctx context.Context, g *Guard, key Key, input any,
 		rec, a, err := g.begin(ctx, &c)
 		if a != nil {
 			res, err := runTx(ctx, store, a, fn)
-			if errors.Is(err, engine.ErrRaced) {
+			if errors.Is(err, txn.ErrRaced) {
 				continue
 			}
 			return res, err
@@ -84,7 +84,7 @@ func runTx[T any](ctx context.Context, s *BoltStore, a *Attempt, fn func(context
 		if fnErr = a.untakenStep(); fnErr == nil { // a transaction cannot go on after steps
 			res.Value, fnErr = fn(fnCtx, tx)
 		}
-		if err := tx.tx.End(); err == engine.ErrOpenRange { //nolint:errorlint // identity is meant
+		if err := tx.tx.End(); err == txn.ErrOpenRange { //nolint:errorlint // identity is meant
 			return err
 		}
 		result := storeResult(res.Value)
@@ -128,7 +128,7 @@ func (tx *Tx) finish(end *attemptEnd) error {
 func (a *Attempt) reportTx(ctx context.Context, stored *Record, end *attemptEnd, err error) error {
 	kind, result := end.kind, a.answer(end, *stored)
 	switch {
-	case errors.Is(err, engine.ErrRaced):
+	case errors.Is(err, txn.ErrRaced):
 		a.endTrace(a.call.event(EventReleased, &a.rec, err))
 		return err
 	case end.kind == EventReleased:

@@ -144,7 +144,7 @@ func (c CallCounts) Calls() uint64 {
 // which nothing happened are left out.
 func (s *BoltStore) History(ctx context.Context) ([]HourCounts, error) {
 	sums := make(map[int64][]byte)
-	err := s.db.HourCounts(ctx, func(hour int64, sum []byte) error { sums[hour] = sum; return nil })
+	err := s.db.Reader().HourCounts(ctx, func(hour int64, sum []byte) error { sums[hour] = sum; return nil })
 	if err != nil {
 		return nil, s.err(err)
 	}

@@ -130,7 +130,7 @@ func (g *Guard) closingRound(ctx context.Context) {
 
 // openingRound makes up for the closing round of a program that exited without Close.
 func (g *Guard) openingRound() {
-	if g.janitor != nil && slices.ContainsFunc(storesOf[*BoltStore](g.store), func(s *BoltStore) bool { return s.db.LeftOpen() }) {
+	if g.janitor != nil && slices.ContainsFunc(storesOf[*BoltStore](g.store), func(s *BoltStore) bool { return s.db.Reader().LeftOpen() }) {
 		g.expireFor(context.Background(), closingWait)
 	}
 }

@@ -78,7 +78,7 @@ func OpenTransient(ctx context.Context, path string, c BoltConfig) (*TransientSt
 		t.kept.drop()
 		return nil, err
 	}
-	if file := t.kept.file; file != nil && file.db.NeedsRecovery() && !c.ReadOnly {
+	if t.kept.sharer.NeedsRecovery() && !c.ReadOnly {
 		ctx, cancel := context.WithTimeout(ctx, closingTime)
 		defer cancel()
 		_ = t.call(ctx, access{}, readSecret) // reads work without it
@@ -275,10 +275,8 @@ type keptFile struct {
 }
 
 func (k *keptFile) drop() {
-	if k.file != nil {
-		_ = k.file.db.Abandon() // it has nothing left to write
-	}
-	k.file, k.sharer.Kept = nil, nil
+	k.sharer.Keep(nil)
+	k.file = nil
 }
 
 // take gives up the opening. If that is idle and can serve as an ordinary one, take returns it locked.
@@ -286,7 +284,7 @@ func (k *keptFile) take() (file *BoltStore) {
 	select {
 	case k.turn <- struct{}{}:
 		defer func() { k.drop(); <-k.turn }()
-		if k.file != nil && k.file.db.Unshare() {
+		if k.sharer.Unshare() {
 			file, k.file = k.file, nil
 		}
 	default:
@@ -307,13 +305,11 @@ func (t *TransientStore) call(ctx context.Context, a access, fn func(*BoltStore)
 	} else if !kept {
 		return t.with(ctx, a.readOnly, fn)
 	}
-	sync := func() error { return nil }
+	var sync func() error
 	err := func() error {
 		defer func() { <-t.kept.turn }()
 		err := t.withKept(ctx, a.readOnly, fn)
-		if t.kept.file != nil {
-			sync = t.kept.file.db.Pending(a.key)
-		}
+		sync = t.kept.sharer.Pending(a.key)
 		return err
 	}()
 	if failed := sync(); failed != nil {
@@ -350,17 +346,17 @@ func (t *TransientStore) takeTurn(ctx context.Context) (bool, error) {
 // withKept runs fn on the kept opening, or on a new one if that is outdated. The caller has the turn.
 func (t *TransientStore) withKept(ctx context.Context, readOnly bool, fn func(*BoltStore) error) (err error) {
 	k := &t.kept
-	if readOnly && k.file != nil && k.file.db.Peek(func() { err = fn(k.file) }) {
+	if readOnly && k.sharer.Peek(func() { err = fn(k.file) }) {
 		return withoutPoison(err)
 	}
-	if k.file == nil || !k.file.db.Relock() {
+	if !k.sharer.Relock() {
 		if err := t.reopen(ctx, readOnly); err != nil {
 			return err
 		}
 	}
 	defer func() {
 		t.lapsed.Add(k.file.TakeUnresolved()...)
-		if failed := k.file.db.Unlock(); failed != nil {
+		if failed := k.sharer.Unlock(); failed != nil {
 			err = failed
 		}
 	}()
@@ -372,7 +368,7 @@ func (t *TransientStore) reopen(ctx context.Context, readOnly bool) error {
 	k, c := &t.kept, t.config
 	c.ReadOnly = c.ReadOnly || readOnly
 	file, err := openBoltStore(ctx, t.path, c, &t.events, &k.sharer)
-	if err == nil && file.db == k.sharer.Kept {
+	if err == nil && k.file != nil && file.db == k.file.db {
 		return nil
 	}
 	k.drop()
@@ -382,7 +378,8 @@ func (t *TransientStore) reopen(ctx context.Context, readOnly bool) error {
 		}
 		return err
 	}
-	k.file, k.sharer.Kept, k.wrote = file, file.db, k.wrote || !c.ReadOnly
+	k.sharer.Keep(file.db)
+	k.file, k.wrote = file, k.wrote || !c.ReadOnly
 	t.adoptClock(file.db.Clock())
 	return nil
 }
@@ -399,7 +396,7 @@ func (t *TransientStore) Close() (err error) {
 	if k.enabled.Swap(false) {
 		k.turn <- struct{}{}
 		defer func() { k.drop(); <-k.turn }()
-		leave := func(s *BoltStore) error { return s.err(s.db.Leave()) }
+		leave := func(s *BoltStore) error { return s.err(k.sharer.Leave()) }
 		switch {
 		case k.wrote && engine.HasSharedLog(t.path):
 			err = t.withKept(context.Background(), false, leave)

@@ -5,12 +5,12 @@ import (
 	"iter"
 	"sync"
 
-	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/txn"
 )
 
 // MaxTxBytes bounds the keys and values that one transaction may write, and what it has
 // to remember of those that it reads.
-const MaxTxBytes = engine.MaxTxBytes
+const MaxTxBytes = txn.MaxTxBytes
 
 // Tx is a transaction on a BoltStore's file: on buckets of the caller's own, by
 // Bucket, and on records, by Records. DoTx and BoltStore.Update hand one out, and
@@ -27,7 +27,7 @@ const MaxTxBytes = engine.MaxTxBytes
 // It is safe for concurrent use. When the function has returned, every method
 // returns ErrTxEnded.
 type Tx struct {
-	tx      *engine.Tx
+	tx      *txn.Tx
 	store   *BoltStore
 	view    bool     // it reads one snapshot and has no records
 	attempt *Attempt // of a DoTx; else nil
@@ -36,7 +36,7 @@ type Tx struct {
 	records map[Key]*txRecord
 }
 
-func newTx(s *BoltStore, tx *engine.Tx) *Tx {
+func newTx(s *BoltStore, tx *txn.Tx) *Tx {
 	return &Tx{tx: tx, store: s, records: make(map[Key]*txRecord)}
 }
 
@@ -66,11 +66,11 @@ func (s *BoltStore) Update(ctx context.Context, fn func(*Tx) error) error {
 
 // transact runs fn in a transaction and returns the version that its record of Tx.conclude has got.
 func (s *BoltStore) transact(ctx context.Context, fn func(*Tx) error) (version uint64, err error) {
-	version, err = s.db.Update(ctx, func(inner *engine.Tx) error {
+	version, err = s.db.Update(ctx, func(inner *txn.Tx) error {
 		tx := newTx(s, inner)
 		err := fn(tx)
 		if !tx.stillHeld() {
-			return engine.ErrAgain
+			return txn.ErrAgain
 		}
 		return err
 	})
@@ -82,7 +82,7 @@ func (s *BoltStore) transact(ctx context.Context, fn func(*Tx) error) (version u
 // use its free pages again, nor grow on systems with little address space, and
 // Close waits: fn should not take long, and must not use the store otherwise.
 func (s *BoltStore) View(ctx context.Context, fn func(*Tx) error) error {
-	return s.err(s.db.View(ctx, func(view *engine.Tx) error {
+	return s.err(s.db.View(ctx, func(view *txn.Tx) error {
 		tx := newTx(s, view)
 		tx.view = true
 		return fn(tx)

@@ -4,13 +4,17 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"math"
 	"time"
 
+	"github.com/idembolt/idem/internal/engine/batch"
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/housekeeping"
+	"github.com/idembolt/idem/internal/transfer"
 )
 
 // Op is one change of one key.
@@ -60,18 +64,6 @@ func (c Condition) holds(value []byte) bool {
 	return false // what is damaged has no value to ask about
 }
 
-// write is an operation on its way through the queue.
-type write struct {
-	// plan checks the operation against the newest state, which includes the earlier operations of
-	// the same batch, and stages what it changes. It may run again, in another batch.
-	plan    func(b *batch) error
-	size    int  // of the keys and values that it writes, at most
-	direct  bool // it goes to the file, with everything else that does
-	relaxed bool
-
-	err error // the outcome
-}
-
 // Apply makes the change and returns the version that the key has got by it, or that the removal has. If
 // the condition does not hold nothing is written, the error is ErrConflict, and what the key holds is
 // returned: nil if nothing.
@@ -82,8 +74,8 @@ func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte,
 		return 0, nil, housekeeping.ErrPostponed
 	}
 	w := &opWrite{op: op, write: write{
-		size: len(op.Key) + len(op.Value), relaxed: op.Relaxed && !db.isShort(), // on a full disk the caller must learn the outcome
-		direct: int64(len(op.Value)) >= min(format.DirectBytes, db.config.SegmentBytes/4) || op.If.kind == damaged, // damage is in the file
+		size: len(op.Key) + len(op.Value), relaxed: op.Relaxed && !db.merger.IsShort(), // on a full disk the caller must learn the outcome
+		direct: int64(len(op.Value)) >= min(format.DirectBytes, db.w.Config.Log.SegmentBytes/4) || op.If.kind == damaged, // damage is in the file
 	}}
 	w.plan = w.planOp
 	if op.If.kind == damaged {
@@ -103,7 +95,7 @@ type opWrite struct {
 	answered bool
 }
 
-func (w *opWrite) planOp(b *batch) error {
+func (w *opWrite) planOp(b *batch.Batch) error {
 	version, current, err := w.op.plan(b)
 	if !w.answered {
 		w.version, w.current = version, current
@@ -113,10 +105,10 @@ func (w *opWrite) planOp(b *batch) error {
 }
 
 // plan stages the change. What it returns is as for Apply.
-func (op *Op) plan(b *batch) (version uint64, current []byte, err error) {
-	st, value, err := b.live(op.Key)
+func (op *Op) plan(b *batch.Batch) (version uint64, current []byte, err error) {
+	st, value, err := b.Live(op.Key)
 	if op.If.kind == damaged && !boltfile.IsFault(err) && (errors.Is(err, storage.ErrCorrupt) || errors.Is(err, storage.ErrFormat)) {
-		return b.discard(op.Key).version, nil, nil
+		return b.Discard(op.Key).Version, nil, nil
 	}
 	if err != nil {
 		return 0, nil, err
@@ -125,37 +117,81 @@ func (op *Op) plan(b *batch) (version uint64, current []byte, err error) {
 		return 0, bytes.Clone(value), storage.ErrConflict
 	}
 	if op.Value == nil {
-		b.remove(st)
-		return st.version, nil, nil
+		b.Remove(st)
+		return st.Version, nil, nil
 	}
 	if value == nil {
-		if err := b.full(1); err != nil {
+		if err := b.Admit(1); err != nil {
 			return 0, nil, err
 		}
 	}
-	b.set(st, op.Value, op.Expires, value == nil)
-	return st.version, nil, nil
+	b.Set(st, op.Value, op.Expires, value == nil)
+	return st.Version, nil, nil
 }
 
 // write makes an operation and returns its outcome. On a full disk it removes expired items to make room.
 func (db *DB) write(ctx context.Context, w *write) error {
-	if err := db.enter(ctx); err != nil {
+	if err := db.w.Health.Enter(ctx); err != nil {
 		return err
 	}
-	defer db.calls.leave()
+	defer db.w.Health.Leave()
 	if w.relaxed { // its batch may still use it after the answer
-		return db.enqueue(ctx, w)
+		return db.pipeline.enqueue(ctx, w)
 	}
-	return db.withSpace(ctx, func() error { return db.enqueue(ctx, w) })
+	return db.withSpace(ctx, func() error { return db.pipeline.enqueue(ctx, w) })
 }
 
-// enqueue queues an operation and returns its outcome. The caller has called enter.
-func (db *DB) enqueue(ctx context.Context, w *write) error {
-	if db.config.ReadOnly {
-		return storage.ErrReadOnly
-	}
-	if err := db.queue.Do(ctx, w); err != nil {
+// writeDirect is write for an operation that goes to the file.
+func (db *DB) writeDirect(ctx context.Context, size int, plan func(*batch.Batch) error) error {
+	return db.write(ctx, &write{size: size, direct: true, plan: plan})
+}
+
+// postpones reports whether the writes of ctx must wait for the conversion.
+func (db *DB) postpones(ctx context.Context) bool {
+	return db.w.KeepsFormat() && housekeeping.Marked(ctx)
+}
+
+// discard applies an Op whose condition is Damaged. It accepts the loss of its key, or all of the loss that the key names.
+func (db *DB) discard(ctx context.Context, w *opWrite) error {
+	if err := db.w.Health.Enter(ctx); err != nil {
 		return err
 	}
-	return w.err
+	defer db.w.Health.Leave()
+	if format.Losses(db.w.Lost()).IsNamed(w.op.Key) {
+		return db.w.AcceptLoss(w.op.Key)
+	}
+	if err := db.write(ctx, &w.write); err != nil { // the tombstone comes first, so that an older item never reappears
+		return err
+	}
+	return db.w.ExceptFromLoss(w.op.Key)
+}
+
+// SkipVersions makes all versions that are given from now on higher than above. It refuses a number that no store can have
+// reached: the versions after it would run out.
+func (db *DB) SkipVersions(ctx context.Context, above uint64) error {
+	if above > math.MaxInt64 {
+		return fmt.Errorf("%w: no store has given the version %d", storage.ErrInvalidInput, above)
+	}
+	return db.writeDirect(ctx, 0, func(b *batch.Batch) error { b.SkipVersions(above); return nil })
+}
+
+// Merge implements transfer.Store.
+func (db *DB) Merge(ctx context.Context, in transfer.Batch) ([]transfer.Found, error) {
+	return db.Import(ctx, in, db.Lose)
+}
+
+// Lose is writer.Writer.Lose.
+func (db *DB) Lose(ctx context.Context, ranges ...format.LostRange) error {
+	return db.w.Lose(ctx, ranges...)
+}
+
+// SaveCounts writes the pending counts of a visitor as cheaply as possible. No other call may be in progress.
+func (db *DB) SaveCounts() error {
+	counts := db.w.TakeCounts(true)
+	if s, ok := db.pipeline.role.(*sharing); ok && s.log != nil && !counts.Empty() && !db.w.KeepsFormat() {
+		if logged, err := s.logCounts(counts); logged || err != nil {
+			return err
+		}
+	}
+	return db.pipeline.saveCounts(counts)
 }

@@ -11,18 +11,20 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/recovery"
+	"github.com/idembolt/idem/internal/engine/writer"
 )
 
 type finding struct {
-	area Area
+	area recovery.Area
 	key  string
 }
 
-func checkAll(t *testing.T, db *DB) (c Checked, found []finding) {
+func checkAll(t *testing.T, db *DB) (c recovery.Checked, found []finding) {
 	t.Helper()
-	c, err := db.Check(t.Context(), Checker{
-		Report: func(area Area, key []byte, _ error) { found = append(found, finding{area, string(key)}) },
-		Item:   func(key, value []byte) error { return db.check(key, value) },
+	c, err := db.Check(t.Context(), recovery.Checker{
+		Report: func(area recovery.Area, key []byte, _ error) { found = append(found, finding{area, string(key)}) },
+		Item:   func(key, value []byte) error { return db.w.CheckValue(key, value) },
 	})
 	require.NoError(t, err)
 	return c, found
@@ -49,30 +51,30 @@ func TestCheckFinds(t *testing.T) {
 			value := append([]byte{}, items.Get([]byte(key))...)
 			item.Stamp([]byte(key), value, tx.State.Version+1, item.Expires(value))
 			return items.Put([]byte(key), value)
-		}, []finding{{AreaTotals, key}}},
+		}, []finding{{recovery.AreaTotals, key}}},
 		"an item that would never expire": {inTree, func(items *bolt.Bucket, tx *format.Tx) error {
 			return tx.Tree.Expiry.Delete(format.Due{At: item.Expires(items.Get([]byte(key))), Key: []byte(key)}.Encode())
-		}, []finding{{AreaIndex, key}}},
+		}, []finding{{recovery.AreaIndex, key}}},
 		"an entry without an item": {inTree, func(_ *bolt.Bucket, tx *format.Tx) error {
 			return tx.Tree.Expiry.Put(format.Due{At: 1, Key: []byte("gone")}.Encode(), nil)
-		}, []finding{{AreaIndex, "gone"}}},
+		}, []finding{{recovery.AreaIndex, "gone"}}},
 		"an entry of another time": {inTree, func(_ *bolt.Bucket, tx *format.Tx) error {
 			return tx.Tree.Expiry.Put(format.Due{At: 1, Key: []byte(key)}.Encode(), nil)
-		}, []finding{{AreaIndex, key}}},
+		}, []finding{{recovery.AreaIndex, key}}},
 		"an entry without a time": {inTree, func(_ *bolt.Bucket, tx *format.Tx) error {
 			return tx.Tree.Expiry.Put([]byte("short"), nil)
-		}, []finding{{AreaIndex, ""}}},
-		"a wrong total": {inTree, func(_ *bolt.Bucket, tx *format.Tx) error { tx.State.Bytes++; return nil }, []finding{{AreaTotals, ""}}},
+		}, []finding{{recovery.AreaIndex, ""}}},
+		"a wrong total": {inTree, func(_ *bolt.Bucket, tx *format.Tx) error { tx.State.Bytes++; return nil }, []finding{{recovery.AreaTotals, ""}}},
 		"a damaged item": {inTree, func(items *bolt.Bucket, _ *format.Tx) error {
 			value := append([]byte{}, items.Get([]byte(key))...)
 			value[len(value)-1]++
 			return items.Put([]byte(key), value)
-		}, []finding{{AreaItems, key}}},
+		}, []finding{{recovery.AreaItems, key}}},
 		"a damaged item of a run": {inRun, func(items *bolt.Bucket, _ *format.Tx) error {
 			value := append([]byte{}, items.Get([]byte(key))...)
 			value[len(value)-1]++
 			return items.Put([]byte(key), value)
-		}, []finding{{AreaItems, key}, {AreaRuns, key}}},
+		}, []finding{{recovery.AreaItems, key}, {recovery.AreaRuns, key}}},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -80,7 +82,7 @@ func TestCheckFinds(t *testing.T) {
 			db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 20, Hooks: tt.where.hooks()})
 			require.NoError(t, err)
 			tt.where.fill(t, db, 20, time.Now().Add(time.Hour))
-			require.NoError(t, db.update(true, time.Now(), func(tx *format.Tx) error { return tt.damage(items(tx.Raw, tt.where), tx) }, nil))
+			require.NoError(t, db.w.Update(writer.Bulk, func(tx *format.Tx) error { return tt.damage(items(tx.Raw, tt.where), tx) }, nil))
 			_, found := checkAll(t, db)
 			require.Equal(t, tt.want, found)
 			require.NoError(t, db.Close())
@@ -101,14 +103,14 @@ func TestCheckOfDamagedPages(t *testing.T) {
 	require.Equal(t, 20, c.IndexEntries)
 
 	var page int64
-	require.NoError(t, db.file.View(func(tx *bolt.Tx) error { page = int64(tx.Bucket(format.BucketTree).Root()); return nil }))
+	require.NoError(t, db.w.File.View(func(tx *bolt.Tx) error { page = int64(tx.Bucket(format.BucketTree).Root()); return nil }))
 	raw, err := os.OpenFile(path, os.O_RDWR, 0)
 	require.NoError(t, err)
 	_, err = raw.WriteAt([]byte{0xAA}, page*int64(os.Getpagesize()))
 	require.NoError(t, err)
 	require.NoError(t, raw.Close())
 	c, found = checkAll(t, db)
-	require.Equal(t, []finding{{AreaPages, ""}}, found[:1])
+	require.Equal(t, []finding{{recovery.AreaPages, ""}}, found[:1])
 	require.Zero(t, c.IndexEntries)
 	require.NoError(t, db.Close())
 }

@@ -15,15 +15,13 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/run"
+	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/engine/writer"
 )
-
-// stopCompactor leaves all merging to the test. It must be called before the first flush.
-func (db *DB) stopCompactor() {
-	db.compactor.stop()
-	db.compactor = nil
-}
 
 // TestCompactionsOverlap begins to merge two runs and goes on with another pair, as after a restart. What the first has removed must
 // not come back with the second, which is not as far.
@@ -36,7 +34,7 @@ func TestCompactionsOverlap(t *testing.T) {
 		},
 	}})
 	require.NoError(t, err)
-	db.stopCompactor()
+	db.merger.Stop()
 	versions := make(map[string]uint64)
 	fill := func(prefix string) {
 		for i := range 5000 { // more than a table has
@@ -54,10 +52,10 @@ func TestCompactionsOverlap(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, db.Flush(t.Context()))
-	runs := db.levels.Load().runs
+	runs := db.w.Current().Runs
 	require.Len(t, runs, 3)
-	for _, pair := range []compaction{newCompaction(runs[:2]), newCompaction(runs[1:])} {
-		more, err := db.compact(pair)
+	for _, pair := range []merge.Job{merge.NewJob(runs[:2]), merge.NewJob(runs[1:])} {
+		more, err := db.merger.Step(pair)
 		require.NoError(t, err)
 		require.True(t, more)
 		for i := range 200 {
@@ -67,7 +65,7 @@ func TestCompactionsOverlap(t *testing.T) {
 			require.NoError(t, get(t, db, key))
 		}
 		items := 0
-		for _, r := range db.levels.Load().runs {
+		for _, r := range db.w.Current().Runs {
 			for _, table := range r.Tables {
 				items += table.Items
 			}
@@ -88,7 +86,7 @@ func TestMergeInSteps(t *testing.T) {
 		},
 	}})
 	require.NoError(t, err)
-	db.stopCompactor()
+	db.merger.Stop()
 	for parity := range 2 {
 		for i := range 5000 { // more than a table has
 			key := fmt.Appendf(nil, "k%05d", 2*i+parity)
@@ -97,16 +95,16 @@ func TestMergeInSteps(t *testing.T) {
 		}
 		require.NoError(t, db.Flush(t.Context()))
 	}
-	job, steps := newCompaction(db.levels.Load().runs), 0
+	job, steps := merge.NewJob(db.w.Current().Runs), 0
 	for more := true; more; steps++ {
-		more, err = db.compact(job)
+		more, err = db.merger.Step(job)
 		require.NoError(t, err)
 		for i := range 100 {
 			require.NoError(t, get(t, db, fmt.Sprintf("k%05d", 100*i)))
 		}
 	}
 	require.Greater(t, steps, 2)
-	runs := db.levels.Load().runs
+	runs := db.w.Current().Runs
 	require.Len(t, runs, 1)
 	items := 0
 	for _, table := range runs[0].Tables {
@@ -130,7 +128,7 @@ func TestMergingWaitsForSpace(t *testing.T) {
 		db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16, Hooks: Hooks{
 			LogAfter: -1,
 			Commit: func(commit func() error) error {
-				if db != nil && len(db.levels.Load().runs) == tierRuns && refused < 3 {
+				if db != nil && len(db.w.Current().Runs) == merge.TierRuns && refused < 3 {
 					refused++
 					return boltfile.ErrNoSpace
 				}
@@ -138,15 +136,15 @@ func TestMergingWaitsForSpace(t *testing.T) {
 			},
 		}})
 		require.NoError(t, err)
-		for i := range tierRuns {
+		for i := range merge.TierRuns {
 			_, _, err := db.Apply(t.Context(), Op{Key: fmt.Appendf(nil, "k%d", i), Value: testValue(30, 7), Expires: time.Now().Add(time.Hour), If: Absent()})
 			require.NoError(t, err)
 			require.NoError(t, db.Flush(t.Context()))
 		}
-		time.Sleep(4 * flushRetry)
+		time.Sleep(4 * merge.Retry)
 		synctest.Wait()
 		require.Equal(t, 3, refused)
-		require.Len(t, db.levels.Load().runs, 1)
+		require.Len(t, db.w.Current().Runs, 1)
 		require.NoError(t, get(t, db, "k0"))
 		require.NoError(t, db.Close())
 	})
@@ -159,8 +157,8 @@ func TestPickCompaction(t *testing.T) {
 	type sized struct{ bytes, over int64 } // over: how many eighths have run out; -1 for a single item
 	small := sized{mb / 8, 0}
 	smalls := func(n int) []sized { return slices.Repeat([]sized{small}, n) }
-	from := func(first uint64) (c compaction) {
-		for i := range uint64(tierRuns) {
+	from := func(first uint64) (c merge.Job) {
+		for i := range uint64(merge.TierRuns) {
 			c = append(c, first+i)
 		}
 		return c
@@ -168,24 +166,24 @@ func TestPickCompaction(t *testing.T) {
 	tests := map[string]struct {
 		runs            []sized // the newest first
 		expire, visitor bool
-		want            compaction // indexes of runs
+		want            merge.Job // indexes of runs
 	}{
 		"none":                          {},
-		"few":                           {runs: smalls(tierRuns - 1)},
-		"many":                          {runs: smalls(tierRuns), want: from(0)},
-		"many tiny ones":                {runs: slices.Repeat([]sized{{100, 0}}, tierRuns), want: from(0)},
-		"many, after a larger one":      {runs: append([]sized{{3 * mb, 0}}, smalls(tierRuns)...), want: from(1)},
-		"many, before a larger one":     {runs: append(smalls(tierRuns), sized{3 * mb, 0}), want: from(0)},
+		"few":                           {runs: smalls(merge.TierRuns - 1)},
+		"many":                          {runs: smalls(merge.TierRuns), want: from(0)},
+		"many tiny ones":                {runs: slices.Repeat([]sized{{100, 0}}, merge.TierRuns), want: from(0)},
+		"many, after a larger one":      {runs: append([]sized{{3 * mb, 0}}, smalls(merge.TierRuns)...), want: from(1)},
+		"many, before a larger one":     {runs: append(smalls(merge.TierRuns), sized{3 * mb, 0}), want: from(0)},
 		"few on both sides of a larger": {runs: append(append(smalls(3), sized{3 * mb, 0}), smalls(3)...)},
-		"many of the next size":         {runs: append(append(smalls(tierRuns/2), sized{3 * mb, 0}), smalls(tierRuns/2-1)...), want: from(0)},
-		"nearly all of one":             {runs: []sized{small, {mb / 8, 7}, {100 * mb, 0}}, want: compaction{1}},
+		"many of the next size":         {runs: append(append(smalls(merge.TierRuns/2), sized{3 * mb, 0}), smalls(merge.TierRuns/2-1)...), want: from(0)},
+		"nearly all of one":             {runs: []sized{small, {mb / 8, 7}, {100 * mb, 0}}, want: merge.Job{1}},
 		"most of one, little of all":    {runs: []sized{small, {mb / 8, 6}, {100 * mb, 0}}},
-		"more than a quarter of all":    {runs: []sized{{8 * mb, 2}, {8 * mb, 3}, {8 * mb, 2}}, want: compaction{1}},
+		"more than a quarter of all":    {runs: []sized{{8 * mb, 2}, {8 * mb, 3}, {8 * mb, 2}}, want: merge.Job{1}},
 		"a quarter of all":              {runs: []sized{{8 * mb, 2}, {8 * mb, 2}}},
 		"an item":                       {runs: []sized{small, {mb, -1}}},
-		"an item, asked for":            {runs: []sized{small, {mb, -1}}, expire: true, want: compaction{1}},
+		"an item, asked for":            {runs: []sized{small, {mb, -1}}, expire: true, want: merge.Job{1}},
 		"an item of a large one":        {runs: []sized{small, {mb + 8, -1}}, expire: true},
-		"the same in a tool":            {runs: []sized{small, {mb + 8, -1}}, expire: true, visitor: true, want: compaction{1}},
+		"the same in a tool":            {runs: []sized{small, {mb + 8, -1}}, expire: true, visitor: true, want: merge.Job{1}},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -201,9 +199,9 @@ func TestPickCompaction(t *testing.T) {
 				}
 				runs = append(runs, &run.Run{ID: uint64(i), Tables: []*run.Table{table}})
 			}
-			db := &DB{clock: clock.New(time.Now(), clock.State{}, 0, false), config: Config{Visitor: tt.visitor}}
-			db.levels.Store(&levels{active: newSegment(), runs: runs})
-			require.Equal(t, tt.want, db.pickCompaction(tt.expire))
+			r := view.NewReader(nil, &format.Stored{Runs: runs}, &view.Journal{}, clock.New(time.Now(), clock.State{}, 0, false), view.Rules{})
+			db := &DB{merger: merge.New(&writer.Writer{Reader: r, Config: writer.Config{Visitor: tt.visitor}})}
+			require.Equal(t, tt.want, db.merger.Pick(tt.expire))
 		})
 	}
 }

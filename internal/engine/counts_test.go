@@ -10,7 +10,9 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/txn"
 )
 
 // TestCountsOfRenewedItem has the counts of two items in the file. One of the items is renewed before it runs out: when the run with
@@ -32,7 +34,7 @@ func TestCountsOfRenewedItem(t *testing.T) {
 				require.NoError(t, db.Flush(t.Context()))
 
 				if w == inTree {
-					_, err = db.Update(t.Context(), func(tx *Tx) error { return tx.Set([]byte("k00000"), testValue(100, 7), hour) })
+					_, err = db.Update(t.Context(), func(tx *txn.Tx) error { return tx.Set([]byte("k00000"), testValue(100, 7), hour) })
 				} else {
 					_, _, err = db.Apply(t.Context(), Op{Key: []byte("k00000"), Value: testValue(100, 7), Expires: hour, If: At(1)})
 				}
@@ -45,11 +47,11 @@ func TestCountsOfRenewedItem(t *testing.T) {
 					return nil
 				}))
 				time.Sleep(2 * time.Minute)
-				runs := db.levels.Load().runs
-				_, err = db.compact(newCompaction(runs[len(runs)-1:]))
+				runs := db.w.Current().Runs
+				_, err = db.merger.Step(merge.NewJob(runs[len(runs)-1:]))
 				require.NoError(t, err)
 				counted := map[string]string{}
-				require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
+				require.NoError(t, db.w.File.View(func(tx *bolt.Tx) error {
 					return tx.Bucket(format.BucketCounts).ForEach(func(key, sum []byte) error {
 						counted[string(key)] = string(format.StoredNotes.Open(key, sum))
 						return nil
@@ -74,7 +76,7 @@ func TestHoursAreDropped(t *testing.T) {
 		require.NoError(t, err)
 	}
 	var hours []int64
-	require.NoError(t, db.HourCounts(t.Context(), func(hour int64, _ []byte) error { hours = append(hours, hour); return nil }))
+	require.NoError(t, db.Reader().HourCounts(t.Context(), func(hour int64, _ []byte) error { hours = append(hours, hour); return nil }))
 	require.Equal(t, []int64{1001, 1001 + format.HoursKept}, hours)
 	require.NoError(t, db.Close())
 }
@@ -102,7 +104,7 @@ func TestTooManyCounts(t *testing.T) {
 	renew(2, 100)
 	renew(3, 1<<16)
 	require.Equal(t, 100+(1<<16), counts(db))
-	db.poison(storage.ErrClosed) // as if it was killed
+	db.w.Health.Poison(storage.ErrClosed) // as if it was killed
 	_ = db.Close()
 	db, err = Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Counter: c})
 	require.NoError(t, err)
@@ -121,7 +123,7 @@ func TestCountsInTree(t *testing.T) {
 	_, _, err = db.Apply(t.Context(), Op{Key: []byte("other"), Value: testValue(30, 7), Expires: time.Now().Add(time.Hour), If: Absent()})
 	require.NoError(t, err)
 	for key, want := range map[string]string{"k00000": "1", "none": "", "other": ""} {
-		require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
+		require.NoError(t, db.w.File.View(func(tx *bolt.Tx) error {
 			require.Equal(t, want, string(format.StoredNotes.Open([]byte(key), tx.Bucket(format.BucketCounts).Get([]byte(key)))), key)
 			return nil
 		}))
@@ -142,7 +144,7 @@ func TestCountsAfterCrash(t *testing.T) {
 	_, _, err = db.Apply(t.Context(), Op{Key: []byte("k00000"), If: At(1)})
 	require.NoError(t, err)
 	inLog.fill(t, db, 1, time.Now().Add(time.Hour))
-	db.poison(storage.ErrClosed) // as if it was killed
+	db.w.Health.Poison(storage.ErrClosed) // as if it was killed
 	_ = db.Close()
 	db, err = Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Counter: c})
 	require.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/writer"
 )
 
 // TestNotesOutliveFailedCommit: what a commit was to take along is the next one's, unless there is something newer by then.
@@ -19,22 +20,22 @@ func TestNotesOutliveFailedCommit(t *testing.T) {
 	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16})
 	require.NoError(t, err)
 	commit := func(outcome error) error {
-		return db.update(false, db.clock.Now(), func(*format.Tx) error {
+		return db.w.Update(writer.Ordinary, func(*format.Tx) error {
 			if outcome != nil {
-				db.note([]byte("b"), []byte("newer"))
+				db.w.Note([]byte("b"), []byte("newer"))
 			}
 			return outcome
 		}, nil)
 	}
-	db.note([]byte("a"), []byte("old"))
-	db.note([]byte("b"), []byte("old"))
+	db.w.Note([]byte("a"), []byte("old"))
+	db.w.Note([]byte("b"), []byte("old"))
 	errFails := errors.New("it fails")
 	require.ErrorIs(t, commit(errFails), errFails)
 	require.NoError(t, commit(nil))
 	for name, want := range map[string]string{"a": "old", "b": "newer"} {
-		_, will := db.noted([]byte(name))
+		_, will := db.w.Noted([]byte(name))
 		require.False(t, will, "it is written")
-		require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
+		require.NoError(t, db.w.File.View(func(tx *bolt.Tx) error {
 			m, err := format.LoadMeta(checked.Root(tx))
 			require.Equal(t, want, string(m[name]))
 			return err

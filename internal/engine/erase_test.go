@@ -36,7 +36,7 @@ func TestShrinkErases(t *testing.T) {
 		}
 		db, bodies, versions, serial := open(false), map[int]string{}, map[int]uint64{}, 0
 		put := func(key int, life time.Duration) { // removes the key if life is 0
-			op := Op{Key: fmt.Append(nil, key), If: Absent(), Expires: db.clock.Now().Add(life)}
+			op := Op{Key: fmt.Append(nil, key), If: Absent(), Expires: db.Clock().Now().Add(life)}
 			if bodies[key] != "" {
 				op.If = At(versions[key])
 			}

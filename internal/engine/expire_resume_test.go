@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/engine/merge"
 )
 
 // Each holder makes one step of a merge that needs several.
@@ -14,8 +16,8 @@ func TestMergeContinuesAcrossOpenings(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "idem.db")
 	db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 20, Scratch: true, Hooks: Hooks{LogAfter: -1}})
 	require.NoError(t, err)
-	db.stopCompactor()
-	for r := range tierRuns {
+	db.merger.Stop()
+	for r := range merge.TierRuns {
 		for i := range 4 {
 			op := Op{Key: fmt.Appendf(nil, "k%d/%02d", i, r), Value: testValue(50_000, 7), Expires: time.Now().Add(time.Hour), If: Absent()}
 			_, _, err := db.Apply(t.Context(), op)
@@ -31,5 +33,5 @@ func TestMergeContinuesAcrossOpenings(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, db.Close())
 	}
-	require.Len(t, db.levels.Load().runs, 2) // the result, and the tail of the last input
+	require.Len(t, db.w.Current().Runs, 2) // the result, and the tail of the last input
 }

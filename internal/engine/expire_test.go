@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/txn"
 )
 
 // TestExpireBehindRemovals has more removals be due than Expire is to remove. They count for nothing, so it must go on to what has run
@@ -21,7 +22,7 @@ func TestExpireBehindRemovals(t *testing.T) {
 		db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16, Hooks: inRun.hooks()})
 		require.NoError(t, err)
 		inRun.fill(t, db, 15, time.Now().Add(24*time.Hour))
-		_, err = db.Update(t.Context(), func(tx *Tx) error {
+		_, err = db.Update(t.Context(), func(tx *txn.Tx) error {
 			for i := range 15 {
 				if err := tx.Remove(fmt.Appendf(nil, "k%05d", i)); err != nil {
 					return err
@@ -65,7 +66,7 @@ func TestExpireWhileFlushing(t *testing.T) {
 		}
 		add() // now there is a log
 		gate = make(chan struct{})
-		for db.levels.Load().frozen == nil {
+		for db.w.Current().Frozen == nil {
 			add()
 		}
 		add()
@@ -102,7 +103,7 @@ func TestRoomAfterExpire(t *testing.T) {
 				removed, err := db.Expire(t.Context(), 100)
 				require.NoError(t, err)
 				require.Equal(t, 10, removed)
-				require.Empty(t, db.levels.Load().runs)
+				require.Empty(t, db.w.Current().Runs)
 				if w == inRun {
 					time.Sleep(time.Second)
 				}
@@ -126,7 +127,7 @@ func TestExpireReadOnly(t *testing.T) {
 				w.fill(t, db, 100, time.Now().Add(time.Minute))
 				time.Sleep(2 * time.Minute)
 				if w == inLog {
-					db.poison(storage.ErrClosed) // as if it was killed
+					db.w.Health.Poison(storage.ErrClosed) // as if it was killed
 				}
 				_ = db.Close()
 				db, err = Open(t.Context(), path, Config{SegmentBytes: 1 << 16, ReadOnly: true})

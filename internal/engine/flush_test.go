@@ -16,11 +16,18 @@ import (
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
-// beginFlush opens a store and has it begin to flush so many items that they make several tables.
-func beginFlush(t *testing.T, path string) (*DB, *flusher) {
+// flushInSteps opens a store and flushes so many items that they make several tables. It calls before ahead of each transaction.
+func flushInSteps(t *testing.T, path string, before func(*DB)) (db *DB, flushed error) {
 	t.Helper()
+	flushing := false
 	db, err := Open(t.Context(), path, Config{SegmentBytes: 8 << 20, Hooks: Hooks{
 		LogAfter: -1,
+		Commit: func(commit func() error) error {
+			if flushing {
+				before(db)
+			}
+			return commit()
+		},
 		Tap: func(db *bolt.DB, c *wal.Config) {
 			db.NoSync, c.Sync = true, func(*os.File) error { return nil } // for speed
 		},
@@ -30,24 +37,25 @@ func beginFlush(t *testing.T, path string) (*DB, *flusher) {
 		_, _, err := db.Apply(t.Context(), Op{Key: fmt.Appendf(nil, "k%05d", i), Value: testValue(900, 7), Expires: time.Now().Add(time.Hour), If: Absent()})
 		require.NoError(t, err)
 	}
-	f := db.newFlush(db.levels.Load().active, db.log.Generation())
-	db.setLevels(func(l *levels) { l.frozen, l.active = l.active, newSegment() })
-	db.log.Switch()
-	items, _ := f.segment.Page(nil, nil, 4000)
-	return db, &flusher{db: db, flush: f, items: items}
+	f := db.pipeline.freeze(db.pipeline.log.Generation())
+	db.pipeline.log.Switch()
+	defer close(f.done)
+	flushing = true
+	defer func() { flushing = false }()
+	return db, db.merger.Flush(&f.Flush)
 }
 
 // TestUsedDuringFlush looks at how much is in use after each step of a flush. What is in the log and already in the file too must not
 // count twice, or new keys would be refused long before the limit.
 func TestUsedDuringFlush(t *testing.T) {
 	t.Parallel()
-	db, w := beginFlush(t, filepath.Join(t.TempDir(), "idem.db"))
-	used := db.used()
-	for !w.finished {
-		require.NoError(t, w.step())
-		require.InDelta(t, used, db.used(), 1<<20)
+	var used []int64
+	db, err := flushInSteps(t, filepath.Join(t.TempDir(), "idem.db"), func(db *DB) { used = append(used, db.w.Used()) })
+	require.NoError(t, err)
+	require.Greater(t, len(used), 2)
+	for _, later := range append(used, db.w.Used()) {
+		require.InDelta(t, used[0], later, 1<<20)
 	}
-	require.Greater(t, len(w.run.Tables), 2)
 	require.NoError(t, db.Close())
 }
 
@@ -56,16 +64,15 @@ func TestUsedDuringFlush(t *testing.T) {
 func TestFlushCutShort(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "idem.db")
-	db, w := beginFlush(t, path)
-	require.NoError(t, w.step())
-	require.False(t, w.finished)
-	db.poison(storage.ErrClosed) // as if it was killed
+	db, err := flushInSteps(t, path, func(db *DB) { _ = db.w.Health.Poison(storage.ErrClosed) }) // as if it was killed
+	require.ErrorIs(t, err, storage.ErrClosed)
+	require.Empty(t, db.w.Current().Runs)
 	_ = db.Close()
 
-	db, err := Open(t.Context(), path, Config{SegmentBytes: 8 << 20})
+	db, err = Open(t.Context(), path, Config{SegmentBytes: 8 << 20})
 	require.NoError(t, err)
-	require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
-		require.Empty(t, run.Unfinished(checked.Root(tx), db.levels.Load().runs))
+	require.NoError(t, db.w.File.View(func(tx *bolt.Tx) error {
+		require.Empty(t, run.Unfinished(checked.Root(tx), db.w.Current().Runs))
 		return nil
 	}))
 	require.NoError(t, get(t, db, "k00000"))

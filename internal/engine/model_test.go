@@ -18,7 +18,9 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/txn"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
@@ -58,7 +60,7 @@ func (m *model) key() []byte { return fmt.Appendf(nil, "k/%04d", m.random.IntN(3
 
 func (m *model) live(key []byte) (modelItem, bool) {
 	it, ok := m.items[string(key)]
-	return it, ok && m.db.clock.Now().Before(it.expires)
+	return it, ok && m.db.Clock().Now().Before(it.expires)
 }
 
 // apply makes a random change, with a condition that may not hold.
@@ -76,7 +78,7 @@ func (m *model) apply() {
 			size = format.DirectBytes + m.random.IntN(10000)
 		}
 		op.Value = testValue(size, byte(m.random.IntN(255)+1))
-		op.Expires = m.db.clock.Now().Add(time.Duration(1+m.random.IntN(100)) * time.Second).Truncate(time.Microsecond)
+		op.Expires = m.db.Clock().Now().Add(time.Duration(1+m.random.IntN(100)) * time.Second).Truncate(time.Microsecond)
 	}
 	next := modelItem{content: 0, expires: op.Expires}
 	if op.Value != nil {
@@ -104,8 +106,8 @@ func (m *model) apply() {
 func (m *model) update() {
 	time.Sleep(2 * relaxedDelay) // until relaxed writes can be seen
 	a, b := m.key(), m.key()
-	expires := m.db.clock.Now().Add(50 * time.Second).Truncate(time.Microsecond)
-	version, err := m.db.Update(m.t.Context(), func(tx *Tx) error {
+	expires := m.db.Clock().Now().Add(50 * time.Second).Truncate(time.Microsecond)
+	version, err := m.db.Update(m.t.Context(), func(tx *txn.Tx) error {
 		value, err := tx.Item(m.t.Context(), a)
 		if err != nil {
 			return err
@@ -139,7 +141,7 @@ func (m *model) update() {
 // check compares everything that can be read with the model.
 func (m *model) check() {
 	time.Sleep(5 * time.Millisecond) // until relaxed writes are durable
-	now := m.db.clock.Now()
+	now := m.db.Clock().Now()
 	want := maps.Clone(m.items)
 	maps.DeleteFunc(want, func(_ string, it modelItem) bool { return !now.Before(it.expires) })
 	got := make(map[string]modelItem)
@@ -168,8 +170,8 @@ func (m *model) check() {
 		}))
 	}
 	checked := 0
-	_, err := m.db.Check(m.t.Context(), Checker{
-		Report: func(area Area, key []byte, problem error) { m.t.Fatalf("%d %q: %v", area, key, problem) },
+	_, err := m.db.Check(m.t.Context(), recovery.Checker{
+		Report: func(area recovery.Area, key []byte, problem error) { m.t.Fatalf("%d %q: %v", area, key, problem) },
 		Item: func(_, value []byte) error {
 			if now.Before(m.stored(value).expires) {
 				checked++
@@ -179,7 +181,7 @@ func (m *model) check() {
 	})
 	require.NoError(m.t, err)
 	require.Len(m.t, want, checked)
-	total := m.db.totals()
+	total := m.db.w.Totals()
 	require.GreaterOrEqual(m.t, int(total.Items), len(want)*99/100-5) // one that was replaced just when it ran out counts less than nothing
 	require.LessOrEqual(m.t, int(total.Items), 2*len(want)+500, "what has run out counts for a minute at most")
 }

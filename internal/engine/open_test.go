@@ -23,7 +23,7 @@ func TestNoSpaceAfterTakeover(t *testing.T) {
 	db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Hooks: inLog.hooks()})
 	require.NoError(t, err)
 	inLog.fill(t, db, 1, time.Now().Add(time.Hour))
-	db.poison(storage.ErrClosed) // as if it was killed
+	db.w.Health.Poison(storage.ErrClosed) // as if it was killed
 	_ = db.Close()
 
 	commits := 0
@@ -56,7 +56,7 @@ func TestVersionsOfLostLog(t *testing.T) {
 	db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Hooks: inLog.hooks()})
 	require.NoError(t, err)
 	lost := apply(db)
-	db.poison(storage.ErrClosed) // as if it was killed
+	db.w.Health.Poison(storage.ErrClosed) // as if it was killed
 	_ = db.Close()
 	require.NoError(t, os.Remove(path+wal.Suffix))
 
@@ -82,7 +82,7 @@ func TestLostLogComesBack(t *testing.T) {
 		_, _, err := db.Apply(t.Context(), Op{Key: []byte(key), Value: testValue(30, 7), Expires: time.Now().Add(time.Hour), If: Absent()})
 		require.NoError(t, err)
 	}
-	db.poison(storage.ErrClosed) // as if it was killed
+	db.w.Health.Poison(storage.ErrClosed) // as if it was killed
 	_ = db.Close()
 	require.NoError(t, os.Rename(path+wal.Suffix, path+".away"))
 

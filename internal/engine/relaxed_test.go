@@ -105,7 +105,7 @@ func TestTimerAfterClose(t *testing.T) {
 		})
 		require.NoError(t, err)
 		require.NoError(t, db.Close())
-		db.timer.Reset(0)
+		db.pipeline.timer.Reset(0)
 		time.Sleep(relaxedDelay)
 		synctest.Wait()
 		require.NoFileExists(t, path+wal.Suffix)

@@ -11,7 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/run"
 )
 
@@ -24,7 +26,7 @@ func TestCorruptTableList(t *testing.T) {
 			require.NoError(t, s.put(fmt.Sprint("new", i), Absent(), time.Hour))
 		}
 		require.NoError(t, s.Flush(t.Context()))
-		_, err := s.compact(newCompaction(s.levels.Load().runs))
+		_, err := s.merger.Step(merge.NewJob(s.w.Current().Runs))
 		require.NoError(t, err)
 		require.Empty(t, s.closedKeys())
 		s.requireSound()
@@ -35,9 +37,7 @@ func TestTableWithoutListOrRoot(t *testing.T) {
 	t.Parallel()
 	s := newHurtStore(t, inRun, time.Hour)
 	s.corrupt(func(at spot) { clear(at.root) }, nil, []byte(run.ItemsBucket))
-	require.NoError(t, s.relinkTables())
-	require.Len(t, s.closedKeys(), repairItems)
-	require.NoError(t, s.repair(t.Context()))
+	require.NoError(t, s.w.Repair(t.Context()))
 	require.Len(t, s.closedKeys(), repairItems)
 	s.requireSound()
 }
@@ -61,10 +61,10 @@ func TestCopiesAreSealed(t *testing.T) {
 	requireSealed(s.Snapshot(t.Context()))
 	if err := s.Shrink(t.Context(), func(_, _ int64) {}); !errors.Is(err, errors.ErrUnsupported) {
 		require.NoError(t, err)
-		requireSealed(os.Open(s.path))
+		requireSealed(os.Open(s.w.Path))
 	}
 	require.NoError(t, s.Close())
-	_, err := Salvage(t.Context(), s.path, s.path+".new")
+	_, err := recovery.Salvage(t.Context(), s.w.Path, s.w.Path+".new")
 	require.NoError(t, err)
-	requireSealed(os.Open(s.path + ".new"))
+	requireSealed(os.Open(s.w.Path + ".new"))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -29,15 +30,15 @@ func TestLossOutlastsUnknownExpiry(t *testing.T) {
 			s.corrupt(func(at spot) { clear(at.root) }, format.BucketExpiry)
 			if salvage {
 				require.NoError(t, s.Close())
-				_, err := Salvage(t.Context(), s.path, s.path+".new")
+				_, err := recovery.Salvage(t.Context(), s.w.Path, s.w.Path+".new")
 				require.NoError(t, err)
-				s.open(s.path + ".new")
+				s.open(s.w.Path + ".new")
 			}
-			require.NoError(t, s.repair(t.Context()))
+			require.NoError(t, s.w.Repair(t.Context()))
 			s.requireSound()
 			time.Sleep(71 * time.Hour)
 			require.ErrorIs(t, s.put("k00150", Absent(), time.Hour), storage.ErrCorrupt)
-			s.accept(s.Loss())
+			s.accept(s.Reader().Loss())
 			require.NoError(t, s.put("k00150", Absent(), time.Hour))
 		})
 	}
@@ -54,14 +55,14 @@ func TestSalvageDistrustsCorruptCensus(t *testing.T) {
 		in := func(d time.Duration) []byte {
 			return append(binary.BigEndian.AppendUint64(nil, uint64(format.BucketOf(time.Now().Add(d).UnixMicro(), time.Now()))), format.SealedMark)
 		}
-		content, err := os.ReadFile(s.path)
+		content, err := os.ReadFile(s.w.Path)
 		require.NoError(t, err)
 		require.True(t, bytes.Contains(content, in(72*time.Hour)))
-		require.NoError(t, os.WriteFile(s.path, bytes.ReplaceAll(content, in(72*time.Hour), in(2*time.Hour)), 0o600))
-		_, err = Salvage(t.Context(), s.path, s.path+".new")
+		require.NoError(t, os.WriteFile(s.w.Path, bytes.ReplaceAll(content, in(72*time.Hour), in(2*time.Hour)), 0o600))
+		_, err = recovery.Salvage(t.Context(), s.w.Path, s.w.Path+".new")
 		require.NoError(t, err)
-		s.open(s.path + ".new")
-		require.Len(t, s.Lost(), 1)
-		require.Greater(t, time.Until(s.Lost()[0].Until), 72*time.Hour)
+		s.open(s.w.Path + ".new")
+		require.Len(t, s.Reader().Lost(), 1)
+		require.Greater(t, time.Until(s.Reader().Lost()[0].Until), 72*time.Hour)
 	})
 }

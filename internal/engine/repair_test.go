@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -41,7 +42,7 @@ func newHurtStore(t *testing.T, w where, retention time.Duration) *hurtStore {
 func (s *hurtStore) open(path string) {
 	db, err := Open(s.t.Context(), path, Config{SegmentBytes: 1 << 20, Hooks: s.place.hooks()})
 	require.NoError(s.t, err)
-	db.stopCompactor()
+	db.merger.Stop()
 	s.DB = db
 }
 
@@ -54,14 +55,14 @@ type spot struct {
 // corrupt changes a top-level bucket, or the oldest table if name is nil, while the store is closed.
 func (s *hurtStore) corrupt(change func(spot), names ...[]byte) {
 	_ = s.Close() // it may be poisoned on purpose
-	content, err := os.ReadFile(s.path)
+	content, err := os.ReadFile(s.w.Path)
 	require.NoError(s.t, err)
-	reader, err := Open(s.t.Context(), s.path, Config{ReadOnly: true})
+	reader, err := Open(s.t.Context(), s.w.Path, Config{ReadOnly: true})
 	require.NoError(s.t, err)
 	for _, name := range names {
-		require.NoError(s.t, reader.file.View(func(tx *bolt.Tx) error {
+		require.NoError(s.t, reader.w.File.View(func(tx *bolt.Tx) error {
 			b, err := checked.Root(tx).Bucket(name)
-			if runs := reader.levels.Load().runs; name == nil {
+			if runs := reader.w.Current().Runs; name == nil {
 				b, err = runs[len(runs)-1].Tables[0].Below(checked.Root(tx))
 			}
 			var items []pagewalk.Item
@@ -73,14 +74,14 @@ func (s *hurtStore) corrupt(change func(spot), names ...[]byte) {
 		}))
 	}
 	require.NoError(s.t, reader.Close())
-	require.NoError(s.t, os.WriteFile(s.path, content, 0o600))
-	s.open(s.path)
+	require.NoError(s.t, os.WriteFile(s.w.Path, content, 0o600))
+	s.open(s.w.Path)
 }
 
 func zeroLeaf(at spot) { clear(at.leaf) }
 
 func (s *hurtStore) put(key string, c Condition, retention time.Duration) error {
-	_, _, err := s.Apply(s.t.Context(), Op{Key: []byte(key), Value: testValue(200, 8), Expires: s.clock.Now().Add(retention), If: c})
+	_, _, err := s.Apply(s.t.Context(), Op{Key: []byte(key), Value: testValue(200, 8), Expires: s.Clock().Now().Add(retention), If: c})
 	return err
 }
 
@@ -143,7 +144,7 @@ func TestCorruptionStaysLocal(t *testing.T) {
 					require.NoError(t, err)
 				}
 				require.NoError(t, s.Flush(t.Context()))
-				_, err := s.compact(newCompaction(s.levels.Load().runs))
+				_, err := s.merger.Step(merge.NewJob(s.w.Current().Runs))
 				require.NoError(t, err)
 				s.requireSound()
 				closed := s.closedKeys()
@@ -159,9 +160,9 @@ func TestCorruptionStaysLocal(t *testing.T) {
 				time.Sleep(time.Hour + 2*time.Minute)
 				_, err = s.Expire(t.Context(), 1000)
 				require.NoError(t, err)
-				require.Empty(t, s.levels.Load().lost)
-				require.Empty(t, s.levels.Load().runs)
-				require.Zero(t, s.stored.Load().Items)
+				require.Empty(t, s.w.Current().Lost)
+				require.Empty(t, s.w.Current().Runs)
+				require.Zero(t, s.w.Stored().Items)
 				require.NoError(t, s.put("k00150", Absent(), time.Hour))
 			})
 		})
@@ -175,8 +176,8 @@ func (s *hurtStore) restoreSnapshot() {
 	require.NoError(s.t, err)
 	require.NoError(s.t, f.Close())
 	require.NoError(s.t, s.Close())
-	require.NoError(s.t, os.WriteFile(s.path, content, 0o600))
-	s.open(s.path)
+	require.NoError(s.t, os.WriteFile(s.w.Path, content, 0o600))
+	s.open(s.w.Path)
 }
 
 func TestLossSparesNewerItems(t *testing.T) {
@@ -185,14 +186,14 @@ func TestLossSparesNewerItems(t *testing.T) {
 	s.rewrite("k00150", time.Hour)
 	require.NoError(t, s.Flush(t.Context()))
 	s.corrupt(zeroLeaf, nil)
-	require.NoError(t, s.repair(t.Context()))
+	require.NoError(t, s.w.Repair(t.Context()))
 	closed := s.closedKeys()
 	require.NotContains(t, closed, "k00150")
 
 	s.accept(closed[0])
 	require.NoError(t, s.put(closed[0], Absent(), time.Hour))
 	require.Equal(t, closed[1:], s.closedKeys())
-	s.accept(s.Loss())
+	s.accept(s.Reader().Loss())
 	require.ErrorIs(t, get(t, s.DB, closed[1]), errAbsent)
 }
 
@@ -204,7 +205,7 @@ func TestLossHidesOlderItems(t *testing.T) {
 			s.rewrite(fmt.Sprintf("k%05d", i), time.Hour) // Close flushes them to the tree
 		}
 		s.corrupt(zeroLeaf, format.BucketTree)
-		require.NoError(t, s.repair(t.Context()))
+		require.NoError(t, s.w.Repair(t.Context()))
 		time.Sleep(2 * time.Hour)
 		require.Contains(t, s.closedKeys(), "k00150")
 		s.accept("k00150")
@@ -217,10 +218,10 @@ func TestRepairKeepsOrphanedLeaves(t *testing.T) {
 	for w, name := range map[where][]byte{inRun: nil, inTree: format.BucketTree} {
 		s := newHurtStore(t, w, time.Hour)
 		s.corrupt(func(at spot) { clear(at.root) }, name)
-		require.NoError(t, s.repair(t.Context()))
+		require.NoError(t, s.w.Repair(t.Context()))
 		s.requireSound()
 		require.Len(t, s.closedKeys(), repairItems)
-		s.accept(s.Loss())
+		s.accept(s.Reader().Loss())
 		require.Empty(t, s.closedKeys())
 	}
 }
@@ -232,7 +233,7 @@ func TestRecoveryAroundCorruptTree(t *testing.T) {
 	s.rewrite("k00150", time.Hour)
 	require.NoError(t, s.SkipVersions(t.Context(), 1<<20)) // a commit that could have replaced it
 	s.rewrite("k00151", time.Hour)
-	_ = s.poison(storage.ErrClosed) // keeps the journal
+	_ = s.w.Health.Poison(storage.ErrClosed) // keeps the journal
 	s.corrupt(zeroLeaf, format.BucketTree)
 	closed := s.closedKeys()
 	require.Contains(t, closed, "k00150")
@@ -254,9 +255,9 @@ func TestCorruptKeyImpersonates(t *testing.T) {
 			require.ErrorIs(t, get(t, s.DB, "k00150"), storage.ErrCorrupt)
 			continue
 		}
-		_, err := s.compact(newCompaction(s.levels.Load().runs))
+		_, err := s.merger.Step(merge.NewJob(s.w.Current().Runs))
 		require.NoError(t, err)
-		require.NoError(t, s.repair(t.Context()))
+		require.NoError(t, s.w.Repair(t.Context()))
 		require.Equal(t, []string{"k00150"}, s.closedKeys())
 	}
 }

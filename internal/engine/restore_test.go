@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/engine/backup"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -23,7 +24,7 @@ func openJournaled(t *testing.T, path string, wall func() time.Time) *DB {
 
 func putNew(t *testing.T, db *DB, key string) uint64 {
 	t.Helper()
-	version, _, err := db.Apply(t.Context(), Op{Key: []byte(key), Value: testValue(50, 7), Expires: db.clock.Now().Add(time.Hour), If: Absent()})
+	version, _, err := db.Apply(t.Context(), Op{Key: []byte(key), Value: testValue(50, 7), Expires: db.Clock().Now().Add(time.Hour), If: Absent()})
 	require.NoError(t, err)
 	return version
 }
@@ -57,20 +58,20 @@ func keysAt(t *testing.T, path string, readOnly bool) (keys string) {
 }
 
 // pendingRestore has a snapshot with the key a, and a killed store whose journal has a and b.
-func pendingRestore(t *testing.T) Restore {
+func pendingRestore(t *testing.T) backup.Restore {
 	t.Helper()
 	db, from := openJournaled(t, filepath.Join(t.TempDir(), "idem.db"), nil), filepath.Join(t.TempDir(), "backup.db")
 	putNew(t, db, "a")
 	require.NoError(t, os.WriteFile(from, snapshotBytes(t, db), 0o600))
 	putNew(t, db, "b")
-	return Restore{From: from, To: asKilled(t, db.path)}
+	return backup.Restore{From: from, To: asKilled(t, db.w.Path)}
 }
 
 func TestRestoreKilledAtEachStep(t *testing.T) {
 	t.Parallel()
 	r := pendingRestore(t)
 	var seen []string
-	r.step = func() {
+	r.Step = func() {
 		left := asKilled(t, r.To)
 		keys := keysAt(t, left, true)
 		seen = append(seen, keys)
@@ -78,7 +79,7 @@ func TestRestoreKilledAtEachStep(t *testing.T) {
 		putNew(t, db, "c")
 		require.Equal(t, keys+"c", keysAt(t, asKilled(t, left), false))
 
-		again := Restore{From: r.From, To: asKilled(t, r.To)}
+		again := backup.Restore{From: r.From, To: asKilled(t, r.To)}
 		_, err := again.Run(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, "a", keysAt(t, again.To, false))
@@ -88,7 +89,7 @@ func TestRestoreKilledAtEachStep(t *testing.T) {
 	require.Equal(t, []string{"ab", "ab", "ab", "a"}, seen)
 	require.NoFileExists(t, r.To+"-wal")
 
-	_, err = Restore{From: kept[0], To: r.To}.Run(t.Context())
+	_, err = backup.Restore{From: kept[0], To: r.To}.Run(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "ab", keysAt(t, r.To, false), "restoring what was set aside undoes it")
 }
@@ -98,7 +99,7 @@ func TestRestoreWithWaiter(t *testing.T) {
 	t.Parallel()
 	r, left := pendingRestore(t), 4
 	var waiter *DB
-	r.step = func() {
+	r.Step = func() {
 		if left--; left > 0 {
 			_, err := Open(t.Context(), r.To, Config{ReadOnly: true})
 			require.ErrorIs(t, err, ErrLocked)
@@ -123,14 +124,14 @@ func TestRestoreAfterLaterCommit(t *testing.T) {
 		db, err := Open(t.Context(), r.To, Config{SegmentBytes: 1 << 16, Hooks: Hooks{LogAfter: logAfter}})
 		require.NoError(t, err)
 		putNew(t, db, "c")
-		r.Stamp = Stamp(r.To)
+		r.Stamp = backup.Stamp(r.To)
 		putNew(t, db, "d")
 		r.To = asKilled(t, r.To)
 		require.NoError(t, db.Close())
 		_, err = r.Run(t.Context())
 		require.ErrorIs(t, err, ErrLocked, name)
 
-		r.Stamp = Stamp(r.To)
+		r.Stamp = backup.Stamp(r.To)
 		require.Equal(t, "abcd", keysAt(t, r.To, true))
 		_, err = r.Run(t.Context())
 		require.NoError(t, err, name)
@@ -160,7 +161,7 @@ func TestRestoreSparesStoreCreatedMeanwhile(t *testing.T) {
 	other, err := os.ReadFile(r.From)
 	require.NoError(t, err)
 	r.To = filepath.Join(t.TempDir(), "idem.db")
-	r.step = func() { require.NoError(t, os.WriteFile(r.To, other, 0o600)) }
+	r.Step = func() { require.NoError(t, os.WriteFile(r.To, other, 0o600)) }
 	_, err = r.Run(t.Context())
 	require.ErrorIs(t, err, ErrLocked)
 	now, err := os.ReadFile(r.To)
@@ -177,7 +178,7 @@ func TestSnapshotRejectsCorruption(t *testing.T) {
 	db := openJournaled(t, path, nil)
 	_, err = db.Snapshot(t.Context())
 	require.ErrorIs(t, err, storage.ErrCorrupt)
-	require.NoError(t, db.Ready())
+	require.NoError(t, db.w.Health.Ready())
 }
 
 func TestVersionsAfterPlainCopies(t *testing.T) {
@@ -189,7 +190,7 @@ func TestVersionsAfterPlainCopies(t *testing.T) {
 		path := filepath.Join(dir, "idem.db")
 		require.NoError(t, os.WriteFile(path, content, 0o600))
 		db := openJournaled(t, path, func() time.Time { return wall })
-		require.NoError(t, db.finalCommit()) // which issues no version
+		require.NoError(t, db.pipeline.finalCommit()) // which issues no version
 		require.NoError(t, db.Close())
 		db = openJournaled(t, path, func() time.Time { return wall })
 		require.Greater(t, putNew(t, db, "x"), last, wall)

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/writer"
 )
 
 const usedItems = 60
@@ -35,7 +36,7 @@ func usedFile(t *testing.T) (content, secret []byte) {
 	require.NoError(t, db.Close())
 	content, err = os.ReadFile(path)
 	require.NoError(t, err)
-	return content, db.Secret()
+	return content, db.w.About.Secret
 }
 
 // corruptFile writes a copy of a file in which the page with the first entry of each bucket is changed.
@@ -75,7 +76,7 @@ func TestRedundantValuesAreRepaired(t *testing.T) {
 	} {
 		for what, change := range changes {
 			if what == "page" && (bucket == "idem.meta" || bucket == "idem.tables" || os.Getpagesize() > 4096) {
-				continue // the bucket is within the root page, whose loss needs Salvage
+				continue // the bucket is within the root page, whose loss needs recovery.Salvage
 			}
 			t.Run(bucket+"/"+what, func(t *testing.T) {
 				t.Parallel()
@@ -83,7 +84,7 @@ func TestRedundantValuesAreRepaired(t *testing.T) {
 				for _, readOnly := range []bool{true, false} {
 					db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 20, Counter: &counter{}, ReadOnly: readOnly})
 					require.NoError(t, err)
-					require.Equal(t, secret, db.Secret())
+					require.Equal(t, secret, db.w.About.Secret)
 					requireUsed(t, db)
 					require.Equal(t, atOpen, db.tolerated != nil)
 					if readOnly && what == "value" { // a snapshot rejects every corrupt page
@@ -91,7 +92,7 @@ func TestRedundantValuesAreRepaired(t *testing.T) {
 						require.NoError(t, err)
 						require.NoError(t, backup.Close())
 					} else if !readOnly && !atOpen {
-						require.NoError(t, db.repair(t.Context()))
+						require.NoError(t, db.w.Repair(t.Context()))
 					}
 					_, found := checkAll(t, db)
 					require.Equal(t, readOnly, len(found) > 0, "%v", found)
@@ -105,7 +106,7 @@ func TestRedundantValuesAreRepaired(t *testing.T) {
 
 func requireUsed(t *testing.T, db *DB) {
 	t.Helper()
-	require.EqualValues(t, usedItems, db.totals().Items)
+	require.EqualValues(t, usedItems, db.w.Totals().Items)
 	for i := range usedItems {
 		require.NoError(t, db.Get(t.Context(), fmt.Append(nil, "k", i), func(value, note []byte) error {
 			require.NotNil(t, value)
@@ -113,7 +114,7 @@ func requireUsed(t *testing.T, db *DB) {
 			return nil
 		}))
 	}
-	require.NoError(t, db.HourCounts(t.Context(), func(hour int64, sum []byte) error {
+	require.NoError(t, db.Reader().HourCounts(t.Context(), func(hour int64, sum []byte) error {
 		require.Less(t, hour, int64(usedItems))
 		require.Equal(t, "hour", string(sum))
 		return nil
@@ -157,9 +158,9 @@ func TestAbsenceIsNoEvidence(t *testing.T) {
 				db, err := without(bucket)
 				require.NoError(t, err)
 				requireUsed(t, db)
-				require.NoError(t, db.update(false, db.clock.Now(), func(tx *format.Tx) error {
+				require.NoError(t, db.w.Update(writer.Ordinary, func(tx *format.Tx) error {
 					id, err := run.NewID(tx.Raw)
-					require.Greater(t, id, db.levels.Load().runs[0].Tables[0].ID)
+					require.Greater(t, id, db.w.Current().Runs[0].Tables[0].ID)
 					return err
 				}, nil))
 				require.NoError(t, db.Close())

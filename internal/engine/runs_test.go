@@ -15,8 +15,11 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/merge"
+	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/writer"
 )
 
 // where says which level the items of a test are in.
@@ -47,7 +50,7 @@ func (w where) fill(t *testing.T, db *DB, n int, expires time.Time) {
 	}
 	if w == inRun {
 		require.NoError(t, db.Flush(t.Context()))
-		require.Len(t, db.levels.Load().runs, 1)
+		require.Len(t, db.w.Current().Runs, 1)
 	}
 }
 
@@ -81,7 +84,7 @@ func TestDamagedKey(t *testing.T) {
 	db, err = Open(t.Context(), path, Config{Visitor: true})
 	require.NoError(t, err)
 	require.ErrorIs(t, get(t, db, "k00010"), storage.ErrCorrupt)
-	_, err = db.compact(newCompaction(db.levels.Load().runs))
+	_, err = db.merger.Step(merge.NewJob(db.w.Current().Runs))
 	require.NoError(t, err)
 	require.ErrorIs(t, get(t, db, "k00010"), storage.ErrCorrupt)
 	require.NoError(t, db.Close())
@@ -90,7 +93,7 @@ func TestDamagedKey(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, content, 0o600))
 	db, err = Open(t.Context(), path, Config{Visitor: true})
 	require.NoError(t, err)
-	_, err = db.compact(newCompaction(db.levels.Load().runs))
+	_, err = db.merger.Step(merge.NewJob(db.w.Current().Runs))
 	require.NoError(t, err)
 	require.ErrorIs(t, get(t, db, "k00012"), storage.ErrCorrupt)
 	require.NoError(t, db.Close())
@@ -102,13 +105,13 @@ func TestMissingTable(t *testing.T) {
 	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 20, Hooks: inRun.hooks()})
 	require.NoError(t, err)
 	inRun.fill(t, db, 20, time.Now().Add(time.Hour))
-	table := db.levels.Load().runs[0].Tables[0]
-	require.NoError(t, db.update(true, time.Now(), func(tx *format.Tx) error { return table.Drop(tx.Raw) }, nil))
+	table := db.w.Current().Runs[0].Tables[0]
+	require.NoError(t, db.w.Update(writer.Bulk, func(tx *format.Tx) error { return table.Drop(tx.Raw) }, nil))
 	require.ErrorIs(t, get(t, db, "k00010"), storage.ErrCorrupt)
 	var found []error
-	_, err = db.Check(t.Context(), Checker{
-		Report: func(area Area, _ []byte, problem error) {
-			require.Equal(t, AreaRuns, area)
+	_, err = db.Check(t.Context(), recovery.Checker{
+		Report: func(area recovery.Area, _ []byte, problem error) {
+			require.Equal(t, recovery.AreaRuns, area)
 			found = append(found, problem)
 		},
 		Item: func(_, _ []byte) error { return nil },
@@ -138,15 +141,15 @@ func TestVisitorLeavesWhatRanOut(t *testing.T) {
 				db := open(0, Config{Hooks: w.hooks()})
 				w.fill(t, db, 100, began.Add(time.Hour))
 				if w == inLog {
-					db.poison(storage.ErrClosed) // as if it was killed
+					db.w.Health.Poison(storage.ErrClosed) // as if it was killed
 				}
 				_ = db.Close()
 
 				db = open(2*time.Hour, Config{Visitor: true})
 				_, err := db.Expire(t.Context(), 1000)
 				require.NoError(t, err)
-				if runs := db.levels.Load().runs; len(runs) > 0 {
-					_, err := db.compact(newCompaction(runs))
+				if runs := db.w.Current().Runs; len(runs) > 0 {
+					_, err := db.merger.Step(merge.NewJob(runs))
 					require.NoError(t, err)
 				}
 				require.NoError(t, db.Close())
@@ -184,7 +187,7 @@ func TestCountsGoWithTheirItem(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		require.NoError(t, db.Flush(t.Context()))
 		var counted []string
-		require.NoError(t, db.file.View(func(tx *bolt.Tx) error {
+		require.NoError(t, db.w.File.View(func(tx *bolt.Tx) error {
 			return tx.Bucket(format.BucketCounts).ForEach(func(key, _ []byte) error { counted = append(counted, string(key)); return nil })
 		}))
 		require.Empty(t, counted, "the counts of a new item begin when it is there")

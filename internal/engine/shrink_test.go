@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
@@ -33,16 +34,16 @@ func TestShrinkMerges(t *testing.T) {
 		}
 	}
 	shrink := func() { require.NoError(t, db.Shrink(t.Context(), func(int64, int64) {})) }
-	before := db.levels.Load().runs
+	before := db.w.Current().Runs
 	require.Len(t, before, 2)
 	shrink()
-	require.Equal(t, newCompaction(before), newCompaction(db.levels.Load().runs), "there is nothing to gain")
+	require.Equal(t, merge.NewJob(before), merge.NewJob(db.w.Current().Runs), "there is nothing to gain")
 	for i := range 1000 {
 		_, _, err := db.Apply(t.Context(), Op{Key: key(i * 10), If: At(versions[i*10])})
 		require.NoError(t, err)
 	}
 	shrink()
-	runs := db.levels.Load().runs
+	runs := db.w.Current().Runs
 	require.Len(t, runs, 1)
 	items := 0
 	for _, table := range runs[0].Tables {

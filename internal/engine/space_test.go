@@ -35,12 +35,12 @@ func TestWriteUsesSpaceThatTheCompactorReleased(t *testing.T) {
 		db := openJournaled(t, filepath.Join(t.TempDir(), "idem.db"), nil)
 		inRun.fill(t, db, 10, time.Now().Add(time.Minute))
 		time.Sleep(time.Hour)
-		require.Len(t, db.levels.Load().runs, 1)
+		require.Len(t, db.w.Current().Runs, 1)
 		require.NoError(t, db.withSpace(t.Context(), func() error {
-			if len(db.levels.Load().runs) == 0 {
+			if len(db.w.Current().Runs) == 0 {
 				return nil
 			}
-			db.compactor.wake()
+			db.merger.Wake()
 			synctest.Wait()
 			return boltfile.ErrNoSpace
 		}))
@@ -67,7 +67,7 @@ func spaceRound(t *testing.T, random *rand.Rand) {
 	db, model, highest := open(), make(map[string][]byte), uint64(0)
 	defer func() { require.NoError(t, db.Close()) }()
 	live := func(value []byte) []byte {
-		if value == nil || db.expired(value, db.clock.Now()) {
+		if value == nil || db.w.Expired(value, db.Clock().Now()) {
 			return nil
 		}
 		return value
@@ -84,7 +84,7 @@ func spaceRound(t *testing.T, random *rand.Rand) {
 		switch n := random.IntN(100); {
 		case n < 3:
 			if n < 2 {
-				_ = db.poison(storage.ErrClosed) // as if it was killed
+				_ = db.w.Health.Poison(storage.ErrClosed) // as if it was killed
 			}
 			require.NoError(t, db.Close())
 			db = open()
@@ -95,7 +95,7 @@ func spaceRound(t *testing.T, random *rand.Rand) {
 		case n < 12:
 			_, err = db.Expire(t.Context(), 64)
 		default:
-			op := Op{Key: []byte(key), If: Absent(), Expires: db.clock.Now().Add(time.Duration(10+20*random.IntN(12)) * time.Minute)}
+			op := Op{Key: []byte(key), If: Absent(), Expires: db.Clock().Now().Add(time.Duration(10+20*random.IntN(12)) * time.Minute)}
 			old := live(model[key])
 			if old != nil {
 				op.If = At(item.Version(old))

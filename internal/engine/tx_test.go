@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -13,49 +12,16 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/txn"
+	"github.com/idembolt/idem/internal/engine/writer"
 )
-
-// TestStagedWritesTouchReads: transactions of one batch see nothing of each other, so what one has staged must count as a change of
-// what the next one has read.
-func TestStagedWritesTouchReads(t *testing.T) {
-	t.Parallel()
-	var staged userWrites
-	read := func(bucket, from, to string) *txRead {
-		r := &txRead{bucket: bucket, from: []byte(from)}
-		if to != "" {
-			r.to = []byte(to)
-		}
-		return r
-	}
-	require.False(t, staged.touch(read("a", "", "")), "nothing is staged")
-	staged.add([]userWrite{{"a", []byte("m"), []byte("v"), nil}, {"b", []byte("x"), nil, nil}})
-	staged.add([]userWrite{{"log", nil, []byte("v"), nil}})
-	for _, tt := range []struct {
-		read *txRead
-		want bool
-	}{
-		{read("a", "m", "m"), true},
-		{read("a", "n", "n"), false},
-		{read("a", "b", "m"), true},
-		{read("a", "m", "n"), true},
-		{read("a", "b", "l"), false},
-		{read("a", "n", "z"), false},
-		{read("a", "", ""), true},
-		{read("a", "n", ""), false},
-		{read("b", "x", "x"), true},
-		{read("c", "", ""), false},
-		{read("log", "n", "n"), true},
-	} {
-		require.Equal(t, tt.want, staged.touch(tt.read), "%s from %q to %q", tt.read.bucket, tt.read.from, tt.read.to)
-	}
-}
 
 // TestBucketWithinBucket: a caller's file may have buckets that no transaction makes. They are passed over, and are no conflict.
 func TestBucketWithinBucket(t *testing.T) {
 	t.Parallel()
 	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16})
 	require.NoError(t, err)
-	require.NoError(t, db.update(false, db.clock.Now(), func(tx *format.Tx) error {
+	require.NoError(t, db.w.Update(writer.Ordinary, func(tx *format.Tx) error {
 		b, err := tx.Raw.CreateBucket([]byte("theirs"))
 		require.NoError(t, err)
 		_, err = b.CreateBucket([]byte("b"))
@@ -64,7 +30,7 @@ func TestBucketWithinBucket(t *testing.T) {
 		return b.Put([]byte("c"), nil)
 	}, nil))
 	runs := 0
-	_, err = db.Update(t.Context(), func(tx *Tx) error {
+	_, err = db.Update(t.Context(), func(tx *txn.Tx) error {
 		runs++
 		var keys []string
 		for p, err := range tx.Range("theirs", nil, []byte("c")) {
@@ -72,13 +38,13 @@ func TestBucketWithinBucket(t *testing.T) {
 			keys = append(keys, string(p.Key))
 		}
 		require.Equal(t, []string{"a", "c"}, keys)
-		_, err := db.Update(t.Context(), func(other *Tx) error { return other.Put("theirs", []byte("d"), nil) })
+		_, err := db.Update(t.Context(), func(other *txn.Tx) error { return other.Put("theirs", []byte("d"), nil) })
 		require.NoError(t, err)
 		return tx.Put("theirs", []byte("e"), nil)
 	})
 	require.NoError(t, err)
 	require.Equal(t, 1, runs, "what was read is as it was")
-	_, err = db.Update(t.Context(), func(tx *Tx) error { return tx.Put("theirs", []byte("b"), nil) })
+	_, err = db.Update(t.Context(), func(tx *txn.Tx) error { return tx.Put("theirs", []byte("b"), nil) })
 	require.ErrorContains(t, err, "is a bucket")
 	require.NoError(t, db.Close())
 }
@@ -89,7 +55,7 @@ func TestConflictBesideWrites(t *testing.T) {
 	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16})
 	require.NoError(t, err)
 	expires, runs := time.Now().Add(time.Hour), 0
-	_, err = db.Update(t.Context(), func(tx *Tx) error {
+	_, err = db.Update(t.Context(), func(tx *txn.Tx) error {
 		runs++
 		value, err := tx.Item(t.Context(), []byte("read"))
 		require.NoError(t, err)
@@ -111,30 +77,30 @@ func TestConflictBesideWrites(t *testing.T) {
 // TestTxInFullStore: a transaction may not make a full store fuller, but may put something new in the place of what it removes.
 func TestTxInFullStore(t *testing.T) {
 	t.Parallel()
-	set := func(key string) func(*Tx) error {
-		return func(tx *Tx) error { return tx.Set([]byte(key), testValue(30, 7), time.Now().Add(time.Hour)) }
+	set := func(key string) func(*txn.Tx) error {
+		return func(tx *txn.Tx) error { return tx.Set([]byte(key), testValue(30, 7), time.Now().Add(time.Hour)) }
 	}
-	conclude := func(key string, over uint64) func(*Tx) error {
-		return func(tx *Tx) error {
+	conclude := func(key string, over uint64) func(*txn.Tx) error {
+		return func(tx *txn.Tx) error {
 			tx.Conclude([]byte(key), testValue(30, 7), time.Now().Add(time.Hour), over, false)
 			return nil
 		}
 	}
-	remove := func(tx *Tx) error { return tx.Remove([]byte("k00000")) }
+	remove := func(tx *txn.Tx) error { return tx.Remove([]byte("k00000")) }
 	tests := map[string]struct {
-		steps []func(*Tx) error
+		steps []func(*txn.Tx) error
 		want  error
 	}{
-		"a new item":                    {[]func(*Tx) error{set("new")}, storage.ErrFull},
-		"a new one at the end":          {[]func(*Tx) error{conclude("new", 0)}, storage.ErrFull},
-		"a successor":                   {[]func(*Tx) error{set("k00000")}, nil},
-		"a successor at the end":        {[]func(*Tx) error{conclude("k00000", 1)}, nil},
-		"a successor and a new one":     {[]func(*Tx) error{set("k00000"), set("new")}, storage.ErrFull},
-		"one for another":               {[]func(*Tx) error{remove, set("new")}, nil},
-		"one for another at the end":    {[]func(*Tx) error{remove, conclude("new", 0)}, nil},
-		"two for another":               {[]func(*Tx) error{remove, set("new"), conclude("newer", 0)}, storage.ErrFull},
-		"one for what was never there":  {[]func(*Tx) error{func(tx *Tx) error { return tx.Remove([]byte("none")) }, set("new")}, storage.ErrFull},
-		"nothing but a caller's bucket": {[]func(*Tx) error{func(tx *Tx) error { return tx.Put("theirs", []byte("k"), nil) }}, nil},
+		"a new item":                    {[]func(*txn.Tx) error{set("new")}, storage.ErrFull},
+		"a new one at the end":          {[]func(*txn.Tx) error{conclude("new", 0)}, storage.ErrFull},
+		"a successor":                   {[]func(*txn.Tx) error{set("k00000")}, nil},
+		"a successor at the end":        {[]func(*txn.Tx) error{conclude("k00000", 1)}, nil},
+		"a successor and a new one":     {[]func(*txn.Tx) error{set("k00000"), set("new")}, storage.ErrFull},
+		"one for another":               {[]func(*txn.Tx) error{remove, set("new")}, nil},
+		"one for another at the end":    {[]func(*txn.Tx) error{remove, conclude("new", 0)}, nil},
+		"two for another":               {[]func(*txn.Tx) error{remove, set("new"), conclude("newer", 0)}, storage.ErrFull},
+		"one for what was never there":  {[]func(*txn.Tx) error{func(tx *txn.Tx) error { return tx.Remove([]byte("none")) }, set("new")}, storage.ErrFull},
+		"nothing but a caller's bucket": {[]func(*txn.Tx) error{func(tx *txn.Tx) error { return tx.Put("theirs", []byte("k"), nil) }}, nil},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -142,7 +108,7 @@ func TestTxInFullStore(t *testing.T) {
 			db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16, MaxItems: 2})
 			require.NoError(t, err)
 			inLog.fill(t, db, 2, time.Now().Add(time.Hour))
-			_, err = db.Update(t.Context(), func(tx *Tx) error {
+			_, err = db.Update(t.Context(), func(tx *txn.Tx) error {
 				for _, step := range tt.steps {
 					require.NoError(t, step(tx))
 				}
@@ -160,7 +126,7 @@ func TestConflictInSecondBucket(t *testing.T) {
 	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16})
 	require.NoError(t, err)
 	runs := 0
-	_, err = db.Update(t.Context(), func(tx *Tx) error {
+	_, err = db.Update(t.Context(), func(tx *txn.Tx) error {
 		runs++
 		for _, bucket := range []string{"a", "b"} {
 			value, err := tx.Get(bucket, []byte("k"))
@@ -168,7 +134,7 @@ func TestConflictInSecondBucket(t *testing.T) {
 			require.Equal(t, bucket == "b" && runs == 2, value != nil)
 		}
 		if runs == 1 {
-			_, err := db.Update(t.Context(), func(other *Tx) error { return other.Put("b", []byte("k"), nil) })
+			_, err := db.Update(t.Context(), func(other *txn.Tx) error { return other.Put("b", []byte("k"), nil) })
 			require.NoError(t, err)
 		}
 		return tx.Put("c", []byte("k"), nil)
@@ -176,26 +142,6 @@ func TestConflictInSecondBucket(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 2, runs)
 	require.NoError(t, db.Close())
-}
-
-// TestPairHash: a value that looks like the next pair is not taken for it.
-func TestPairHash(t *testing.T) {
-	t.Parallel()
-	sum := func(pairs ...string) [sha256.Size]byte {
-		h := newPairHash()
-		for i := 0; i < len(pairs); i += 2 {
-			h.add([]byte(pairs[i]), []byte(pairs[i+1]))
-		}
-		return h.sum()
-	}
-	two := sum("a", "x", "b", "y")
-	for _, lengths := range []string{"\x00\x00\x00\x00\x00\x00\x00\x01", "\x00\x00\x00\x00\x00\x00\x00\x00"} {
-		for _, others := range []string{"\x00\x00\x00\x00\x00\x00\x00\x01", "\x00\x00\x00\x00\x00\x00\x00\x00"} {
-			require.NotEqual(t, two, sum("a", "x"+lengths+others+"by"))
-			require.NotEqual(t, two, sum("ax"+lengths+others+"b", "y"))
-		}
-	}
-	require.NotEqual(t, sum("a", "xy"), sum("ax", "y"))
 }
 
 // TestLongestNames: a key and a bucket's name may be as long as bbolt takes them.
@@ -211,7 +157,7 @@ func TestLongestNames(t *testing.T) {
 		{1, bolt.MaxKeySize + 1, storage.ErrInvalidInput}, {bolt.MaxKeySize + 1, 1, storage.ErrInvalidInput},
 		{1, 0, storage.ErrInvalidInput}, {0, 1, storage.ErrInvalidInput},
 	} {
-		_, err := db.Update(t.Context(), func(tx *Tx) error { return tx.Put(strings.Repeat("b", tt.bucket), make([]byte, tt.key), nil) })
+		_, err := db.Update(t.Context(), func(tx *txn.Tx) error { return tx.Put(strings.Repeat("b", tt.bucket), make([]byte, tt.key), nil) })
 		require.ErrorIs(t, err, tt.want, "%+v", tt)
 	}
 	require.NoError(t, db.Close())

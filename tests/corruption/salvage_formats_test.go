@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -52,7 +52,7 @@ func TestSalvageEarlierFormats(t *testing.T) {
 					clear(m.file[zeroed*page:][:page])
 				}
 				path := m.write(t, hook.MemoryDir(t))
-				report, err := engine.Salvage(t.Context(), path, path+".new")
+				report, err := recovery.Salvage(t.Context(), path, path+".new")
 				require.NoError(t, err)
 				s, err := idem.OpenBoltStore(t.Context(), path+".new", c) // read-only: nothing expires
 				require.NoError(t, err)

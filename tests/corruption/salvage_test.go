@@ -17,16 +17,17 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/outbox"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
 // salvage returns the salvaged store, which must be sound, and checks that the original is unchanged.
-func salvage(t *testing.T, path string) (*idem.BoltStore, engine.Salvaged) {
+func salvage(t *testing.T, path string) (*idem.BoltStore, recovery.Salvaged) {
 	t.Helper()
 	before := readFile(t, path)
-	report, err := engine.Salvage(t.Context(), path, path+".new")
+	report, err := recovery.Salvage(t.Context(), path, path+".new")
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(before, readFile(t, path)), "the original has changed")
 	s, err := idem.OpenBoltStore(t.Context(), path+".new", config())
@@ -38,7 +39,7 @@ func salvage(t *testing.T, path string) (*idem.BoltStore, engine.Salvaged) {
 	return s, report
 }
 
-func accept(t *testing.T, s *idem.BoltStore, report engine.Salvaged) {
+func accept(t *testing.T, s *idem.BoltStore, report recovery.Salvaged) {
 	t.Helper()
 	name, err := idem.ParseKey(report.Accept)
 	require.NoError(t, err)
@@ -88,7 +89,7 @@ func checkSalvage(t *testing.T, m image, l layout, d damage, path string) {
 	require.Greater(t, rec.Version, m.version+1<<32)
 	m.requireBuckets(t, s, hit)
 	if m.intactEvents(t, s) < len(m.events) {
-		require.True(t, slices.ContainsFunc(report.Buckets, func(b engine.SalvagedBucket) bool { return b.Damaged }), "a loss is not reported")
+		require.True(t, slices.ContainsFunc(report.Buckets, func(b recovery.SalvagedBucket) bool { return b.Damaged }), "a loss is not reported")
 	}
 }
 
@@ -211,7 +212,7 @@ func TestSalvage(t *testing.T) {
 		require.NoError(t, os.WriteFile(text, bytes.Repeat([]byte("text\n"), 5000), 0o600))
 		fails := func(from, to string, want error) {
 			t.Helper()
-			_, err := engine.Salvage(t.Context(), from, to)
+			_, err := recovery.Salvage(t.Context(), from, to)
 			require.ErrorIs(t, err, want)
 		}
 		fails(path, path, fs.ErrExist)

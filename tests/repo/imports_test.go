@@ -35,7 +35,7 @@ var layout = map[string]string{
 	// The families of commands share what is below them, and never each other.
 	"examine":  "app probe render spelling",
 	"inspect":  "admin app idem procid proxy records released render runlog runner spell spelling summary ui walltime",
-	"maintain": "admin app archive chunks dump engine fileid format idem idemhttp imported keylist kinds outfile procid proxy records released render runlog scratch spelling table transfer walltime",
+	"maintain": "admin app archive backup chunks dump engine fileid format idem idemhttp imported keylist kinds outfile procid proxy records recovery released render runlog scratch spelling table transfer walltime",
 	"patterns": "admin app fsm idem outbox records render spelling token walltime",
 	"report":   "admin app chart htmlreport idem outbox quantity records render summary traffic walltime",
 	"runonce":  "app chunks housekeeping idem items outfile procid records render revised runlog runner spelling walltime",
@@ -45,7 +45,7 @@ var layout = map[string]string{
 	"app":      "admin capability engine format housekeeping idem outfile render sleep spell spelling walltime",
 
 	"proxy":      "capability fields idem idemhttp payload refusal reqheader revised sleep spell spelling",
-	"archive":    "admin engine format idem keylist render transfer",
+	"archive":    "admin format idem keylist render transfer txn",
 	"keylist":    "idem imported items",
 	"htmlreport": "chart render",
 	"render":     "quantity spelling",
@@ -106,10 +106,18 @@ var layout = map[string]string{
 	"jsclient":    "idem js needs",
 
 	// The root says what a record means, the engine stores bytes.
-	"idem":     "backlog canonjson clock engine fields flockinfo format housekeeping imported item jsontype keyid moving position procid readcache replayable retry revised sleep storage transfer watch",
+	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid moving position procid readcache recovery replayable retry revised sleep storage transfer txn watch",
 	"retry":    "storage",
-	"engine":   "bbolt boltfile checked clock durable fileid format groupcommit housekeeping item memtable pagewalk run scratch sealed storage transfer wal",
+	"engine":   "backup batch bbolt boltfile clock durable fileid format groupcommit housekeeping item merge pagewalk recovery storage transfer txn view wal writer",
 	"format":   "bbolt boltfile checked clock item pagewalk run sealed storage",
+	"writer":   "bbolt boltfile checked clock durable format item pagewalk storage view wal",
+	"backup":   "bbolt boltfile checked clock durable format health merge recovery scratch storage view wal writer",
+	"health":   "boltfile pagewalk storage",
+	"batch":    "bbolt boltfile checked clock format item memtable pagewalk sealed storage view wal writer",
+	"recovery": "bbolt boltfile checked clock durable format item memtable pagewalk run sealed storage view wal writer",
+	"merge":    "boltfile clock format item memtable pagewalk run storage view writer",
+	"txn":      "batch bbolt boltfile format item pagewalk storage transfer view",
+	"view":     "boltfile clock fileid format health item memtable pagewalk run sealed storage wal",
 	"boltfile": "bbolt checked durable fileid pagewalk storage waitline",
 	"run":      "bbolt checked item pagewalk sealed storage",
 	"sealed":   "bbolt checked pagewalk",

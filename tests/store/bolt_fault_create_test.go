@@ -10,13 +10,11 @@ import (
 	"testing"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/stretchr/testify/require"
+	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/testkit/torture"
-	"github.com/idembolt/idem/tests/internal/hook"
 )
 
 // TestCreateLeftovers injects what a creation that was cut short leaves beside
@@ -167,7 +165,7 @@ func TestCreateRace(t *testing.T) {
 					t.Errorf("opener %d: %v", i, err)
 					return
 				}
-				ids[i] = fmt.Sprintf("%x", hook.Engine(s).Secret())
+				ids[i] = fmt.Sprintf("%x", s.Secret())
 				if _, err := s.Create(t.Context(), completed(fmt.Sprint(i), "v")); err != nil {
 					t.Errorf("opener %d: %v", i, err)
 				}
@@ -179,7 +177,7 @@ func TestCreateRace(t *testing.T) {
 		openers.Wait()
 		s := openFault(t, path, idem.BoltConfig{})
 		for i, id := range ids {
-			require.Equal(t, fmt.Sprintf("%x", hook.Engine(s).Secret()), id)
+			require.Equal(t, fmt.Sprintf("%x", s.Secret()), id)
 			_, err := s.Get(t.Context(), faultKey(fmt.Sprint(i)))
 			require.NoError(t, err)
 		}

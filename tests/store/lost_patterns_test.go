@@ -86,7 +86,7 @@ func TestSweepKeepsChunksOfLostKeys(t *testing.T) {
 	}
 	require.NoError(t, hook.Engine(s).Lose(ctx, format.LostRange{Keys: keys[:2], Until: s.Now().Add(time.Hour)}))
 	require.NoError(t, chunks.Sweep(ctx, s, value.Kind, func(idem.Record) (uint64, bool) { return 1, true }))
-	loss, err := idem.ParseKey(hook.Engine(s).Loss())
+	loss, err := idem.ParseKey(hook.Engine(s).Reader().Loss())
 	require.NoError(t, err)
 	require.NoError(t, s.Discard(ctx, loss))
 	n, err := value.Count(ctx, s)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/backup"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -123,10 +124,10 @@ func TestSharerFollowsAServiceAndARestore(t *testing.T) {
 	require.NoError(t, hook.Engine(service).Shrink(t.Context(), func(int64, int64) {}))
 	require.NoError(t, service.Close())
 	createIDs(t, s, "c")
-	_, err = engine.Restore{From: path, To: path + ".copy"}.Run(t.Context())
+	_, err = backup.Restore{From: path, To: path + ".copy"}.Run(t.Context())
 	require.NoError(t, err)
 	createIDs(t, s, "d")
-	_, err = engine.Restore{From: path + ".copy", To: path}.Run(t.Context())
+	_, err = backup.Restore{From: path + ".copy", To: path}.Run(t.Context())
 	require.NoError(t, err)
 	requireIDs(t, s, "a", "b", "c")
 	createIDs(t, s, "d")

@@ -38,6 +38,9 @@ const (
 	viewBytes    = touchedBytes / 8
 )
 
+// streamedBytes is the size from which a visitor releases each value at once, so that it streams large output in constant memory.
+const streamedBytes = 64 << 10
+
 // longFreelist is the number of free pages whose list does not fit into one page.
 const longFreelist = 500
 
@@ -102,7 +105,11 @@ func (f *File) Read(fn func(root pagewalk.Bucket) error) error {
 }
 
 // Touched notes that a read transaction has read so many bytes. It keeps the memory of a command constant.
-func (f *File) Touched(root pagewalk.Bucket, bytes int) { f.touched(root.Commit().Size(), bytes) }
+func (f *File) Touched(root pagewalk.Bucket, bytes int) {
+	if f.touched(root.Commit().Size(), bytes); f.config.Visitor && bytes >= streamedBytes {
+		f.Release(root)
+	}
+}
 
 func (f *File) touched(size int64, bytes int) {
 	if (f.config.Visitor || f.config.ReadOnly) && f.allowed.Add(-int64(bytes)) <= 0 {

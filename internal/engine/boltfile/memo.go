@@ -4,9 +4,6 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	bolt "go.etcd.io/bbolt"
-
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
@@ -26,12 +23,8 @@ func memoSum(m pagewalk.Meta, memo []byte) uint32 {
 	return crc32.Update(uint32(m.TxID), crc32.MakeTable(crc32.Castagnoli), memo)
 }
 
-// Memo returns what SetMemo has written since the last commit, or nil.
-func (f *File) Memo(tx *bolt.Tx) []byte {
-	m := checked.Meta(tx)
-	if tx.Writable() {
-		m.TxID = uint64(tx.ID()) - 1
-	}
+// Memo returns what SetMemo has written since a commit, or nil.
+func (f *File) Memo(m pagewalk.Meta) []byte {
 	offset, size := memoPlace(m)
 	b := make([]byte, size)
 	if _, err := f.handle.ReadAt(b, offset); err != nil || size < memoHeader {
@@ -44,9 +37,8 @@ func (f *File) Memo(tx *bolt.Tx) []byte {
 	return b[memoHeader:end]
 }
 
-// SetMemo replaces the memo and reports whether that was possible. tx is a read transaction, and no commit may be in progress.
-func (f *File) SetMemo(tx *bolt.Tx, memo []byte) bool {
-	m := checked.Meta(tx)
+// SetMemo replaces the memo and reports whether that was possible. m is the last commit, and no other may be in progress.
+func (f *File) SetMemo(m pagewalk.Meta, memo []byte) bool {
 	offset, size := memoPlace(m)
 	if memoHeader+len(memo) > size {
 		return false

@@ -94,3 +94,13 @@ func (s *State) Follow(newer State) {
 func (s *State) IsNewer(old []byte, version uint64) bool {
 	return old != nil && item.Version(old) >= version && item.Version(old) <= s.Version
 }
+
+// StartClock resumes store time after the newest state of a store. Only a commit records the opening.
+func (s State) StartClock(m clock.Machine, source clock.Source, grace time.Duration, visitor bool) *clock.Clock {
+	if s.Version == 0 { // no retention to protect
+		if wall := source().Wall; wall.After(s.Time.Now) {
+			s.Time.Now = wall
+		}
+	}
+	return m.Start(source, s.Time, grace, visitor)
+}

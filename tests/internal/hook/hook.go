@@ -52,7 +52,7 @@ func CountsDue(s *idem.BoltStore) {
 
 // PauseCommits blocks commits of the file, including those of background work, until resume is called.
 func PauseCommits(s *idem.BoltStore) (resume func()) {
-	mu := field[sync.Mutex](Engine(s), "file", "writing")
+	mu := field[sync.Mutex](Engine(s), "w", "File", "writing")
 	mu.Lock()
 	return mu.Unlock
 }

@@ -11,8 +11,8 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/txn"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -167,14 +167,14 @@ func (r *reader) bucket(l *bucketLine) error {
 	}
 	e := l.Entry
 	if e == nil {
-		if err := engine.CheckEntry(l.Bucket.Name, []byte{0}); err != nil {
+		if err := txn.CheckEntry(l.Bucket.Name, []byte{0}); err != nil {
 			return r.damaged("%w", err)
 		}
 		delete(r.unlisted, string(l.Bucket.Name))
 		r.found.Sequences = append(r.found.Sequences, *l.Bucket)
 		return r.follows("3 buckets", string(l.Bucket.Name))
 	}
-	if err := engine.CheckEntry(e.Bucket, e.Key); err != nil {
+	if err := txn.CheckEntry(e.Bucket, e.Key); err != nil {
 		return r.damaged("%w", err)
 	}
 	r.found.Entries++

@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/backup"
 	"github.com/idembolt/idem/internal/platform/fileid"
 )
 
@@ -87,7 +88,7 @@ func (c *restoreCommand) run(ctx context.Context, name string) error {
 	return p.Err
 }
 
-func (c *restoreCommand) paths(name string) (r engine.Restore, err error) {
+func (c *restoreCommand) paths(name string) (r backup.Restore, err error) {
 	if err := c.FileOnly(); err != nil {
 		return r, err
 	}
@@ -112,19 +113,19 @@ func (c *restoreCommand) paths(name string) (r engine.Restore, err error) {
 			"%s is mounted as a single file, which cannot be replaced: nothing was changed", path)
 	}
 	path, err = filepath.Abs(path)
-	return engine.Restore{From: from.Path, To: path}, err
+	return backup.Restore{From: from.Path, To: path}, err
 }
 
 // restore waits for the store for --lock-timeout, and completes the result.
-func (c *restoreCommand) restore(ctx context.Context, r engine.Restore, result *restored) error {
-	backup, err := engine.ReadExtent(ctx, r.From, c.Flags.LockTimeout)
+func (c *restoreCommand) restore(ctx context.Context, r backup.Restore, result *restored) error {
+	from, err := backup.ReadExtent(ctx, r.From, c.Flags.LockTimeout)
 	if err != nil {
 		return err
 	}
-	result.RerunFrom = backup.Until.UTC()
+	result.RerunFrom = from.Until.UTC()
 	for began := time.Now(); ; {
-		r.Stamp = engine.Stamp(r.To)
-		old, err := engine.ReadExtent(ctx, r.To, c.Flags.LockTimeout)
+		r.Stamp = backup.Stamp(r.To)
+		old, err := backup.ReadExtent(ctx, r.To, c.Flags.LockTimeout)
 		switch {
 		case err == nil:
 			until := old.Until.UTC()
@@ -136,7 +137,7 @@ func (c *restoreCommand) restore(ctx context.Context, r engine.Restore, result *
 		if err == nil {
 			err = c.replace(ctx, r, result)
 		}
-		if err == nil && old.Secret != nil && !bytes.Equal(old.Secret, backup.Secret) {
+		if err == nil && old.Secret != nil && !bytes.Equal(old.Secret, from.Secret) {
 			c.Note("Warning: the snapshot is of a different store than the one it replaces.")
 		}
 		switch {
@@ -150,7 +151,7 @@ func (c *restoreCommand) restore(ctx context.Context, r engine.Restore, result *
 	}
 }
 
-func (c *restoreCommand) replace(ctx context.Context, r engine.Restore, result *restored) error {
+func (c *restoreCommand) replace(ctx context.Context, r backup.Restore, result *restored) error {
 	if c.dryRun {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -42,15 +43,15 @@ something, 6 that the store is in use.`,
 
 // salvaged is the outcome in JSON; docs/cli.md describes it.
 type salvaged struct {
-	Path      string                  `json:"path"`
-	Complete  bool                    `json:"complete"`
-	Records   int                     `json:"records"`
-	Withheld  int                     `json:"withheld"`
-	Buckets   []engine.SalvagedBucket `json:"buckets"`
-	Lost      []lostKeys              `json:"lost"`
-	AcceptKey string                  `json:"accept_key"`
-	NewSecret bool                    `json:"new_secret"`
-	Problems  []string                `json:"problems"`
+	Path      string                    `json:"path"`
+	Complete  bool                      `json:"complete"`
+	Records   int                       `json:"records"`
+	Withheld  int                       `json:"withheld"`
+	Buckets   []recovery.SalvagedBucket `json:"buckets"`
+	Lost      []lostKeys                `json:"lost"`
+	AcceptKey string                    `json:"accept_key"`
+	NewSecret bool                      `json:"new_secret"`
+	Problems  []string                  `json:"problems"`
 }
 
 type lostKeys struct {
@@ -61,10 +62,10 @@ type lostKeys struct {
 	Until    time.Time `json:"until"`
 }
 
-func newSalvaged(path string, s *engine.Salvaged) *salvaged {
+func newSalvaged(path string, s *recovery.Salvaged) *salvaged {
 	r := &salvaged{
 		Path: path, Complete: s.Complete, Records: s.Records, Withheld: s.Withheld, AcceptKey: s.Accept, NewSecret: s.NewSecret,
-		Buckets: append([]engine.SalvagedBucket{}, s.Buckets...), Lost: []lostKeys{}, Problems: append([]string{}, s.Problems...),
+		Buckets: append([]recovery.SalvagedBucket{}, s.Buckets...), Lost: []lostKeys{}, Problems: append([]string{}, s.Problems...),
 	}
 	for _, l := range s.Lost {
 		keys := slices.DeleteFunc(append([]string{}, l.Keys...), func(key string) bool { return slices.Contains(l.Except, key) })
@@ -82,9 +83,9 @@ func salvage(ctx context.Context, a *app.App, name string) error {
 	if err != nil {
 		return err
 	}
-	s, err := engine.Salvage(ctx, from, to)
+	s, err := recovery.Salvage(ctx, from, to)
 	for began := time.Now(); errors.Is(err, engine.ErrLocked) && time.Since(began) < a.Flags.LockTimeout && app.Sleep(ctx, app.YieldTime); {
-		s, err = engine.Salvage(ctx, from, to)
+		s, err = recovery.Salvage(ctx, from, to)
 	}
 	switch {
 	case err != nil && ctx.Err() != nil:

@@ -1,0 +1,137 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/engine/writer"
+	"github.com/idembolt/idem/internal/platform/durable"
+)
+
+// Restore replaces a store, which may be corrupt or missing, with a verified copy of another one.
+type Restore struct {
+	// From and To are absolute paths. From is only read.
+	From, To string
+	// Issued is the highest version known of the store at To.
+	Issued uint64
+	// Stamp, unless it is nil, is what Stamp returned for To before the caller inspected that store.
+	Stamp []byte
+
+	// Step is for tests. It is called after each change to the directory.
+	Step func()
+}
+
+// Run restores the store, and returns the names that the old file and journal have now. After a crash at any point, To is
+// the complete old store or the complete new one. Run returns ErrLocked without waiting if either store is in use, or if
+// To no longer has the Stamp.
+func (r Restore) Run(ctx context.Context) (kept []string, err error) {
+	if r.Step == nil {
+		r.Step = func() {}
+	}
+	from, found, err := writer.Open(ctx, r.From, writer.Config{ReadOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, from.Close()) }()
+	s := &snapshot{db: Still(from, found.Newest), path: durable.TemporaryName(r.To), issued: r.Issued}
+	err = boltfile.Replace(r.To, s.path, func() (err error) {
+		if r.Stamp != nil && !bytes.Equal(Stamp(r.To), r.Stamp) {
+			return boltfile.ErrLocked
+		}
+		durable.RemoveLeftovers(r.To)
+		s.replaced = wal.Digest(r.To + wal.Suffix)
+		if err := s.make(ctx); err != nil {
+			return err
+		}
+		r.Step()
+		kept, err = r.setAside()
+		return err
+	})
+	if err = errors.Join(err, s.remove()); err != nil {
+		return nil, err
+	}
+	r.Step()
+	_ = boltfile.WithLock(r.To, func() error { // otherwise the next writer does it
+		if !wal.HasDigest(r.To+wal.Suffix, s.replaced) {
+			return nil
+		}
+		return errors.Join(os.Remove(r.To+wal.Suffix), durable.SyncDir(filepath.Dir(r.To)))
+	})
+	return kept, nil
+}
+
+// Stamp returns a value that every commit to the store at path changes. It needs no lock, and the store may be corrupt or missing.
+func Stamp(path string) []byte {
+	const headerBytes = 2 * 64 << 10 // both header pages, at the largest page size
+	sum := sha256.New()
+	add := func(name string, limit int64) {
+		if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() {
+			return
+		}
+		if f, err := os.Open(name); err == nil {
+			_, _ = io.CopyN(sum, f, limit)
+			_ = f.Close()
+		}
+	}
+	add(path, headerBytes)
+	add(path+wal.Suffix, math.MaxInt64)
+	return sum.Sum(nil)
+}
+
+// setAside gives the old file and journal second names, under which they open as a store.
+func (r Restore) setAside() (kept []string, err error) {
+	exists := func(path string) bool { _, err := os.Lstat(path); return err == nil }
+	aside := r.To + ".before-restore"
+	for n := 2; exists(aside) || exists(aside+wal.Suffix); n++ {
+		aside = fmt.Sprintf("%s.before-restore-%d", r.To, n)
+	}
+	for _, suffix := range []string{"", wal.Suffix} {
+		switch err := linkOrCopy(r.To+suffix, aside+suffix); {
+		case err == nil:
+			kept = append(kept, aside+suffix)
+			r.Step()
+		case !errors.Is(err, fs.ErrNotExist):
+			return nil, fmt.Errorf("set the old store aside: %w", err)
+		}
+	}
+	return kept, durable.SyncDir(filepath.Dir(r.To))
+}
+
+// linkOrCopy copies on a file system without hard links, such as FAT.
+func linkOrCopy(from, to string) error {
+	if os.Link(from, to) == nil {
+		return nil
+	}
+	f, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	return errors.Join(durable.WriteFile(to, f, from), f.Close())
+}
+
+// Extent is how far the history of a store reaches.
+type Extent struct {
+	Version uint64
+	Until   time.Time // of the last commit, or of the snapshot, by the wall clock at that time
+	Secret  []byte    // which a store shares with its snapshots
+}
+
+// ReadExtent returns the errors of Open.
+func ReadExtent(ctx context.Context, path string, lockTimeout time.Duration) (Extent, error) {
+	db, found, err := writer.Open(ctx, path, writer.Config{ReadOnly: true, LockTimeout: lockTimeout})
+	if err != nil {
+		return Extent{}, err
+	}
+	return Extent{found.Newest.Version, db.FoundMachine.Wall(found.Newest.Time.Now), db.About.Secret}, db.Close()
+}

@@ -1,0 +1,164 @@
+// Package batch stages the changes of one commit. Each operation is checked against what is durable and what the earlier operations
+// of its batch have staged.
+package batch
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/writer"
+)
+
+// Limits reject new keys with ErrFull, by the number of items and by the bytes of the file in use. 0 means no limit.
+type Limits struct{ MaxItems, MaxBytes int64 }
+
+// Batch is one unit of durability while it is planned. One goroutine at a time uses it.
+type Batch struct {
+	Now    time.Time
+	State  format.State
+	Logged bool // it goes to the log, not to the file
+	User   BucketWrites
+
+	w      *writer.Writer
+	limits Limits
+	staged map[string]*Staged
+	order  []*Staged     // those that are changed
+	lapsed []Staged      // see noteLapse
+	census format.Census // what it changes
+	skips  bool          // versions, which has to be kept even if nothing else is changed
+}
+
+// Staged is the newest state of one key within a batch.
+type Staged struct {
+	Value   []byte // nil: there is nothing
+	Version uint64 // of the change
+
+	key     []byte
+	changed bool
+	newKey  bool // what is there is no successor of what is durable
+	damaged bool // what is durable cannot be read
+}
+
+// New returns an empty batch that follows a state.
+func New(w *writer.Writer, limits Limits, after format.State) Batch {
+	return Batch{w: w, limits: limits, Now: w.Clock.Now(), State: after, staged: make(map[string]*Staged), census: make(format.Census)}
+}
+
+// Lookup returns what the key holds, expired or not.
+func (b *Batch) Lookup(key []byte) (*Staged, error) {
+	if st, ok := b.staged[string(key)]; ok {
+		return st, nil
+	}
+	st := &Staged{key: key}
+	err := b.w.Lookup(key, func(_ pagewalk.Bucket, value []byte) error {
+		if value == nil {
+			return nil
+		}
+		if err := b.w.CheckValue(key, value); err != nil {
+			return err
+		}
+		st.Value = bytes.Clone(value)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	b.staged[string(key)] = st
+	return st, nil
+}
+
+// Live is lookup for what has not expired. It returns nil for the value of a key that is free.
+func (b *Batch) Live(key []byte) (*Staged, []byte, error) {
+	st, err := b.Lookup(key)
+	if err != nil || st.Value == nil || b.w.Expired(st.Value, b.Now) {
+		return st, nil, err
+	}
+	return st, st.Value, nil
+}
+
+// Set stages a value under the next version.
+func (b *Batch) Set(st *Staged, value []byte, expires time.Time, newKey bool) {
+	b.change(st)
+	item.Stamp(st.key, value, st.Version, clock.Micros(expires))
+	b.census.Enter(value, b.Now)
+	st.Value, st.newKey = value, st.newKey || newKey
+}
+
+// Remove stages the removal of what is there.
+func (b *Batch) Remove(st *Staged) {
+	b.change(st)
+	st.Value, st.newKey = nil, true
+}
+
+func (b *Batch) change(st *Staged) {
+	if st.Value != nil {
+		b.census.Leave(b.w.Clock, st.Value, b.Now)
+		b.noteLapse(st)
+	}
+	if !st.changed {
+		st.changed = true
+		b.order = append(b.order, st)
+	}
+	b.State.Version++
+	st.Version = b.State.Version
+}
+
+// noteLapse is called before the batch replaces or removes an item.
+func (b *Batch) noteLapse(st *Staged) {
+	if item.Expires(st.Value) <= b.Now.UnixMicro() && b.w.Expired(st.Value, b.Now) && b.w.IsUnresolved(st.key, st.Value) {
+		b.lapsed = append(b.lapsed, *st)
+	}
+}
+
+// Admit refuses new items when a limit is reached.
+func (b *Batch) Admit(added int64) error {
+	b.w.AllowConversion()               // even if the write is rejected: housekeeping has to make room for the next one
+	if b.Logged && b.w.File.IsShort() { // a claim would fit into the log, but its outcome might fit nowhere
+		if err := b.w.File.CheckRoom(); err != nil {
+			return boltfile.AsFull(err)
+		}
+	}
+	if limit := b.limits.MaxItems; limit > 0 {
+		items := b.w.Totals().Items
+		for _, t := range b.census {
+			items += t.Items
+		}
+		if items+added > limit {
+			return fmt.Errorf("%w: it holds %d records, the limit is %d", storage.ErrFull, items, limit)
+		}
+	}
+	if limit := b.limits.MaxBytes; limit > 0 {
+		if used := b.w.Used(); used >= limit {
+			return fmt.Errorf("%w: %d bytes are in use, the limit is %d", storage.ErrFull, used, limit)
+		}
+	}
+	return nil
+}
+
+// Discard stages the removal of something that cannot be read.
+func (b *Batch) Discard(key []byte) *Staged {
+	st := &Staged{key: key, damaged: true}
+	b.staged[string(key)] = st
+	b.Remove(st)
+	return st
+}
+
+// RecordTime makes the batch commit even if it is empty. A program whose writes are all rejected would otherwise start a new grace
+// period at every opening. The new version gives its time precedence over that of the log.
+func (b *Batch) RecordTime() {
+	b.State.Version++
+	b.skips = true
+}
+
+// SkipVersions makes all later versions higher than above.
+func (b *Batch) SkipVersions(above uint64) {
+	b.skips = b.skips || above > b.State.Version
+	b.State.Version = max(b.State.Version, above)
+}

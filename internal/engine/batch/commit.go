@@ -1,0 +1,170 @@
+package batch
+
+import (
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/memtable"
+	"github.com/idembolt/idem/internal/engine/view"
+	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/engine/writer"
+)
+
+// IsEmpty reports whether the batch changes no item.
+func (b *Batch) IsEmpty() bool { return len(b.order) == 0 }
+
+// Append makes the batch durable in the log, and then visible.
+func (b *Batch) Append(log *wal.Log) error {
+	if err := log.CheckIdentity(); err != nil {
+		return err
+	}
+	w := b.w
+	active, counts := w.Current().Active, w.TakeCounts(false)
+	record := wal.Batch{State: format.EncodeBatchState(w.Stored().Version, b.State, b.census, counts), Entries: make([]wal.Entry, len(b.order))}
+	for i, st := range b.order {
+		record.Entries[i] = wal.Entry{Key: st.key, Version: st.Version, Value: st.Value, Mark: st.newKey}
+	}
+	if record.Size() >= log.Room() { // counts are best effort: these are lost in a crash
+		record.State = format.EncodeBatchState(w.Stored().Version, b.State, b.census, format.Counts{})
+	}
+	active.Counts.Add(counts, w.Counter)
+	if err := log.Append(record); err != nil {
+		return err
+	}
+	w.Observe(b.keys(), nil, func() {
+		for _, e := range record.Entries {
+			active.Add(e)
+		}
+		active.Census.AddAll(b.census)
+		active.Last.Store(&b.State)
+	})
+	return nil
+}
+
+// Commit makes the batch one transaction of the file, and reports whether it needed one. The pending counts join it if withCounts
+// is set.
+func (b *Batch) Commit(withCounts bool) (committed bool, err error) {
+	w := b.w
+	switch empty := len(b.order)+len(b.User.List) == 0; {
+	case empty && !b.skips:
+		return false, nil
+	case empty && w.KeepsFormat():
+		err = w.UpdateClock(func(s *format.State) { s.Follow(b.State) })
+		return err == nil, err
+	}
+	var counts format.Counts
+	if withCounts {
+		counts = w.TakeCounts(false)
+	}
+	var l *view.View // which only a commit can change, but for the segments
+	w.Observe(b.keys(), b.User.buckets(), func() {
+		err = w.Update(writer.Ordinary, func(tx *format.Tx) error {
+			l = w.Current()
+			if err := b.apply(tx, b.changes(l)); err != nil {
+				return err
+			}
+			return w.ApplyCounts(tx, counts)
+		}, func() { b.stepAside(l) })
+	})
+	return err == nil, err
+}
+
+func (b *Batch) apply(tx *format.Tx, changes []format.Change) error {
+	if err := b.reserve(tx, changes); err != nil {
+		return err
+	}
+	for _, c := range changes {
+		if err := tx.Tree.Apply(&c); err != nil {
+			return err
+		}
+	}
+	if err := b.User.apply(tx.Raw); err != nil {
+		return err
+	}
+	tx.State.Follow(b.State)
+	return b.census.Apply(tx.Raw, b.w.Clock)
+}
+
+// CommitLapses records the lapses of a batch ahead of it, because the log has no place for them. It fails only if the store is
+// poisoned: on a full disk they are reported without being recorded.
+func (b *Batch) CommitLapses() error {
+	if len(b.lapsed) == 0 {
+		return nil
+	}
+	err := b.w.Update(writer.Ordinary, func(tx *format.Tx) error {
+		for _, st := range b.lapsed {
+			if err := b.w.Lapse(tx, st.key, st.Value); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, nil)
+	if b.w.Health.ReadError(err) != nil {
+		for _, st := range b.lapsed {
+			b.w.Config.Lapsed(st.key, st.Value)
+		}
+	}
+	return b.w.Health.Usable()
+}
+
+// keys returns the keys that the batch changes.
+func (b *Batch) keys() [][]byte {
+	keys := make([][]byte, len(b.order))
+	for i, st := range b.order {
+		keys[i] = st.key
+	}
+	return keys
+}
+
+// changes returns the changes as the tree takes them.
+func (b *Batch) changes(l *view.View) []format.Change {
+	changes := make([]format.Change, len(b.order))
+	for i, st := range b.order {
+		changes[i] = format.Change{
+			Key: st.key, Value: st.Value, Version: st.Version, NewKey: st.newKey, Damaged: st.damaged,
+			Hides: st.Value == nil && l.Hides(st.key),
+		}
+	}
+	return changes
+}
+
+// stepAside takes what the file has newer now out of the way of readers.
+func (b *Batch) stepAside(l *view.View) {
+	b.w.Census.AddAll(b.census)
+	for _, st := range b.order {
+		if _, ok := l.InMemory(st.key); ok {
+			l.Active.Put(st.key, memtable.Entry{Version: st.Version, InFile: true})
+		}
+	}
+}
+
+// grows reports whether the batch has anything that could as well not be there.
+func (b *Batch) grows() bool {
+	for _, st := range b.order {
+		if st.newKey && st.Value != nil {
+			return true
+		}
+	}
+	return b.User.grows()
+}
+
+// reserve allocates space for what the batch adds to the file. New keys leave the whole reserve, so that running attempts can finish.
+func (b *Batch) reserve(tx *format.Tx, changes []format.Change) error {
+	size := b.User.size()
+	for _, c := range changes {
+		if c.Value != nil || c.Hides {
+			size += format.TreeBytes(c.Key, c.Value)
+		}
+	}
+	if err := b.w.File.Reserve(tx.Raw, size); err == nil || b.grows() {
+		return err
+	}
+	for _, c := range changes {
+		if old := tx.Tree.Items.Get(c.Key); old != nil {
+			size -= format.TreeBytes(c.Key, old)
+		}
+	}
+	if size <= 0 {
+		return nil
+	}
+	return b.w.File.Allocate(tx.Raw, size, boltfile.LeaveHalf)
+}

@@ -1,0 +1,223 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/merge"
+	"github.com/idembolt/idem/internal/engine/view"
+	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/engine/writer"
+	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/fileid"
+)
+
+// errMountedAlone is why a file in a container has no log: the log would be lost with the container, and nobody outside could read it.
+var errMountedAlone = errors.New("the store is mounted as a single file: mount its directory instead")
+
+// errFlushPostponed is the outcome of a flush that waits until the file no longer keeps an earlier format.
+var errFlushPostponed = errors.New("the journal is flushed when the file is converted")
+
+// journal is the life of a store's log: it is begun, flushed segment by segment, and removed. It belongs to the leader of the queue.
+type journal struct {
+	w      *writer.Writer
+	merger *merge.Merger
+
+	planned  format.State // of the last batch that was planned
+	log      *wal.Log     // nil until it is begun
+	logging  atomic.Bool  // there is a log; for others than the leader
+	flushing *flush       // the last one, or nil
+	leftover bool         // the log of an earlier holder is still there, for lack of space or until the conversion; flushing is about it
+
+	awaitsConversion bool // see resumeHousekeeping
+}
+
+// flush is a merge.Flush and its outcome.
+type flush struct {
+	merge.Flush
+	done chan struct{}
+
+	// These belong to the leader of the queue after done.
+	err   error // why it has ended without success
+	pause backoff
+}
+
+// freeze replaces the active segment with an empty one, and returns the flush that the caller must make.
+func (j *journal) freeze(generation uint64) *flush {
+	j.flushing = &flush{Flush: merge.Flush{Segment: j.w.Current().Active, Generation: generation}, done: make(chan struct{})}
+	j.w.Change(func(l *view.View) { l.Frozen, l.Active = l.Active, view.NewSegment() })
+	return j.flushing
+}
+
+// createLog makes the log and says in the file that there is one, before it holds anything: without it the file would look
+// whole and lack the newest items.
+func (j *journal) createLog() error {
+	if _, err := j.finishFlush(false); err != nil {
+		return fmt.Errorf("flush the previous journal: %w", err)
+	}
+	if fileid.IsMountPoint(j.w.Path) {
+		return errMountedAlone
+	}
+	log, err := wal.Create(j.w.LogPath(), j.w.Config.Log, j.w.Stored().Flushed)
+	if err != nil {
+		return err
+	}
+	if err = durable.SyncDir(filepath.Dir(j.w.Path)); err == nil {
+		j.w.Note(format.MetaNoLog, nil)
+		err = j.w.Update(writer.Ordinary, func(tx *format.Tx) error { tx.Meta.Set(format.MetaLog, []byte{1}); return nil }, nil)
+	}
+	if errors.Is(err, boltfile.ErrUnknown) {
+		return j.w.Health.Poison(errors.Join(err, log.Close())) // the file may say already that there is a log
+	}
+	if err != nil {
+		return errors.Join(err, log.Close(), os.Remove(j.w.LogPath()))
+	}
+	j.setLog(log)
+	return nil
+}
+func (j *journal) setLog(log *wal.Log) {
+	j.log = log
+	j.logging.Store(log != nil)
+}
+
+// switchSegments continues in the other segment of the log, and flushes the full one in the background.
+func (j *journal) switchSegments() {
+	f := j.freeze(j.log.Generation())
+	f.Background = true
+	j.log.Switch()
+	go func() {
+		defer close(f.done)
+		f.err = j.merger.Flush(&f.Flush)
+		j.merger.Flushed(f.err)
+	}()
+}
+
+// finishFlush returns a channel to wait for if the last flush is still running, and otherwise its outcome. It retries a flush that found no
+// space: immediately if now is set, or else when its pause is over. It also makes a postponed one.
+func (j *journal) finishFlush(now bool) (busy <-chan struct{}, err error) {
+	f := j.flushing
+	if f == nil {
+		return nil, nil
+	}
+	f.Hurry.Store(true)
+	select {
+	case <-f.done:
+	default:
+		return f.done, nil
+	}
+	if (errors.Is(f.err, errFlushPostponed) || boltfile.NoSpace(f.err) && (now || f.pause.isOver())) && j.w.Health.Usable() == nil {
+		j.redoFlush(f)
+	}
+	return nil, f.err
+}
+
+// redoFlush flushes the frozen segment from its start, and removes a leftover log afterwards.
+func (j *journal) redoFlush(f *flush) {
+	began := time.Now()
+	if f.err = j.merger.DropUnfinished(); f.err == nil && j.w.Current().Frozen != nil {
+		f.err = j.merger.Flush(&f.Flush)
+	}
+	if f.err == nil && j.leftover {
+		f.err = j.retireLog()
+	}
+	f.pause.failed(began)
+	j.merger.Flushed(f.err)
+}
+
+// recover makes the file complete after an opening: it takes over a log that was not joined, and removes what a crash has left.
+func (j *journal) recover(found *writer.Found) error {
+	if j.w.Config.ReadOnly {
+		return nil
+	}
+	if left := found.Journal; j.log == nil && (left.Exists || found.HasLog) {
+		if err := j.takeOver(left.Exists, left.Generation, left.State); err != nil {
+			return fmt.Errorf("replay the journal: %w", err)
+		}
+	}
+	if j.w.KeepsFormat() {
+		return nil
+	}
+	if found.Tolerated != nil && j.w.Rewrites.Load() != 0 {
+		_ = j.w.Touch() // else the next commit repairs it
+	}
+	if !found.CleanRuns || j.w.HasCommitted() {
+		return j.merger.DropUnfinished()
+	}
+	return nil
+}
+
+// takeOver flushes and removes a closed log, whose items are in the active segment. If there is no space for that, or the file keeps
+// its format, they stay in memory as the frozen segment, and writes go to the file until finishFlush succeeds.
+func (j *journal) takeOver(exists bool, generation uint64, last format.State) error {
+	f := j.freeze(generation)
+	close(f.done)
+	if j.leftover = true; j.w.KeepsFormat() && exists {
+		f.err = errFlushPostponed
+	} else if j.redoFlush(f); !boltfile.NoSpace(f.err) || !exists {
+		return boltfile.AsFull(f.err)
+	}
+	newest := *j.w.Stored()
+	newest.Follow(last)
+	j.w.SetStored(newest)
+	return nil
+}
+
+// resumeHousekeeping starts what has waited for the conversion, once that is due. The caller leads the queue.
+func (j *journal) resumeHousekeeping() {
+	if j.awaitsConversion && !j.w.KeepsFormat() {
+		j.awaitsConversion = false
+		_, err := j.finishFlush(true)
+		_ = j.w.Health.ReadError(err) // the journal stays valid, and Close reports the error
+		j.merger.Wake()
+	}
+}
+
+// flushLog puts all that the log has into the file.
+func (j *journal) flushLog() error {
+	if f := j.flushing; f != nil {
+		f.Hurry.Store(true)
+		<-f.done
+	}
+	if j.w.Health.Usable() != nil || j.w.KeepsFormat() {
+		return nil
+	}
+	if _, err := j.finishFlush(true); err != nil || j.log == nil {
+		return err
+	}
+	return j.merger.Flush(&j.freeze(j.log.Generation()).Flush)
+}
+
+// retireLog removes a closed log whose items are all in the file.
+func (j *journal) retireLog() error {
+	if err := j.finalCommit(); err != nil {
+		return err // and leave the log: the file says that it cannot do without
+	}
+	if err := j.w.RemoveLog(); err != nil {
+		return err
+	}
+	j.leftover = false
+	return boltfile.UnlessNoSpace(j.w.File.CheckRoom()) // the flush may have used the reserve
+}
+
+// finalCommit says in the file that it needs no log any more, and takes along the time and counts that no other commit has.
+func (j *journal) finalCommit() error {
+	counts := j.w.TakeCounts(true)
+	return boltfile.AsFull(j.w.Update(writer.Bulk, func(tx *format.Tx) error {
+		tx.State.Time = j.w.TimeState(tx.Now)
+		tx.Meta.Set(format.MetaLog, nil)
+		return j.w.ApplyCounts(tx, counts)
+	}, nil))
+}
+
+func (j *journal) closeLog() error {
+	if j.log == nil {
+		return nil
+	}
+	return j.log.Close()
+}

@@ -1,0 +1,119 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/idembolt/idem/internal/engine/backup"
+	"github.com/idembolt/idem/internal/engine/batch"
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/storage"
+)
+
+// Flush puts all that the log has by now into the file, and returns when it is there. It returns ErrFull if there is no space for that.
+func (db *DB) Flush(ctx context.Context) error {
+	if err := db.w.Health.Enter(ctx); err != nil {
+		return err
+	}
+	defer db.w.Health.Leave()
+	var last *flush
+	if err := db.pipeline.withFrozenLog(ctx, func(f *flush) error { last = f; return nil }); err != nil || last == nil {
+		return err
+	}
+	select {
+	case <-last.done:
+		return db.pipeline.enqueue(ctx, &write{direct: true, plan: func(*batch.Batch) error { return boltfile.AsFull(last.err) }})
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Shrink gives the space back that the store does not use, while it is in use: it merges the runs if that frees anything, and compacts
+// the file, see boltfile.File.Compact. progress is told at least once how many bytes are done, of about how many.
+// Afterwards neither file nor log contains a value that was replaced or removed before the call, or had expired in a run.
+//
+// The store has the same content at every moment, also after a crash. An end of ctx, or Close, leaves what is done by then. It returns
+// storage.ErrBusy while another call is at work, and errors of boltfile.File.Compact.
+func (db *DB) Shrink(ctx context.Context, progress func(done, all int64)) error {
+	if err := db.w.Health.Enter(ctx); err != nil {
+		return err
+	}
+	defer db.w.Health.Leave()
+	if db.w.Config.ReadOnly {
+		return storage.ErrReadOnly
+	}
+	if !db.shrinking.TryLock() {
+		return fmt.Errorf("%w: it is being compacted already", storage.ErrBusy)
+	}
+	defer db.shrinking.Unlock()
+	open, stop := context.WithCancel(ctx)
+	defer stop()
+	err := db.shrink(open, func(done, all int64) {
+		progress(done, all)
+		if db.w.Health.IsClosed() { // and waits for this call
+			stop()
+		}
+	})
+	if errors.Is(err, context.Canceled) && ctx.Err() == nil {
+		return storage.ErrClosed
+	}
+	return boltfile.AsFull(db.w.Health.ReadError(err))
+}
+
+func (db *DB) shrink(ctx context.Context, progress func(done, all int64)) error {
+	if !db.w.Memo().Empty() {
+		_ = db.w.Touch() // counts are best effort
+	}
+	if err := db.w.Repair(ctx); err != nil {
+		return err
+	}
+	merged, err := db.merger.MergeAll(ctx, db.Flush, progress)
+	if boltfile.NoSpace(err) {
+		return fmt.Errorf("deleted results were not erased, free some disk space and compact again: %w", err)
+	}
+	if err != nil {
+		return err
+	}
+	all := merged + db.w.File.Used()/2 // it depends on where they lie how many have to move
+	progress(merged, all)              // it may be that none has to
+	if err := db.w.File.Compact(ctx, func(moved int64) { progress(min(merged+moved, all), all) }); err != nil {
+		return err
+	}
+	if err := db.w.File.Erase(ctx); err != nil {
+		return err
+	}
+	return db.eraseLog(ctx)
+}
+
+// eraseLog zeroes the flushed batches of the log, between commits.
+func (db *DB) eraseLog(ctx context.Context) error {
+	for at, next := int64(0), int64(0); ; at = next {
+		err := db.writeDirect(ctx, 0, func(*batch.Batch) (err error) {
+			if next = 0; db.pipeline.log != nil {
+				next, err = db.pipeline.log.Erase(at, db.w.Stored().Flushed)
+			}
+			return err
+		})
+		if err != nil || next == 0 {
+			return err
+		}
+	}
+}
+
+// Snapshot is backup.Source.Snapshot.
+func (db *DB) Snapshot(ctx context.Context) (*backup.SnapshotFile, error) {
+	p := db.pipeline
+	if db.w.Config.ReadOnly {
+		return backup.Still(db.w, p.planned).Snapshot(ctx)
+	}
+	return backup.Source{Writer: db.w, Pause: func(ctx context.Context, capture func(backup.Moment) error) error {
+		return db.writeDirect(ctx, 0, func(*batch.Batch) error {
+			at := backup.Moment{Newest: p.planned}
+			if p.flushing != nil {
+				at.Frozen = p.flushing.Generation
+			}
+			return capture(at)
+		})
+	}}.Snapshot(ctx)
+}

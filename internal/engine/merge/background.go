@@ -1,0 +1,121 @@
+package merge
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+)
+
+// readPause is how long until the next look whether the file is still copied or checked.
+const readPause = 20 * time.Millisecond
+
+// compactor merges runs in the background.
+type compactor struct {
+	m      *Merger
+	signal chan struct{}
+	quit   chan struct{}
+	stop   sync.Once
+	done   sync.WaitGroup
+
+	job Job // under way, or nil
+}
+
+// Start merges in the background until Stop. Neither may overlap with another call.
+func (m *Merger) Start() {
+	m.background = &compactor{m: m, signal: make(chan struct{}, 1), quit: make(chan struct{})}
+	m.background.done.Go(m.background.run)
+}
+
+// Wake has the background look for something to do.
+func (m *Merger) Wake() {
+	if m.background == nil {
+		return
+	}
+	select {
+	case m.background.signal <- struct{}{}:
+	default: // it will
+	}
+}
+
+// Stop ends the background within one step. A flush may still be running.
+func (m *Merger) Stop() {
+	if c := m.background; c != nil {
+		c.stop.Do(func() { close(c.quit) })
+		c.done.Wait()
+	}
+}
+
+func (c *compactor) run() {
+	if c.m.Health.ReadError(c.m.LearnTree()) != nil {
+		return // of damage, reads and Check tell
+	}
+	stuck := time.Duration(0) // for how long there has been no space
+	for c.letRead() {
+		began := time.Now()
+		worked, err := c.step()
+		if boltfile.IsLocal(err) { // a repair did not help; it may after the next flush
+			worked, err, c.job = false, nil, nil
+		}
+		if err != nil && !errors.Is(err, boltfile.ErrNoSpace) {
+			return // after an unknown outcome nobody writes any more
+		}
+		pause := time.Since(began) // leave the disk to others for as long as it was taken from them
+		if err == nil {
+			stuck = 0
+		}
+		switch {
+		case err != nil:
+			pause = min(max(Retry, stuck/2), time.Minute)
+			stuck += pause
+		case !worked:
+			select {
+			case <-c.signal:
+				continue
+			case <-c.quit:
+				return
+			}
+		case len(c.m.Current().Runs) > crowdedRuns:
+			pause = 0
+		}
+		select {
+		case <-time.After(pause):
+		case <-c.quit:
+			return
+		}
+	}
+}
+
+// letRead waits while somebody copies or checks the file: the pages that merging frees cannot be used again before that has ended, and
+// the file would grow. It reports false when the compactor is to end.
+func (c *compactor) letRead() bool {
+	for c.m.File.IsKept() && len(c.m.Current().Runs) <= crowdedRuns {
+		select {
+		case <-time.After(readPause):
+		case <-c.quit:
+			return false
+		}
+	}
+	return true
+}
+
+// step makes the next step of what there is to do, and reports whether there was anything.
+func (c *compactor) step() (worked bool, err error) {
+	if c.m.KeepsFormat() || !c.m.merging.TryRLock() {
+		return false, nil
+	}
+	defer c.m.merging.RUnlock()
+	if c.job == nil {
+		c.job = c.m.Pick(false)
+	}
+	if c.job == nil {
+		return false, nil
+	}
+	more, err := c.m.Step(c.job)
+	err = c.m.Health.ReadError(err)
+	if !more && err == nil || boltfile.NoSpace(err) { // another job may release space
+		c.job = nil
+	}
+	return true, err
+}

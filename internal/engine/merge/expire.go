@@ -1,0 +1,170 @@
+package merge
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/view"
+	"github.com/idembolt/idem/internal/engine/writer"
+)
+
+// indexPage is how many entries of the expiry index are copied at a time.
+const indexPage = 256
+
+// Reclaim returns how many items merging has removed since the last time, at most limit. It merges a table for each 64 items of
+// the limit, if there is anything to gain: who removes a few beside other work is not to wait long. A visitor has no background, so
+// with a smaller limit it merges one table if a service would.
+func (m *Merger) Reclaim(ctx context.Context, limit int) (removed int, err error) {
+	if m.Config.ReadOnly || limit <= 0 || !m.merging.TryRLock() {
+		return 0, nil
+	}
+	defer m.merging.RUnlock()
+	steps, eager := limit/64, true
+	if steps == 0 && m.Config.Visitor {
+		steps, eager = 1, false
+	}
+	const leastSteps = 4 // enough to keep up with the flushes of a shared log
+	for step := 0; step < steps && (step < leastSteps || ctx.Err() == nil); step++ {
+		job := m.Pick(eager)
+		if job == nil || err != nil || m.dropped.Load() >= int64(limit) {
+			break
+		}
+		if len(job) > 1 && limit < 32 { // a replay does not pay for merging tiers; writers do, with a higher limit
+			break
+		}
+		_, err = m.Step(job)
+	}
+	return m.TakeDropped(limit), boltfile.UnlessNoSpace(m.Health.ReadError(err)) // a merge can wait
+}
+
+// Due returns the keys of up to limit expired items, the oldest first, apart by where they are.
+func (m *Merger) Due(limit int) (fromTree, fromLog [][]byte, err error) {
+	if err := m.CheckIdentity(); err != nil {
+		return nil, nil, err
+	}
+	l, now := m.Current(), m.Clock.Now()
+	var bad error
+	for _, interval := range m.Clock.Removable(now) {
+		entries := m.dueInLog(l, interval)
+		logged := len(entries)
+		err := m.File.Read(func(root pagewalk.Bucket) error {
+			entries = entries[:logged]
+			items := format.ReadTree(root, m.Current().Runs)
+			for after := (*format.Due)(nil); ; {
+				page, err := format.DueWithin(root, interval, after, indexPage)
+				if err != nil {
+					return err
+				}
+				for _, d := range page {
+					if len(entries) == logged+limit {
+						return nil // to look at more would take memory: they may be large
+					}
+					value, err := items.Get(d.Key)
+					switch {
+					case err != nil:
+						bad = err
+					case l.InLog(d.Key) || value == nil || item.Expires(value) != d.At && item.IsWhole(d.Key, value):
+						// the flush takes it, or the entry is out of date
+					case !item.IsWhole(d.Key, value):
+						bad = fmt.Errorf("%w: what is stored under %q", storage.ErrCorrupt, d.Key)
+					case item.IsRemoval(value) || m.Expired(value, now):
+						entries = append(entries, d)
+					}
+				}
+				if len(page) < indexPage {
+					return nil
+				}
+				after = &page[len(page)-1]
+			}
+		})
+		if err != nil {
+			return nil, nil, m.Health.ReadError(err)
+		}
+		slices.SortStableFunc(entries, func(a, b format.Due) int { return cmp.Compare(a.At, b.At) })
+		for _, d := range entries {
+			if len(fromTree)+len(fromLog) == limit {
+				return fromTree, fromLog, nil
+			}
+			if l.InLog(d.Key) {
+				fromLog = append(fromLog, d.Key)
+			} else {
+				fromTree = append(fromTree, d.Key)
+			}
+		}
+	}
+	if len(fromTree)+len(fromLog) > 0 {
+		bad = nil
+	}
+	return fromTree, fromLog, bad
+}
+
+// dueInLog returns what has run out within the interval of what the log has, without what is being flushed: that removes it, too, and
+// it would count twice.
+func (m *Merger) dueInLog(l *view.View, interval clock.Span) []format.Due {
+	if m.IsShort() {
+		return nil // tombstones would take space; freeSpace flushes instead
+	}
+	from, to, now := clock.Micros(interval.From), clock.Micros(interval.To), m.Clock.Now()
+	var entries []format.Due
+	items, _ := l.Active.Page(nil, nil, math.MaxInt)
+	for _, it := range items {
+		if it.Value == nil || it.InFile || l.Lost.Covers(it.Key) {
+			continue
+		}
+		if at := item.Expires(it.Value); at > from && at <= to && m.Expired(it.Value, now) {
+			entries = append(entries, format.Due{At: at, Key: []byte(it.Key)})
+		}
+	}
+	return entries
+}
+
+// RemoveFromTree removes those of the items that have expired and that nothing in the log replaces, in a transaction beside the
+// log's commits, and returns how many. Nobody waits for its sync: an expired item that a crash brings back is as absent as one that
+// is gone.
+func (m *Merger) RemoveFromTree(keys [][]byte) (removed int, err error) {
+	if len(keys) == 0 {
+		return 0, nil
+	}
+	var gone format.Census
+	m.Observe(keys, nil, func() {
+		err = m.Update(writer.Bulk, func(tx *format.Tx) error {
+			removed, gone = 0, make(format.Census)
+			l, touched := m.Current(), false
+			for _, key := range keys {
+				value := tx.Tree.Items.Get(key)
+				if l.InLog(key) || !item.IsWhole(key, value) || !item.IsRemoval(value) && !m.Expired(value, tx.Now) {
+					continue // it has changed since it was looked up
+				}
+				touched = true
+				if !item.IsRemoval(value) {
+					removed++
+					gone.Leave(m.Clock, value, tx.Now)
+					if err := m.Lapse(tx, key, value); err != nil {
+						return err
+					}
+				}
+				_, logged := l.InMemory(key) // the log has an older item
+				if err := tx.Tree.Expire(key, value, logged || inRuns(tx.Root, l.Runs, key)); err != nil {
+					return err
+				}
+			}
+			if !touched {
+				return boltfile.ErrRollback
+			}
+			return gone.Apply(tx.Raw, m.Clock)
+		}, func() { m.Census.AddAll(gone) })
+	})
+	if err != nil {
+		return 0, boltfile.AsFull(m.Health.ReadError(err))
+	}
+	return removed, nil
+}

@@ -1,0 +1,320 @@
+package merge
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/memtable"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/run"
+	"github.com/idembolt/idem/internal/engine/view"
+	"github.com/idembolt/idem/internal/engine/writer"
+)
+
+const (
+	// treeFlush is up to which part of a segment is flushed to the tree, where items can be removed one by one. A run of so few
+	// would only be one more place to look.
+	treeFlush = 8
+	// treeChunk is how many of them one transaction takes.
+	treeChunk = 128
+	// pageBytes is the usual size of a page, for estimates.
+	pageBytes = 4096
+	// shortRewrite is how much of the tree one transaction of a flush rewrites on a full disk.
+	shortRewrite = 16 * pageBytes
+	// longestPause bounds the pause between two transactions of a flush, which Close may have to wait for.
+	longestPause = time.Second
+)
+
+// Flush is the way of one segment into the file. One goroutine does it.
+type Flush struct {
+	Segment    *view.Segment
+	Generation uint64
+	Background bool        // the log stays in use afterwards
+	Hurry      atomic.Bool // somebody waits: no pauses
+}
+
+// Flush puts a segment into the file. Until it has ended all of the segment counts, and after a crash all of it is flushed
+// again. So it is after ErrNoSpace: the unfinished run is dropped, because expiry needs the space.
+func (m *Merger) Flush(f *Flush) error {
+	items, _ := f.Segment.Page(nil, nil, math.MaxInt)
+	size := int64(0)
+	for _, it := range items {
+		size += int64(len(it.Key) + len(it.Value))
+	}
+	w := &flusher{m: m, flush: f, items: items, toTree: !f.Background && size <= m.Config.Log.SegmentBytes/treeFlush}
+	for {
+		began := time.Now()
+		err := w.step()
+		switch {
+		case boltfile.NoSpace(err) && w.toTree:
+			w.toTree = false // a run is denser, and omits what has expired
+		case boltfile.NoSpace(err):
+			m.Unfinished.Store(0)
+			return cmp.Or(m.DropUnfinished(), err)
+		case err != nil || w.finished:
+			return err
+		case f.Background && !f.Hurry.Load():
+			time.Sleep(min(time.Since(began), longestPause)) // leave the disk to commits for as long as it was taken from them
+		}
+		if err := m.Health.Usable(); err != nil {
+			return err
+		}
+	}
+}
+
+// DropUnfinished drops the tables of a run that a crash or a full disk has kept from being finished. No flush may be in progress.
+func (m *Merger) DropUnfinished() error {
+	runs := m.Current().Runs
+	var left []*run.Table
+	err := m.File.Read(func(root pagewalk.Bucket) error { left = run.Unfinished(root, runs); return nil })
+	if err != nil || len(left) == 0 {
+		return err
+	}
+	err = m.Update(writer.Bulk, func(tx *format.Tx) error {
+		for _, t := range run.Unfinished(tx.Root, m.Current().Runs) { // a merge may have made a run meanwhile
+			if err := t.Drop(tx.Raw); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, nil)
+	if errors.Is(err, boltfile.ErrNoSpace) {
+		return nil // they stand in nobody's way
+	}
+	return err
+}
+
+// flusher is how far a flush has come.
+type flusher struct {
+	m        *Merger
+	flush    *Flush
+	items    []memtable.Item // that are left
+	toTree   bool
+	run      *run.Run // that is made, or nil
+	perItem  float64  // bytes by which an item of the run grows the file, on average
+	removed  int64    // sum of dropped; they are gone only when the flush has finished
+	finished bool
+}
+
+// flushStep is what one transaction of a flush does.
+type flushStep struct {
+	*flusher
+	levels  *view.View
+	tx      *format.Tx
+	left    []memtable.Item
+	run     *run.Run
+	dropped int64         // items that had expired, and were the newest of their keys
+	census  format.Census // of the segment, when all is done
+	last    bool
+}
+
+// step makes the next transaction.
+func (w *flusher) step() error {
+	var s *flushStep
+	err := w.m.Update(writer.Bulk, func(tx *format.Tx) error {
+		s = &flushStep{flusher: w, levels: w.m.Current(), tx: tx, left: w.items, run: &run.Run{}}
+		if w.run != nil {
+			*s.run = *w.run
+		}
+		return s.make()
+	}, func() {
+		w.removed += s.dropped
+		w.m.Unfinished.Store(s.run.Bytes())
+		if s.last {
+			w.m.dropped.Add(w.removed)
+			w.m.Change(s.publish)
+			w.m.Unfinished.Store(0)
+		}
+	})
+	if err == nil {
+		w.items, w.run, w.finished = s.left, s.run, s.last
+	}
+	return err
+}
+
+func (s *flushStep) make() (err error) {
+	if err := s.reserve(); err != nil {
+		return err
+	}
+	if last := s.flush.Segment.Last.Load(); last != nil {
+		s.tx.State.Follow(*last)
+	}
+	switch {
+	case len(s.left) == 0:
+	case s.toTree:
+		err = s.intoTree()
+	default:
+		err = s.intoRun()
+	}
+	if err != nil || len(s.left) > 0 {
+		return err
+	}
+	s.last = true
+	return s.finish()
+}
+
+// reserve allocates space for the whole rest of the flush, so that one that cannot finish writes nothing.
+func (s *flushStep) reserve() error {
+	if len(s.left) == 0 {
+		return nil
+	}
+	if s.toTree {
+		var size int64
+		for _, it := range s.left {
+			size += format.TreeBytes(it.Key, it.Value)
+		}
+		return s.m.File.Reserve(s.tx.Raw, size)
+	}
+	if s.run.ID == 0 {
+		s.perItem = float64(s.growth()) / float64(len(s.left))
+	}
+	leave := boltfile.LeaveAll
+	if !s.flush.Background || s.perItem <= 0 { // removing the log, or the flush itself, releases space
+		leave = boltfile.LeaveNone
+	}
+	return s.m.File.Allocate(s.tx.Raw, int64(s.perItem*float64(len(s.left))), leave)
+}
+
+// growth estimates by how many bytes of pages a run of the remaining items grows the file.
+func (s *flushStep) growth() (bytes int64) {
+	const halfPage = pageBytes / 2
+	for _, it := range s.left {
+		if it.InFile {
+			continue
+		}
+		if it.Value != nil && !s.m.Removable(it.Value, s.tx.Now) || it.Value == nil && s.levels.Runs.MayHold(it.Key) {
+			size := int64(len(it.Key) + max(len(it.Value), item.HeadBytes) + format.ElementBytes)
+			bytes += size + min(size*size/halfPage, halfPage) // larger items leave more of a page unused
+		}
+		if s.m.InTree.MayHave(it.Key) {
+			bytes -= int64(len(s.tx.Tree.Items.Get(it.Key)))
+		}
+	}
+	return bytes
+}
+
+// intoTree puts some items into the tree.
+func (s *flushStep) intoTree() error {
+	n := min(treeChunk, len(s.left))
+	for _, it := range s.left[:n] {
+		key := it.Key
+		if it.InFile {
+			continue
+		}
+		if old := s.tx.Tree.Get(key); s.tx.State.IsNewer(old, it.Version) {
+			// A flush that was cut short may have put it there. That of an earlier build made the index last.
+			if err := s.tx.Tree.Expiry.Put(format.Due{At: item.Expires(old), Key: key}.Encode(), nil); err != nil {
+				return err
+			}
+			continue
+		}
+		err := s.tx.Tree.Apply(&format.Change{
+			Key: key, Value: it.Value, Version: it.Version, NewKey: it.NewKey, Hides: it.Value == nil && s.levels.Runs.MayHold(key),
+		})
+		if err != nil {
+			return err
+		}
+	}
+	s.left = s.left[n:]
+	return nil
+}
+
+// intoRun writes the next table of the run, and removes from the tree what its items replace.
+func (s *flushStep) intoRun() (err error) {
+	if s.run.ID == 0 {
+		if s.run.ID, err = run.NewID(s.tx.Raw); err != nil {
+			return err
+		}
+	}
+	out := &run.Appender{Tx: s.tx.Raw, Run: s.run}
+	rewritten := 0 // bytes of the tree; counted only on a full disk
+	for ; len(s.left) > 0 && !out.Full() && rewritten < shortRewrite; s.left = s.left[1:] {
+		it := s.left[0]
+		key := it.Key
+		old := s.tx.Tree.Get(key)
+		if it.InFile || s.tx.State.IsNewer(old, it.Version+1) { // the same version was put there by a flush that was cut short
+			continue
+		}
+		if old != nil && s.m.IsShort() {
+			rewritten += max(len(old), pageBytes)
+		}
+		err := s.tx.Tree.Take(key, old, false)
+		if err == nil && it.NewKey {
+			err = s.tx.Tree.Counts.Delete(key)
+		}
+		if err == nil {
+			err = s.add(out, it)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return out.Close()
+}
+
+// add adds an item, or its removal, to the run, unless nobody would miss it: it does not count any more, and no older run may have the
+// key.
+func (s *flushStep) add(out *run.Appender, it memtable.Item) error {
+	value, over := it.Value, it.Value == nil || s.m.Removable(it.Value, s.tx.Now)
+	if over && !inRuns(s.tx.Root, s.levels.Runs, it.Key) {
+		if value != nil && !s.isReplaced(it.Key) {
+			s.dropped++
+			if err := s.m.Lapse(s.tx, it.Key, value); err != nil {
+				return err
+			}
+		}
+		return s.tx.Tree.Counts.Delete(it.Key)
+	}
+	if value == nil {
+		value = item.Removal(it.Key, it.Version, 0)
+	}
+	return out.Put(it.Key, value, over || s.m.overdue(value, s.tx.Now))
+}
+
+// isReplaced reports whether a newer segment has the key.
+func (s *flushStep) isReplaced(key []byte) bool {
+	_, ok := s.levels.Active.Get(key)
+	return ok && s.levels.Active != s.flush.Segment
+}
+
+// finish says that the file has all of the segment.
+func (s *flushStep) finish() error {
+	s.tx.State.Flushed = s.flush.Generation
+	if len(s.run.Tables) > 0 {
+		if err := append(run.Set{s.run}, s.levels.Runs...).Save(s.tx.Raw); err != nil {
+			return err
+		}
+	}
+	exists := func(key []byte) bool {
+		if s.isReplaced(key) || s.tx.Tree.Items.Get(key) != nil {
+			return true
+		}
+		if e, ok := s.flush.Segment.Get(key); ok && !e.InFile {
+			return e.Value != nil && !s.m.Removable(e.Value, s.tx.Now)
+		}
+		value, err := s.levels.Runs.Find(s.tx.Root, key)
+		return err != nil || value != nil && !item.IsRemoval(value)
+	}
+	if err := s.m.Affordable(s.tx.Raw, s.flush.Segment.Counts.Copy()).Apply(s.tx.Raw, s.m.Counter, exists); err != nil {
+		return err
+	}
+	s.census = s.flush.Segment.Census.Copy()
+	return s.census.Apply(s.tx.Raw, s.m.Clock)
+}
+
+// publish shows the file's part to readers, and takes the segment away.
+func (s *flushStep) publish(l *view.View) {
+	if l.Frozen == s.flush.Segment {
+		l.Frozen = nil
+	}
+	if len(s.run.Tables) > 0 {
+		l.Runs = append(run.Set{s.run}, l.Runs...)
+	}
+	s.m.Census.AddAll(s.census)
+}

@@ -1,0 +1,125 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"io/fs"
+	"math"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/recovery"
+	"github.com/idembolt/idem/internal/engine/view"
+)
+
+// Reader returns the read path of the store, which also has its clock, identity, health, counts and lost ranges.
+func (db *DB) Reader() *view.Reader { return db.w.Reader }
+
+// Clock returns the store's clock.
+func (db *DB) Clock() *clock.Clock { return db.w.Clock }
+
+// Get calls fn with the newest durable value of a key, expired or not, and the sum of its counts; nil if there are none. Both are valid
+// during the call only, and must not be changed. Whether the value is whole is for fn to find out.
+func (db *DB) Get(ctx context.Context, key []byte, fn func(value, counts []byte) error) error {
+	r := db.Reader()
+	if err := r.Health.Enter(ctx); err != nil {
+		return err
+	}
+	defer r.Health.Leave()
+	if db.hooks.Read != nil {
+		return r.Health.ReadError(db.hooks.Read(func() error { return r.Get(key, fn) }))
+	}
+	return r.Health.ReadError(r.Get(key, fn))
+}
+
+// Scan calls fn for items whose key begins with prefix and is greater than after, in the order of their keys, expired
+// ones included, until it returns false. Values and counts are as for Get. It is not a snapshot. While fn runs the file may have to
+// grow: the caller looks at a few items at a time.
+func (db *DB) Scan(ctx context.Context, prefix, after []byte, fn func(key, value, counts []byte) bool) error {
+	if err := db.w.Health.Enter(ctx); err != nil {
+		return err
+	}
+	defer db.w.Health.Leave()
+	return db.w.Health.ReadError(db.w.Scan(prefix, after, fn))
+}
+
+// Info is what there is to know of a store beside its items.
+type Info struct {
+	ID      string
+	Format  int
+	Created time.Time
+	Stat    fs.FileInfo
+	Wide    bool // other users can read or write the file
+	// Used is how many bytes of the file are in use, or will be when the log is flushed and what has expired is
+	// gone; Items and Bytes are what there is of items.
+	Used, Items, Bytes int64
+	Runs, Tables       int
+	Version            uint64        // of the newest durable change, in the log or in the file
+	Flushed            uint64        // how many segments of the log have become part of the file
+	Ahead              time.Duration // of the store's time before the wall clock; negative if it is behind
+	// Tolerated is corruption that the opening found and could do without, or nil.
+	Tolerated error
+	// NoLog is why a service works without a log although it should have one, or "".
+	NoLog string
+	// SnapshotOf is the ID of the store that the file is a snapshot of, made at SnapshotAt, or "" if it is none or was
+	// written to since.
+	SnapshotOf string
+	SnapshotAt time.Time
+}
+
+// Info describes the store.
+func (db *DB) Info(ctx context.Context) (Info, error) {
+	if err := db.w.Health.Enter(ctx); err != nil {
+		return Info{}, err
+	}
+	defer db.w.Health.Leave()
+	stat, err := db.w.File.Stat()
+	if err != nil {
+		return Info{}, err
+	}
+	total, runs := db.w.Totals(), db.w.Current().Runs
+	info := Info{
+		ID: hex.EncodeToString(db.w.About.ID[:]), Created: db.w.About.Created, Stat: stat, Wide: db.w.File.IsWide(),
+		Used: db.w.Used(), Items: total.Items, Bytes: total.Bytes, Runs: len(runs), Tolerated: cmp.Or(db.tolerated, db.w.File.CorruptAtOpening()),
+		Ahead: -max(db.w.Clock.Observe().Round(time.Second), -math.MaxInt64),
+	}
+	for _, r := range runs {
+		info.Tables += len(r.Tables)
+	}
+	for _, s := range db.w.Current().Segments() { // before the file: a flush moves versions from here to there
+		if last := s.Last.Load(); last != nil {
+			info.Version = max(info.Version, last.Version)
+		}
+	}
+	newer, noted := db.w.Noted(format.MetaNoLog)
+	err = db.w.File.Read(func(root pagewalk.Bucket) error {
+		meta, err := format.LoadMeta(root)
+		if err != nil {
+			return err
+		}
+		s, err := format.DecodeState(meta.Get(format.MetaState))
+		if err == nil {
+			info.Format, info.Version, info.Flushed = meta.Format(), max(info.Version, s.Version), s.Flushed
+			info.NoLog = string(meta.Get(format.MetaNoLog))
+			if from, ok := format.DecodeOrigin(meta.Get(format.MetaOrigin)); ok {
+				info.SnapshotOf, info.SnapshotAt = hex.EncodeToString(from.ID[:]), db.w.FoundMachine.Wall(from.At)
+			}
+		}
+		return err
+	})
+	if noted {
+		info.NoLog = string(newer)
+	}
+	return info, db.w.Health.ReadError(err)
+}
+
+// Version returns the highest version that the file itself has.
+func (db *DB) Version() uint64 { return db.w.Stored().Version }
+
+// Check is recovery.Check.
+func (db *DB) Check(ctx context.Context, to recovery.Checker) (recovery.Checked, error) {
+	return recovery.Check(ctx, db.w, to)
+}

@@ -1,0 +1,161 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/platform/durable"
+)
+
+// Salvaged is the outcome of Salvage.
+type Salvaged struct {
+	// Complete reports that no record, bucket or entry can be missing.
+	Complete bool
+	// Records is how many records answer in the new store. Withheld more are in it, but may be outdated and lie in a lost range.
+	Records, Withheld int
+	Buckets           []SalvagedBucket
+	Lost              []format.LostRange
+	// Offset is the wall clock minus the new store's time.
+	Offset time.Duration
+	// Accept is the key that stands for all of Lost, or "".
+	Accept string
+	// NewSecret reports that the secret was lost, so that no stored fingerprint matches.
+	NewSecret bool
+	// Problems describes the first maxProblems corrupt parts, whether or not they caused a loss.
+	Problems []string
+}
+
+// SalvagedBucket is a bucket of the application in the new store.
+type SalvagedBucket struct {
+	Name    string `json:"name"`
+	Entries int    `json:"entries"`
+	Damaged bool   `json:"damaged"` // entries may be missing
+}
+
+const maxProblems = 1000
+
+// salvage is a Salvage under way. It reads the source without bbolt, and keeps no item of the file in memory.
+type salvage struct {
+	Salvaged
+	ctx context.Context
+
+	pages   *pagewalk.Pages // of the last commit
+	all     *pagewalk.Pages // free pages too
+	size    uint64          // of the file, in pages
+	reached []bool          // leaves whose place is known
+
+	current  directory // buckets as of the last commit
+	outdated directory // the others, as of an earlier one; nil if the root is sound
+	meta     format.Meta
+	state    format.State
+	// unlisted means that buckets from before the last commit may be in neither directory.
+	unlisted bool
+	// exact means that every page which is not free belongs to the last commit.
+	exact bool
+	// fileUnknown and journalUnknown mean that writes to unknown keys may be missing.
+	fileUnknown, journalUnknown bool
+
+	parts   []*part // the tree, then the tables
+	plain   []*plainBucket
+	journal map[string][]byte // the newest item of each key
+	newest  format.State      // of file and journal
+}
+
+// Salvage writes everything that is readable of the store at from into a new store at to. Both paths are absolute, and from is
+// only read. It returns fs.ErrExist if to is taken, and ErrLocked without waiting if from is in use.
+func Salvage(ctx context.Context, from, to string) (Salvaged, error) {
+	if info, err := os.Lstat(from); err != nil {
+		return Salvaged{}, err
+	} else if !info.Mode().IsRegular() {
+		return Salvaged{}, fmt.Errorf("%w: %s is not a regular file", storage.ErrNotIdem, from)
+	}
+	s, made := &salvage{ctx: ctx}, durable.TemporaryName(to)
+	defer func() { _ = os.Remove(made) }()
+	vacant := func() error {
+		for _, name := range []string{to, to + wal.Suffix} {
+			if _, err := os.Lstat(name); err == nil || name == from+wal.Suffix {
+				return fmt.Errorf("%s: %w", name, fs.ErrExist)
+			}
+		}
+		return nil
+	}
+	if err := vacant(); err != nil {
+		return Salvaged{}, err
+	}
+	err := boltfile.Replace(to, made, func() error {
+		return errors.Join(boltfile.WithLock(from, func() error { return s.run(from, made) }), vacant())
+	})
+	return s.Salvaged, boltfile.AsFull(err)
+}
+
+func (s *salvage) run(from, to string) error {
+	f, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if err := s.locate(f, info.Size()); err != nil {
+		return fmt.Errorf("%s: %w", from, err)
+	}
+	if err := s.readJournal(from + wal.Suffix); err != nil {
+		return err
+	}
+	s.survey()
+	if err := s.write(to); err != nil {
+		return err
+	}
+	if s.NewSecret && s.Records+s.Withheld == 0 {
+		return fmt.Errorf("%w: %s contains neither metadata nor records", storage.ErrNotIdem, from)
+	}
+	return s.ctx.Err() // which ends every walk early
+}
+
+func (s *salvage) problem(text string, args ...any) {
+	if len(s.Problems) < maxProblems {
+		s.Problems = append(s.Problems, fmt.Sprintf(text, args...))
+	}
+}
+
+func (s *salvage) readJournal(path string) error {
+	s.newest, s.journal = s.state, make(map[string][]byte)
+	batches, err := wal.Salvage(path, s.meta.Get(format.MetaID), s.state.Flushed)
+	if errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	for _, b := range batches {
+		version, after, _, _, bad := format.DecodeBatchState(b.State)
+		if bad != nil || version > s.state.Version {
+			s.fileUnknown, err = true, errors.New("it continues a later state of the file")
+		}
+		s.newest.Follow(after)
+		for _, e := range b.Entries {
+			if e.Value == nil {
+				e.Value = item.Removal(e.Key, e.Version, 0)
+			}
+			if item.IsWhole(e.Key, e.Value) {
+				s.journal[string(e.Key)] = e.Value
+			} else {
+				err = errors.New("an item is corrupt")
+			}
+		}
+	}
+	s.journalUnknown = err != nil && (len(batches) > 0 || s.meta.Get(format.MetaLog) != nil)
+	if s.journalUnknown || err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.problem("journal: %v", err)
+	}
+	return nil
+}

@@ -1,0 +1,197 @@
+package recovery
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/run"
+	"github.com/idembolt/idem/internal/engine/sealed"
+)
+
+// This file returns the pages below a damaged branch to their buckets.
+
+// lostAndFound begins the names of buckets whose entries are outdated or of unknown origin.
+const lostAndFound = "lost+found/"
+
+// plainBucket is a top-rank bucket that holds no items.
+type plainBucket struct {
+	name     string
+	sequence uint64
+	subtrees []pagewalk.Bucket
+	holes    []format.LostRange
+	earlier  pagewalk.Bucket // an outdated version, if the current one is not listed
+}
+
+func (b *plainBucket) isInternal() bool { return strings.HasPrefix(b.name, "idem.") }
+
+// orphan is a sound subtree that is in use, but that no bucket leads to.
+type orphan struct {
+	pagewalk.Bucket
+	first, last []byte
+	leaf        uint64 // the first
+	entries     int
+	items       bool // it holds items
+	internal    bool // it holds other data of the engine
+}
+
+// hole returns the index of the hole that contains the orphan, or -1.
+func (o *orphan) hole(holes []format.LostRange) int {
+	return slices.IndexFunc(holes, func(h format.LostRange) bool { return h.Spans(o.first) && h.Spans(o.last) })
+}
+
+func (s *salvage) reach(it pagewalk.Item) bool {
+	s.reached[it.Page] = true
+	return s.ctx.Err() == nil
+}
+
+// survey finds the subtrees of every bucket.
+func (s *salvage) survey() {
+	s.linkTree()
+	s.linkTables()
+	s.linkPlain()
+	if !s.exact || len(s.Problems) == 0 {
+		return
+	}
+	claims := make(map[*part][]*orphan)
+	for _, o := range s.orphans() {
+		if o.items {
+			owner := s.ownerOf(o)
+			claims[owner] = append(claims[owner], o)
+		} else if !o.internal {
+			s.adoptPlain(o)
+		}
+	}
+	for _, p := range s.parts {
+		s.adopt(p, claims[p])
+	}
+}
+
+func (s *salvage) linkPlain() {
+	for _, name := range format.SortedSet(slices.AppendSeq(slices.Collect(maps.Keys(s.current)), maps.Keys(s.outdated))) {
+		if name == string(format.BucketTree) || name == run.ItemsBucket {
+			continue
+		}
+		b := &plainBucket{name: name, sequence: s.anyVersion(name).Sequence, earlier: s.outdated[name]}
+		if s.plain = append(s.plain, b); b.earlier.Exists() {
+			b.holes, b.sequence = []format.LostRange{{}}, b.sequence+format.LostVersions
+			continue
+		}
+		b.subtrees = []pagewalk.Bucket{s.current[name]}
+		s.current[name].Walk(nil, s.reach, func(d pagewalk.Damage) bool {
+			b.holes = append(b.holes, between(d.After, d.Before))
+			s.problem("bucket %s: %v", name, d.Err)
+			return true
+		})
+	}
+}
+
+// orphans returns the largest sound subtrees of the leaves that were not reached.
+func (s *salvage) orphans() (found []*orphan) {
+	for id := uint64(2); id < s.size && s.ctx.Err() == nil; id++ {
+		if o := s.orphanAt(id); o != nil {
+			found = append(found, o)
+		}
+	}
+	slices.SortStableFunc(found, func(a, b *orphan) int { return cmp.Compare(b.entries, a.entries) })
+	taken := make([]bool, s.size)
+	return slices.DeleteFunc(found, func(o *orphan) bool {
+		return taken[o.leaf] || s.each(o.Bucket, func(it pagewalk.Item) { taken[it.Page] = true }) != nil
+	})
+}
+
+func (s *salvage) orphanAt(id uint64) *orphan {
+	o := &orphan{Bucket: s.pages.At(id)}
+	for c := o.Cursor(nil); !s.reached[id]; o.entries++ {
+		it, err := c.Next()
+		switch {
+		case err != nil || s.reached[it.Page] || it.Key == nil && o.entries == 0:
+			return nil
+		case it.Key == nil:
+			return o
+		case o.entries == 0:
+			o.first, o.leaf = bytes.Clone(it.Key), it.Page
+		}
+		_, isSealed := sealed.Open(it.Key, it.Value)
+		o.last, o.items = append(o.last[:0], it.Key...), o.items || item.IsWhole(it.Key, it.Value)
+		o.internal = o.internal || isSealed || it.Nested || run.IsFilter(it.Value)
+	}
+	return nil
+}
+
+// ownerOf returns the only incomplete part that can hold all items of an orphan, or nil.
+func (s *salvage) ownerOf(o *orphan) *part {
+	var owners []*part
+	for _, p := range s.parts {
+		if p.complete(p) || !p.extent.Spans(o.first) {
+			continue
+		}
+		alone := part{inventory: s.inventory(o.Bucket, p.holds), subtrees: []pagewalk.Bucket{o.Bucket}}
+		if !alone.foreign && p.subtrees == nil && p.complete(&alone) {
+			return p
+		}
+		if !alone.foreign {
+			owners = append(owners, p)
+		}
+	}
+	if i := slices.IndexFunc(owners, func(p *part) bool { return p.selective && string(o.last) <= p.after }); i >= 0 {
+		return owners[i] // the target of its merge has the same keys
+	}
+	if len(owners) > 1 {
+		owners = slices.DeleteFunc(owners, func(p *part) bool { return !p.selective })
+	}
+	if len(owners) != 1 {
+		return nil
+	}
+	return owners[0]
+}
+
+// adopt fills the holes of a part. If any orphan overlaps known keys, some are outdated and none is used.
+func (s *salvage) adopt(p *part, orphans []*orphan) {
+	slices.SortFunc(orphans, func(a, b *orphan) int { return bytes.Compare(a.first, b.first) })
+	filled := *p
+	filled.holes = slices.Clone(p.holes)
+	for _, o := range orphans {
+		v, i := s.inventory(o.Bucket, nil), o.hole(filled.holes)
+		if i < 0 {
+			return
+		}
+		if v.damage != nil {
+			continue // its first or last key may be corrupt
+		}
+		h := filled.holes[i]
+		filled.holes = slices.Replace(filled.holes, i, i+1, format.LostRange{From: h.From, To: string(o.first)}, between(o.last, []byte(h.To)))
+		filled.all, filled.records, filled.digest = filled.all.Plus(v.all), filled.records.Plus(v.records), filled.digest+v.digest
+		filled.subtrees = append(filled.subtrees, o.Bucket)
+	}
+	*p = filled
+}
+
+// adoptPlain gives an orphan to the only bucket that it fits, or else to a new one.
+func (s *salvage) adoptPlain(o *orphan) {
+	var owners []*plainBucket
+	for _, b := range s.plain {
+		fits := o.hole(b.holes) >= 0
+		if fits && b.earlier.Exists() {
+			fits = false
+			_ = s.each(o.Bucket, func(it pagewalk.Item) { // an orphan is sound
+				old, _ := b.earlier.Get(it.Key, nil) // an unreadable entry is no evidence
+				fits = fits || old.Key != nil && bytes.Equal(old.Value, it.Value)
+			})
+		}
+		if fits {
+			owners = append(owners, b)
+		}
+	}
+	if len(owners) != 1 {
+		owners = []*plainBucket{{name: fmt.Sprint(lostAndFound, o.Page())}}
+		s.plain = append(s.plain, owners[0])
+	}
+	owners[0].subtrees = append(owners[0].subtrees, o.Bucket)
+}

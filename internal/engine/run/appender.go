@@ -1,0 +1,41 @@
+package run
+
+import (
+	"fmt"
+
+	bolt "go.etcd.io/bbolt"
+)
+
+// Appender adds a table to a run, if there is anything to write.
+type Appender struct {
+	Tx  *bolt.Tx
+	Run *Run
+	w   *Writer
+}
+
+// Full reports whether the next item belongs into another table.
+func (o *Appender) Full() bool { return o.w != nil && o.w.Full() }
+
+// Put adds an item. stays is as for Writer.Add.
+func (o *Appender) Put(key, value []byte, stays bool) error {
+	if o.w == nil {
+		var err error
+		if o.w, err = NewWriter(o.Tx, o.Run.ID); err != nil {
+			return err
+		}
+	}
+	return o.w.Add(key, value, stays)
+}
+
+// Close ends the table.
+func (o *Appender) Close() error {
+	if o.w == nil {
+		return nil
+	}
+	t, err := o.w.Close()
+	if err != nil {
+		return fmt.Errorf("close table: %w", err)
+	}
+	o.Run.Tables = append(o.Run.Tables[:len(o.Run.Tables):len(o.Run.Tables)], t)
+	return nil
+}

@@ -1,0 +1,184 @@
+package view
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/sealed"
+)
+
+// TakeCounts is Counter.Take.
+func (r *Reader) TakeCounts(all bool) format.Counts {
+	if r.Counter == nil {
+		return format.Counts{}
+	}
+	return r.Counter.Take(all)
+}
+
+// PendingCounts are counts that wait for their segment to be flushed.
+type PendingCounts struct {
+	mu  sync.Mutex
+	sum format.Counts
+}
+
+// Add adds counts to the sum.
+func (p *PendingCounts) Add(c format.Counts, counter format.Counter) {
+	if c.Empty() {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.sum.Keys == nil {
+		p.sum = format.Counts{Keys: make(map[string][]byte), Hours: make(map[int64]format.HourCounts)}
+	}
+	for key, delta := range c.Keys {
+		p.sum.Keys[key] = counter.AddKey(p.sum.Keys[key], delta)
+	}
+	for hour, delta := range c.Hours {
+		p.sum.Hours[hour] = counter.AddHour(p.sum.Hours[hour], delta)
+	}
+}
+
+// forget drops the counts of a key's earlier item.
+func (p *PendingCounts) forget(key []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.sum.Keys, string(key))
+}
+
+func (p *PendingCounts) key(key []byte) []byte {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.sum.Keys[string(key)]
+}
+
+// Copy returns the sum.
+func (p *PendingCounts) Copy() format.Counts {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return format.Counts{Keys: maps.Clone(p.sum.Keys), Hours: maps.Clone(p.sum.Hours)}
+}
+
+// countsReader sums up what log and file have of the counts of keys.
+type countsReader struct {
+	levels  *View
+	stored  pagewalk.Bucket
+	memo    map[string][]byte
+	counter format.Counter
+}
+
+// countsIn returns a reader of the counts in a transaction, which may be nil if the log is known to have all that is asked for. Counts
+// that are flushed meanwhile may count twice.
+func (r *Reader) countsIn(root pagewalk.Bucket, l *View) countsReader {
+	c := countsReader{levels: l, memo: r.Memo().Keys, counter: r.Counter}
+	if !root.Exists() || c.counter == nil || r.noCounts.Load() == root.Commit().TxID {
+		return c
+	}
+	c.stored, _ = root.Bucket(format.BucketCounts) // corrupt counts read as absent
+	if c.stored.Page() != 0 {
+		return c // an empty bucket has no page
+	}
+	if first, _ := c.stored.Cursor(nil).Next(); first.Key == nil {
+		r.noCounts.Store(root.Commit().TxID)
+	}
+	return c
+}
+
+// of returns the sum of the counts of a key's present item, nil if there are none.
+func (c countsReader) of(key []byte) (sum []byte) {
+	if c.counter == nil {
+		return nil
+	}
+	if c.stored.Exists() {
+		_ = sealed.Try(func() {
+			it, _ := c.stored.Get(key, func(pagewalk.Item) bool { return true }) // a miss needs no proof
+			sum = format.StoredNotes.Open(key, it.Value)
+		})
+	}
+	if delta := c.memo[string(key)]; delta != nil {
+		sum = c.counter.AddKey(sum, delta)
+	}
+	for _, s := range slices.Backward(c.levels.Segments()) {
+		if e, _ := s.Get(key); e.NewKey && !e.InFile {
+			sum = nil // of an earlier item
+		}
+		if delta := s.Counts.key(key); delta != nil {
+			sum = c.counter.AddKey(sum, delta)
+		}
+	}
+	return sum
+}
+
+// haveAllCounts reports whether what the file has of the counts of a key belongs to an earlier item.
+func (l *View) haveAllCounts(key []byte) bool {
+	return slices.ContainsFunc(l.Segments(), func(s *Segment) bool { e, _ := s.Get(key); return e.NewKey && !e.InFile })
+}
+
+// HourCounts calls fn with the sum of the counts of each hour, oldest first, until it returns an error.
+func (r *Reader) HourCounts(ctx context.Context, fn func(hour int64, sum []byte) error) error {
+	if err := r.Health.Enter(ctx); err != nil {
+		return err
+	}
+	defer r.Health.Leave()
+	l, sums := r.Current(), make(map[int64][]byte)
+	err := r.file.Read(func(root pagewalk.Bucket) error {
+		_ = format.StoredHours.Each(root, func(k, v []byte) { // Check reports the hours that are skipped
+			if len(k) == 8 {
+				sums[int64(binary.BigEndian.Uint64(k))] = slices.Clone(v)
+			}
+		})
+		return nil
+	})
+	if err != nil {
+		return r.Health.ReadError(err)
+	}
+	for hour, delta := range r.Memo().Hours {
+		sums[hour] = r.Counter.AddHour(sums[hour], delta)
+	}
+	for _, s := range slices.Backward(l.Segments()) {
+		for hour, delta := range s.Counts.Copy().Hours {
+			sums[hour] = r.Counter.AddHour(sums[hour], delta)
+		}
+	}
+	for _, hour := range slices.Sorted(maps.Keys(sums)) {
+		if err := fn(hour, sums[hour]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ReadMemo returns the counts that were written after a commit.
+func (r *Reader) ReadMemo(commit pagewalk.Meta) format.Counts {
+	var c format.Counts
+	if memo := r.file.Memo(commit); len(memo) == 0 || r.Counter == nil || json.Unmarshal(memo, &c) != nil {
+		return format.Counts{}
+	}
+	return c
+}
+
+// Memo returns the memo as of the opening or of this process's last write.
+func (r *Reader) Memo() format.Counts {
+	if c := r.memo.Load(); c != nil {
+		return *c
+	}
+	return format.Counts{}
+}
+
+// RememberMemo replaces the result of Memo. Nil means that there is none.
+func (r *Reader) RememberMemo(c *format.Counts) { r.memo.Store(c) }
+
+// LoadMemo reads the memo from the file.
+func (r *Reader) LoadMemo() error {
+	return r.file.Read(func(root pagewalk.Bucket) error {
+		c := r.ReadMemo(root.Commit())
+		r.memo.Store(&c)
+		return nil
+	})
+}

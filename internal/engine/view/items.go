@@ -1,0 +1,73 @@
+package view
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/storage"
+)
+
+// CheckValue returns why a value cannot be read.
+func (r *Reader) CheckValue(key, value []byte) error {
+	if r.Check != nil {
+		return r.Check(key, value)
+	}
+	if !item.IsWhole(key, value) {
+		return fmt.Errorf("%w: what is stored under %q", storage.ErrCorrupt, key)
+	}
+	return nil
+}
+
+// Expired reports whether the time of a value is over.
+func (r *Reader) Expired(value []byte, now time.Time) bool {
+	return r.Clock.Expired(clock.FromMicros(item.Expires(value)), now) && (r.Keep == nil || !r.Keep(r.Clock, value))
+}
+
+// Removable reports whether the time of a value is over and it may go: a visitor leaves to the service what ran out while none was up.
+func (r *Reader) Removable(value []byte, now time.Time) bool {
+	at := clock.FromMicros(item.Expires(value))
+	return r.Expired(value, now) && slices.ContainsFunc(r.Clock.Removable(now), func(s clock.Span) bool { return at.After(s.From) && !at.After(s.To) })
+}
+
+// Totals returns what there is of items. Some that have expired may still count, see census.
+func (r *Reader) Totals() format.Tally {
+	sum := r.Census.Alive(r.Clock)
+	for _, s := range r.Current().Segments() {
+		sum = sum.Plus(s.Census.Alive(r.Clock))
+	}
+	return format.Tally{Items: max(0, sum.Items), Bytes: max(0, sum.Bytes)}
+}
+
+// Used returns how many bytes of the file are in use, as if the log were flushed and the runs merged.
+func (r *Reader) Used() int64 {
+	used := r.file.Used() - r.Unfinished.Load() + r.Totals().Bytes - r.Stored().Bytes
+	for _, in := range r.Current().Runs {
+		used -= in.Bytes()
+	}
+	return max(0, used)
+}
+
+// Lapses returns what the file has recorded since it was created.
+func (r *Reader) Lapses(ctx context.Context) (l format.Lapses, err error) {
+	if err := r.Health.Enter(ctx); err != nil {
+		return l, err
+	}
+	defer r.Health.Leave()
+	err = r.file.Read(func(root pagewalk.Bucket) error {
+		m, err := format.LoadMeta(root)
+		if err == nil {
+			l, err = m.Lapses()
+		}
+		return err
+	})
+	return l, r.Health.ReadError(err)
+}
+
+// LeftOpen reports whether the previous service exited without Close.
+func (r *Reader) LeftOpen() bool { return r.FoundMachine.Serving() }

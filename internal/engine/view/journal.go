@@ -1,0 +1,178 @@
+package view
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/memtable"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/platform/fileid"
+)
+
+// Journal is what an earlier holder has left in the log, without the batches that the file has.
+type Journal struct {
+	wal.Recovered
+	Exists bool
+	// Replaced says that the log beside the file is one that a restore has set aside. It was not read.
+	Replaced bool
+	State    format.State // of the last batch
+
+	batches   []batchState
+	uncounted bool // an earlier build has written it, which kept no census
+}
+
+type batchState struct {
+	census format.Census
+	counts format.Counts
+}
+
+// ReadJournal reads the log of the store at path and makes it durable, because a partial flush must not get ahead of it. giveUp
+// accepts that a log is missing which the file needs.
+func ReadJournal(path string, c wal.Config, found *format.Stored, giveUp bool) (*Journal, error) {
+	left, logPath := &Journal{Recovered: wal.Recovered{Generation: found.State.Flushed}}, path+wal.Suffix
+	if left.Replaced = wal.HasDigest(logPath, found.Replaced); left.Replaced {
+		return left, nil
+	}
+	recovered, err := wal.Read(logPath, c, found.State.Flushed)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && found.HasLog && !giveUp:
+		advice := "put it back, or give it up with idemctl reset-journal"
+		if fileid.IsMountPoint(path) {
+			advice = "the store is mounted as a single file, so look for the journal next to the original file and mount that directory; " +
+				"use idemctl reset-journal only if the journal is lost"
+		}
+		return nil, fmt.Errorf("%w: %s is missing, and with it the newest records: %s", storage.ErrJournal, logPath, advice)
+	case errors.Is(err, fs.ErrNotExist):
+		if found.HasLog {
+			left.Generation += 2 // whose batches do not count any more, should they come back
+			left.State = found.State
+			left.State.Version += format.LostVersions
+		}
+		return left, nil
+	case err != nil:
+		return nil, logError(err)
+	}
+	left.Exists, left.Recovered = true, recovered
+	for _, b := range recovered.Batches {
+		version, s, delta, counts, err := format.DecodeBatchState(b.State)
+		if err == nil && version > found.State.Version {
+			err = fmt.Errorf("%w: it was written for a file with version %d, this one has %d", wal.ErrForeign, version, found.State.Version)
+		}
+		if err != nil {
+			return nil, logError(fmt.Errorf("read journal %s: %w", logPath, err))
+		}
+		left.State.Follow(s)
+		left.uncounted = left.uncounted || delta == nil
+		left.batches = append(left.batches, batchState{delta, counts})
+	}
+	return left, nil
+}
+
+// logError gives the log's errors their meaning here.
+func logError(err error) error {
+	switch {
+	case errors.Is(err, wal.ErrCorrupt):
+		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
+	case errors.Is(err, wal.ErrFormat): // no checksum covers the number
+		return fmt.Errorf("%w, or %w: %w: if no newer release has used the store, run idemctl salvage", storage.ErrFormat, storage.ErrCorrupt, err)
+	case errors.Is(err, wal.ErrForeign):
+		cause := strings.Replace(err.Error(), ": "+wal.ErrForeign.Error(), "", 1) // ErrJournal says the same
+		return fmt.Errorf("%w: %s: restore the matching store file, or move the -wal file aside and run idemctl reset-journal to abandon its records", storage.ErrJournal, cause)
+	}
+	return err
+}
+
+// Newest returns the version and the time of the last change, in the file or in the log.
+func (j *Journal) Newest(file format.State) format.State {
+	file.Follow(j.State)
+	return file
+}
+
+func (r *Reader) replay(left *Journal) *Segment {
+	s := NewSegment()
+	for i, b := range left.Batches {
+		r.replayBatch(s, b, left.batches[i])
+	}
+	if last := left.State; last.Version > 0 {
+		s.Last.Store(&last)
+	}
+	return s
+}
+
+// Follow adds a batch that another process has appended to the log, and returns its state.
+func (r *Reader) Follow(b wal.Batch) (format.State, error) {
+	_, state, delta, counts, err := format.DecodeBatchState(b.State)
+	if err == nil {
+		active := r.Current().Active
+		r.replayBatch(active, b, batchState{delta, counts})
+		active.Last.Store(&state)
+	}
+	return state, err
+}
+
+func (r *Reader) replayBatch(s *Segment, b wal.Batch, state batchState) {
+	for _, e := range b.Entries {
+		s.Add(e)
+	}
+	if r.Counter != nil {
+		s.Counts.Add(state.counts, r.Counter)
+	}
+	s.Census.AddAll(state.census)
+}
+
+// Add adds a durable entry of the log.
+func (s *Segment) Add(e wal.Entry) {
+	if e.Mark {
+		s.Counts.forget(e.Key)
+	}
+	s.Put(e.Key, memtable.Entry{Version: e.Version, Value: e.Value, NewKey: e.Mark})
+}
+
+// Reconcile marks the items of the log that the file has newer. If the tree's item cannot be read, it returns the error when strict
+// is set, and otherwise leaves the error to whoever reads that key.
+func (r *Reader) Reconcile(left *Journal, strict bool) error {
+	l := r.Current()
+	items, _ := l.Active.Page(nil, nil, math.MaxInt)
+	if len(items) == 0 {
+		return nil
+	}
+	return r.file.Read(func(root pagewalk.Bucket) error {
+		stored, tree, now := r.Stored(), format.ReadTree(root, l.Runs), r.Clock.Now()
+		for _, it := range items {
+			old, err := tree.Get(it.Key)
+			if old != nil && !item.IsWhole(it.Key, old) {
+				old, err = nil, r.CheckValue(it.Key, old)
+			}
+			doubtful := err != nil && it.Version <= stored.Version // the unreadable item may be newer
+			if doubtful && strict {
+				return err
+			}
+			if doubtful || stored.IsNewer(old, it.Version+1) {
+				l.Active.Put(it.Key, memtable.Entry{Version: it.Version + 1, InFile: true})
+			} else if left.uncounted {
+				r.recount(l.Active, old, it.Value, now)
+			}
+		}
+		return nil
+	})
+}
+
+// recount enters into the census of a segment that one value has replaced another; nil stands for none.
+func (r *Reader) recount(s *Segment, old, value []byte, now time.Time) {
+	c := make(format.Census)
+	if len(old) > item.HeadBytes {
+		c.Leave(r.Clock, old, now)
+	}
+	if value != nil {
+		c.Enter(value, now)
+	}
+	s.Census.AddAll(c)
+}

@@ -1,0 +1,197 @@
+package view
+
+import (
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"sync"
+	"sync/atomic"
+
+	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/health"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/run"
+	"github.com/idembolt/idem/internal/engine/storage"
+)
+
+// File gives a Reader the committed pages of a store's file.
+type File interface {
+	// Read calls fn with the root bucket of the newest durable commit.
+	Read(fn func(root pagewalk.Bucket) error) error
+	// Settle waits until the view reflects every commit that Read has shown.
+	Settle() error
+	// Touched notes that fn has read so many bytes.
+	Touched(root pagewalk.Bucket, bytes int)
+	// Memo returns the memo that was written after a commit, or nil.
+	Memo(commit pagewalk.Meta) []byte
+	// Used returns the number of bytes in use.
+	Used() int64
+}
+
+// Rules are what the engine's caller knows about values. None of the functions may call the engine.
+type Rules struct {
+	// Keep reports whether a value still counts although its time is over. Nil means that none does.
+	Keep func(c *clock.Clock, value []byte) bool
+	// Check returns why a value cannot be read: it is corrupt, or a later build has written it. Such a value is never replaced.
+	// Nil means item.IsWhole.
+	Check func(key, value []byte) error
+	// Counter has counts that commits take along. Nil means none.
+	Counter format.Counter
+}
+
+// Reader reads an open store. It is safe for concurrent use.
+type Reader struct {
+	Rules
+	Clock  *clock.Clock
+	Health health.State
+
+	About        format.Identity
+	FoundMachine clock.Machine // as the file had it at the opening
+
+	Census     format.SharedCensus // of the file
+	InTree     format.TreeKeys
+	Unfinished atomic.Int64 // bytes of the run that a flush is making
+
+	file     File
+	current  atomic.Pointer[View]
+	changing sync.Mutex // held to replace current; the runs change only within a commit of the file
+	stored   atomic.Pointer[format.State]
+	memo     atomic.Pointer[format.Counts]
+	noCounts atomic.Uint64 // a commit that has no counts of keys
+}
+
+// NewReader returns a reader of what an opening has found in the file and in the log. Reconcile must follow.
+func NewReader(file File, found *format.Stored, left *Journal, by *clock.Clock, rules Rules) *Reader {
+	r := &Reader{Rules: rules, Clock: by, About: found.About, FoundMachine: found.Machine, file: file}
+	r.InTree.Seed = maphash.MakeSeed()
+	r.Census.AddAll(found.Census)
+	r.SetStored(found.State)
+	found.Runs.Publish()
+	r.current.Store(&View{Active: r.replay(left), Runs: found.Runs, Lost: found.Lost})
+	return r
+}
+
+// Current returns the view of this moment.
+func (r *Reader) Current() *View { return r.current.Load() }
+
+// Change replaces the view for every read that begins afterwards.
+func (r *Reader) Change(change func(*View)) {
+	r.changing.Lock()
+	defer r.changing.Unlock()
+	next := *r.Current()
+	change(&next)
+	next.Runs.Publish()
+	r.current.Store(&next)
+}
+
+// Stored returns the state of the file, as its last commit has left it. The caller must not change it.
+func (r *Reader) Stored() *format.State { return r.stored.Load() }
+
+// SetStored replaces the result of Stored.
+func (r *Reader) SetStored(s format.State) { r.stored.Store(&s) }
+
+// ErrMoved makes a reader begin anew: items have moved from one level to another since it looked.
+var ErrMoved = errors.New("the view has changed")
+
+// Read calls fn with a commit of the file that fits the view, or returns ErrMoved. Whoever
+// looks into the segments does so before, else an item could pass by on its way from the tree to them,
+// and on to a run.
+func (r *Reader) Read(l *View, fn func(root pagewalk.Bucket) error) error {
+	return r.Settled(l, r.file.Read(func(root pagewalk.Bucket) error {
+		if r.Current() != l {
+			return ErrMoved
+		}
+		return fn(root)
+	}))
+}
+
+// Settled decides whether a table that a read has missed was merged meanwhile or is lost.
+func (r *Reader) Settled(l *View, err error) error {
+	if !errors.Is(err, run.ErrGone) {
+		return err
+	}
+	// The transaction has seen a commit whose levels were not set yet. They are when it has ended.
+	if settled := r.file.Settle(); settled != nil {
+		return settled
+	}
+	if r.Current() == l {
+		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
+	}
+	return ErrMoved
+}
+
+// Lookup calls fn with the newest durable value of a key, expired or not; nil if there is none. The value is valid
+// during the call only, and must not be changed. So is the root that it comes from, which does not exist if the file was not needed.
+func (r *Reader) Lookup(key []byte, fn func(root pagewalk.Bucket, value []byte) error) error {
+	for {
+		l := r.Current()
+		if err := r.lostError(l, key); err != nil {
+			return err
+		}
+		if e, ok := l.InMemory(key); ok && !e.InFile {
+			return fn(pagewalk.Bucket{}, e.Value)
+		}
+		if !r.InTree.MayHave(key) && !l.Runs.MayHold(key) {
+			return fn(pagewalk.Bucket{}, nil)
+		}
+		err := r.Read(l, func(root pagewalk.Bucket) (err error) {
+			var value []byte
+			if r.InTree.MayHave(key) {
+				if value, err = format.ReadTree(root, l.Runs).Get(key); err != nil {
+					return err
+				}
+			}
+			if value == nil {
+				if value, err = l.Runs.Find(root, key); err != nil {
+					return err
+				}
+			}
+			if format.IsTombstone(key, value) {
+				return fn(root, nil)
+			}
+			return fn(root, value)
+		})
+		if !errors.Is(err, ErrMoved) {
+			return err
+		}
+	}
+}
+
+// Get is Lookup with the sum of the key's counts.
+func (r *Reader) Get(key []byte, fn func(value, counts []byte) error) error {
+	return r.Lookup(key, func(root pagewalk.Bucket, value []byte) error {
+		if value == nil || r.Counter == nil {
+			return fn(value, nil)
+		}
+		l := r.Current()
+		if !root.Exists() && !l.haveAllCounts(key) {
+			return r.file.Read(func(root pagewalk.Bucket) error { return fn(value, r.countsIn(root, l).of(key)) })
+		}
+		return fn(value, r.countsIn(root, l).of(key))
+	})
+}
+
+// LearnTree tells treeKeys what is in the tree, unless that is too much or damaged: then it goes on to let everything through, and
+// whoever reads the damaged part is told.
+func (r *Reader) LearnTree() error {
+	n := 0
+	err := r.file.Read(func(root pagewalk.Bucket) error {
+		c := format.ReadTree(root, r.Current().Runs).Source(nil)
+		for key, _ := c.Next(); key != nil && n <= format.MostTreeKeys; key, _ = c.Next() {
+			r.InTree.Add(key)
+			n++
+		}
+		return c.Err()
+	})
+	if errors.Is(err, storage.ErrCorrupt) {
+		return nil
+	}
+	if err == nil && n <= format.MostTreeKeys {
+		r.InTree.Learned.Store(true)
+	}
+	return err
+}
+
+// ReadBuckets calls fn with the newest durable commit, for what no View describes: the metadata and the application's buckets.
+func (r *Reader) ReadBuckets(fn func(root pagewalk.Bucket) error) error { return r.file.Read(fn) }

@@ -1,0 +1,129 @@
+package writer
+
+import (
+	"bytes"
+	"maps"
+
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
+)
+
+// Kind says how a transaction is made.
+type Kind int
+
+// The kinds of transactions.
+const (
+	Ordinary Kind = iota
+	Bulk          // see boltfile.File.Update
+	inFormat      // rewrites nothing, so it may change only the metadata
+)
+
+// Update is UpdateOnce, repeated after a repair if it meets corruption.
+func (w *Writer) Update(kind Kind, fn func(*format.Tx) error, done func()) error {
+	next := func(tx *format.Tx) error {
+		if err := w.applyMemo(tx); err != nil {
+			return err
+		}
+		return fn(tx)
+	}
+	return w.Repairing(0, func() error {
+		defer func() { next = fn }() // the counts may be what is corrupt
+		return w.UpdateOnce(kind, next, done)
+	})
+}
+
+// Touch makes a commit that stores only what every commit does.
+func (w *Writer) Touch() error { return w.Update(Bulk, func(*format.Tx) error { return nil }, nil) }
+
+// UpdateOnce makes one transaction of the file. done is as for boltfile.File.Update, and may be nil.
+func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) error {
+	if w.BeforeCommit != nil {
+		if err := w.BeforeCommit(); err != nil {
+			return err
+		}
+	}
+	var next format.State
+	var machine *clock.Machine
+	var rewrites uint32
+	notes := w.notes.take()
+	err := w.File.Update(kind == Bulk, func(raw *bolt.Tx) error {
+		if next = *w.Stored(); next.Version < w.resumed {
+			w.writeFence()
+			next.Version = w.resumed
+		}
+		if kind != inFormat {
+			rewrites = w.Rewrites.Load()
+		}
+		meta, err := format.LoadMeta(checked.Root(raw))
+		if err != nil {
+			return err
+		}
+		if err := format.Rewrite(raw, meta, rewrites, &w.Census, w.Clock); err != nil {
+			return err
+		}
+		machine = w.putMachine(meta)
+		if err := fn(format.NewTx(raw, &next, meta, w.Current().Runs, &w.InTree, w.Clock.Now())); err != nil {
+			return err
+		}
+		meta.Set(format.MetaState, next.Encode())
+		maps.Copy(meta, notes)
+		return meta.Put(raw)
+	}, func() {
+		w.Rewrites.And(^rewrites)
+		if kind != inFormat {
+			w.AllowConversion()
+		}
+		w.SetStored(next)
+		w.savedMachine.Store(machine)
+		w.wrote.Store(true)
+		w.RememberMemo(nil)
+		notes = nil
+		if done != nil {
+			done()
+		}
+	})
+	w.notes.giveBack(notes)
+	return err
+}
+
+// HasCommitted reports whether there was a commit since the opening.
+func (w *Writer) HasCommitted() bool { return w.wrote.Load() }
+
+// KeepsFormat reports whether the file has an earlier format, and no caller has tried to change it. Programs of an earlier release can
+// then finish their work: nothing is merged, expired, repaired or flushed unasked, counts go to the memo, and only the clock is
+// committed.
+func (w *Writer) KeepsFormat() bool { return w.keepsFormat.Load() }
+
+// AllowConversion ends KeepsFormat.
+func (w *Writer) AllowConversion() { w.keepsFormat.Store(false) }
+
+// Observe calls commit through Config.Observe.
+func (w *Writer) Observe(keys [][]byte, buckets []string, commit func()) {
+	if w.Config.Observe == nil {
+		commit()
+	} else {
+		w.Config.Observe(keys, buckets, commit)
+	}
+}
+
+// IsUnresolved reports whether Config.Unresolved selects an item.
+func (w *Writer) IsUnresolved(key, value []byte) bool {
+	return w.Config.Unresolved != nil && w.Config.Unresolved(key, value)
+}
+
+// Lapse must be called with every expired item that tx removes and that is the newest of its key.
+func (w *Writer) Lapse(tx *format.Tx, key, value []byte) error {
+	if !w.IsUnresolved(key, value) {
+		return nil
+	}
+	added, err := tx.Meta.AddLapse(format.Lapse{Key: string(key), Version: item.Version(value)}, w.Clock.Now())
+	if added {
+		key, value = bytes.Clone(key), bytes.Clone(value)
+		tx.Raw.OnCommit(func() { w.Config.Lapsed(key, value) })
+	}
+	return err
+}
