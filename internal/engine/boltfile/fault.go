@@ -94,6 +94,9 @@ func (f *File) write(fn func(*bolt.Tx) error) error {
 // IsFault reports whether err is a panic or a memory fault while the file was used. One of bbolt's locks
 // may be held then; see gate.
 func IsFault(err error) bool {
+	if err == nil {
+		return false
+	}
 	var fault *faultError
 	return errors.As(err, &fault)
 }

@@ -66,6 +66,9 @@ type Tree struct {
 // Get returns the value of a key, or nil. Like checked.Bucket.Get it aborts the transaction on corruption, which includes another
 // key's item that corruption has given this key.
 func (t Tree) Get(key []byte) []byte {
+	if !t.Keys.MayHave(key) {
+		return nil
+	}
 	value := t.Items.Get(key)
 	if value != nil && !t.Items.Trust(pagewalk.Item{Key: key, Value: value}) {
 		panic(pagewalk.Problem{Page: t.Items.Committed.Page(), Detail: "a key in its bucket is corrupt"})

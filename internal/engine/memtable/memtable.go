@@ -130,6 +130,9 @@ func (t *Table) Page(prefix, after []byte, limit int) (page []Item, end []byte) 
 	if found && bytes.Equal(t.key(order[i]), after) {
 		i++
 	}
+	if len(prefix) == 0 && i < len(order) {
+		page = make([]Item, 0, min(limit, len(order)-i))
+	}
 	for n := 0; i < len(order) && bytes.HasPrefix(t.key(order[i]), prefix); i++ {
 		it := Item{t.key(order[i]), t.entry(&t.list[order[i]])}
 		page = append(page, it)

@@ -179,7 +179,7 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 			return nil, fmt.Errorf("%w: the item of %q", storage.ErrCorrupt, key)
 		}
 		last = append(last[:0], key...)
-		if s.m.InTree.MayHave(key) && s.tx.Tree.Get(key) != nil {
+		if s.tx.Tree.Get(key) != nil {
 			continue // what the tree has is newer
 		}
 		if short && s.levels.Supersedes(s.tx.Root, newer, key) {
