@@ -38,8 +38,6 @@ type Config struct {
 	RequirePrivate bool
 	// GiveUpLog opens a file whose log is lost without what only the log held.
 	GiveUpLog bool
-	// Scratch is for a file that need not survive a crash of the machine: nothing is synced.
-	Scratch bool
 
 	// Secret is that of a new file. Nil makes a random one.
 	Secret []byte

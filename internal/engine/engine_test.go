@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
 )
 
@@ -74,3 +75,6 @@ func TestCommitsOfShortUse(t *testing.T) {
 	use(Config{ReadOnly: true})
 	require.Zero(t, commits)
 }
+
+// withoutSyncs is a Hooks.Tap for tests that do not depend on the disk.
+func withoutSyncs(db *bolt.DB, _ *wal.Config) { db.NoSync = true }

@@ -14,7 +14,7 @@ import (
 // Each holder makes one step of a merge that needs several.
 func TestMergeContinuesAcrossOpenings(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "idem.db")
-	db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 20, Scratch: true, Hooks: Hooks{LogAfter: -1}})
+	db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 20, Hooks: Hooks{Tap: withoutSyncs, LogAfter: -1}})
 	require.NoError(t, err)
 	db.merger.Stop()
 	for r := range merge.TierRuns {
@@ -27,7 +27,7 @@ func TestMergeContinuesAcrossOpenings(t *testing.T) {
 	}
 	require.NoError(t, db.Close())
 	for range 5 {
-		db, err = Open(t.Context(), path, Config{SegmentBytes: 1 << 20, Scratch: true, Visitor: true})
+		db, err = Open(t.Context(), path, Config{SegmentBytes: 1 << 20, Visitor: true, Hooks: Hooks{Tap: withoutSyncs}})
 		require.NoError(t, err)
 		_, err = db.Expire(t.Context(), 32)
 		require.NoError(t, err)

@@ -61,7 +61,7 @@ func (c *Config) writer() writer.Config {
 	w := writer.Config{
 		Rules:       view.Rules{Keep: c.Keep, Check: c.Check, Counter: c.Counter},
 		LockTimeout: c.LockTimeout, Grace: c.Grace, Secret: c.Secret,
-		ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate, GiveUpLog: c.GiveUpLog, Scratch: c.Scratch,
+		ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate, GiveUpLog: c.GiveUpLog,
 		Observe: c.Observe, Unresolved: c.Unresolved, Lapsed: c.Lapsed,
 		Log:    wal.Config{SegmentBytes: c.SegmentBytes, Shared: c.Sharer != nil, Disk: c.Hooks.Disk},
 		Kept:   c.Sharer.reusable(c.ReadOnly),
@@ -70,7 +70,7 @@ func (c *Config) writer() writer.Config {
 	if c.Sharer != nil {
 		w.Log.SegmentBytes = min(c.SegmentBytes, sharedSegmentBytes)
 	}
-	if !c.ReadOnly && !c.Scratch {
+	if !c.ReadOnly {
 		w.Repair = recovery.Repair
 	}
 	if observe, visible := c.Observe, c.Hooks.Visible; observe != nil && visible != nil {

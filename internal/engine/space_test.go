@@ -51,9 +51,9 @@ func spaceRound(t *testing.T, random *rand.Rand) {
 	path := filepath.Join(t.TempDir(), "idem.db")
 	var commits, failing atomic.Uint64 // failing has a bit for each commit, cyclically
 	open := func() *DB {
-		db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Scratch: true, Visitor: random.IntN(4) == 0, Hooks: Hooks{
+		db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Visitor: random.IntN(4) == 0, Hooks: Hooks{
 			LogAfter: -1,
-			Tap:      func(_ *bolt.DB, c *wal.Config) { c.Sync = func(*os.File) error { return nil } },
+			Tap:      func(db *bolt.DB, c *wal.Config) { db.NoSync, c.Sync = true, func(*os.File) error { return nil } },
 			Commit: func(next func() error) error {
 				if failing.Load()>>(commits.Add(1)%64)&1 == 1 {
 					return boltfile.ErrNoSpace

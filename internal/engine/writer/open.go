@@ -22,7 +22,7 @@ import (
 	"github.com/idembolt/idem/internal/platform/durable"
 )
 
-// Config configures a Writer. The package engine documents the fields that it passes on.
+// Config configures a Writer. The fields without a comment are as in engine.Config and boltfile.Config.
 type Config struct {
 	view.Rules
 	LockTimeout, Grace                                    time.Duration
