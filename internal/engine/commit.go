@@ -197,7 +197,7 @@ func (p *pipeline) putOff(b *pending) {
 	wait := relaxedDelay - time.Since(b.began)
 	if p.timer == nil {
 		p.timer = time.AfterFunc(wait, func() {
-			if p.w.Health.Enter(context.Background()) == nil { // else Close commits the batch
+			if p.w.Health.Enter(context.Background()) == nil { // else Close commits the batch, unless the store is poisoned
 				defer p.w.Health.Leave()
 				p.queue.Flush()
 			}

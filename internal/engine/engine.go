@@ -58,7 +58,7 @@ type Config struct {
 	// the change; what is known of the keys is out of date afterwards. buckets are those that a transaction writes.
 	// Observe must be quick beside commit, and must not call the engine. Nil calls commit only.
 	Observe func(keys [][]byte, buckets []string, commit func())
-	// Unresolved selects the items whose expiry is recorded, see Lapses; nil selects none. Lapsed is called with each when it is
+	// Unresolved selects the items whose expiry is recorded, see format.Lapses; nil selects none. Lapsed is called with each when it is
 	// removed or replaced. Neither may call the engine.
 	Unresolved func(key, value []byte) bool
 	Lapsed     func(key, value []byte)

@@ -149,6 +149,13 @@ func (s *sharing) start(found *writer.Found) error {
 	return s.recover(found)
 }
 
+func (s *sharing) finish(flushed error) error {
+	if flushed == nil && s.log != nil && !s.w.Config.ReadOnly {
+		return s.retireLog()
+	}
+	return s.direct.finish(flushed)
+}
+
 func (s *sharing) wantsLog() bool { return s.eager || s.sharer.isBusy() }
 
 func (s *sharing) beginLog() bool {

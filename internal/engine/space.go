@@ -20,7 +20,7 @@ type spaceState struct {
 
 	turn  chan struct{} // holds a value during freeSpace
 	pause backoff       // for writers; guarded by turn
-	timed bool          // recordTime has committed; guarded by turn
+	timed bool          // the time was committed; guarded by turn
 }
 
 // backoff limits attempts that keep failing to a tenth of the time.
@@ -59,8 +59,8 @@ func (db *DB) expireShort(ctx context.Context, limit int, cause error) (removed 
 	return removed, errors.Join(cause, err)
 }
 
-// freeSpace releases what it can with the reserve alone, and reports whether there was anything. The items that it removes are counted in
-// dropped. Callers take turns, and wanted reports whether there is still a reason to try.
+// freeSpace releases what it can with the reserve alone, and reports whether there was anything. The items that it removes count in
+// Merger.Dropped. Callers take turns, and wanted reports whether there is still a reason to try.
 func (db *DB) freeSpace(ctx context.Context, wanted func() bool) (gained bool, err error) {
 	select {
 	case db.space.turn <- struct{}{}:

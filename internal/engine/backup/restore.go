@@ -33,7 +33,7 @@ type Restore struct {
 }
 
 // Run restores the store, and returns the names that the old file and journal have now. After a crash at any point, To is
-// the complete old store or the complete new one. Run returns ErrLocked without waiting if either store is in use, or if
+// the complete old store or the complete new one. Run returns boltfile.ErrLocked without waiting if either store is in use, or if
 // To no longer has the Stamp.
 func (r Restore) Run(ctx context.Context) (kept []string, err error) {
 	if r.Step == nil {
@@ -127,7 +127,7 @@ type Extent struct {
 	Secret  []byte    // which a store shares with its snapshots
 }
 
-// ReadExtent returns the errors of Open.
+// ReadExtent returns the errors of writer.Open.
 func ReadExtent(ctx context.Context, path string, lockTimeout time.Duration) (Extent, error) {
 	db, found, err := writer.Open(ctx, path, writer.Config{ReadOnly: true, LockTimeout: lockTimeout})
 	if err != nil {

@@ -49,7 +49,7 @@ func Still(w *writer.Writer, newest format.State) Source {
 // Snapshot returns a copy of the store at one moment, open for reading: everything that was acknowledged before the call is
 // in it. It is an ordinary store in one file, which needs no log. Close removes it.
 //
-// The copy is verified: ErrCorrupt if Check finds anything in it. It is made in the store's directory or, if that fails, in the
+// The copy is verified: ErrCorrupt if recovery.Check finds anything in it. It is made in the store's directory or, if that fails, in the
 // system's temporary directory or in scratch.Dir. Nothing is written to the store, but its file grows by what others write meanwhile.
 func (db Source) Snapshot(ctx context.Context) (*SnapshotFile, error) {
 	if err := db.Health.Enter(ctx); err != nil {

@@ -74,7 +74,7 @@ func (b *Batch) Lookup(key []byte) (*Staged, error) {
 	return st, nil
 }
 
-// Live is lookup for what has not expired. It returns nil for the value of a key that is free.
+// Live is Lookup for what has not expired. It returns nil for the value of a key that is free.
 func (b *Batch) Live(key []byte) (*Staged, []byte, error) {
 	st, err := b.Lookup(key)
 	if err != nil || st.Value == nil || b.w.Expired(st.Value, b.Now) {

@@ -111,50 +111,12 @@ func (b *Bucket) ForEach(fn func(key, value []byte) error) error {
 	return b.Raw.ForEach(fn)
 }
 
-// Cursor moves forward through a Bucket. A nil key is the end, and a nil value is a nested bucket.
-type Cursor struct {
-	bucket    *Bucket
-	committed *pagewalk.Cursor // in a read transaction
-	raw       *bolt.Cursor     // in a write transaction
-	key       []byte
+// First returns the first key, or nil.
+func (b *Bucket) First() []byte {
+	must(b.verified.Around(b.Committed, nil))
+	key, _ := b.Raw.Cursor().First()
+	return key
 }
-
-// Cursor returns a cursor that First or Seek must position.
-func (b *Bucket) Cursor() *Cursor { return &Cursor{bucket: b} }
-
-// First moves to the first key.
-func (c *Cursor) First() (key, value []byte) { return c.Seek(nil) }
-
-// Seek moves to the first key that is not less than from.
-func (c *Cursor) Seek(from []byte) (key, value []byte) {
-	b := c.bucket
-	if !b.Raw.Writable() {
-		c.committed = b.Committed.Cursor(from)
-		return c.Next()
-	}
-	must(b.verified.Around(b.Committed, from))
-	c.raw = b.Raw.Cursor()
-	c.key, value = c.raw.Seek(from)
-	return c.key, value
-}
-
-// Next moves to the next key.
-func (c *Cursor) Next() (key, value []byte) {
-	if c.raw != nil {
-		must(c.bucket.verified.Around(c.bucket.Committed, c.key))
-		c.key, value = c.raw.Next()
-		return c.key, value
-	}
-	it, err := c.committed.Next()
-	must(err)
-	if it.Nested {
-		return it.Key, nil
-	}
-	return it.Key, it.Value
-}
-
-// Delete removes the current key.
-func (c *Cursor) Delete() error { return c.bucket.Delete(c.key) }
 
 // RaiseSequence sets the bucket's sequence number unless it is already higher.
 func (b *Bucket) RaiseSequence(n uint64) error {

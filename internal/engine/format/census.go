@@ -22,19 +22,20 @@ import (
 // UnknownRetention is how long a loss lasts if nothing bounds its expiry: the longest retention of any record.
 const UnknownRetention = 5 * 366 * 24 * time.Hour
 
+// Tally is a number of items and what they take.
+type Tally struct{ Items, Bytes int64 }
+
+// Plus returns the sum.
+func (t Tally) Plus(other Tally) Tally { return Tally{t.Items + other.Items, t.Bytes + other.Bytes} }
+
+// Census is a tally per bucket, by when the last of its items has run out, in microseconds.
+//
 // A census knows how many items there are and what they take, without looking at them, and wherever they are: a batch has looked up
 // what it replaces, so it knows what it adds. What runs out is taken off as its time comes, however much later its space is reused.
 // The file has a census of all it holds, and each segment of the log one of what it changes in that.
 //
 // Items that run out within the same minute share a bucket, within the same second if that is soon. So one that has gone may count for
 // that much longer.
-
-// Tally is a number of items and what they take.
-type Tally struct{ Items, Bytes int64 }
-
-func (t Tally) Plus(other Tally) Tally { return Tally{t.Items + other.Items, t.Bytes + other.Bytes} }
-
-// Census is a tally per bucket, by when the last of its items has run out, in microseconds.
 type Census map[int64]Tally
 
 // BucketOf returns the bucket of something that runs out at a time. What was counted into that of its minute, and is counted out of
@@ -55,6 +56,7 @@ func (c Census) add(until int64, t Tally) {
 	}
 }
 
+// AddAll adds another census.
 func (c Census) AddAll(other Census) {
 	for until, t := range other {
 		c.add(until, t)
@@ -81,6 +83,7 @@ type SharedCensus struct {
 	next int64 // until when nothing runs out, or earlier
 }
 
+// AddAll adds another census.
 func (s *SharedCensus) AddAll(other Census) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,6 +96,7 @@ func (s *SharedCensus) AddAll(other Census) {
 	}
 }
 
+// Copy returns the census as it is now.
 func (s *SharedCensus) Copy() Census {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -175,8 +179,7 @@ func (c Census) Apply(tx *bolt.Tx, by *clock.Clock) error {
 		}
 	}
 	now := by.Now()
-	cursor := buckets.Cursor()
-	for key, _ := cursor.First(); len(key) == 8 && by.Expired(clock.FromMicros(int64(binary.BigEndian.Uint64(key))), now); key, _ = cursor.First() {
+	for key := buckets.First(); len(key) == 8 && by.Expired(clock.FromMicros(int64(binary.BigEndian.Uint64(key))), now); key = buckets.First() {
 		if err := buckets.Delete(key); err != nil {
 			return err
 		}

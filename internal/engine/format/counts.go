@@ -21,6 +21,7 @@ type Counts struct {
 	Hours map[int64]HourCounts `json:"hours,omitempty"`
 }
 
+// Empty reports whether there are no counts.
 func (c Counts) Empty() bool { return len(c.Keys)+len(c.Hours) == 0 }
 
 // Apply adds the counts to those in the file. Those of items that are gone are dropped.
@@ -76,8 +77,7 @@ type Counter interface {
 }
 
 func dropHours(hours *checked.Bucket, before int64) error {
-	c := hours.Cursor()
-	for k, _ := c.First(); len(k) == 8 && int64(binary.BigEndian.Uint64(k)) < before; k, _ = c.First() {
+	for k := hours.First(); len(k) == 8 && int64(binary.BigEndian.Uint64(k)) < before; k = hours.First() {
 		if err := hours.Delete(k); err != nil {
 			return err
 		}

@@ -29,6 +29,7 @@ func EncodeBatchState(file uint64, s State, c Census, counts Counts) []byte {
 	return append(b, text...)
 }
 
+// DecodeBatchState reverses EncodeBatchState. c is nil if an earlier build wrote the batch.
 func DecodeBatchState(b []byte) (file uint64, s State, c Census, counts Counts, err error) {
 	const fixed = 8 + 4
 	if len(b) < fixed || int64(binary.BigEndian.Uint32(b[8:])&^withCensus) > int64(len(b)-fixed) {

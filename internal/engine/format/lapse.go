@@ -12,7 +12,7 @@ import (
 // lapsesBytes bounds the stored list, because every commit rewrites it. The newest entry is kept whatever its size.
 const lapsesBytes = 512
 
-// Lapses describes the expired items that were removed although Config.Unresolved selected them.
+// Lapses describes the expired items that were removed although writer.Config.Unresolved selected them.
 type Lapses struct {
 	Count  uint64    `json:"count"`
 	LastAt time.Time `json:"last_at"`
@@ -25,7 +25,7 @@ type Lapse struct {
 	Version uint64 `json:"version"`
 }
 
-// Lapses decodes the entry of that name.
+// Lapses returns the recorded lapses.
 func (m Meta) Lapses() (l Lapses, err error) {
 	if m.Get(metaLapses) == nil {
 		return l, nil

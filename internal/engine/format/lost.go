@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
+// IsNamed reports whether a key is the result of Name.
 func (s Losses) IsNamed(key []byte) bool {
 	return len(s) > 0 && bytes.HasPrefix(key, []byte(lossScope)) && string(key) == s.Name()
 }
@@ -40,7 +41,7 @@ type LostRange struct {
 	matches func(key []byte) bool
 }
 
-// Prepared returns the range in the form that covers needs.
+// Prepared returns the range in the form that Covers needs.
 func (r LostRange) Prepared() LostRange {
 	r.Keys, r.Except = SortedSet(r.Keys), SortedSet(r.Except)
 	if n := len(r.Keys); n > 0 {
@@ -53,12 +54,15 @@ func (r LostRange) Prepared() LostRange {
 	return r
 }
 
+// SortedSet returns the keys in order, without duplicates.
 func SortedSet(keys []string) []string { return slices.Compact(slices.Sorted(slices.Values(keys))) }
 
+// Spans reports whether a key is within the bounds.
 func (r LostRange) Spans(key []byte) bool {
 	return string(key) >= r.From && (r.To == "" || string(key) < r.To)
 }
 
+// Covers reports whether a prepared range rejects a key.
 func (r LostRange) Covers(key []byte) bool {
 	if !r.Spans(key) {
 		return false
@@ -76,6 +80,7 @@ func (r LostRange) IsEmpty() bool {
 // Losses is all lost ranges of a store. It is replaced, never changed.
 type Losses []LostRange
 
+// Covers reports whether any range covers a key.
 func (s Losses) Covers(key []byte) bool {
 	return slices.ContainsFunc(s, func(r LostRange) bool { return r.Covers(key) })
 }
@@ -115,6 +120,7 @@ func (s Losses) Encode() (b []byte) {
 	return b
 }
 
+// DecodeLost reverses Losses.Encode.
 func DecodeLost(b []byte) (s Losses, err error) {
 	ok := true
 	number := func() uint64 {

@@ -46,7 +46,7 @@ func CreateBuckets(tx *bolt.Tx, now time.Time, secret []byte) error {
 	}.reset(tx)
 }
 
-// ReadMeta returns the identity and the state. Errors are as for loadMeta.
+// ReadMeta returns the identity and the state. Errors are as for LoadMeta.
 func ReadMeta(root pagewalk.Bucket) (Identity, State, error) {
 	bad := func(what string) (Identity, State, error) {
 		return Identity{}, State{}, fmt.Errorf("%w: %s", storage.ErrCorrupt, what)
@@ -76,11 +76,12 @@ type Origin struct {
 	At time.Time
 }
 
+// Encode returns the stored form.
 func (o Origin) Encode() []byte {
 	return binary.BigEndian.AppendUint64(o.ID[:], uint64(clock.Micros(o.At)))
 }
 
-// DecodeOrigin reports false for what encode has not made.
+// DecodeOrigin reports false for what Encode has not made.
 func DecodeOrigin(b []byte) (o Origin, ok bool) {
 	if len(b) != 24 {
 		return Origin{}, false
@@ -88,9 +89,10 @@ func DecodeOrigin(b []byte) (o Origin, ok bool) {
 	return Origin{[16]byte(b), clock.FromMicros(int64(binary.BigEndian.Uint64(b[16:])))}, true
 }
 
-// MetaMirror holds all entries as one value under keyEntries, so that one checksum also proves which entries are absent.
+// MetaMirror holds all entries as one value under KeyEntries, so that one checksum also proves which entries are absent.
 const MetaMirror sealed.Mirror = "idem.meta"
 
+// KeyEntries is the key of all entries in MetaMirror.
 var KeyEntries = []byte("idem.entries")
 
 // Meta is the entries of idem.meta by name.
@@ -99,7 +101,7 @@ type Meta map[string][]byte
 // Get returns an entry, or nil if there is none. It remains valid after the transaction.
 func (m Meta) Get(name []byte) []byte { return m[string(name)] }
 
-// Format returns the file format of a result of loadMeta.
+// Format returns the file format of a result of LoadMeta.
 func (m Meta) Format() int { return int(binary.BigEndian.Uint32(m.Get(MetaFormat))) }
 
 // LoadMeta returns all entries. It returns ErrNotIdem for another application's bbolt file, and ErrFormat for a store of a
@@ -146,7 +148,7 @@ func loadPlainMeta(root pagewalk.Bucket) (Meta, error) {
 // Set changes an entry, or removes it if value is nil.
 func (m Meta) Set(name, value []byte) { m[string(name)] = value }
 
-// Put stores a changed result of loadMeta.
+// Put stores a changed result of LoadMeta.
 func (m Meta) Put(tx *bolt.Tx) error {
 	if IsEarlier(m.Format()) {
 		return m.putPlain(tx)
@@ -154,7 +156,7 @@ func (m Meta) Put(tx *bolt.Tx) error {
 	return MetaMirror.Put(tx, KeyEntries, m.Encode())
 }
 
-// putPlain is put for formats 1 and 2.
+// putPlain is Put for formats 1 and 2.
 func (m Meta) putPlain(tx *bolt.Tx) error {
 	b := checked.Open(tx, BucketMeta)
 	for name, value := range m {
@@ -174,6 +176,7 @@ func (m Meta) reset(tx *bolt.Tx) error {
 	return tx.Bucket(BucketMeta).Put(MetaFormat, m.Get(MetaFormat))
 }
 
+// Encode returns the stored form.
 func (m Meta) Encode() []byte {
 	b := make([]byte, 0, 512)
 	for _, name := range slices.Sorted(maps.Keys(m)) {
@@ -185,6 +188,7 @@ func (m Meta) Encode() []byte {
 	return b
 }
 
+// DecodeMeta reverses Meta.Encode.
 func DecodeMeta(b []byte) (Meta, error) {
 	const head = 1 + 4
 	m := make(Meta)

@@ -29,17 +29,18 @@ var (
 // that journal may still be there. The first commit removes the entry.
 var MetaReplaced = []byte("replaced")
 
+// MetaLost holds the lost ranges.
 var MetaLost = []byte("lost")
 
 var metaLapses = []byte("unresolved")
 
-// Formats of the file as a whole; see docs/format.md. The first change converts an earlier one: see DB.rewrite and earlier_format.go.
+// Formats of the file as a whole; see docs/format.md. The first change converts an earlier one: see Rewrite and writer.Writer.KeepsFormat.
 const (
 	First   = 1
 	Current = 3
 )
 
-// IsEarlier reports whether a write converts a file with this Info.Format.
+// IsEarlier reports whether a write converts a file of this format.
 func IsEarlier(format int) bool { return format >= First && format < Current }
 
 // ReservedPrefix begins the names of the buckets that are not a caller's.

@@ -63,6 +63,7 @@ func (s State) Encode() []byte {
 // StateBytes is the size of the largest state.
 const StateBytes = 6*8 + 16*clock.MaxDowntimes
 
+// DecodeState reverses State.Encode.
 func DecodeState(b []byte) (State, error) {
 	const fixed, each = 6 * 8, 2 * 8
 	if withoutFlushed := fixed - 8; len(b) >= withoutFlushed && (len(b)-withoutFlushed)%each == 0 {

@@ -20,6 +20,7 @@ type Statistics struct {
 	isPlain func(stored []byte) bool
 }
 
+// The buckets of statistics.
 var (
 	StoredCensus = Statistics{BucketCensus, func(b []byte) bool { return len(b) == 16 }}
 	StoredNotes  = Statistics{BucketCounts, func(b []byte) bool { return len(b) == 32 }}
@@ -67,6 +68,7 @@ func (s Statistics) Each(root pagewalk.Bucket, fn func(key, value []byte)) error
 	})
 }
 
+// Check returns what is wrong with the bucket.
 func (s Statistics) Check(root pagewalk.Bucket) error { return s.Each(root, func(_, _ []byte) {}) }
 
 // Repair rebuilds a corrupt bucket from its sound committed values.

@@ -30,12 +30,21 @@ type Stored struct {
 	Replaced []byte // see MetaReplaced
 
 	Format    int
-	Rewrites  uint32 // see DB
+	Rewrites  uint32 // see Rewrite
 	Tolerated error
 	CleanRuns bool // see run.LoadChecked
 }
 
-func ReadStored(root pagewalk.Bucket) (s Stored, err error) {
+// ReadStored reads what an opening needs.
+func ReadStored(root pagewalk.Bucket) (Stored, error) {
+	s, err := readStored(root)
+	if page, bare := err.(pagewalk.Problem); bare { //nolint:errorlint // a wrapped one has its explanation
+		err = fmt.Errorf("%w: %w", storage.ErrCorrupt, page)
+	}
+	return s, err
+}
+
+func readStored(root pagewalk.Bucket) (s Stored, err error) {
 	if s.About, s.State, err = ReadMeta(root); err != nil {
 		return s, err
 	}
@@ -110,8 +119,10 @@ func CheckCopies(root pagewalk.Bucket, m Meta, runs bool) error {
 		return nil
 	}
 	_, problem := MetaMirror.Read(root, string(MetaFormat))
-	if number, _ := root.Readable(BucketMeta).Get(MetaFormat, nil); problem == nil && !bytes.Equal(number.Value, m.Get(MetaFormat)) {
-		problem = fmt.Errorf("bucket %s: the format number is corrupt", BucketMeta)
+	if problem == nil { // else the page may be unreadable
+		if number, _ := root.Readable(BucketMeta).Get(MetaFormat, nil); !bytes.Equal(number.Value, m.Get(MetaFormat)) {
+			problem = fmt.Errorf("bucket %s: the format number is corrupt", BucketMeta)
+		}
 	}
 	if !runs {
 		return problem

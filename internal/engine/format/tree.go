@@ -32,11 +32,8 @@ func IsTombstone(key, value []byte) bool {
 	return len(value) == item.HeadBytes && (&value[0] == &Removed[0] || item.IsRemoval(value) && item.IsWhole(key, value))
 }
 
+// Removed stands for a removal in the log. IsTombstone knows it by its address.
 var Removed = make([]byte, item.HeadBytes)
-
-// The tree is the part of the file that is changed in place: one bbolt bucket of items by key, and
-// an index of them by expiry. It takes what commits without the log: transactions, large items,
-// everything of short-lived holders. What it has under a key is newer than what runs have.
 
 // IndexFill is how full pages of the expiry index are made: entries arrive nearly in order.
 const IndexFill = 0.9
@@ -56,6 +53,10 @@ type Change struct {
 }
 
 // Tree is the tree within a transaction.
+//
+// The tree is the part of the file that is changed in place: one bbolt bucket of items by key, and
+// an index of them by expiry. It takes what commits without the log: transactions, large items,
+// everything of short-lived holders. What it has under a key is newer than what runs have.
 type Tree struct {
 	Items, Expiry, Counts *checked.Bucket
 	state                 *State
@@ -159,6 +160,7 @@ func (d Due) Encode() []byte {
 	return append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(d.Key)), uint64(d.At)), d.Key...)
 }
 
+// DecodeDue reverses Due.Encode.
 func DecodeDue(b []byte) (Due, error) {
 	if len(b) < 8 {
 		return Due{}, fmt.Errorf("%w: an entry of the expiry index has %d bytes", storage.ErrCorrupt, len(b))

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// treeKeysWords makes 64 KiB. With mostTreeKeys keys in it about one in fifty is let through in vain.
+	// treeKeysWords makes 64 KiB. With MostTreeKeys keys in it about one in fifty is let through in vain.
 	treeKeysWords = 1 << 13
 	MostTreeKeys  = 50_000
 	treeKeysBits  = 4 // per key
@@ -30,6 +30,7 @@ func (k *TreeKeys) Add(key []byte) {
 	}
 }
 
+// MayHave reports false only for a key that the tree lacks.
 func (k *TreeKeys) MayHave(key []byte) bool {
 	if !k.Learned.Load() {
 		return true

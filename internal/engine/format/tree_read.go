@@ -19,6 +19,7 @@ type TreeReader struct {
 	runs run.Set
 }
 
+// ReadTree returns a reader of a commit's tree.
 func ReadTree(root pagewalk.Bucket, runs run.Set) TreeReader { return TreeReader{root, runs} }
 
 // Bucket returns a bucket that every store has.

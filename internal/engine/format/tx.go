@@ -16,7 +16,7 @@ type Tx struct {
 	Root pagewalk.Bucket // as the transaction found it
 	Tree Tree
 	Now  time.Time
-	// State and meta are stored when the transaction's function has returned.
+	// State and Meta are stored when the transaction's function has returned.
 	State *State
 	Meta  Meta
 }

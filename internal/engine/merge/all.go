@@ -55,7 +55,7 @@ func (m *Merger) mergeEach(ctx context.Context, report func()) error {
 	return nil
 }
 
-// mergePaced completes a compaction, and calls report after each step.
+// mergePaced completes a job, and calls report after each step.
 func (m *Merger) mergePaced(ctx context.Context, job Job, report func()) error {
 	for job.left(m.Current().Runs) > 0 {
 		began := time.Now()

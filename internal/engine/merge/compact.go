@@ -79,7 +79,7 @@ func NewJob(inputs run.Set) (c Job) {
 	return c
 }
 
-// Step makes the next step of a compaction, one transaction that writes about one table, and reports whether there is more
+// Step makes the next step of a job, one transaction that writes about one table, and reports whether there is more
 // to do. What has been merged counts in the new run from then on, the rest in the old ones, so that a step needs nothing of the
 // next one, and tables go as soon as they have been merged.
 func (m *Merger) Step(c Job) (more bool, err error) {
@@ -230,7 +230,7 @@ func (s *compactStep) drop(key, value []byte, newer run.Set, removal bool) error
 	return s.tx.Tree.Counts.Delete(key)
 }
 
-// cut returns a run without what has been merged, and drops its tables. An earlier compaction, of other inputs, may have come further
+// cut returns a run without what has been merged, and drops its tables. An earlier job, of other inputs, may have come further
 // in it: what that has merged must not count again.
 func (s *compactStep) cut(r *run.Run, last []byte) (*run.Run, error) {
 	left := &run.Run{ID: r.ID, After: max(r.After, string(last))}
@@ -244,7 +244,7 @@ func (s *compactStep) cut(r *run.Run, last []byte) (*run.Run, error) {
 	return left, nil
 }
 
-// left returns how many bytes of a compaction's inputs are not merged yet.
+// left returns how many bytes of a job's inputs are not merged yet.
 func (c Job) left(runs run.Set) (bytes int64) {
 	for _, r := range runs {
 		if slices.Contains(c, r.ID) {

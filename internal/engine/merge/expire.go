@@ -111,7 +111,7 @@ func (m *Merger) Due(limit int) (fromTree, fromLog [][]byte, err error) {
 // it would count twice.
 func (m *Merger) dueInLog(l *view.View, interval clock.Span) []format.Due {
 	if m.IsShort() {
-		return nil // tombstones would take space; freeSpace flushes instead
+		return nil // tombstones would take space; the caller flushes instead
 	}
 	from, to, now := clock.Micros(interval.From), clock.Micros(interval.To), m.Clock.Now()
 	var entries []format.Due

@@ -42,7 +42,7 @@ func (m *Merger) Flushed(err error) {
 // Dropped returns how many removed items TakeDropped would report.
 func (m *Merger) Dropped() int64 { return m.dropped.Load() }
 
-// TakeDropped returns how many removed items Expire has not reported yet, at most limit.
+// TakeDropped returns how many removed items it has not reported yet, at most limit.
 func (m *Merger) TakeDropped(limit int) int {
 	for {
 		dropped := m.dropped.Load()

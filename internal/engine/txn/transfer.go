@@ -94,7 +94,7 @@ func (m *Manager) Entries(ctx context.Context, bucket []byte, each func(transfer
 // CheckEntry returns ErrInvalidInput for a bucket name or key that a transaction could not write.
 func CheckEntry(bucket, key []byte) error { return new(Tx).check(string(bucket), key, true) }
 
-// importBatch is a Merge in progress.
+// importBatch is an Import in progress.
 type importBatch struct {
 	transfer.Batch
 	r       *view.Reader
@@ -128,16 +128,23 @@ func (in *importBatch) compare(root pagewalk.Bucket) error {
 			return fmt.Errorf("%w: the application appended to bucket %q during the import", storage.ErrConflict, name)
 		}
 	}
+	var b pagewalk.Bucket
 	for i, e := range in.Entries {
-		in.found[i] = transfer.Absent
-		err := pairs(root, string(e.Bucket), e.Key, e.Key, func(_, value []byte) bool {
-			if in.found[i] = transfer.Different; bytes.Equal(value, e.Value) {
-				in.found[i] = transfer.Same
+		var err error
+		if i == 0 || !bytes.Equal(e.Bucket, in.Entries[i-1].Bucket) {
+			if b, err = root.Bucket(e.Bucket); err != nil {
+				return corrupt(err)
 			}
-			return false
-		})
-		if err != nil {
-			return err
+		}
+		switch it, err := b.Get(e.Key, nil); {
+		case err != nil:
+			return corrupt(err)
+		case it.Key == nil || it.Nested:
+			in.found[i] = transfer.Absent
+		case bytes.Equal(it.Value, e.Value):
+			in.found[i] = transfer.Same
+		default:
+			in.found[i] = transfer.Different
 		}
 	}
 	return nil

@@ -238,7 +238,7 @@ func (tx *Tx) Item(ctx context.Context, key []byte) ([]byte, error) {
 	return value, nil
 }
 
-// Set has the key hold a value from the commit on. See Op.Value.
+// Set has the key hold a value from the commit on. See engine.Op.Value.
 func (tx *Tx) Set(key, value []byte, expires time.Time) error { return tx.put(key, value, expires) }
 
 // Remove has the key hold nothing from the commit on.

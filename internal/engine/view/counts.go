@@ -73,8 +73,8 @@ type countsReader struct {
 	counter format.Counter
 }
 
-// countsIn returns a reader of the counts in a transaction, which may be nil if the log is known to have all that is asked for. Counts
-// that are flushed meanwhile may count twice.
+// countsIn returns a reader of a commit's counts. root need not exist if the log has all that is asked for. Counts that are flushed
+// meanwhile may count twice.
 func (r *Reader) countsIn(root pagewalk.Bucket, l *View) countsReader {
 	c := countsReader{levels: l, memo: r.Memo().Keys, counter: r.Counter}
 	if !root.Exists() || c.counter == nil || r.noCounts.Load() == root.Commit().TxID {

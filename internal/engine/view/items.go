@@ -35,7 +35,7 @@ func (r *Reader) Removable(value []byte, now time.Time) bool {
 	return r.Expired(value, now) && slices.ContainsFunc(r.Clock.Removable(now), func(s clock.Span) bool { return at.After(s.From) && !at.After(s.To) })
 }
 
-// Totals returns what there is of items. Some that have expired may still count, see census.
+// Totals returns what there is of items. Some that have expired may still count, see format.Census.
 func (r *Reader) Totals() format.Tally {
 	sum := r.Census.Alive(r.Clock)
 	for _, s := range r.Current().Segments() {

@@ -92,7 +92,7 @@ func (s maskedSource) Next() (key, value []byte) {
 	return key, value
 }
 
-// mergeCorrupt is merge for a file with unrepaired corruption, which it shows as overlay shows a loss.
+// mergeCorrupt is Merge for a file with unrepaired corruption, which it shows as overlay shows a loss.
 func (l *View) mergeCorrupt(root pagewalk.Bucket, prefix, after []byte, memory []memtable.Item) *run.Merge {
 	from := scanStart(prefix, after)
 	sources := format.ReadTree(root, l.Runs).Sources(from)

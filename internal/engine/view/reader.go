@@ -111,7 +111,7 @@ func (r *Reader) Settled(l *View, err error) error {
 	if !errors.Is(err, run.ErrGone) {
 		return err
 	}
-	// The transaction has seen a commit whose levels were not set yet. They are when it has ended.
+	// The read has seen a commit whose view was not set yet. It is once the commit has ended.
 	if settled := r.file.Settle(); settled != nil {
 		return settled
 	}
@@ -172,7 +172,7 @@ func (r *Reader) Get(key []byte, fn func(value, counts []byte) error) error {
 	})
 }
 
-// LearnTree tells treeKeys what is in the tree, unless that is too much or damaged: then it goes on to let everything through, and
+// LearnTree tells InTree what is in the tree, unless that is too much or damaged: then it goes on to let everything through, and
 // whoever reads the damaged part is told.
 func (r *Reader) LearnTree() error {
 	n := 0
