@@ -95,7 +95,7 @@ func (s *BoltStore) Info(ctx context.Context) (BoltInfo, error) {
 		info.Warnings = append(info.Warnings, warning)
 	}
 	if about.Tolerated != nil {
-		info.Warnings = append(info.Warnings, fmt.Sprintf("the file had corrupt metadata when it was opened (%v): a writer repairs it, but the disk may be failing", about.Tolerated))
+		info.Warnings = append(info.Warnings, fmt.Sprintf("the file was corrupt when it was opened (%v): the disk may be failing, and idemctl check shows what is left to repair", about.Tolerated))
 	}
 	if about.NoLog != "" {
 		info.Warnings = append(info.Warnings, noJournalWarning(about.NoLog))

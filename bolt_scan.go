@@ -8,6 +8,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/storage"
 )
 
 // scanPageSize and scanPageBytes are how many records and bytes of them a scan reads in
@@ -116,7 +117,7 @@ func (r *Record) decodeScanned(key, value []byte, withValue bool) (err error) {
 		err = damaged(key, "it is in a range of lost records; see idemctl check")
 	}
 	if err != nil {
-		r.Key = storedKey(key)
+		r.Key, err = storedKey(key), storage.Advise(err, storage.RunCheck)
 	}
 	return err
 }

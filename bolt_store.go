@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/health"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/readcache"
+	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/platform/flockinfo"
 	"github.com/idembolt/idem/internal/platform/procid"
 	"github.com/idembolt/idem/internal/watch"
@@ -150,7 +151,7 @@ func (s *BoltStore) err(err error) error {
 	if poisoned := (*health.PoisonedError)(nil); errors.As(err, &poisoned) {
 		return &PoisonedError{Path: s.path, Cause: poisoned.Cause}
 	}
-	return err
+	return storage.Advise(err, storage.RunCheck)
 }
 
 // Path returns the absolute path of the file.

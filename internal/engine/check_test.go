@@ -75,6 +75,19 @@ func TestCheckFinds(t *testing.T) {
 			value[len(value)-1]++
 			return items.Put([]byte(key), value)
 		}, []finding{{recovery.AreaItems, key}, {recovery.AreaRuns, key}}},
+		"an item missing from a run": {inRun, func(items *bolt.Bucket, _ *format.Tx) error {
+			return items.Delete([]byte(key))
+		}, []finding{{recovery.AreaRuns, ""}}},
+		"an item that the filter excludes": {inRun, func(items *bolt.Bucket, _ *format.Tx) error {
+			value := append([]byte{}, items.Get([]byte(key))...)
+			item.Stamp([]byte(key+"x"), value, item.Version(value), item.Expires(value))
+			return items.Put([]byte(key+"x"), value)
+		}, []finding{{recovery.AreaRuns, key + "x"}}},
+		"a damaged filter": {inRun, func(_ *bolt.Bucket, tx *format.Tx) error {
+			filters := tx.Raw.Bucket([]byte("idem.filters"))
+			table, _ := filters.Cursor().First()
+			return filters.Put(table, []byte("no filter"))
+		}, []finding{{recovery.AreaRuns, ""}}},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/merge"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/txn"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
@@ -77,6 +78,8 @@ type Hooks struct {
 	LogAfter int
 	// Tap sees the database and the configuration of the log before anything is read.
 	Tap func(*bolt.DB, *wal.Config)
+	// Pages wraps the file where its pages are read without the memory map.
+	Pages func(pagewalk.File) pagewalk.File
 	// Disk makes the writes and syncs of the log, and those with which an opening confirms the file.
 	Disk durable.Disk
 	// Commit is called around every commit of the file, Read around every Get.

@@ -58,7 +58,7 @@ func (db *DB) Shrink(ctx context.Context, progress func(done, all int64)) error 
 	if errors.Is(err, context.Canceled) && ctx.Err() == nil {
 		return storage.ErrClosed
 	}
-	return boltfile.AsFull(db.w.Health.ReadError(err))
+	return boltfile.AsFull(storage.Advise(db.w.Health.ReadError(err), storage.RunSalvage)) // it has tried a repair
 }
 
 func (db *DB) shrink(ctx context.Context, progress func(done, all int64)) error {

@@ -65,7 +65,7 @@ func (c *Config) writer() writer.Config {
 		Observe: c.Observe, Unresolved: c.Unresolved, Lapsed: c.Lapsed,
 		Log:    wal.Config{SegmentBytes: c.SegmentBytes, Shared: c.Sharer != nil, Disk: c.Hooks.Disk},
 		Kept:   c.Sharer.reusable(c.ReadOnly),
-		Source: c.Hooks.source(), Tap: c.Hooks.Tap, Commit: c.Hooks.Commit,
+		Source: c.Hooks.source(), Tap: c.Hooks.Tap, Commit: c.Hooks.Commit, Pages: c.Hooks.Pages,
 	}
 	if c.Sharer != nil {
 		w.Log.SegmentBytes = min(c.SegmentBytes, sharedSegmentBytes)

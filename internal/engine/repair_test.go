@@ -48,8 +48,8 @@ func (s *hurtStore) open(path string) {
 
 // spot is a leaf and the root of a bucket.
 type spot struct {
-	leaf, root []byte
-	item       []byte // the rest of the leaf, from the key of the middle item
+	leaf, root, freelist []byte
+	item                 []byte // the rest of the leaf, from the key of the middle item
 }
 
 // corrupt changes a top-level bucket, or the oldest table if name is nil, while the store is closed.
@@ -69,7 +69,7 @@ func (s *hurtStore) corrupt(change func(spot), names ...[]byte) {
 			b.Walk(nil, func(it pagewalk.Item) bool { items = append(items, it); return true }, nil)
 			it, size := items[len(items)/2], uint64(checked.Meta(tx).PageSize)
 			leaf := content[it.Page*size:][:size]
-			change(spot{leaf, content[b.Page()*size:][:size], leaf[bytes.Index(leaf, it.Key):]})
+			change(spot{leaf, content[b.Page()*size:][:size], content[checked.Meta(tx).Freelist*size:][:size], leaf[bytes.Index(leaf, it.Key):]})
 			return err
 		}))
 	}
@@ -218,6 +218,19 @@ func TestRepairKeepsOrphanedLeaves(t *testing.T) {
 	for w, name := range map[where][]byte{inRun: nil, inTree: format.BucketTree} {
 		s := newHurtStore(t, w, time.Hour)
 		s.corrupt(func(at spot) { clear(at.root) }, name)
+		require.NoError(t, s.w.Repair(t.Context()))
+		s.requireSound()
+		require.Empty(t, s.Reader().Loss())
+		require.Empty(t, s.closedKeys())
+	}
+}
+
+// Without a freelist nothing tells orphaned leaves from outdated ones, so they answer only after an operator has accepted that.
+func TestRepairWithholdsDoubtfulLeaves(t *testing.T) {
+	t.Parallel()
+	for w, name := range map[where][]byte{inRun: nil, inTree: format.BucketTree} {
+		s := newHurtStore(t, w, time.Hour)
+		s.corrupt(func(at spot) { clear(at.root); clear(at.freelist) }, name)
 		require.NoError(t, s.w.Repair(t.Context()))
 		s.requireSound()
 		require.Len(t, s.closedKeys(), repairItems)

@@ -16,7 +16,7 @@ func (f *File) CheckPages(tx *bolt.Tx, report func(problem error)) (pages int, e
 	if err != nil {
 		return 0, err
 	}
-	err = pagewalk.Walk(f.handle, stat.Size(), meta, func(p pagewalk.Problem) bool {
+	err = pagewalk.Walk(f.pages(), stat.Size(), meta, func(p pagewalk.Problem) bool {
 		if !p.Leaked { // replacing a corrupt bucket leaves its pages behind
 			report(p)
 		}

@@ -40,6 +40,9 @@ func (f *File) Compact(ctx context.Context, moved func(bytes int64)) error {
 		return fmt.Errorf("cut off the end of a file that is mapped: %w", errors.ErrUnsupported)
 	}
 	c := &compaction{file: f, ctx: ctx, moved: moved}
+	if err := c.patiently(f.FreeLeaked); err != nil {
+		return err
+	}
 	for pass, before := 0, int64(0); ; pass, before = pass+1, c.behind {
 		if err := c.look(pass == 0); err != nil {
 			return err
@@ -88,7 +91,7 @@ func (c *compaction) look(first bool) error {
 		c.pageSize = meta.PageSize
 		used := uint64(f.usedBy(tx) / meta.PageSize)
 		end := used + used/32 + 16 // with room for what is written meanwhile
-		_, err := pagewalk.Leaves(f.handle, meta, func(l pagewalk.Leaf) bool {
+		_, err := pagewalk.Leaves(f.pages(), meta, func(l pagewalk.Leaf) bool {
 			if l.Last >= end {
 				c.behind += int64(l.Pages)
 			}

@@ -237,7 +237,7 @@ func TestCutFails(t *testing.T) {
 		t.Run(fmt.Sprintf("write %d, %v", tt.n, tt.err), func(t *testing.T) {
 			t.Parallel()
 			c := config()
-			c.Cut = func(f pagewalk.File) pagewalk.File { return &failingFile{f, tt.n, tt.err} }
+			c.Pages = func(f pagewalk.File) pagewalk.File { return &failingFile{f, tt.n, tt.err} }
 			f, path := bloated(t, c)
 			require.ErrorIs(t, f.Compact(t.Context(), func(int64) {}), tt.want)
 			err := f.Update(false, put("next"), ignore)

@@ -77,7 +77,10 @@ func (f *File) releaseFreePages() error {
 }
 
 // cutEnd has the file do without the free pages at its end. It returns ErrBusy if readers are in the way.
-func (f *File) cutEnd() error {
+func (f *File) cutEnd() error { return f.replaceFreelist(pagewalk.Cut) }
+
+// replaceFreelist lets change store another freelist while no reader needs a page outside the last commit.
+func (f *File) replaceFreelist(change func(pagewalk.File, pagewalk.Meta, func(newest uint64)) error) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if err := f.releaseFreePages(); err != nil {
@@ -91,11 +94,8 @@ func (f *File) cutEnd() error {
 	if err != nil {
 		return err
 	}
-	changed, file := false, pagewalk.File(f.handle)
-	if f.config.Cut != nil {
-		file = f.config.Cut(file)
-	}
-	err = pagewalk.Cut(file, meta, func(newest uint64) {
+	changed := false
+	err = change(f.pages(), meta, func(newest uint64) {
 		changed = true
 		f.durable.Store(int64(newest)) // readers need not wait: the content is that of before
 	})
@@ -104,6 +104,7 @@ func (f *File) cutEnd() error {
 	}
 	switch {
 	case err == nil:
+		f.seal()
 	case changed:
 		return f.fail(err)
 	case isNoSpace(err):

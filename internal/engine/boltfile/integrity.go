@@ -64,9 +64,9 @@ func (f *File) prepare() error {
 	case meta.Pages > uint64(stat.Size()/meta.PageSize):
 		return fmt.Errorf("%w: the file is truncated, %d bytes of %d are there", storage.ErrCorrupt, stat.Size(), meta.Pages*uint64(meta.PageSize))
 	case f.config.ReadOnly:
-		err = pagewalk.CheckDirectory(f.handle, meta)
+		err = pagewalk.CheckDirectory(f.pages(), meta)
 	default:
-		f.integrity.atOpening, err = pagewalk.Prepare(f.handle, meta, f.config.Marker)
+		f.integrity.atOpening, err = pagewalk.Prepare(f.pages(), meta, f.config.Marker)
 	}
 	if errors.Is(err, storage.ErrCorrupt) {
 		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)

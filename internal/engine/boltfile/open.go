@@ -48,11 +48,11 @@ type Config struct {
 	Accept func(*bolt.Tx) error
 
 	// Tap sees the database before anything is read from it, and Commit is called around every
-	// commit, before the next one begins. Cut returns what the end of the file is cut off with. They
+	// commit, before the next one begins. Pages wraps the file where its pages are walked or its freelist is replaced. They
 	// are for tests.
 	Tap    func(*bolt.DB)
 	Commit func(commit func() error) error
-	Cut    func(pagewalk.File) pagewalk.File
+	Pages  func(pagewalk.File) pagewalk.File
 	// Disk is for tests of the syncs with which Open confirms the file.
 	Disk durable.Disk
 }

@@ -2,6 +2,7 @@ package checked
 
 import (
 	"errors"
+	"slices"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -24,22 +25,23 @@ func (b *Bucket) isSound(name, first []byte, owns pagewalk.Owner) bool {
 	return err == nil && nested.Verify() == nil
 }
 
-// abandon removes a nested bucket without reading its pages, which stay allocated; see boltfile.File.FreeLeaked.
+// abandon removes a nested bucket without reading its pages, which stay allocated; see boltfile.File.FreeLeaked. DeleteBucket
+// would walk them. MoveBucket does not, so abandon moves the bucket into one that the transaction has already deleted.
 func (b *Bucket) abandon(name []byte) error {
-	spare := append(name[:len(name):len(name)], 0)
-	if err := b.verified.Around(b.Committed, name); err != nil {
+	if err := b.verified.Around(b.Committed, name); err != nil || b.Raw.Bucket(name) == nil {
 		return err
 	}
-	old := b.Raw.Bucket(name)
-	if old == nil {
-		return nil
-	}
-	empty, err := b.Raw.CreateBucket(spare)
-	if err != nil {
+	sinkName, outerName := slices.Concat(name, []byte{0}), slices.Concat(name, []byte{0, 0}) // both belong in the verified leaf
+	sink, sinkErr := b.Raw.CreateBucket(sinkName)
+	outer, err := b.Raw.CreateBucket(outerName)
+	if err = errors.Join(sinkErr, err); err != nil {
 		return err
 	}
-	*old = *empty // the transaction caches this handle, and DeleteBucket walks it
-	return errors.Join(b.Raw.DeleteBucket(name), b.Raw.DeleteBucket(spare))
+	// Deleting sink directly would leave its handle unusable.
+	if err := errors.Join(b.Raw.MoveBucket(sinkName, outer), b.Raw.DeleteBucket(outerName)); err != nil {
+		return err
+	}
+	return b.Raw.MoveBucket(name, sink)
 }
 
 // Replace abandons a top-level bucket and returns an empty one in its place.

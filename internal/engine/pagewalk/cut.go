@@ -1,6 +1,7 @@
 package pagewalk
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/fnv"
@@ -27,12 +28,34 @@ func Cut(f File, m Meta, publish func(newest uint64)) error {
 	if err != nil {
 		return err
 	}
-	list := placeFreelist(free, own, m)
-	if list == nil {
+	if list := placeFreelist(free, own, m); list != nil && list.end < m.Pages {
+		return list.commit(f, m, publish)
+	}
+	return nil
+}
+
+// Reclaim is Cut that also frees the pages which are neither in use nor free, and that no reader may need. It changes nothing in a
+// corrupt file.
+func Reclaim(f File, m Meta, publish func(newest uint64)) error {
+	free, own, err := readFreelist(f, m)
+	if err != nil {
+		return err
+	}
+	unreached := Unreached(f, m)
+	leaked := slices.DeleteFunc(slices.Clone(unreached), func(id uint64) bool { _, isFree := slices.BinarySearch(free, id); return isFree })
+	if len(leaked) == 0 || len(leaked)+len(free) != len(unreached) { // the latter if a pointer leads to an outdated page
 		return nil
 	}
-	// The new list takes pages that are free by the old one, so that the file is whole with either header.
-	if _, err := f.WriteAt(list.page, int64(list.id)*m.PageSize); err != nil {
+	// A leaked page may be a bad sector, so the list goes there only if it must.
+	if list := cmp.Or(placeFreelist(free, slices.Concat(own, leaked), m), placeFreelist(unreached, own, m)); list != nil {
+		return list.commit(f, m, publish)
+	}
+	return nil
+}
+
+// commit writes the list and the headers that name it. It takes only pages that are not in use, so the file is whole with either header.
+func (l *shorterList) commit(f File, m Meta, publish func(newest uint64)) error {
+	if _, err := f.WriteAt(l.page, int64(l.id)*m.PageSize); err != nil {
 		return err
 	}
 	if err := f.Sync(); err != nil {
@@ -44,7 +67,7 @@ func Cut(f File, m Meta, publish func(newest uint64)) error {
 	}
 	publish(m.TxID + 2)
 	for id := m.TxID + 1; id <= m.TxID+2; id++ { // both headers: what the old one names may be cut off
-		list.putInto(header, id)
+		l.putInto(header, id)
 		if _, err := f.WriteAt(header, int64(id%2)*m.PageSize); err != nil {
 			return err
 		}
@@ -88,7 +111,7 @@ type shorterList struct {
 	page []byte
 }
 
-// placeFreelist makes the list for the shortest file that has room for it. It returns nil if there is nothing to cut off.
+// placeFreelist makes the list for the shortest file that has room for it. It returns nil if the list fits nowhere.
 func placeFreelist(free, own []uint64, m Meta) *shorterList {
 	all := slices.Concat(free, own) // the old list's pages are free once the new one counts
 	slices.Sort(all)
@@ -104,7 +127,7 @@ func placeFreelist(free, own []uint64, m Meta) *shorterList {
 			return l
 		}
 		l.page, l.id = make([]byte, pages*int(m.PageSize)), firstRun(free, pages)
-		if l.end = max(end, l.id+uint64(pages)); l.id == 0 || l.end >= m.Pages {
+		if l.end = max(end, l.id+uint64(pages)); l.id == 0 {
 			return nil
 		}
 		// If it lies behind the end that was aimed at, more pages stay free before it.

@@ -39,6 +39,12 @@ func Mapped(data []byte, m Meta) *Pages {
 // Root returns the bucket that contains the top-level buckets.
 func (p *Pages) Root() Bucket { return p.At(p.meta.Root) }
 
+// Meta returns the header that the pages belong to.
+func (p *Pages) Meta() Meta { return p.meta }
+
+// WithFree returns the same pages, of which none counts as free.
+func (p *Pages) WithFree() *Pages { return &Pages{meta: p.meta, r: p.r, mapped: p.mapped} }
+
 // At returns the subtree below a page.
 func (p *Pages) At(id uint64) Bucket { return Bucket{pages: p, root: id} }
 

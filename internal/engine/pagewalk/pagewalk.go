@@ -17,6 +17,7 @@ import (
 	"hash/fnv"
 	"io"
 	"slices"
+	"syscall"
 
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -252,10 +253,13 @@ func (w *walker) read(id uint64, pages int64) ([]byte, error) {
 	return w.buf, err
 }
 
-// unreadable tells the end of the file from a failure to read it.
+// unreadable reports a page that lies behind the end of the file or in a bad sector. It returns other failures to read.
 func (w *walker) unreadable(id uint64, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return w.problem(id, "it lies behind the end of the file")
+	}
+	if errors.Is(err, syscall.EIO) {
+		return w.problem(id, "it cannot be read: %v", err)
 	}
 	return err
 }

@@ -3,6 +3,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,10 +67,20 @@ func Check(ctx context.Context, db *writer.Writer, to Checker) (c Checked, err e
 				return err
 			}
 			k := &check{Checker: to, ctx: ctx, tx: tx, file: db.File}
-			err := errors.Join(k.items(l, memory), k.tree(l), k.runs(l))
-			k.values()
-			c.IndexEntries = k.entries
-			return err
+			if err := k.items(l, memory); err != nil {
+				return err
+			}
+			s, err := surveyOpen(ctx, db.File.Unmapped(tx))
+			if errors.Is(err, storage.ErrCorrupt) {
+				to.Report(AreaTotals, nil, err)
+				return nil
+			} else if err != nil {
+				return err
+			}
+			c.IndexEntries, err = s.index.entries, k.tree(s, l)
+			k.tables(s)
+			k.values(s)
+			return cmp.Or(err, ctx.Err())
 		})
 		if errors.Is(err, run.ErrGone) {
 			to.Report(AreaRuns, nil, err)
@@ -84,11 +95,10 @@ func Check(ctx context.Context, db *writer.Writer, to Checker) (c Checked, err e
 // check is a Check under way.
 type check struct {
 	Checker
-	ctx     context.Context
-	tx      *bolt.Tx
-	file    *boltfile.File
-	entries int
-	read    int // bytes, since the memory of their pages was released
+	ctx  context.Context
+	tx   *bolt.Tx
+	file *boltfile.File
+	read int // bytes, since the memory of their pages was released
 }
 
 // goOn returns an error when the check is to end. read is how many bytes it has read since the last call.
@@ -100,15 +110,15 @@ func (k *check) goOn(read int) error {
 	return k.ctx.Err()
 }
 
-// tree compares the tree, its index and its totals.
-func (k *check) tree(l *view.View) error {
-	_, s, err := format.ReadMeta(checked.Root(k.tx))
-	if err != nil {
-		k.Report(AreaTotals, nil, err)
+// tree names the items and entries in which the tree, its index and its totals differ, if the survey has found that they do.
+func (k *check) tree(found *survey, l *view.View) error {
+	s := found.state
+	if found.treeMatches() && found.tree().version <= s.Version {
+		return nil
 	}
 	items, expiry := k.tx.Bucket(format.BucketTree), k.tx.Bucket(format.BucketExpiry)
 	var sum format.Tally
-	err = items.ForEach(func(key, value []byte) error {
+	err := items.ForEach(func(key, value []byte) error {
 		if len(value) != item.HeadBytes {
 			sum = sum.Plus(format.Tally{Items: 1, Bytes: int64(len(value))})
 		}
@@ -130,7 +140,6 @@ func (k *check) tree(l *view.View) error {
 		k.Report(AreaTotals, nil, fmt.Errorf("%d records of %d bytes, but %d of %d are recorded", sum.Items, sum.Bytes, s.Items, s.Bytes))
 	}
 	return expiry.ForEach(func(entry, _ []byte) error {
-		k.entries++
 		d, err := format.DecodeDue(entry)
 		if err != nil {
 			k.Report(AreaIndex, nil, err)
@@ -143,19 +152,16 @@ func (k *check) tree(l *view.View) error {
 	})
 }
 
-// runs compares the tables with what is said of them.
-func (k *check) runs(l *view.View) error {
-	for _, r := range l.Runs {
-		for _, t := range r.Tables {
-			if err := t.Check(checked.Root(k.tx), func(key []byte, problem error) { k.Report(AreaRuns, key, problem) }); err != nil {
-				return err
-			}
-			if err := k.goOn(int(t.Bytes)); err != nil {
-				return err
-			}
+// tables reports where the tables differ from their descriptors and filters.
+func (k *check) tables(s *survey) {
+	for _, p := range s.tables() {
+		if p.table != nil && !p.table.HasFilter(s.pages.Root()) {
+			k.Report(AreaRuns, nil, fmt.Errorf("the filter of %s is damaged, which slows reads; idemctl compact repairs it", p.name))
+		}
+		for _, f := range p.flaws {
+			k.Report(AreaRuns, f.only.Key, fmt.Errorf("%s: %w", p.name, f.err))
 		}
 	}
-	return nil
 }
 
 // items shows all items to the caller.

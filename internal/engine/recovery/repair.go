@@ -3,140 +3,284 @@ package recovery
 import (
 	"context"
 	"errors"
+	"maps"
+	"math"
 	"slices"
 
 	bolt "go.etcd.io/bbolt"
 
-	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
+	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/writer"
 )
 
-// A repair rewrites each corrupt bucket from its readable items, and records in the same commit which keys may be missing. It reads
-// the whole file, so it runs only after a call has met corruption, or as part of Shrink. It leaves users' buckets alone.
-
-// rebuild is one transaction of a repair.
-type rebuild struct {
-	db     *writer.Writer
-	tx     *format.Tx
-	pages  *pagewalk.Pages
-	levels *view.View
-	// doubtful is the version up to which a lost item of the tree may have replaced one in memory. It is 0 except during recovery.
-	doubtful uint64
-	orphans  []uint64 // pages that a corrupt branch may have led to
-
-	runs run.Set // afterwards
-	lost format.Losses
-}
+// A repair writes in place what a salvage would write to a new file: it replaces each corrupt part with what the survey has found of
+// it, and records in the same commit which keys may be missing. It reads the whole file, so it runs only after a call has met
+// corruption, or as part of Shrink. It leaves users' buckets alone.
 
 // Repair implements writer.Config.Repair.
 func Repair(ctx context.Context, db *writer.Writer, doubtful uint64) error {
-	if err := relinkTables(db); err != nil {
+	var p plan
+	err := db.File.View(func(tx *bolt.Tx) error { // holds up no writer
+		s, err := surveyInPlace(ctx, db.File.Unmapped(tx))
+		if err == nil {
+			p = s.plan(tx)
+		}
+		return err
+	})
+	if err != nil || !p.items && len(p.values) == 0 && p.filters == nil && db.Rewrites.Load() == 0 {
 		return err
 	}
-	steps, err := survey(ctx, db)
-	if err != nil {
-		return err
+	if p.items {
+		db.File.KeepFreelist()
 	}
-	if len(steps) == 0 && !db.File.MayLeak() {
-		return nil
+	for _, v := range p.values {
+		db.Rewrites.Or(v.rewrite)
 	}
-	var orphans []uint64
-	err = db.File.Update(false, func(tx *bolt.Tx) error {
-		orphans, _ = db.File.Leaked(tx)
-		return boltfile.ErrRollback
-	}, nil)
-	if err != nil {
-		return err
+	err = db.UpdateOnce(writer.Ordinary, func(tx *format.Tx) error { return p.repairValues(tx, db.File.Unmapped(tx.Raw)) }, nil)
+	if p.items {
+		err = errors.Join(err, repairItems(ctx, db, doubtful))
 	}
-	for _, step := range steps {
-		var r *rebuild
-		// Not bulk: no reader may see the new bucket without its lost ranges.
-		err = errors.Join(err, db.UpdateOnce(writer.Ordinary, func(tx *format.Tx) error {
-			l := db.Current()
-			r = &rebuild{
-				db: db, tx: tx, pages: db.File.Unmapped(tx.Raw), levels: l,
-				doubtful: doubtful, orphans: orphans, runs: l.Runs, lost: slices.Clone(l.Lost),
+	if leaked := db.File.FreeLeaked(); !errors.Is(leaked, storage.ErrBusy) { // else they wait for the next repair or compaction
+		err = errors.Join(err, leaked)
+	}
+	return err
+}
+
+// surveyInPlace is surveyOpen for a repair. It fails if replacing the corrupt parts would not keep everything that salvage can.
+func surveyInPlace(ctx context.Context, pages *pagewalk.Pages) (*survey, error) {
+	s, err := surveyOpen(ctx, pages)
+	if err == nil {
+		err = s.listsTables()
+	}
+	return s, storage.Advise(err, storage.RunSalvage)
+}
+
+// plan is what needs a repair.
+type plan struct {
+	items   bool // the tree, its index or a table
+	values  []valueFault
+	filters map[string][]byte // to add, by table; nil if their bucket needs no rewriting
+}
+
+func (s *survey) plan(tx *bolt.Tx) plan {
+	p := plan{values: s.valueFaults(checked.Root(tx)), filters: map[string][]byte{}}
+	p.items = !s.treeIsSound() || slices.ContainsFunc(s.tables(), (*part).isCorrupt)
+	for _, t := range s.tables() {
+		if t.table.HasFilter(s.pages.Root()) {
+			continue
+		}
+		if p.filters[t.table.Key()] = t.extent.Filter; t.extent.Filter == nil && t.flaws == nil {
+			var keys []string
+			for key := range s.concat(t.subtrees) {
+				keys = append(keys, string(key))
 			}
-			if err := step(r); err != nil {
+			p.filters[t.table.Key()] = run.FilterOf(keys)
+		}
+	}
+	if len(p.filters) == 0 && s.current[run.FiltersBucket].Verify() == nil {
+		p.filters = nil
+	}
+	return p
+}
+
+// treeIsSound reports whether the tree and its index are whole and agree.
+func (s *survey) treeIsSound() bool {
+	return s.treeMatches() && !s.tree().isCorrupt() && s.index.Verify() == nil
+}
+
+// repairValues rewrites the buckets whose missing entries change no answer. Any commit rewrites the metadata and the census.
+func (p *plan) repairValues(tx *format.Tx, pages *pagewalk.Pages) error {
+	for _, v := range p.values {
+		if v.statistics != nil {
+			if err := v.statistics.Repair(tx.Raw); err != nil {
 				return err
 			}
-			tx.Meta.Set(format.MetaLost, r.lost.Encode())
-			return nil
-		}, func() { db.Change(func(l *view.View) { l.Runs, l.Lost = r.runs, r.lost }) }))
+		}
 	}
-	return errors.Join(err, freeLeaked(db))
-}
-
-// relinkTables repairs the list of tables, which the survey of their items needs.
-func relinkTables(db *writer.Writer) error {
-	var linked bool
-	err := db.File.View(func(tx *bolt.Tx) error { linked = run.Linked(tx, db.File.Unmapped(tx).Root()); return nil })
-	if err != nil || linked {
-		return err
-	}
-	return db.UpdateOnce(writer.Ordinary, func(tx *format.Tx) error {
-		orphans, _ := db.File.Leaked(tx.Raw)
-		return run.Relink(tx.Raw, db.File.Unmapped(tx.Raw), orphans)
-	}, nil)
-}
-
-func freeLeaked(db *writer.Writer) error {
-	return db.File.Update(true, db.File.FreeLeaked, func() {})
-}
-
-// survey returns a step for each corrupt bucket. It holds up no writer.
-func survey(ctx context.Context, db *writer.Writer) (steps []func(*rebuild) error, err error) {
-	err = db.File.View(func(tx *bolt.Tx) error {
-		root := db.File.Unmapped(tx).Root()
-		steps = surveyValues(db, tx)
-		if b, err := root.Bucket(run.FilterBucket()); err == nil && b.Verify() != nil {
-			steps = append(steps, func(r *rebuild) error { return r.auxiliary(run.FilterBucket()) })
-		}
-		if !treeIsSound(root, db.Current().Runs) {
-			steps = append(steps, (*rebuild).treeAndIndex)
-		}
-		for _, in := range db.Current().Runs {
-			for _, t := range in.Tables {
-				if err := ctx.Err(); err != nil {
-					return err
-				}
-				if b, err := t.Below(root); err == nil && (!t.HasFilter(root) || countWhole(b) != t.Items) {
-					steps = append(steps, func(r *rebuild) error { return r.table(t) })
-				}
-			}
-		}
+	if p.filters == nil {
 		return nil
-	})
-	return steps, err
-}
-
-// auxiliary rebuilds a bucket whose missing entries change no answer.
-func (r *rebuild) auxiliary(name []byte) error {
-	b, err := r.pages.Root().Bucket(name)
+	}
+	old, err := pages.Root().Bucket([]byte(run.FiltersBucket))
 	if err != nil {
 		return err
 	}
-	var items []pagewalk.Item
-	b.Walk(nil, func(it pagewalk.Item) bool { items = append(items, it); return true }, func(pagewalk.Damage) bool { return true })
-	return r.replace(name, items)
+	filters := make(map[string][]byte)
+	old.Walk(nil, func(it pagewalk.Item) bool { filters[string(it.Key)] = it.Value; return true }, func(pagewalk.Damage) bool { return true })
+	for _, t := range run.Unfinished(tx.Root, nil) { // all tables, without those that were merged since the survey
+		if filter := p.filters[t.Key()]; filter != nil {
+			filters[t.Key()] = filter
+		}
+	}
+	return replace(tx, []byte(run.FiltersBucket), filters)
 }
 
 // replace gives a top-level bucket new pages and content.
-func (r *rebuild) replace(name []byte, sorted []pagewalk.Item) error {
-	b, err := checked.Replace(r.tx.Raw, name)
+func replace(tx *format.Tx, name []byte, content map[string][]byte) error {
+	b, err := checked.Replace(tx.Raw, name)
 	if err != nil {
 		return err
 	}
 	b.FillPercent = format.IndexFill
-	for _, it := range sorted {
-		if err := b.Put(it.Key, it.Value); err != nil {
+	for _, key := range slices.Sorted(maps.Keys(content)) {
+		if err := b.Put([]byte(key), content[key]); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// rebuild is the transaction that replaces the corrupt parts.
+type rebuild struct {
+	*survey
+	tx   *format.Tx
+	kept map[string][]byte // strays
+	runs run.Set           // afterwards
+}
+
+// repairItems surveys the file again, because nothing may change between the survey and the commit.
+func repairItems(ctx context.Context, db *writer.Writer, doubtful uint64) error {
+	var r *rebuild
+	var lost format.Losses
+	// Not bulk: no reader may see a new bucket without its lost ranges.
+	return db.UpdateOnce(writer.Ordinary, func(tx *format.Tx) error {
+		s, err := surveyInPlace(ctx, db.File.Unmapped(tx.Raw))
+		if err != nil {
+			return err
+		}
+		l := db.Current()
+		s.journal, s.doubtful = journalOf(l), doubtful
+		s.exact = s.pages.KnowsFree() && !s.search(s.pages.Meta()).leaked
+		s.adopt()
+		s.bound(tx.Now, math.MaxInt) // the keys that work now must continue to
+		r = &rebuild{survey: s, tx: tx, runs: l.Runs}
+		r.keepStrays()
+		if err := errors.Join(r.treeAndIndex(), r.corruptTables(), ctx.Err()); err != nil { // an ended walk is incomplete
+			return err
+		}
+		lost = slices.Clone(l.Lost)
+		for _, m := range s.missing {
+			if !m.IsEmpty() {
+				lost = append(lost, m.LostRange)
+			}
+		}
+		tx.Meta.Set(format.MetaLost, lost.Encode())
+		return nil
+	}, func() { db.Change(func(l *view.View) { l.Runs, l.Lost = r.runs, lost }) })
+}
+
+// journalOf returns the items that the file does not have yet.
+func journalOf(l *view.View) map[string][]byte {
+	journal := make(map[string][]byte)
+	for _, it := range l.AllInMemory() {
+		if it.Value == nil {
+			it.Value = item.Removal(it.Key, it.Version, 0)
+		}
+		if !it.InFile {
+			journal[string(it.Key)] = it.Value
+		}
+	}
+	return journal
+}
+
+// keepStrays collects the strays that are newer than every sound item of their key, because their pages are about to be freed.
+func (r *rebuild) keepStrays() {
+	r.kept = make(map[string][]byte)
+	for key, value := range r.strays {
+		if v := item.Version(value); v > item.Version(r.kept[string(key)]) && v <= r.state.Version {
+			r.kept[string(key)] = value
+		}
+	}
+	if len(r.kept) == 0 {
+		return
+	}
+	for in := range r.survivors() {
+		if item.Version(in.value) >= item.Version(r.kept[string(in.key)]) {
+			delete(r.kept, string(in.key))
+		}
+	}
+	for key, value := range r.kept {
+		for i := range r.missing {
+			r.missing[i].Outlast([]byte(key), value)
+		}
+	}
+}
+
+// itemsOf returns the new content of a part. A stray goes to the newest part that has lost its key.
+func (r *rebuild) itemsOf(p *part) map[string][]byte {
+	items := make(map[string][]byte)
+	for in := range r.merge([]*part{p}, nil) {
+		items[string(in.key)] = in.value
+	}
+	for key, value := range r.kept {
+		if i := slices.IndexFunc(r.missing, func(l partLoss) bool { return l.Covers([]byte(key)) }); r.missing[i].part == p {
+			items[key] = value
+		}
+	}
+	return items
+}
+
+// treeAndIndex rebuilds the expiry index and the totals, and the tree if it is corrupt.
+func (r *rebuild) treeAndIndex() error {
+	if r.treeIsSound() {
+		return nil
+	}
+	items, index := r.itemsOf(r.tree()), make(map[string][]byte)
+	if r.tree().isCorrupt() {
+		if err := replace(r.tx, format.BucketTree, items); err != nil {
+			return err
+		}
+	}
+	r.tx.State.Items, r.tx.State.Bytes = 0, 0
+	for key, value := range items {
+		if !item.IsRemoval(value) {
+			r.tx.State.Items, r.tx.State.Bytes = r.tx.State.Items+1, r.tx.State.Bytes+int64(len(value))
+		}
+		r.tx.Tree.Keys.Add([]byte(key))
+		index[string(format.Due{At: item.Expires(value), Key: []byte(key)}.Encode())] = nil
+	}
+	return replace(r.tx, format.BucketExpiry, index)
+}
+
+// corruptTables replaces the corrupt tables, and saves the runs.
+func (r *rebuild) corruptTables() error {
+	corrupt := make(map[uint64]*part)
+	for _, p := range r.tables() {
+		if p.isCorrupt() {
+			corrupt[p.table.ID] = p
+		}
+	}
+	if len(corrupt) == 0 {
+		return nil
+	}
+	before := r.runs
+	r.runs = nil
+	for _, old := range before {
+		out := &run.Appender{Tx: r.tx.Raw, Run: &run.Run{ID: old.ID, After: old.After}}
+		for _, t := range old.Tables {
+			if p := corrupt[t.ID]; p == nil {
+				out.Run.Tables = append(out.Run.Tables, t)
+			} else if err := errors.Join(writeTable(out, r.itemsOf(p)), t.Drop(r.tx.Raw)); err != nil {
+				return err
+			}
+		}
+		if len(out.Run.Tables) > 0 {
+			r.runs = append(r.runs, out.Run)
+		}
+	}
+	return r.runs.Save(r.tx.Raw)
+}
+
+func writeTable(out *run.Appender, items map[string][]byte) error {
+	for _, key := range slices.Sorted(maps.Keys(items)) {
+		if err := out.Put([]byte(key), items[key], item.IsRemoval(items[key])); err != nil {
+			return err
+		}
+	}
+	return out.Close()
 }

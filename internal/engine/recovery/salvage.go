@@ -42,44 +42,28 @@ type SalvagedBucket struct {
 	Damaged bool   `json:"damaged"` // entries may be missing
 }
 
-const maxProblems = 1000
-
-// salvage is a Salvage under way. It reads the source without bbolt, and keeps no item of the file in memory.
+// salvage is a Salvage under way.
 type salvage struct {
 	Salvaged
-	ctx context.Context
-
-	pages   *pagewalk.Pages // of the last commit
-	all     *pagewalk.Pages // free pages too
-	size    uint64          // of the file, in pages
-	reached []bool          // leaves whose place is known
-
-	current  directory // buckets as of the last commit
-	outdated directory // the others, as of an earlier one; nil if the root is sound
-	meta     format.Meta
-	state    format.State
-	// unlisted means that buckets from before the last commit may be in neither directory.
-	unlisted bool
-	// exact means that every page which is not free belongs to the last commit.
-	exact bool
-	// fileUnknown and journalUnknown mean that writes to unknown keys may be missing.
-	fileUnknown, journalUnknown bool
-
-	parts   []*part // the tree, then the tables
-	plain   []*plainBucket
-	journal map[string][]byte // the newest item of each key
-	newest  format.State      // of file and journal
+	survey
+	newest         format.State // of file and journal
+	journalUnknown bool         // journal writes to unknown keys may be missing
 }
 
 // Salvage writes everything that is readable of the store at from into a new store at to. Both paths are absolute, and from is
 // only read. It returns fs.ErrExist if to is taken, and ErrLocked without waiting if from is in use.
 func Salvage(ctx context.Context, from, to string) (Salvaged, error) {
+	return SalvageThrough(ctx, from, to, func(f pagewalk.File) pagewalk.File { return f })
+}
+
+// SalvageThrough is Salvage that wraps the source file, so that tests can make reads fail.
+func SalvageThrough(ctx context.Context, from, to string, wrap func(pagewalk.File) pagewalk.File) (Salvaged, error) {
 	if info, err := os.Lstat(from); err != nil {
 		return Salvaged{}, err
 	} else if !info.Mode().IsRegular() {
 		return Salvaged{}, fmt.Errorf("%w: %s is not a regular file", storage.ErrNotIdem, from)
 	}
-	s, made := &salvage{ctx: ctx}, durable.TemporaryName(to)
+	s, made := &salvage{survey: survey{ctx: ctx}}, durable.TemporaryName(to)
 	defer func() { _ = os.Remove(made) }()
 	vacant := func() error {
 		for _, name := range []string{to, to + wal.Suffix} {
@@ -93,12 +77,13 @@ func Salvage(ctx context.Context, from, to string) (Salvaged, error) {
 		return Salvaged{}, err
 	}
 	err := boltfile.Replace(to, made, func() error {
-		return errors.Join(boltfile.WithLock(from, func() error { return s.run(from, made) }), vacant())
+		return errors.Join(boltfile.WithLock(from, func() error { return s.run(from, made, wrap) }), vacant())
 	})
+	s.Problems = s.problems
 	return s.Salvaged, boltfile.AsFull(err)
 }
 
-func (s *salvage) run(from, to string) error {
+func (s *salvage) run(from, to string, wrap func(pagewalk.File) pagewalk.File) error {
 	f, err := os.Open(from)
 	if err != nil {
 		return err
@@ -108,30 +93,26 @@ func (s *salvage) run(from, to string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.locate(f, info.Size()); err != nil {
+	if err := s.locate(wrap(f), info.Size()); err != nil {
 		return fmt.Errorf("%s: %w", from, err)
 	}
 	if err := s.readJournal(from + wal.Suffix); err != nil {
 		return err
 	}
-	s.survey()
+	s.NewSecret = s.meta == nil
+	s.link()
+	s.adopt()
 	if err := s.write(to); err != nil {
 		return err
 	}
 	if s.NewSecret && s.Records+s.Withheld == 0 {
 		return fmt.Errorf("%w: %s contains neither metadata nor records", storage.ErrNotIdem, from)
 	}
-	return s.ctx.Err() // which ends every walk early
-}
-
-func (s *salvage) problem(text string, args ...any) {
-	if len(s.Problems) < maxProblems {
-		s.Problems = append(s.Problems, fmt.Sprintf(text, args...))
-	}
+	return s.ctx.Err()
 }
 
 func (s *salvage) readJournal(path string) error {
-	s.newest, s.journal = s.state, make(map[string][]byte)
+	s.newest, s.doubtful, s.journal = s.state, s.state.Version, make(map[string][]byte)
 	batches, err := wal.Salvage(path, s.meta.Get(format.MetaID), s.state.Flushed)
 	if errors.Is(err, fs.ErrPermission) {
 		return err

@@ -1,11 +1,9 @@
 package recovery
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"iter"
-	"maps"
 	"slices"
 	"time"
 
@@ -30,16 +28,9 @@ const (
 	maxExceptions = 1024
 )
 
-// partLoss is a lost range of a part, or of the whole file if that is nil.
-type partLoss struct {
-	format.LostRange
-	part *part
-}
-
 type salvageWriter struct {
 	*salvage
 	db        *writer.Writer
-	missing   []partLoss
 	inherited format.Losses // of the source, and of its journal
 }
 
@@ -83,95 +74,17 @@ func (w *salvageWriter) findLosses() (err error) {
 	if w.inherited, err = format.DecodeLost(w.meta.Get(format.MetaLost)); err != nil {
 		return err
 	}
-	everything := format.LostRange{Until: w.db.Clock.Now().Add(format.UnknownRetention)}.Prepared()
-	if w.fileUnknown {
-		w.missing = []partLoss{{everything, nil}}
-		return nil
+	if w.journalUnknown && !w.fileUnknown {
+		w.inherited = append(w.inherited, everything(w.db.Clock.Now()))
 	}
-	if w.journalUnknown {
-		w.inherited = append(w.inherited, everything)
-	}
-	until := cmp.Or(w.lastExpiry(), everything.Until)
-	for _, p := range w.parts {
-		for _, r := range w.lostRanges(p, until) {
-			w.missing = append(w.missing, partLoss{r.Prepared(), p})
-		}
-	}
+	w.bound(w.db.Clock.Now(), maxExceptions)
 	return nil
 }
 
-func (w *salvageWriter) isMissing(key []byte) bool {
-	return slices.ContainsFunc(w.missing, func(l partLoss) bool { return l.Covers(key) })
-}
-
-// stream is the next item of a subtree.
-type stream struct {
-	part       *part
-	key, value []byte
-	next       func() (key, value []byte, ok bool)
-}
-
-// newestItems yields the newest item of each key, in key order. It goes by version, because the order of the runs may be lost.
 func (w *salvageWriter) newestItems(yield func(key, value []byte) bool) {
-	var streams []*stream // in reverse order
-	advance := func(s *stream) {
-		var ok bool
-		if s.key, s.value, ok = s.next(); ok {
-			i, _ := slices.BinarySearchFunc(streams, s, func(a, b *stream) int { // a tombstone can have the version of what it hides
-				return cmp.Or(bytes.Compare(b.key, a.key), cmp.Compare(item.Version(a.value), item.Version(b.value)), len(b.value)-len(a.value))
-			})
-			streams = slices.Insert(streams, i, s)
-		}
-	}
-	keys := slices.Sorted(maps.Keys(w.journal))
-	advance(&stream{part: &part{rank: journalRank}, next: func() (key, value []byte, ok bool) {
-		if ok = len(keys) > 0; ok {
-			key, value, keys = []byte(keys[0]), w.journal[keys[0]], keys[1:]
-		}
-		return key, value, ok
-	}})
-	for _, p := range w.parts {
-		first := min(1, len(p.subtrees))
-		for _, ordered := range [][]pagewalk.Bucket{p.subtrees[:first], p.subtrees[first:]} {
-			next, stop := iter.Pull2(w.concat(ordered))
-			defer stop()
-			advance(&stream{part: p, next: next})
-		}
-	}
-	for last := []byte(nil); len(streams) > 0; {
-		s := streams[len(streams)-1]
-		streams = streams[:len(streams)-1]
-		if !bytes.Equal(s.key, last) && string(s.key) > s.part.after {
-			last = s.key
-			if w.except(s); !yield(s.key, s.value) {
-				return
-			}
-		}
-		advance(s)
-	}
-}
-
-func (w *salvageWriter) concat(subtrees []pagewalk.Bucket) iter.Seq2[[]byte, []byte] {
-	return func(yield func(key, value []byte) bool) {
-		for _, b := range subtrees {
-			for key, value := range w.soundItems(b, func(format.LostRange, error) {}) {
-				if !yield(key, value) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// except removes a key from the losses that cannot have held a newer item.
-func (w *salvageWriter) except(s *stream) {
-	for i := range w.missing {
-		l := &w.missing[i]
-		if l.part == nil || len(l.Except) == maxExceptions || !l.Covers(s.key) {
-			continue
-		}
-		if s.part == l.part || s.part.rank < l.part.rank && (l.part.rank != treeRank || item.Version(s.value) > w.state.Version) {
-			l.Except = append(l.Except, string(s.key))
+	for in := range w.merge(w.parts, w.journal) {
+		if !yield(in.key, in.value) {
+			return
 		}
 	}
 }
@@ -239,23 +152,10 @@ func (w *salvageWriter) writeRun() error {
 	})
 }
 
-// writeStrays adds, for keys that fail closed, the newest item on any page that may be in use. Once an operator accepts the loss,
-// replaying it is better than running the work again.
+// writeStrays adds the strays that are newer than what the run has.
 func (w *salvageWriter) writeStrays() error {
-	if len(w.missing) == 0 {
-		return nil
-	}
-	pages, counted := w.pages, make(format.Census)
-	if w.fileUnknown {
-		pages = w.all
-	}
-	return w.inChunks(func(yield func(key, value []byte) bool) {
-		for it := range w.leaves(pages) {
-			if item.IsWhole(it.Key, it.Value) && w.isMissing(it.Key) && !yield(it.Key, bytes.Clone(it.Value)) {
-				return
-			}
-		}
-	}, func(tx *format.Tx, key, value []byte) (err error) {
+	counted := make(format.Census)
+	return w.inChunks(w.strays, func(tx *format.Tx, key, value []byte) (err error) {
 		old := tx.Tree.Items.Get(key)
 		if old == nil {
 			old, err = w.db.Current().Runs.Find(tx.Root, key)

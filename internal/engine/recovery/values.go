@@ -3,45 +3,35 @@ package recovery
 import (
 	"bytes"
 	"fmt"
-
-	bolt "go.etcd.io/bbolt"
+	"slices"
 
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/sealed"
-	"github.com/idembolt/idem/internal/engine/writer"
 )
 
-// surveyValues returns the steps that repair the metadata and the statistics.
-func surveyValues(db *writer.Writer, tx *bolt.Tx) (steps []func(*rebuild) error) {
-	if m, err := format.LoadMeta(checked.Root(tx)); err == nil && format.CheckCopies(checked.Root(tx), m, true) != nil {
-		db.Rewrites.Or(format.RewriteCopies)
+// valueFault is corruption that affects no record, with one of two ways to repair it.
+type valueFault struct {
+	err        error
+	rewrite    uint32 // bits of writer.Writer.Rewrites
+	statistics *format.Statistics
+}
+
+// valueFaults verifies the checksums of the metadata and the statistics.
+func (s *survey) valueFaults(root pagewalk.Bucket) []valueFault {
+	all := []valueFault{{err: format.StoredNotes.Check(root), statistics: &format.StoredNotes}, {err: format.StoredHours.Check(root), statistics: &format.StoredHours}}
+	if s.meta.Format() > format.First {
+		all = append(all, valueFault{err: format.CheckCopies(root, s.meta, true), rewrite: format.RewriteCopies},
+			valueFault{err: format.StoredCensus.Check(root), rewrite: format.RewriteCensus})
 	}
-	if format.StoredCensus.Check(checked.Root(tx)) != nil {
-		db.Rewrites.Or(format.RewriteCensus)
-	}
-	if db.Rewrites.Load() != 0 {
-		steps = append(steps, func(*rebuild) error { return nil }) // any commit rewrites them
-	}
-	for _, s := range []format.Statistics{format.StoredNotes, format.StoredHours} {
-		if s.Check(checked.Root(tx)) != nil {
-			steps = append(steps, func(r *rebuild) error { return s.Repair(r.tx.Raw) })
-		}
-	}
-	return steps
+	return slices.DeleteFunc(all, func(v valueFault) bool { return v.err == nil })
 }
 
 // values verifies the checksums of everything but items.
-func (k *check) values() {
-	problems := []error{format.StoredNotes.Check(checked.Root(k.tx)), format.StoredHours.Check(checked.Root(k.tx))}
-	if m, err := format.LoadMeta(checked.Root(k.tx)); err == nil && m.Format() > format.First { // tree reports the error
-		problems = append(problems, format.CheckCopies(checked.Root(k.tx), m, true), format.StoredCensus.Check(checked.Root(k.tx)))
-	}
-	for _, problem := range problems {
-		if problem != nil {
-			k.Report(AreaTotals, nil, fmt.Errorf("%w; no record is affected, and idemctl compact repairs it", problem))
-		}
+func (k *check) values(s *survey) {
+	for _, v := range s.valueFaults(checked.Root(k.tx)) {
+		k.Report(AreaTotals, nil, fmt.Errorf("%w; no record is affected, and idemctl compact repairs it", v.err))
 	}
 	root, reported := checked.Root(k.tx), func(pagewalk.Damage) bool { return true }
 	root.Walk(nil, func(bucket pagewalk.Item) bool {
@@ -50,7 +40,7 @@ func (k *check) values() {
 		}
 		root.Open(bucket).Walk(nil, func(it pagewalk.Item) bool {
 			if sealed.IsCorruptJSON(it.Key, it.Value) {
-				k.Report(AreaTotals, nil, fmt.Errorf("bucket %q: the checksum of %q does not match, so the outbox will not use it", bucket.Key, it.Key))
+				k.Report(AreaTotals, nil, fmt.Errorf("bucket %q: the checksum of %.80q does not match, so the outbox will not use it and idemctl salvage omits it", bucket.Key, it.Key))
 			}
 			return k.goOn(len(it.Value)) == nil
 		}, reported)

@@ -2,6 +2,7 @@ package run
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"github.com/idembolt/idem/internal/engine/item"
@@ -50,6 +51,9 @@ func (t *Table) Owns(root pagewalk.Bucket, first pagewalk.Item) bool {
 	o := tableOwner{table: t}
 	return o.owns(root, first)
 }
+
+// Owner returns Owns for a walk within one transaction.
+func (t *Table) Owner() pagewalk.Owner { return (&tableOwner{table: t}).owns }
 
 // tableOwner is Table.Owns within one transaction. It reuses for the next leaves what it has looked up for the first.
 type tableOwner struct {
@@ -154,4 +158,19 @@ func (t *Table) isIntact(root pagewalk.Bucket) bool {
 	f, known := t.readFilter(root), true
 	b.Walk(nil, func(it pagewalk.Item) bool { known = f.has(hash(it.Key)); return known }, func(pagewalk.Damage) bool { return false })
 	return known
+}
+
+// differsFrom reports whether a tree is corrupt or does not match the table's descriptor.
+func (t *Table) differsFrom(b pagewalk.Bucket) bool {
+	var seen Table
+	ends := map[int64]bool{math.MaxInt64: true}
+	b.Walk(nil, func(it pagewalk.Item) bool {
+		seen.Items, seen.Bytes, seen.Last = seen.Items+1, seen.Bytes+int64(len(it.Key)+len(it.Value)), string(it.Key)
+		if item.IsWhole(it.Key, it.Value) {
+			ends[item.Expires(it.Value)] = true
+		}
+		return true
+	}, func(pagewalk.Damage) bool { return false })
+	return seen.Items != t.Items || seen.Bytes != t.Bytes || seen.Last != t.Last || b.Verify() != nil ||
+		slices.ContainsFunc(t.Ends[:], func(end int64) bool { return !ends[end] })
 }

@@ -30,7 +30,7 @@ func (t *Table) corrupt(err error) error {
 // Below returns the bucket of the table's items, given the root of the file.
 func (t *Table) Below(root pagewalk.Bucket) (pagewalk.Bucket, error) {
 	b, err := t.bucket(root)
-	b.Owns = (&tableOwner{table: t}).owns
+	b.Owns = t.Owner()
 	return b, err
 }
 

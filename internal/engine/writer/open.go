@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
@@ -46,6 +47,7 @@ type Config struct {
 	// Tap and Commit are for tests.
 	Tap    func(*bolt.DB, *wal.Config)
 	Commit func(next func() error) error
+	Pages  func(pagewalk.File) pagewalk.File
 }
 
 // Writer is a Reader of a file that this process has opened. It is safe for concurrent use.
@@ -94,6 +96,7 @@ func Open(ctx context.Context, path string, c Config) (*Writer, *Found, error) {
 		Accept: func(tx *bolt.Tx) (err error) { found.Stored, err = format.ReadStored(checked.Root(tx)); return err },
 		Tap:    func(opened *bolt.DB) { raw = opened },
 		Commit: c.Commit,
+		Pages:  c.Pages,
 		Disk:   c.Log.Disk,
 		Kept:   c.Kept,
 	})

@@ -143,7 +143,7 @@ func (c *checkCommand) run(ctx context.Context) error {
 		p := page{app.NewPage(c.App, pr)}
 		p.check(result)
 		if err = p.Err; corrupt {
-			c.Note("To copy what is readable into a new store: idemctl salvage NEW")
+			c.Note("To repair it in place: idemctl compact. If problems remain, copy what is readable into a new store: idemctl salvage NEW")
 		}
 	}
 	if err == nil && (!result.OK || c.strict && len(result.Warnings) > 0) {

@@ -1,8 +1,8 @@
 package engine
 
 import (
+	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"os"
@@ -11,35 +11,35 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/run"
+	"github.com/idembolt/idem/internal/engine/storage"
 )
 
-func TestCorruptTableList(t *testing.T) {
+func TestCorruptTableListNeedsSalvage(t *testing.T) {
 	t.Parallel()
 	for _, change := range []func(spot){zeroLeaf, func(at spot) { at.item[7] ^= 64 }} {
 		s := newHurtStore(t, inRun, time.Hour)
 		s.corrupt(change, []byte(run.ItemsBucket))
-		for i := range 100 {
-			require.NoError(t, s.put(fmt.Sprint("new", i), Absent(), time.Hour))
-		}
-		require.NoError(t, s.Flush(t.Context()))
-		_, err := s.merger.Step(merge.NewJob(s.w.Current().Runs))
+		before, err := os.ReadFile(s.w.Path)
 		require.NoError(t, err)
-		require.Empty(t, s.closedKeys())
-		s.requireSound()
-	}
-}
+		err = s.Shrink(t.Context(), func(_, _ int64) {})
+		require.ErrorIs(t, err, storage.ErrCorrupt)
+		require.ErrorContains(t, err, "idemctl salvage")
+		after, err := os.ReadFile(s.w.Path)
+		require.NoError(t, err)
+		require.True(t, bytes.Equal(before, after), "the file has changed")
+		require.Len(t, s.closedKeys(), repairItems)
+		require.NoError(t, s.put("new", Absent(), time.Hour), "the journal still takes writes")
 
-func TestTableWithoutListOrRoot(t *testing.T) {
-	t.Parallel()
-	s := newHurtStore(t, inRun, time.Hour)
-	s.corrupt(func(at spot) { clear(at.root) }, nil, []byte(run.ItemsBucket))
-	require.NoError(t, s.w.Repair(t.Context()))
-	require.Len(t, s.closedKeys(), repairItems)
-	s.requireSound()
+		require.NoError(t, s.Close())
+		_, err = recovery.Salvage(t.Context(), s.w.Path, s.w.Path+".new")
+		require.NoError(t, err)
+		s.open(s.w.Path + ".new")
+		require.Empty(t, s.closedKeys())
+		require.NoError(t, get(t, s.DB, "new"))
+	}
 }
 
 func TestCopiesAreSealed(t *testing.T) {

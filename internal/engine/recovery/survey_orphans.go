@@ -46,17 +46,28 @@ func (o *orphan) hole(holes []format.LostRange) int {
 	return slices.IndexFunc(holes, func(h format.LostRange) bool { return h.Spans(o.first) && h.Spans(o.last) })
 }
 
-func (s *salvage) reach(it pagewalk.Item) bool {
+func (s *survey) reach(it pagewalk.Item) bool {
 	s.reached[it.Page] = true
 	return s.ctx.Err() == nil
 }
 
-// survey finds the subtrees of every bucket.
-func (s *salvage) survey() {
-	s.linkTree()
-	s.linkTables()
+// adopt finds the other buckets, and gives every bucket the pages below its corrupt branches.
+func (s *survey) adopt() {
 	s.linkPlain()
-	if !s.exact || len(s.Problems) == 0 {
+	if len(s.problems) == 0 {
+		return
+	}
+	for _, p := range s.parts {
+		if p.subtrees != nil && p.bucket.Page() != 0 {
+			p.bucket.Walk(nil, s.reach, func(d pagewalk.Damage) bool {
+				for _, it := range d.Remains { // they are counted, so their leaf must not be adopted too
+					s.reach(it)
+				}
+				return true
+			})
+		}
+	}
+	if !s.exact {
 		return
 	}
 	claims := make(map[*part][]*orphan)
@@ -69,11 +80,11 @@ func (s *salvage) survey() {
 		}
 	}
 	for _, p := range s.parts {
-		s.adopt(p, claims[p])
+		s.fill(p, claims[p])
 	}
 }
 
-func (s *salvage) linkPlain() {
+func (s *survey) linkPlain() {
 	for _, name := range format.SortedSet(slices.AppendSeq(slices.Collect(maps.Keys(s.current)), maps.Keys(s.outdated))) {
 		if name == string(format.BucketTree) || name == run.ItemsBucket {
 			continue
@@ -93,7 +104,7 @@ func (s *salvage) linkPlain() {
 }
 
 // orphans returns the largest sound subtrees of the leaves that were not reached.
-func (s *salvage) orphans() (found []*orphan) {
+func (s *survey) orphans() (found []*orphan) {
 	for id := uint64(2); id < s.size && s.ctx.Err() == nil; id++ {
 		if o := s.orphanAt(id); o != nil {
 			found = append(found, o)
@@ -106,7 +117,7 @@ func (s *salvage) orphans() (found []*orphan) {
 	})
 }
 
-func (s *salvage) orphanAt(id uint64) *orphan {
+func (s *survey) orphanAt(id uint64) *orphan {
 	o := &orphan{Bucket: s.pages.At(id)}
 	for c := o.Cursor(nil); !s.reached[id]; o.entries++ {
 		it, err := c.Next()
@@ -126,17 +137,17 @@ func (s *salvage) orphanAt(id uint64) *orphan {
 }
 
 // ownerOf returns the only incomplete part that can hold all items of an orphan, or nil.
-func (s *salvage) ownerOf(o *orphan) *part {
+func (s *survey) ownerOf(o *orphan) *part {
 	var owners []*part
 	for _, p := range s.parts {
 		if p.complete(p) || !p.extent.Spans(o.first) {
 			continue
 		}
 		alone := part{inventory: s.inventory(o.Bucket, p.holds), subtrees: []pagewalk.Bucket{o.Bucket}}
-		if !alone.foreign && p.subtrees == nil && p.complete(&alone) {
+		if alone.foreign == nil && p.subtrees == nil && p.complete(&alone) {
 			return p
 		}
-		if !alone.foreign {
+		if alone.foreign == nil {
 			owners = append(owners, p)
 		}
 	}
@@ -152,8 +163,8 @@ func (s *salvage) ownerOf(o *orphan) *part {
 	return owners[0]
 }
 
-// adopt fills the holes of a part. If any orphan overlaps known keys, some are outdated and none is used.
-func (s *salvage) adopt(p *part, orphans []*orphan) {
+// fill fills the holes of a part. If any orphan overlaps known keys, some are outdated and none is used.
+func (s *survey) fill(p *part, orphans []*orphan) {
 	slices.SortFunc(orphans, func(a, b *orphan) int { return bytes.Compare(a.first, b.first) })
 	filled := *p
 	filled.holes = slices.Clone(p.holes)
@@ -162,7 +173,7 @@ func (s *salvage) adopt(p *part, orphans []*orphan) {
 		if i < 0 {
 			return
 		}
-		if v.damage != nil {
+		if v.faults != nil {
 			continue // its first or last key may be corrupt
 		}
 		h := filled.holes[i]
@@ -174,7 +185,7 @@ func (s *salvage) adopt(p *part, orphans []*orphan) {
 }
 
 // adoptPlain gives an orphan to the only bucket that it fits, or else to a new one.
-func (s *salvage) adoptPlain(o *orphan) {
+func (s *survey) adoptPlain(o *orphan) {
 	var owners []*plainBucket
 	for _, b := range s.plain {
 		fits := o.hole(b.holes) >= 0

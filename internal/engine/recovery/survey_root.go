@@ -59,7 +59,7 @@ func (r *commitRoot) setEntries(c mirrorCopy) {
 }
 
 // each visits the entries of the sound leaves of a bucket, and returns the first damage.
-func (s *salvage) each(b pagewalk.Bucket, visit func(pagewalk.Item)) (damage error) {
+func (s *survey) each(b pagewalk.Bucket, visit func(pagewalk.Item)) (damage error) {
 	b.Walk(nil,
 		func(it pagewalk.Item) bool { visit(it); return s.ctx.Err() == nil },
 		func(d pagewalk.Damage) bool { damage = cmp.Or(damage, d.Err); return true })
@@ -67,7 +67,7 @@ func (s *salvage) each(b pagewalk.Bucket, visit func(pagewalk.Item)) (damage err
 }
 
 // leaves yields the entries of every sound leaf whose place is unknown, with those of its inline buckets.
-func (s *salvage) leaves(pages *pagewalk.Pages) iter.Seq[pagewalk.Item] {
+func (s *survey) leaves(pages *pagewalk.Pages) iter.Seq[pagewalk.Item] {
 	return func(yield func(pagewalk.Item) bool) {
 		more := true
 		emit := func(it pagewalk.Item) { more = more && yield(it) }
@@ -84,7 +84,7 @@ func (s *salvage) leaves(pages *pagewalk.Pages) iter.Seq[pagewalk.Item] {
 }
 
 // list adds the buckets within b to d.
-func (s *salvage) list(b pagewalk.Bucket, d directory) (damage error) {
+func (s *survey) list(b pagewalk.Bucket, d directory) (damage error) {
 	var value error
 	damage = s.each(b, func(it pagewalk.Item) {
 		if it.Nested {
@@ -103,7 +103,7 @@ func keepCopy(copies map[string]mirrorCopy, it pagewalk.Item) {
 	}
 }
 
-func (s *salvage) readRoot(pages *pagewalk.Pages, page uint64) *commitRoot {
+func (s *survey) readRoot(pages *pagewalk.Pages, page uint64) *commitRoot {
 	r := &commitRoot{page: page, buckets: make(directory)}
 	r.damage = s.list(pages.At(page), r.buckets)
 	plain, copies := make(format.Meta), make(map[string]mirrorCopy)
@@ -124,7 +124,7 @@ type traces struct {
 	leaked  bool        // an earlier root is not free: a repair has dropped the freelist
 }
 
-func (s *salvage) search(header pagewalk.Meta) traces {
+func (s *survey) search(header pagewalk.Meta) traces {
 	t, copies := traces{root: &commitRoot{}}, make(map[string]mirrorCopy)
 	var own uint64 // the current leaf with idem.meta
 	if it, err := s.pages.Root().Get(format.BucketMeta, nil); err == nil {
@@ -148,7 +148,7 @@ func (s *salvage) search(header pagewalk.Meta) traces {
 }
 
 // widen returns the root whose branch page leads to r, which is only a leaf if there are many buckets.
-func (s *salvage) widen(r *commitRoot) *commitRoot {
+func (s *survey) widen(r *commitRoot) *commitRoot {
 	for id, leaf := uint64(2), r.page; id < s.size && r.meta != nil && s.ctx.Err() == nil; id++ {
 		if it, err := s.all.At(id).Get(format.BucketMeta, nil); err == nil && it.Page == leaf && id != leaf {
 			if wider := s.readRoot(s.all, id); wider.damage == nil && wider.isAfter(r) {
@@ -160,7 +160,7 @@ func (s *salvage) widen(r *commitRoot) *commitRoot {
 }
 
 // locate finds the buckets and the metadata.
-func (s *salvage) locate(f io.ReaderAt, size int64) error {
+func (s *survey) locate(f io.ReaderAt, size int64) error {
 	header, err := pagewalk.ReadMeta(f, math.MaxUint64)
 	headless := err != nil
 	if headless {
@@ -195,7 +195,7 @@ func (s *salvage) locate(f io.ReaderAt, size int64) error {
 		s.complete(root, earlier, found.entries, earlier.txid+2 == header.TxID || err == nil && previous.Root == earlier.page)
 	}
 	s.current, s.meta, s.state = root.buckets, root.meta, root.state
-	if s.NewSecret = s.meta == nil; s.NewSecret {
+	if s.meta == nil {
 		s.state.Version = found.version
 	} else if s.meta.Format() > format.Current {
 		return fmt.Errorf("%w: the file has format %d, this build supports 1 to %d", storage.ErrFormat, s.meta.Format(), format.Current)
@@ -204,7 +204,7 @@ func (s *salvage) locate(f io.ReaderAt, size int64) error {
 }
 
 // complete fills the gaps of a damaged root from an earlier one, which may be that of the previous commit.
-func (s *salvage) complete(root, earlier *commitRoot, entries mirrorCopy, previous bool) {
+func (s *survey) complete(root, earlier *commitRoot, entries mirrorCopy, previous bool) {
 	if root.meta == nil {
 		root.setEntries(entries)
 		s.fileUnknown = s.fileUnknown || root.meta == nil || !s.exact || s.pages.IsFree(entries.page)
@@ -228,7 +228,7 @@ func (s *salvage) complete(root, earlier *commitRoot, entries mirrorCopy, previo
 }
 
 // anyVersion returns a bucket whose entries are useful even if they are outdated.
-func (s *salvage) anyVersion(name string) pagewalk.Bucket {
+func (s *survey) anyVersion(name string) pagewalk.Bucket {
 	if b, ok := s.current[name]; ok {
 		return b
 	}

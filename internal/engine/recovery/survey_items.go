@@ -2,15 +2,13 @@ package recovery
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc64"
 	"iter"
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
@@ -20,19 +18,24 @@ import (
 	"github.com/idembolt/idem/internal/engine/sealed"
 )
 
-// This file determines which items of a damaged file are current, and which keys may be missing.
-
-// maxHoles is how many lost ranges a table gets before one replaces them all: each repeats the table's filter.
-const maxHoles = 16
+// This file determines which items of a damaged file are current.
 
 // inventory summarises the sound items of a subtree.
 type inventory struct {
 	all     format.Tally // with keys, as a descriptor counts
 	records format.Tally // without keys and tombstones, as the state counts
 	digest  uint64       // of their entries in the expiry index
+	version uint64       // the highest
 	holes   []format.LostRange
-	damage  error
-	foreign bool // an item belongs elsewhere
+	faults  []fault // one for each hole, as the walk has met them
+	foreign []byte  // a key that belongs elsewhere, and has ended the walk
+}
+
+// fault is why a range of keys cannot be read.
+type fault struct {
+	format.LostRange
+	err  error
+	only pagewalk.Item // set if it is a single item of a sound leaf
 }
 
 func digestOf(entry []byte) uint64 { return crc64.Checksum(entry, crc64.MakeTable(crc64.ECMA)) }
@@ -43,6 +46,9 @@ type part struct {
 	name     string
 	rank     int // lower is newer
 	after    string
+	table    *run.Table        // nil for the tree, or if the descriptor is lost
+	bucket   pagewalk.Bucket   // that the file names for it
+	flaws    []fault           // of that bucket
 	subtrees []pagewalk.Bucket // after the first, they are disjoint and in key order
 
 	extent    format.LostRange // of all that it can hold
@@ -58,27 +64,34 @@ const (
 )
 
 // soundItems yields the items of a subtree that match their checksums, in key order, and reports the ranges where others may have been.
-func (s *salvage) soundItems(b pagewalk.Bucket, hole func(format.LostRange, error)) iter.Seq2[[]byte, []byte] {
+func (s *survey) soundItems(b pagewalk.Bucket, report func(fault)) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		var last, from []byte
-		var damage error
+		var open fault
 		sound := func(it pagewalk.Item) bool { return item.IsWhole(it.Key, it.Value) && bytes.Compare(last, it.Key) < 0 }
-		end := func(to []byte) {
-			if damage != nil {
-				hole(between(from, to), damage)
+		meet := func(err error, it pagewalk.Item) {
+			if open.only = (pagewalk.Item{}); open.err == nil {
+				open.err, open.only = err, it
 			}
-			from, damage = to, nil
+		}
+		end := func(to []byte) {
+			if open.err != nil {
+				open.LostRange = between(from, to)
+				report(open)
+				open = fault{}
+			}
+			from = to
 		}
 		emit := func(it pagewalk.Item) bool { last = it.Key; return yield(it.Key, it.Value) && s.ctx.Err() == nil }
 		b.Walk(nil, func(it pagewalk.Item) bool {
 			if !sound(it) {
-				damage = cmp.Or(damage, error(pagewalk.Problem{Page: it.Page, Detail: "an item does not match its checksum"}))
+				meet(pagewalk.Problem{Page: it.Page, Detail: "an item does not match its checksum"}, it)
 				return true
 			}
 			end(it.Key)
 			return emit(it)
 		}, func(d pagewalk.Damage) bool {
-			damage = cmp.Or(damage, d.Err)
+			meet(d.Err, pagewalk.Item{})
 			return !slices.ContainsFunc(d.Remains, func(it pagewalk.Item) bool { return sound(it) && !emit(it) })
 		})
 		end(nil)
@@ -94,9 +107,10 @@ func between(after, before []byte) format.LostRange {
 	return r
 }
 
-func (s *salvage) inventory(b pagewalk.Bucket, holds func(key, value []byte) bool) (v inventory) {
-	for key, value := range s.soundItems(b, func(r format.LostRange, err error) { v.holes, v.damage = append(v.holes, r), cmp.Or(v.damage, err) }) {
-		if v.foreign = holds != nil && !holds(key, value); v.foreign {
+func (s *survey) inventory(b pagewalk.Bucket, holds func(key, value []byte) bool) (v inventory) {
+	for key, value := range s.soundItems(b, func(f fault) { v.holes, v.faults = append(v.holes, f.LostRange), append(v.faults, f) }) {
+		if holds != nil && !holds(key, value) {
+			v.foreign = key
 			break
 		}
 		v.all = v.all.Plus(format.Tally{Items: 1, Bytes: int64(len(key) + len(value))})
@@ -104,61 +118,63 @@ func (s *salvage) inventory(b pagewalk.Bucket, holds func(key, value []byte) boo
 			v.records = v.records.Plus(format.Tally{Items: 1, Bytes: int64(len(value))})
 		}
 		v.digest += digestOf(format.Due{At: item.Expires(value), Key: key}.Encode())
+		v.version = max(v.version, item.Version(value))
 	}
 	return v
 }
 
-// link adds a part with the bucket that the file names for it, unless that is evidently another one.
-func (s *salvage) link(p *part, b pagewalk.Bucket, holds func(key, value []byte) bool) {
+var errIncomplete = errors.New("it is missing or incomplete")
+
+// linkPart adds a part with the bucket that the file names for it, unless that is evidently another one.
+func (s *survey) linkPart(p *part, b pagewalk.Bucket, holds func(key, value []byte) bool) {
 	s.parts = append(s.parts, p)
-	p.inventory, p.subtrees = s.inventory(b, holds), []pagewalk.Bucket{b}
-	if !b.Exists() || p.foreign || p.damage == nil && !p.complete(p) {
+	p.inventory, p.bucket, p.subtrees = s.inventory(b, holds), b, []pagewalk.Bucket{b}
+	if p.flaws = p.faults; !b.Exists() || p.foreign != nil || p.faults == nil && !p.complete(p) {
+		p.flaws = []fault{{err: errIncomplete}}
+		if p.foreign != nil {
+			p.flaws = []fault{{err: errors.New("it has a key that its bounds or its filter exclude"), only: pagewalk.Item{Key: p.foreign}}}
+		}
 		p.inventory, p.subtrees = inventory{holes: []format.LostRange{{}}}, nil
-		s.problem("%s: it is missing or incomplete", p.name)
-		return
 	}
-	if b.Page() != 0 {
-		b.Walk(nil, s.reach, func(d pagewalk.Damage) bool {
-			for _, it := range d.Remains { // they are counted, so their leaf must not be adopted too
-				s.reach(it)
-			}
-			return true
-		})
-	}
-	if p.damage != nil {
-		s.problem("%s: %v", p.name, p.damage)
+	if p.flaws != nil {
+		s.problem("%s: %v", p.name, p.flaws[0].err)
 	}
 }
 
-// expiryIndex returns the index and the digest of its entries, or the zero Bucket if it is damaged.
-func (s *salvage) expiryIndex() (index pagewalk.Bucket, digest uint64) {
-	index, entries := s.current[string(format.BucketExpiry)], int64(0)
-	if s.each(index, func(it pagewalk.Item) { digest += digestOf(it.Key); entries++ }) != nil || entries < s.state.Items {
-		return pagewalk.Bucket{}, 0
-	}
-	return index, digest
+// isCorrupt reports whether the part must be rewritten. A write needs more of its pages than reading all items does.
+func (p *part) isCorrupt() bool { return p.flaws != nil || p.bucket.Verify() != nil }
+
+// expiryIndex is the index, or the zero Bucket if it is corrupt.
+type expiryIndex struct {
+	pagewalk.Bucket
+	entries int
+	digest  uint64
 }
 
-func (s *salvage) linkTree() {
-	index, digest := s.expiryIndex()
+func (s *survey) linkTree() {
+	index := &s.index
+	index.Bucket = s.current[string(format.BucketExpiry)]
+	if s.each(index.Bucket, func(it pagewalk.Item) { index.digest += digestOf(it.Key); index.entries++ }) != nil || int64(index.entries) < s.state.Items {
+		index.Bucket = pagewalk.Bucket{}
+	}
 	runs, _ := s.readRuns(nil) // linkTables reports a failure
 	items := s.current[string(format.BucketTree)]
 	items.Owns = runs.TreeOwns
-	s.link(&part{
+	s.linkPart(&part{
 		name: string(format.BucketTree), rank: treeRank, selective: index.Exists(),
 		holds: func(key, value []byte) bool {
 			entry, _ := index.Get(format.Due{At: item.Expires(value), Key: key}.Encode(), nil) // its pages are sound
 			return entry.Key != nil || !index.Exists()
 		},
 		complete: func(p *part) bool { // the totals omit tombstones, so they cannot vouch for a tree that is in pieces
-			return index.Exists() && p.digest == digest ||
-				p.damage == nil && len(p.subtrees) == 1 && p.records == format.Tally{Items: s.state.Items, Bytes: s.state.Bytes}
+			return index.Exists() && p.digest == index.digest ||
+				p.faults == nil && len(p.subtrees) == 1 && p.records == format.Tally{Items: s.state.Items, Bytes: s.state.Bytes}
 		},
 	}, items, nil)
 }
 
 // readRuns returns false if the list of runs or a descriptor is lost.
-func (s *salvage) readRuns(tables directory) (run.Set, bool) {
+func (s *survey) readRuns(tables directory) (run.Set, bool) {
 	values, copies := make(map[string][]byte), make(map[string]mirrorCopy)
 	keep := func(it pagewalk.Item) { keepCopy(copies, it) }
 	damage := s.each(s.current[run.CatalogBucket], func(it pagewalk.Item) { values[string(it.Key)] = it.Value; keep(it) })
@@ -184,7 +200,7 @@ func (s *salvage) readRuns(tables directory) (run.Set, bool) {
 	return run.FromCatalog(values, true)
 }
 
-func (s *salvage) linkTables() {
+func (s *survey) linkTables() {
 	tables := make(directory)
 	damage := s.list(s.anyVersion(run.ItemsBucket), tables)
 	_, listed := s.current[run.ItemsBucket]
@@ -218,7 +234,7 @@ func (s *salvage) linkTables() {
 
 // tableFacts returns the filters by table. If any is out of reach, or the runs are not described, it searches all pages that may
 // be in use for filters and descriptors, which never change.
-func (s *salvage) tableFacts(described bool) (filters map[string][]byte, descriptors map[string]*run.Table) {
+func (s *survey) tableFacts(described bool) (filters map[string][]byte, descriptors map[string]*run.Table) {
 	filters, descriptors = make(map[string][]byte), make(map[string]*run.Table)
 	keep := func(it pagewalk.Item) {
 		key, value := string(it.Key), it.Value
@@ -245,11 +261,14 @@ func (s *salvage) tableFacts(described bool) (filters map[string][]byte, descrip
 }
 
 // linkTable adds a table. Its descriptor t and its filter may be nil.
-func (s *salvage) linkTable(p *part, t *run.Table, b pagewalk.Bucket, filter []byte) {
+func (s *survey) linkTable(p *part, t *run.Table, b pagewalk.Bucket, filter []byte) {
+	if matches := run.Matcher(filter); t != nil && (!matches([]byte(t.First)) || !matches([]byte(t.Last))) {
+		filter = nil // it is another table's
+	}
 	p.extent.Filter, p.selective = filter, filter != nil
 	p.complete = func(p *part) bool { return len(p.holes) == 0 }
 	if t != nil {
-		b.Owns = t.Owns
+		p.table, b.Owns = t, t.Owner()
 		p.name, p.extent.From, p.extent.To = fmt.Sprint("table ", t.ID), t.First, t.Last+"\x00"
 		p.complete = func(p *part) bool { return p.all == format.Tally{Items: int64(t.Items), Bytes: t.Bytes} }
 		if end := t.Ends[len(t.Ends)-1]; end < math.MaxInt64 {
@@ -258,51 +277,5 @@ func (s *salvage) linkTable(p *part, t *run.Table, b pagewalk.Bucket, filter []b
 	}
 	extent := p.extent.Prepared()
 	p.holds = func(key, _ []byte) bool { return extent.Covers(key) }
-	s.link(p, b, p.holds)
-}
-
-// lostRanges returns the keys that may be missing from a part. until applies where their expiry is unknown.
-func (s *salvage) lostRanges(p *part, until time.Time) (lost []format.LostRange) {
-	if p.complete(p) {
-		return nil
-	}
-	holes := p.holes
-	if p.rank == treeRank {
-		if named := s.indexedKeys(holes); len(named.Keys) > 0 {
-			return []format.LostRange{named}
-		}
-	} else if len(holes) > maxHoles {
-		holes = []format.LostRange{{}}
-	}
-	for _, h := range holes {
-		r := p.extent
-		if r.From, r.Until = max(r.From, h.From, p.after), cmp.Or(r.Until, until); r.To == "" || h.To != "" && h.To < r.To {
-			r.To = h.To
-		}
-		if r.To == "" || r.From < r.To {
-			lost = append(lost, r)
-		}
-	}
-	return lost
-}
-
-// indexedKeys returns the keys that the expiry index has within holes of the tree.
-func (s *salvage) indexedKeys(holes []format.LostRange) (r format.LostRange) {
-	index, _ := s.expiryIndex()
-	_ = s.each(index, func(it pagewalk.Item) { // it is sound, and in order of expiry
-		if d, err := format.DecodeDue(it.Key); err == nil && slices.ContainsFunc(holes, func(h format.LostRange) bool { return h.Spans(d.Key) }) {
-			r.Keys, r.Until = append(r.Keys, string(d.Key)), clock.FromMicros(d.At)
-		}
-	})
-	return r
-}
-
-// lastExpiry returns when every record in the file has expired according to the census, or the zero time.
-func (s *salvage) lastExpiry() time.Time {
-	var last pagewalk.Item
-	damage := s.each(s.current[string(format.BucketCensus)], func(it pagewalk.Item) { last = it })
-	if damage != nil || len(last.Key) != 8 || format.StoredCensus.Open(last.Key, last.Value) == nil {
-		return time.Time{}
-	}
-	return clock.FromMicros(int64(binary.BigEndian.Uint64(last.Key)))
+	s.linkPart(p, b, p.holds)
 }
