@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,7 +24,7 @@ func TestTortureAnswers(t *testing.T) {
 func checkAnswers(t *testing.T, m image, _ layout, d damage, path string) {
 	ctx := t.Context()
 	use := func(readOnly bool, fn func(s *idem.BoltStore)) {
-		c := config()
+		c := d.config(t)
 		c.ReadOnly = readOnly
 		s, err := idem.OpenBoltStore(ctx, path, c)
 		if err != nil {
@@ -38,7 +39,7 @@ func checkAnswers(t *testing.T, m image, _ layout, d damage, path string) {
 		report, err := s.Check(ctx)
 		requireDetected(t, "check", err)
 		failed, events := m.failedKeys(t, s), m.intactEvents(t, s)
-		if err == nil && report.Problems == 0 && (len(failed) > 0 || events < len(m.events)) {
+		if err == nil && report.Problems == 0 && (len(failed) > 0 || events < len(m.events) && !d.renames(m)) {
 			t.Fatalf("check finds nothing, but %d keys fail and %d events are unreadable", len(failed), len(m.events)-events)
 		}
 	})
@@ -60,11 +61,14 @@ func checkAnswers(t *testing.T, m image, _ layout, d damage, path string) {
 	use(true, func(s *idem.BoltStore) { m.failedKeys(t, s) })
 }
 
-// requireDetected accepts nil and the errors that report damage.
+// requireDetected accepts nil and the errors that report damage, and name the next step.
 func requireDetected(t *testing.T, call string, err error) {
 	t.Helper()
 	if err != nil && !errors.Is(err, idem.ErrCorrupt) && !errors.Is(err, idem.ErrJournal) {
 		t.Fatalf("%s does not report corruption: %v", call, err)
+	}
+	if err != nil && !strings.Contains(err.Error(), "idemctl ") {
+		t.Fatalf("%s names no next step: %v", call, err)
 	}
 }
 

@@ -34,7 +34,7 @@ func (l layout) pointers(file []byte) (all []pointer) {
 		if u16(file[page*pageSize+8:]) != 1 {
 			position = e[4:]
 		}
-		all = append(all, pointer{damage{r, at, 0xff}, page, string(e[u32(position):][:u32(position[4:])])})
+		all = append(all, pointer{damage{r, at, 0xff, false}, page, string(e[u32(position):][:u32(position[4:])])})
 	}
 	return all
 }
@@ -75,7 +75,7 @@ func alignedStore(t *testing.T, stride int) image {
 		s.RecordEvent(idem.Event{Kind: idem.EventReplayed, Key: k})
 	}
 	require.NoError(t, s.Close())
-	return image{c, fmt.Sprint("stride", stride), usedPart(readFile(t, path)), nil}
+	return image{c, fmt.Sprint("stride", stride), usedPart(readFile(t, path)), nil, nil}
 }
 
 // TestCrossLinks redirects every pointer to every other live page with the same first key, and a table's root pointer to the

@@ -3,14 +3,18 @@ package corruption_test
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/outbox"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -36,6 +40,7 @@ type image struct {
 	*contents
 	name          string
 	file, journal []byte
+	headers       []byte // the first two pages, before the last commit was sealed
 }
 
 func config() idem.BoltConfig {
@@ -44,7 +49,7 @@ func config() idem.BoltConfig {
 
 func key(i int) idem.Key { return idem.Key{Scope: "pay", ID: fmt.Sprintf("%04x", i*40503%65536)} }
 
-func record(s *idem.BoltStore, k idem.Key, size int) idem.Record {
+func record(s interface{ Now() time.Time }, k idem.Key, size int) idem.Record {
 	return idem.Record{Key: k, State: idem.Completed, Attempt: 1, Value: bytes.Repeat([]byte{'v'}, size), ExpiresAt: s.Now().Add(retention).Truncate(time.Microsecond)}
 }
 
@@ -53,7 +58,14 @@ func record(s *idem.BoltStore, k idem.Key, size int) idem.Record {
 func usedStore(t *testing.T) (killed, closed image) {
 	t.Helper()
 	ctx, path := t.Context(), filepath.Join(hook.MemoryDir(t), "idem.db")
-	s, err := idem.OpenBoltStore(ctx, path, hook.WithJournal(config()))
+	var headers atomic.Pointer[[]byte]
+	s, err := idem.OpenBoltStore(ctx, path, hook.WithJournal(hook.With(config(), engine.Hooks{Commit: func(commit func() error) error {
+		err := commit()
+		if file, readErr := os.ReadFile(path); readErr == nil {
+			headers.Store(&file)
+		}
+		return err
+	}})))
 	require.NoError(t, err)
 	c := &contents{records: map[idem.Key]idem.Record{}, pairs: map[string]string{}, secret: s.Secret()}
 	put := func(to idem.Store, from, n, size int) {
@@ -132,9 +144,59 @@ func usedStore(t *testing.T) (killed, closed image) {
 	require.NoError(t, err)
 	require.Equal(t, 2, info.Runs)
 
-	killed = image{c, "killed", usedPart(readFile(t, path)), readFile(t, path+"-wal")}
+	killed = image{c, "killed", usedPart(readFile(t, path)), readFile(t, path+"-wal"), (*headers.Load())[:2*pageSize]}
 	require.NoError(t, s.Close())
-	return killed, image{c, "closed", usedPart(readFile(t, path)), nil}
+	return killed, image{c, "closed", usedPart(readFile(t, path)), nil, nil}
+}
+
+// unsealed returns the image as a crash right after its last commit leaves it.
+func (m image) unsealed(t *testing.T) image {
+	t.Helper()
+	m.name, m.file = "unsealed", slices.Concat(m.headers, m.file[len(m.headers):])
+	require.NotEqual(t, u64(m.file[64:]), u64(m.file[pageSize+64:]), "the headers are of one commit")
+	return m
+}
+
+// shared returns a closed image after two sharers have written to it in turn, and were killed.
+func (m image) shared(t *testing.T) image {
+	t.Helper()
+	ctx, path, c := t.Context(), m.write(t, hook.MemoryDir(t)), *m.contents
+	c.keys, c.records, c.tail = slices.Clone(c.keys), maps.Clone(c.records), nil
+	var sharers [2]*idem.TransientStore
+	for i := range sharers {
+		sharing := config()
+		sharing.KeepOpen = true
+		s, err := idem.OpenTransient(ctx, path, sharing)
+		require.NoError(t, err)
+		defer func() { require.NoError(t, s.Close()) }()
+		sharers[i] = s
+	}
+	for i := range 40 { // the first of them commit to the file
+		s, k := sharers[i%2], key(400+i)
+		if i%4 == 0 {
+			k = key(34 + i)
+		}
+		old, exists := c.records[k]
+		var err error
+		switch {
+		case i%8 == 0:
+			err = s.Delete(ctx, k, old.Version)
+			delete(c.records, k)
+		case exists:
+			c.records[k], err = s.Swap(ctx, old.Version, record(s, k, 160))
+		default:
+			c.records[k], err = s.Create(ctx, record(s, k, 160))
+			c.keys = append(c.keys, k)
+		}
+		require.NoError(t, err)
+	}
+	for i := range pageSize / sectorSize {
+		rec, err := sharers[i%2].Create(ctx, record(sharers[0], idem.Key{Scope: "torn", ID: fmt.Sprint("shared", i)}, 1))
+		require.NoError(t, err)
+		c.tail = append(c.tail, rec.Key)
+	}
+	require.True(t, engine.HasSharedLog(path))
+	return image{&c, "shared", usedPart(readFile(t, path)), readFile(t, path+"-wal"), nil}
 }
 
 func readFile(t *testing.T, path string) []byte {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 	"github.com/idembolt/idem/migrate"
 )
@@ -24,7 +25,7 @@ func repair(ctx context.Context, s *idem.BoltStore) error {
 	return nil
 }
 
-// TestTortureRepair checks that a repair turns no error into a wrong answer, and leaves a sound file.
+// TestTortureRepair checks that a repair turns no error into a wrong answer, leaves a sound file, and loses nothing that salvage saves.
 func TestTortureRepair(t *testing.T) {
 	t.Parallel()
 	sweep(t, checkRepair)
@@ -35,20 +36,64 @@ func checkRepair(t *testing.T, m image, l layout, d damage, path string) {
 	repairable = repairable && !slices.ContainsFunc(l, func(r region) bool { // a page that lists buckets or tables
 		return r.what == "bucket header" && r.from/pageSize == d.offset/pageSize
 	})
-	s, err := idem.OpenBoltStore(t.Context(), path, config())
-	if err == nil {
+	original := image{file: readFile(t, path)}
+	if m.journal != nil {
+		original.journal = readFile(t, path+"-wal")
+	}
+	var failed []idem.Key
+	s, err := idem.OpenBoltStore(t.Context(), path, d.config(t))
+	opened := err == nil
+	if opened {
 		defer func() { _ = s.Close() }() // a damaged store may fail to write
 		err = repair(t.Context(), s)
-		m.failedKeys(t, s)
+		failed = m.failedKeys(t, s)
 	}
 	if requireDetected(t, "repair", err); repairable {
 		require.NoError(t, err)
+	}
+	if errors.Is(err, idem.ErrCorrupt) {
+		require.ErrorContains(t, err, "idemctl salvage", "the error names no next step")
+	}
+	if err == nil {
 		report, err := s.Check(t.Context())
 		require.NoError(t, err)
-		if len(report.Findings) > 0 {
-			t.Fatalf("after the repair: %v", report.Findings)
+		if d.in.bucket != "outbox" { // its values have checksums, but are not rewritten
+			require.Empty(t, report.Findings, "after the repair")
+		}
+		if len(failed) == 0 && report.Problems == 0 {
+			return // salvage cannot do better
 		}
 	}
+	if !opened && bytes.Equal(original.file, readFile(t, path)) {
+		return
+	}
+
+	before, report := salvage(t, original.write(t, path+".original"))
+	rejected := m.failedKeys(t, before)
+	if err == nil {
+		require.Subset(t, rejected, failed, "the repair loses keys that salvage saves")
+	}
+	if opened {
+		_ = s.Close() // as above
+	}
+	after, again := salvage(t, path)
+	require.Subset(t, rejected, m.failedKeys(t, after), "salvage saves less after the repair: %q", again.Problems)
+	require.GreaterOrEqual(t, m.intactEvents(t, after), m.intactEvents(t, before))
+	require.Subset(t, m.afterAccepting(t, after, again), m.afterAccepting(t, before, report), "fewer records survive the loss")
+}
+
+// afterAccepting accepts the loss of a salvaged store, and returns the keys that then have their last record.
+func (c *contents) afterAccepting(t *testing.T, s *idem.BoltStore, report recovery.Salvaged) (current []idem.Key) {
+	t.Helper()
+	if report.Accept != "" {
+		accept(t, s, report)
+	}
+	for k, want := range c.records {
+		if got, err := s.Get(t.Context(), k); err == nil && got.Version == want.Version {
+			current = append(current, k)
+		}
+	}
+	return current
 }
 
 func TestLostKeysFailClosed(t *testing.T) {

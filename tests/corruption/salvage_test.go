@@ -17,6 +17,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/outbox"
@@ -27,7 +28,7 @@ import (
 func salvage(t *testing.T, path string) (*idem.BoltStore, recovery.Salvaged) {
 	t.Helper()
 	before := readFile(t, path)
-	report, err := recovery.Salvage(t.Context(), path, path+".new")
+	report, err := recovery.SalvageThrough(t.Context(), path, path+".new", func(f pagewalk.File) pagewalk.File { return badDisk{f} })
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(before, readFile(t, path)), "the original has changed")
 	s, err := idem.OpenBoltStore(t.Context(), path+".new", config())
@@ -71,6 +72,9 @@ func TestTortureSalvage(t *testing.T) {
 func checkSalvage(t *testing.T, m image, l layout, d damage, path string) {
 	s, report := salvage(t, path)
 	ctx, hit, failed := t.Context(), l.hit(d), m.failedKeys(t, s)
+	if d.renames(m) {
+		return
+	}
 	if d.in.journal && d.mask == 0 && len(hit) > 0 { // nothing names the keys of a lost batch
 		require.Len(t, failed, len(m.keys))
 	} else if others := slices.DeleteFunc(failed, func(k idem.Key) bool { return hit[k.String()] }); len(others) > 3 { // a filter has false positives

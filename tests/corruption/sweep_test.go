@@ -7,21 +7,24 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
 // damage flips the bits of mask in one byte, or zeroes a page if mask is 0.
 type damage struct {
-	in     region
-	offset int
-	mask   byte
+	in         region
+	offset     int
+	mask       byte
+	unreadable bool // the page is a bad sector instead; see damage.config
 }
 
 func (d damage) String() string {
@@ -37,17 +40,25 @@ func (d damage) apply(m image) image {
 	if b[d.offset] ^= d.mask; d.mask == 0 {
 		clear(b[d.offset:min(len(b), d.offset+pageSize)])
 	}
+	if d.unreadable {
+		copy(b[d.offset:], badSector)
+	}
 	*target = b
 	return m
 }
 
 // withoutTorn exempts the only writes that may be lost silently: if the damage touches the last batch, the batches that it touches.
+// A sharer's batch does not prove another sharer's durable, so in a shared journal that applies to the last two.
 func (m image) withoutTorn(l layout, d damage) image {
 	last, size := l[len(l)-1].from, 1
 	if d.mask == 0 {
 		size = pageSize
 	}
-	if d.in.journal && d.offset < last+sectorSize && last < d.offset+size {
+	unproven := last
+	if m.name == "shared" {
+		unproven -= sectorSize
+	}
+	if d.in.journal && d.offset < last+sectorSize && unproven < d.offset+size {
 		c := *m.contents
 		c.tail = c.tail[:len(c.tail)-1-(last/sectorSize-d.offset/sectorSize)]
 		m.contents = &c
@@ -55,11 +66,24 @@ func (m image) withoutTorn(l layout, d damage) image {
 	return m
 }
 
+// renames reports whether the damage can silently rename or redirect an application's bucket: only a seal covers the list of buckets.
+func (d damage) renames(m image) bool {
+	return m.name == "unsealed" && d.in.bucket == "root" && (d.in.what == "key" || d.in.what == "bucket header")
+}
+
 func zeroedPages(m image, l layout, _ *rand.Rand) (all []damage) {
 	for i, b := range [][]byte{m.file, m.journal} {
 		for at := 0; at < len(b); at += pageSize {
-			all = append(all, damage{l.at(i == 1, at), at, 0})
+			all = append(all, damage{l.at(i == 1, at), at, 0, false})
 		}
+	}
+	return all
+}
+
+// unreadablePages omits the headers, which bbolt reads before a test can intervene.
+func unreadablePages(m image, l layout, _ *rand.Rand) (all []damage) {
+	for at := 2 * pageSize; at < len(m.file) && canFault; at += pageSize {
+		all = append(all, damage{l.at(false, at), at, 0, true})
 	}
 	return all
 }
@@ -67,7 +91,7 @@ func zeroedPages(m image, l layout, _ *rand.Rand) (all []damage) {
 func metadataBytes(_ image, l layout, random *rand.Rand) (all []damage) {
 	for _, r := range l {
 		for at := r.from; r.metadata && at < r.to; at++ {
-			all = append(all, damage{r, at, 1 << random.IntN(8)})
+			all = append(all, damage{r, at, 1 << random.IntN(8), false})
 		}
 	}
 	return all
@@ -78,7 +102,41 @@ func randomBits(_ image, l layout, random *rand.Rand) (all []damage) {
 	for range 5000 {
 		r := l[random.IntN(len(l))]
 		at := r.from + random.IntN(max(1, r.to-r.from))
-		all = append(all, damage{l.at(r.journal, at), at, 1 << random.IntN(8)})
+		all = append(all, damage{l.at(r.journal, at), at, 1 << random.IntN(8), false})
+	}
+	return all
+}
+
+// kind is a way to damage an image.
+type kind struct {
+	name  string
+	cases func(image, layout, *rand.Rand) []damage
+}
+
+// variant is an image, and the damage that it gets.
+type variant struct {
+	image
+	kinds   []kind
+	samples int               // of each kind
+	matters func(damage) bool // nil if all does
+}
+
+// variants gives the rarer images only the damage that they respond to differently.
+func variants(t *testing.T) []variant {
+	t.Helper()
+	killed, closed := usedStore(t)
+	kinds := []kind{{"pages", zeroedPages}, {"metadata", metadataBytes}, {"bits", randomBits}}
+	many, few := torture.Size(22, 5), torture.Size(8, 2)
+	all := []variant{
+		{killed, kinds, many, nil},
+		{closed, kinds, many, nil},
+		{killed, []kind{{"sectors", unreadablePages}}, few, nil},
+		{killed.unsealed(t), kinds[:2], few, func(d damage) bool {
+			return !d.in.journal && (d.mask == 0 || d.offset < 2*pageSize || d.in.what == "freelist" || d.in.bucket == "root")
+		}},
+	}
+	if engine.CanShare {
+		all = append(all, variant{closed.shared(t), kinds[:2], few, func(d damage) bool { return d.in.journal || d.mask == 0 }})
 	}
 	return all
 }
@@ -86,19 +144,15 @@ func randomBits(_ image, l layout, random *rand.Rand) (all []damage) {
 // sweep calls check with a damaged copy of the store for a sample of the cases, or for all if IDEM_TORTURE is set.
 func sweep(t *testing.T, check func(t *testing.T, m image, l layout, d damage, path string)) {
 	t.Helper()
-	killed, closed := usedStore(t)
 	dir := hook.MemoryDir(t)
-	for _, m := range []image{killed, closed} {
-		l, random := m.layout(), rand.New(rand.NewPCG(1, 2))
-		for _, kind := range []struct {
-			name  string
-			cases func(image, layout, *rand.Rand) []damage
-		}{{"pages", zeroedPages}, {"metadata", metadataBytes}, {"bits", randomBits}} {
-			cases := kind.cases(m, l, random)
+	for _, v := range variants(t) {
+		m, l, random := v.image, v.layout(), rand.New(rand.NewPCG(1, 2))
+		for _, kind := range v.kinds {
+			cases := slices.DeleteFunc(kind.cases(m, l, random), func(d damage) bool { return v.matters != nil && !v.matters(d) })
 			t.Logf("%s/%s has %d cases", m.name, kind.name, len(cases))
 			if os.Getenv("IDEM_TORTURE") == "" {
 				random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
-				cases = cases[:min(len(cases), torture.Size(25, 6))]
+				cases = cases[:min(len(cases), v.samples)]
 			}
 			for i, d := range cases {
 				t.Run(fmt.Sprintf("%s/%s/%s", m.name, kind.name, d), func(t *testing.T) {
