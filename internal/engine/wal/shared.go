@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -17,7 +18,7 @@ import (
 // Several processes append to a shared log under the lock of the store, and sync after releasing it. Only the first segment is
 // used, and only once, so the log ends where the zeroes begin.
 
-// lookAhead is how many bytes Follow reads at a time.
+// lookAhead is how many zeroes Follow takes for the end of the log.
 const lookAhead = 4096
 
 // errUnclean means that only recovery can tell a torn batch from corruption.
@@ -94,20 +95,24 @@ func (l *Log) advance(b Batch) {
 // Follow calls fn with each batch that other processes have appended. A batch is valid during the call only, and may not be durable.
 // Without the lock of the store, an error may only mean that a batch is being written.
 func (l *Log) Follow(fn func(Batch) error) error {
-	for want := int64(lookAhead); ; {
-		want = min(want, l.Room())
-		if int64(cap(l.buf)) < want {
-			l.buf = make([]byte, want)
+	var buf []byte // what was read of the log from its offset on
+	for need := int64(lookAhead); ; {
+		if need = min(need, l.Room()); int64(len(buf)) < need {
+			size := int(min(need+lookAhead, l.Room())) // one read covers several batches and the zeroes behind them
+			l.buf = slices.Grow(l.buf[:0], size)
+			buf = l.buf[:size]
+			if _, err := l.file.ReadAt(buf, headerSize+l.offset); err != nil {
+				return err
+			}
 		}
-		buf := l.buf[:want]
-		if _, err := l.file.ReadAt(buf, headerSize+l.offset); err != nil || isZero(buf) {
-			return err
+		if isZero(buf[:need]) {
+			return nil
 		}
-		if length := int64(binary.BigEndian.Uint32(buf[4:])); length > want && length <= l.Room() {
-			want = length
+		if length := int64(binary.BigEndian.Uint32(buf[4:])); length > need && length <= l.Room() {
+			need = length
 			continue
 		}
-		b, _, ok := decodeBatch(buf, l.config.seed)
+		b, size, ok := decodeBatch(buf, l.config.seed)
 		if !ok || b.generation != l.generation || b.sequence != l.sequence+1 {
 			return errUnclean
 		}
@@ -115,7 +120,7 @@ func (l *Log) Follow(fn func(Batch) error) error {
 			return err
 		}
 		l.advance(b)
-		want = lookAhead
+		buf, need = buf[min(size, int64(len(buf))):], lookAhead
 	}
 }
 
