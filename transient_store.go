@@ -86,21 +86,29 @@ func OpenTransient(ctx context.Context, path string, c BoltConfig) (*TransientSt
 	return t, nil
 }
 
-func (t *TransientStore) open(ctx context.Context, readOnly bool) (*BoltStore, error) {
+// open makes an ordinary opening, and closes the earlier one unless that is nil. See engine.Config.Earlier.
+func (t *TransientStore) open(ctx context.Context, readOnly bool, earlier *engine.DB) (*BoltStore, error) {
 	c := t.config
 	c.ReadOnly = c.ReadOnly || readOnly
-	return OpenBoltStore(ctx, t.path, c)
-}
-
-// with opens the file for one call of fn.
-func (t *TransientStore) with(ctx context.Context, readOnly bool, fn func(*BoltStore) error) error {
-	file, err := t.open(ctx, readOnly)
+	file, err := openBoltStore(ctx, t.path, c, new(eventCounts), nil, earlier)
+	if earlier != nil {
+		_ = earlier.Close() // it is read-only
+	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	t.adoptClock(file.db.Clock())
 	if !readOnly {
 		t.events.moveTo(file.events)
+	}
+	return file, nil
+}
+
+// with opens the file for one call of fn.
+func (t *TransientStore) with(ctx context.Context, readOnly bool, fn func(*BoltStore) error) error {
+	file, err := t.open(ctx, readOnly, nil)
+	if err != nil {
+		return err
 	}
 	return t.finish(ctx, file, fn)
 }
@@ -132,11 +140,14 @@ func runAndClose(file *BoltStore, fn func(*BoltStore) error) (err error) {
 // Use runs fn on the file, which stays open until fn returns. Several operations then
 // cost one opening. Everybody else who uses the file waits meanwhile: fn must be brief,
 // and must not call the TransientStore itself.
-func (t *TransientStore) Use(ctx context.Context, fn func(*BoltStore) error) error {
-	if file := t.kept.take(); file != nil {
-		return t.finish(ctx, file, fn)
+func (t *TransientStore) Use(ctx context.Context, fn func(*BoltStore) error) (err error) {
+	file, reader := t.kept.take()
+	if file == nil {
+		if file, err = t.open(ctx, false, reader); err != nil {
+			return err
+		}
 	}
-	return t.with(ctx, false, fn)
+	return t.finish(ctx, file, fn)
 }
 
 // adoptClock takes over what an opening knows of the time. A file that is far behind this process was reset or replaced.
@@ -279,17 +290,19 @@ func (k *keptFile) drop() {
 	k.file = nil
 }
 
-// take gives up the opening. If that is idle and can serve as an ordinary one, take returns it locked.
-func (k *keptFile) take() (file *BoltStore) {
+// take gives up the opening. If that is idle and can serve as an ordinary one, take returns it locked. If it is idle and
+// read-only, take returns it as reader, which the caller must close.
+func (k *keptFile) take() (file *BoltStore, reader *engine.DB) {
 	select {
 	case k.turn <- struct{}{}:
 		defer func() { k.drop(); <-k.turn }()
 		if k.sharer.Unshare() {
 			file, k.file = k.file, nil
 		}
+		reader = k.sharer.TakeReader()
 	default:
 	}
-	return file
+	return file, reader
 }
 
 // access describes a call.
@@ -367,8 +380,12 @@ func (t *TransientStore) withKept(ctx context.Context, readOnly bool, fn func(*B
 func (t *TransientStore) reopen(ctx context.Context, readOnly bool) error {
 	k, c := &t.kept, t.config
 	c.ReadOnly = c.ReadOnly || readOnly
-	file, err := openBoltStore(ctx, t.path, c, &t.events, &k.sharer)
-	if err == nil && k.file != nil && file.db == k.file.db {
+	var earlier *engine.DB
+	if k.file != nil {
+		earlier = k.file.db
+	}
+	file, err := openBoltStore(ctx, t.path, c, &t.events, &k.sharer, earlier)
+	if err == nil && file.db == earlier {
 		return nil
 	}
 	k.drop()
