@@ -72,10 +72,10 @@ type BoltStore struct {
 // fs.ErrNotExist if ReadOnly is set and there is no file. In all of these cases the path
 // is left as it was.
 func OpenBoltStore(ctx context.Context, path string, c BoltConfig) (*BoltStore, error) {
-	return openBoltStore(ctx, path, c, new(eventCounts), nil, nil)
+	return openBoltStore(ctx, path, c, new(eventCounts), nil)
 }
 
-func openBoltStore(ctx context.Context, path string, c BoltConfig, events *eventCounts, sharer *engine.Sharer, earlier *engine.DB) (*BoltStore, error) {
+func openBoltStore(ctx context.Context, path string, c BoltConfig, events *eventCounts, sharer *engine.Sharer) (*BoltStore, error) {
 	c, err := c.withDefaults()
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func openBoltStore(ctx context.Context, path string, c BoltConfig, events *event
 	s := &BoltStore{path: path, config: c, events: events, owner: residentOwner + randomHex(16), cache: readcache.New[Key](c.CacheBytes, cacheCost)}
 	config := c.engine()
 	config.Keep, config.Check, config.Observe, config.Counter = leaseKeeps, knownFormat, s.observe, events
-	config.Sharer, config.Earlier = sharer, earlier
+	config.Sharer = sharer
 	config.Unresolved, config.Lapsed = storedUnresolved, s.lapse
 	s.db, err = engine.Open(ctx, path, config)
 	if errors.Is(err, engine.ErrLocked) {

@@ -86,29 +86,21 @@ func OpenTransient(ctx context.Context, path string, c BoltConfig) (*TransientSt
 	return t, nil
 }
 
-// open makes an ordinary opening, and closes the earlier one unless that is nil. See engine.Config.Earlier.
-func (t *TransientStore) open(ctx context.Context, readOnly bool, earlier *engine.DB) (*BoltStore, error) {
+func (t *TransientStore) open(ctx context.Context, readOnly bool) (*BoltStore, error) {
 	c := t.config
 	c.ReadOnly = c.ReadOnly || readOnly
-	file, err := openBoltStore(ctx, t.path, c, new(eventCounts), nil, earlier)
-	if earlier != nil {
-		_ = earlier.Close() // it is read-only
-	}
-	if err != nil {
-		return nil, err
-	}
-	t.adoptClock(file.db.Clock())
-	if !readOnly {
-		t.events.moveTo(file.events)
-	}
-	return file, nil
+	return OpenBoltStore(ctx, t.path, c)
 }
 
 // with opens the file for one call of fn.
 func (t *TransientStore) with(ctx context.Context, readOnly bool, fn func(*BoltStore) error) error {
-	file, err := t.open(ctx, readOnly, nil)
+	file, err := t.open(ctx, readOnly)
 	if err != nil {
 		return err
+	}
+	t.adoptClock(file.db.Clock())
+	if !readOnly {
+		t.events.moveTo(file.events)
 	}
 	return t.finish(ctx, file, fn)
 }
@@ -140,14 +132,11 @@ func runAndClose(file *BoltStore, fn func(*BoltStore) error) (err error) {
 // Use runs fn on the file, which stays open until fn returns. Several operations then
 // cost one opening. Everybody else who uses the file waits meanwhile: fn must be brief,
 // and must not call the TransientStore itself.
-func (t *TransientStore) Use(ctx context.Context, fn func(*BoltStore) error) (err error) {
-	file, reader := t.kept.take()
-	if file == nil {
-		if file, err = t.open(ctx, false, reader); err != nil {
-			return err
-		}
+func (t *TransientStore) Use(ctx context.Context, fn func(*BoltStore) error) error {
+	if file := t.kept.take(); file != nil {
+		return t.finish(ctx, file, fn)
 	}
-	return t.finish(ctx, file, fn)
+	return t.with(ctx, false, fn)
 }
 
 // adoptClock takes over what an opening knows of the time. A file that is far behind this process was reset or replaced.
@@ -290,19 +279,17 @@ func (k *keptFile) drop() {
 	k.file = nil
 }
 
-// take gives up the opening. If that is idle and can serve as an ordinary one, take returns it locked. If it is idle and
-// read-only, take returns it as reader, which the caller must close.
-func (k *keptFile) take() (file *BoltStore, reader *engine.DB) {
+// take gives up the opening. If that is idle and can serve as an ordinary one, take returns it locked.
+func (k *keptFile) take() (file *BoltStore) {
 	select {
 	case k.turn <- struct{}{}:
 		defer func() { k.drop(); <-k.turn }()
 		if k.sharer.Unshare() {
 			file, k.file = k.file, nil
 		}
-		reader = k.sharer.TakeReader()
 	default:
 	}
-	return file, reader
+	return file
 }
 
 // access describes a call.
@@ -380,12 +367,8 @@ func (t *TransientStore) withKept(ctx context.Context, readOnly bool, fn func(*B
 func (t *TransientStore) reopen(ctx context.Context, readOnly bool) error {
 	k, c := &t.kept, t.config
 	c.ReadOnly = c.ReadOnly || readOnly
-	var earlier *engine.DB
-	if k.file != nil {
-		earlier = k.file.db
-	}
-	file, err := openBoltStore(ctx, t.path, c, &t.events, &k.sharer, earlier)
-	if err == nil && file.db == earlier {
+	file, err := openBoltStore(ctx, t.path, c, &t.events, &k.sharer)
+	if err == nil && k.file != nil && file.db == k.file.db {
 		return nil
 	}
 	k.drop()

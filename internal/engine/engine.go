@@ -35,8 +35,6 @@ type Config struct {
 	Visitor bool
 	// Sharer, if not nil, makes a visitor share the file and a log with other processes.
 	Sharer *Sharer
-	// Earlier is a sharer's unlocked opening, or nil. If it is read-only and the file is unchanged, Open reuses what it has read.
-	Earlier *DB
 	// RequirePrivate refuses a file that other users can read or write.
 	RequirePrivate bool
 	// GiveUpLog opens a file whose log is lost without what only the log held.

@@ -34,7 +34,6 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.Earlier = nil // the new opening must not keep it in memory
 	db := &DB{w: w, merger: merge.New(w), hooks: c.Hooks, tolerated: found.Tolerated}
 	db.space.turn = make(chan struct{}, 1)
 	if db.Manager = txn.NewManager(w.Reader, db.writeDirect); c.ReadOnly {
@@ -70,9 +69,6 @@ func (c *Config) writer() writer.Config {
 	}
 	if c.Sharer != nil {
 		w.Log.SegmentBytes = min(c.SegmentBytes, sharedSegmentBytes)
-	}
-	if c.Earlier != nil {
-		w.Earlier = c.Earlier.w
 	}
 	if !c.ReadOnly {
 		w.Repair = recovery.Repair

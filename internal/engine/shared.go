@@ -23,8 +23,6 @@ const (
 	// A sharer begins a log after busyWrites commits, each within busyGap of the one before.
 	busyWrites = 12
 	busyGap    = time.Second
-	// learnAfter is how many reads an opening makes before it first tries to learn the keys of the tree.
-	learnAfter = 32
 	// An opening is outdated when the wall clock has stepped by largestDrift, or after longestOpening, because only Open decides
 	// what a step means and whether a service has abandoned the file.
 	largestDrift   = 50 * time.Millisecond
@@ -95,22 +93,11 @@ func (s *Sharer) Unshare() bool {
 	return true
 }
 
-// TakeReader returns a read-only opening without a log, for Config.Earlier, which the caller must close. It returns nil if there is none.
-func (s *Sharer) TakeReader() *DB {
-	k := s.kept
-	if k == nil || !k.w.Config.ReadOnly || k.log != nil {
-		return nil
-	}
-	s.kept = nil
-	return k.db
-}
-
 // Peek calls read without the lock, and reports whether what it has read was current.
 func (s *Sharer) Peek(read func()) bool {
 	if s.kept == nil || !s.kept.catchUp() {
 		return false
 	}
-	s.kept.countRead()
 	read()
 	return s.kept.w.File.Unchanged()
 }
@@ -142,7 +129,6 @@ type sharing struct {
 	opened, wall time.Time
 	unjoined     bool          // a reader cannot follow the log that it found
 	outdated     bool          // it has failed to catch up
-	reads        int           // without the lock
 	synced       atomic.Uint64 // a version up to which the log is durable
 }
 
@@ -210,15 +196,6 @@ func (s *sharing) logCounts(counts format.Counts) (logged bool, err error) {
 	}
 	s.w.Current().Active.Counts.Add(counts, s.w.Counter)
 	return true, nil
-}
-
-// countRead learns the keys of the tree once there were as many reads as it has keys, so that later reads can skip it. Each attempt
-// comes after twice as many reads as the one before, which bounds the cost per read.
-func (s *sharing) countRead() {
-	s.reads++
-	if n := s.reads; n >= learnAfter && n <= format.MostTreeKeys && n&(n-1) == 0 && !s.w.InTree.Learned.Load() {
-		_ = s.w.LearnTree(n) // else reads look into the tree, and report what is wrong
-	}
 }
 
 // catchUp reads what other sharers have appended, and reports whether the opening is still usable.

@@ -8,7 +8,6 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/idembolt/idem/internal/engine/checked"
-	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/platform/waitline"
 )
 
@@ -18,11 +17,8 @@ const CanUnlock = !openingGrows
 // relockTime is how long Relock tries. A place in the line makes every other process queue too, which costs far more than an append.
 const relockTime = 20 * time.Millisecond
 
-// A sharer keeps a file of up to wholeBytes resident, and keptBytes of a larger one.
-const (
-	wholeBytes = 40 << 20
-	keptBytes  = 10 << 20
-)
+// keptBytes is how much of the mapping a sharer keeps resident.
+const keptBytes = 10 << 20
 
 var errChanged = errors.New("another process has changed the file")
 
@@ -40,11 +36,6 @@ func (f *File) Unlock() error {
 // Unchanged reports whether the path still names this file, and nothing was committed since Unlock.
 func (f *File) Unchanged() bool {
 	return f.CheckIdentity() == nil && f.read(f.checkUnchanged) == nil
-}
-
-// WasLeftAt reports whether the file is Unchanged, and Unlock has left it with this header.
-func (f *File) WasLeftAt(header pagewalk.Meta) bool {
-	return f.unlocked && f.left == header && f.Unchanged()
 }
 
 func (f *File) checkUnchanged(tx *bolt.Tx) error {
@@ -91,7 +82,7 @@ func (f *File) trim(size int64) {
 	switch {
 	case f.left.TxID == 0: // never unlocked
 		f.release(size)
-	case size > wholeBytes:
+	case size > keptBytes:
 		if now := residentBytes(); now == 0 || now > f.resident.Load()+keptBytes {
 			f.release(size)
 			f.resident.Store(residentBytes())

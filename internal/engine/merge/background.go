@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/format"
 )
 
 // readPause is how long until the next look whether the file is still copied or checked.
@@ -49,7 +48,7 @@ func (m *Merger) Stop() {
 }
 
 func (c *compactor) run() {
-	if c.m.Health.ReadError(c.m.LearnTree(format.MostTreeKeys)) != nil {
+	if c.m.Health.ReadError(c.m.LearnTree()) != nil {
 		return // of damage, reads and Check tell
 	}
 	stuck := time.Duration(0) // for how long there has been no space

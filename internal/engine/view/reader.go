@@ -172,14 +172,13 @@ func (r *Reader) Get(key []byte, fn func(value, counts []byte) error) error {
 	})
 }
 
-// LearnTree tells InTree what is in the tree, unless that is more than most keys or damaged: then it goes on to let everything through, and
+// LearnTree tells InTree what is in the tree, unless that is too much or damaged: then it goes on to let everything through, and
 // whoever reads the damaged part is told.
-func (r *Reader) LearnTree(most int) error {
+func (r *Reader) LearnTree() error {
 	n := 0
 	err := r.file.Read(func(root pagewalk.Bucket) error {
 		c := format.ReadTree(root, r.Current().Runs).Source(nil)
-		for key, value := c.Next(); key != nil && n <= most; key, value = c.Next() {
-			r.file.Touched(root, len(value))
+		for key, _ := c.Next(); key != nil && n <= format.MostTreeKeys; key, _ = c.Next() {
 			r.InTree.Add(key)
 			n++
 		}
@@ -188,7 +187,7 @@ func (r *Reader) LearnTree(most int) error {
 	if errors.Is(err, storage.ErrCorrupt) {
 		return nil
 	}
-	if err == nil && n <= most {
+	if err == nil && n <= format.MostTreeKeys {
 		r.InTree.Learned.Store(true)
 	}
 	return err

@@ -40,8 +40,6 @@ type Config struct {
 	Log wal.Config
 	// Kept is as in boltfile.Config.
 	Kept *boltfile.File
-	// Earlier is as in engine.Config.
-	Earlier *Writer
 	// Repair rewrites what is corrupt; nil repairs nothing. An unreadable item of the tree may have replaced an item in memory up
 	// to the version doubtful, which is 0 except during Open.
 	Repair func(ctx context.Context, w *Writer, doubtful uint64) error
@@ -68,7 +66,6 @@ type Writer struct {
 	keepsFormat  atomic.Bool                   // see KeepsFormat
 	savedMachine atomic.Pointer[clock.Machine] // as of the opening or the last commit
 	resumed      uint64                        // see resumeVersions
-	found        *format.Stored                // what a read-only opening has read, unless some of it was corrupt
 	notes        notes
 	repairs      repairs
 }
@@ -96,7 +93,7 @@ func Open(ctx context.Context, path string, c Config) (*Writer, *Found, error) {
 		LockTimeout: c.LockTimeout, ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate, Scratch: c.Scratch,
 		Create: func(tx *bolt.Tx) error { return format.CreateBuckets(tx, c.Source().Wall, c.Secret) },
 		Marker: format.BucketTree,
-		Accept: func(tx *bolt.Tx) (err error) { found.Stored, err = c.Earlier.readStored(tx); return err },
+		Accept: func(tx *bolt.Tx) (err error) { found.Stored, err = format.ReadStored(checked.Root(tx)); return err },
 		Tap:    func(opened *bolt.DB) { raw = opened },
 		Commit: c.Commit,
 		Pages:  c.Pages,
@@ -109,26 +106,15 @@ func Open(ctx context.Context, path string, c Config) (*Writer, *Found, error) {
 	case file == c.Kept:
 		return nil, nil, ErrKept
 	}
-	c.Kept, c.Earlier, c.Log.Store, c.Log.ReadOnly = nil, nil, found.About.ID, c.ReadOnly
+	c.Kept, c.Log.Store, c.Log.ReadOnly = nil, found.About.ID, c.ReadOnly
 	if c.Tap != nil {
 		c.Tap(raw, &c.Log)
 	}
 	w := &Writer{Path: path, Config: c, File: file}
-	if c.ReadOnly && found.Tolerated == nil {
-		w.found = &found.Stored
-	}
 	if err := w.load(found); err != nil {
 		return nil, nil, boltfile.Explain(errors.Join(err, file.GiveUp()))
 	}
 	return w, found, nil
-}
-
-// readStored is format.ReadStored for an opening that follows w, which may be nil. The table descriptors grow with the store.
-func (w *Writer) readStored(tx *bolt.Tx) (format.Stored, error) {
-	if w != nil && w.found != nil && w.File.WasLeftAt(checked.Meta(tx)) {
-		return *w.found, nil
-	}
-	return format.ReadStored(checked.Root(tx))
 }
 
 func (w *Writer) load(found *Found) (err error) {
