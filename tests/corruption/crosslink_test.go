@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -118,4 +119,22 @@ func TestCrossLinks(t *testing.T) {
 func checkSalvagedAnswers(t *testing.T, m image, _ layout, _ damage, path string) {
 	s, _ := salvage(t, path)
 	m.failedKeys(t, s)
+}
+
+// Without a seal, a bucket that opening writes to can lead to a leaf of records. No write may free that leaf.
+func TestOpeningSparesForeignLeaf(t *testing.T) {
+	t.Parallel()
+	killed, _ := usedStore(t)
+	m := killed.unsealed(t)
+	l := m.layout()
+	leaf := l[slices.IndexFunc(l, func(r region) bool { return r.bucket == "idem.runs" && r.what == "leaf" && len(r.keys) > 1 })]
+	for _, name := range []string{"idem.meta.copy", "idem.tables.copy", "idem.expiry"} {
+		header := l[slices.IndexFunc(l, func(r region) bool {
+			return r.what == "bucket header" && bytes.HasSuffix(m.file[:r.from], []byte(name))
+		})]
+		linked := m
+		linked.file = bytes.Clone(m.file)
+		binary.NativeEndian.PutUint64(linked.file[header.from:], uint64(leaf.from/pageSize))
+		checkRepair(t, m, l, damage{in: header, offset: header.from, mask: 0xff}, linked.write(t, hook.MemoryDir(t)))
+	}
 }

@@ -132,6 +132,9 @@ func variants(t *testing.T) []variant {
 		{closed, kinds, many, nil},
 		{killed, []kind{{"sectors", unreadablePages}}, few, nil},
 		{killed.unsealed(t), kinds[:2], few, func(d damage) bool {
+			if d.in.what == "bucket header" && bytes.HasSuffix(killed.file[:d.in.from], []byte("idem.records")) {
+				return false // reads may miss it; see "Limits of detection" in docs/failure-model.md
+			}
 			return !d.in.journal && (d.mask == 0 || d.offset < 2*pageSize || d.in.what == "freelist" || d.in.bucket == "root")
 		}},
 	}

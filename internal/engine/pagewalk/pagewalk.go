@@ -170,6 +170,8 @@ func FreePages(r io.ReaderAt, m Meta) int {
 	return len(free)
 }
 
+const reachedTwice = "it is reached twice"
+
 var errStop = errors.New("stop")
 
 // pageSet is a set of page numbers, a bit each.
@@ -234,7 +236,7 @@ func (w *walker) page(id uint64) ([]byte, error) {
 	}
 	for p := id; p <= last; p++ {
 		if w.seen.has(p) {
-			return nil, w.problem(p, "it is reached twice")
+			return nil, w.problem(p, reachedTwice)
 		}
 		w.seen.add(p)
 	}

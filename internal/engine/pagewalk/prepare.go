@@ -28,14 +28,20 @@ func Prepare(f File, m Meta, marker []byte) (found []Problem, err error) {
 		return found, nil
 	}
 
-	sound := true
+	sound, shared := true, make(map[uint64]bool)
 	w := &walker{r: f, meta: m, seen: make(pageSet, m.Pages/64+1), report: func(problem Problem) bool {
+		if problem.Detail == reachedTwice {
+			shared[problem.Page] = true
+		}
 		if sound {
 			found, sound = append(found, problem), false
 		}
 		return true
 	}}
 	if err := w.bucket(m.Root); err != nil {
+		return nil, err
+	}
+	if err := p.checkRoots(shared); err != nil && !sealed {
 		return nil, err
 	}
 	switch {
@@ -50,6 +56,20 @@ func Prepare(f File, m Meta, marker []byte) (found []Problem, err error) {
 		return nil, found[0]
 	}
 	return found, replaceFreelist(f, m, sound)
+}
+
+// checkRoots returns a Problem if a top-level bucket starts at a free page, or looks sound although its first page is reached
+// twice. Without a seal the list of buckets may be wrong, and a write would free the other's page.
+func (p *Pages) checkRoots(shared map[uint64]bool) error {
+	for c := p.Root().Cursor(nil); ; {
+		it, err := c.Next()
+		if !it.Nested {
+			return err
+		}
+		if b := p.Root().Open(it); p.IsFree(b.Page()) || shared[b.Page()] && b.Verify() == nil {
+			return problemf(b.Page(), "bucket %.80q starts at it, but it is free or belongs to another bucket", it.Key)
+		}
+	}
 }
 
 // firstConflict returns a Problem if the freelist names a page that the walk has reached.
