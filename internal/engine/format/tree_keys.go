@@ -8,8 +8,9 @@ import (
 const (
 	// treeKeysWords makes 64 KiB. With MostTreeKeys keys in it about one in fifty is let through in vain.
 	treeKeysWords = 1 << 13
-	MostTreeKeys  = 50_000
-	treeKeysBits  = 4 // per key
+	// MostTreeKeys is how many keys the filter is made for.
+	MostTreeKeys = 50_000
+	treeKeysBits = 4 // per key
 )
 
 // TreeKeys knows which keys the tree may have, so that most new keys need no look at the file. It is a Bloom filter that only ever
