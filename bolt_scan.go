@@ -30,7 +30,7 @@ const (
 // Scan implements Store.
 func (s *BoltStore) Scan(ctx context.Context, q Query) iter.Seq2[Record, error] {
 	readAhead := s.config.ReadOnly // a service needs its other CPUs for its callers
-	return scanPages(q, readAhead, func(p *scannedPage) error { return s.scanPage(ctx, q, p) })
+	return s.notingOwners(scanPages(q, readAhead, func(p *scannedPage) error { return s.scanPage(ctx, q, p) }))
 }
 
 // scanPages yields page after page until one is the last. With readAhead, a long scan reads the next page meanwhile.

@@ -14,9 +14,9 @@ import (
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/health"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/live"
 	"github.com/idembolt/idem/internal/engine/readcache"
 	"github.com/idembolt/idem/internal/engine/storage"
-	"github.com/idembolt/idem/internal/platform/flockinfo"
 	"github.com/idembolt/idem/internal/platform/procid"
 	"github.com/idembolt/idem/internal/watch"
 )
@@ -86,14 +86,11 @@ func openBoltStore(ctx context.Context, path string, c BoltConfig, events *event
 	s := &BoltStore{path: path, config: c, events: events, owner: residentOwner + randomHex(16), cache: readcache.New[Key](c.CacheBytes, cacheCost)}
 	config := c.engine()
 	config.Keep, config.Check, config.Observe, config.Counter = leaseKeeps, knownFormat, s.observe, events
-	config.Sharer = sharer
+	config.Sharer, config.Owner = sharer, s.owner
 	config.Unresolved, config.Lapsed = storedUnresolved, s.lapse
-	s.db, err = engine.Open(ctx, path, config)
+	s.db, err = openEngine(ctx, path, config)
 	if errors.Is(err, engine.ErrLocked) {
-		locked := &LockedError{Path: path}
-		if pid, ok := flockinfo.Holder(path); ok {
-			locked.PID, locked.Command = pid, flockinfo.Command(pid)
-		}
+		locked := newLockedError(path)
 		if ctxErr := ctx.Err(); ctxErr != nil && errors.Is(err, ctxErr) {
 			return nil, fmt.Errorf("%w: %w", locked, ctxErr)
 		}
@@ -101,6 +98,9 @@ func openBoltStore(ctx context.Context, path string, c BoltConfig, events *event
 	}
 	if errors.Is(err, ErrCorrupt) {
 		return nil, fmt.Errorf("%w; see idemctl salvage", err)
+	}
+	if errors.Is(err, live.ErrBusy) {
+		return nil, busyError(path)
 	}
 	if err != nil {
 		return nil, err
@@ -151,6 +151,9 @@ func (s *BoltStore) err(err error) error {
 	if poisoned := (*health.PoisonedError)(nil); errors.As(err, &poisoned) {
 		return &PoisonedError{Path: s.path, Cause: poisoned.Cause}
 	}
+	if s.db.Held() != nil && errors.Is(err, live.ErrBusy) {
+		return busyError(s.path)
+	}
 	return storage.Advise(err, storage.RunCheck)
 }
 
@@ -172,7 +175,12 @@ func (s *BoltStore) Owner() string { return s.owner }
 // Alive reports whether an owner may still be at work: this opening of the file
 // is, an earlier one is not, and a process that works without holding the file
 // is looked up. See Liveness.
-func (s *BoltStore) Alive(owner string) bool { return ownerAlive(owner, s.Owner()) }
+func (s *BoltStore) Alive(owner string) bool {
+	if held := s.db.Held(); held != nil && strings.HasPrefix(owner, residentOwner) {
+		return held.Holds(owner)
+	}
+	return ownerAlive(owner, s.Owner())
+}
 
 // LeaseRuns reports whether the lease of a Processing record still runs. See LeaseJudge.
 func (s *BoltStore) LeaseRuns(rec Record) bool { return leaseRunsBy(s.db.Clock(), &rec) }
@@ -355,6 +363,7 @@ func (s *BoltStore) stored(ctx context.Context, key Key) (Record, error) {
 	case s.expired(found):
 		return Record{}, ErrNotFound
 	}
+	s.noteOwner(found)
 	rec := *found
 	s.db.UseGrace(ctx, rec.ExpiresAt)
 	if (rec.State == Completed || rec.State == Failed) && len(rec.Value) <= largestCached { // no attempt will change them

@@ -141,17 +141,18 @@ func (o *Outbox) List(ctx context.Context, after uint64, limit int) ([]Entry, er
 func (o *Outbox) read(ctx context.Context, s interval, limit, bytes int) (entries []Entry, all bool, err error) {
 	var pairs, notes []idem.Pair
 	err = o.store.View(ctx, func(tx *idem.Tx) error {
-		all = true
+		pairs, notes, all = nil, nil, true // as in Stats
+		left := bytes
 		for p, err := range s.pairs(tx.Bucket(o.name)) {
 			if err != nil {
 				return err
 			}
-			if len(pairs) == limit || bytes <= 0 {
+			if len(pairs) == limit || left <= 0 {
 				all = false
 				break
 			}
 			pairs = append(pairs, p)
-			bytes -= len(p.Value)
+			left -= len(p.Value)
 		}
 		if len(pairs) == 0 {
 			return nil

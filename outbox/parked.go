@@ -72,6 +72,7 @@ func (o *Outbox) ListParked(ctx context.Context, after Entry, limit int) (entrie
 	}
 	var pairs []idem.Pair
 	err = o.store.View(ctx, func(tx *idem.Tx) error {
+		pairs = nil // as in Stats
 		for p, err := range tx.Bucket(o.parkedBucket()).Range(from, nil) {
 			if err != nil {
 				return err

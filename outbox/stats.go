@@ -49,6 +49,7 @@ type relayState struct {
 func (o *Outbox) Stats(ctx context.Context) (Stats, error) {
 	var s Stats
 	err := o.store.View(ctx, func(tx *idem.Tx) error {
+		s = Stats{} // the view of a file that another process holds may run again
 		state, err := o.state(tx)
 		if err != nil {
 			return err
@@ -82,6 +83,7 @@ func Names(ctx context.Context, store *idem.BoltStore) (names []string, err erro
 		return nil, err
 	}
 	err = store.View(ctx, func(tx *idem.Tx) error {
+		names = nil // as in Stats
 		for _, name := range buckets {
 			o := &Outbox{store: store, name: name}
 			if used, err := o.isUsed(tx); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/live"
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/txn"
@@ -40,6 +41,8 @@ type Config struct {
 	// GiveUpLog opens a file whose log is lost without what only the log held.
 	GiveUpLog bool
 
+	// Owner names the opening of a service to those who inspect its file.
+	Owner string
 	// Secret is that of a new file. Nil makes a random one.
 	Secret []byte
 
@@ -111,6 +114,7 @@ type DB struct {
 	*txn.Manager
 
 	w        *writer.Writer
+	held     *live.Store // replaces the file of w; see Inspect
 	merger   *merge.Merger
 	pipeline *pipeline
 

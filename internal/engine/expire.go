@@ -21,6 +21,9 @@ func (db *DB) Expire(ctx context.Context, limit int) (removed int, err error) {
 		return 0, err
 	}
 	defer db.w.Health.Leave()
+	if db.held != nil {
+		return 0, storage.ErrReadOnly
+	}
 	if err := db.w.SaveClock(); err != nil {
 		return 0, err
 	}

@@ -104,6 +104,9 @@ func (db *DB) eraseLog(ctx context.Context) error {
 // Snapshot is backup.Source.Snapshot.
 func (db *DB) Snapshot(ctx context.Context) (*backup.SnapshotFile, error) {
 	p := db.pipeline
+	if db.held != nil {
+		return backup.Source{Writer: db.w, Held: db.held}.Snapshot(ctx)
+	}
 	if db.w.Config.ReadOnly {
 		return backup.Still(db.w, p.planned).Snapshot(ctx)
 	}

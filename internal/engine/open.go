@@ -34,6 +34,9 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !c.ReadOnly && !c.Visitor {
+		w.File.Announce(c.Owner)
+	}
 	db := &DB{w: w, merger: merge.New(w), hooks: c.Hooks, tolerated: found.Tolerated}
 	db.space.turn = make(chan struct{}, 1)
 	if db.Manager = txn.NewManager(w.Reader, db.writeDirect); c.ReadOnly {
@@ -92,7 +95,9 @@ func (db *DB) Close() error {
 	}
 	db.closed = true
 	w, p := db.w, db.pipeline
-	w.Health.Close()
+	if w.Health.Close(); db.held != nil {
+		return db.held.Close()
+	}
 	err := p.drain()
 	db.merger.Stop()
 	if w.Health.Usable() == nil {

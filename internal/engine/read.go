@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/recovery"
+	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view"
 )
 
@@ -29,6 +30,9 @@ func (db *DB) Get(ctx context.Context, key []byte, fn func(value, counts []byte)
 		return err
 	}
 	defer r.Health.Leave()
+	if db.held != nil {
+		return db.held.Get(key, fn)
+	}
 	if db.hooks.Read != nil {
 		return r.Health.ReadError(db.hooks.Read(func() error { return r.Get(key, fn) }))
 	}
@@ -43,6 +47,9 @@ func (db *DB) Scan(ctx context.Context, prefix, after []byte, fn func(key, value
 		return err
 	}
 	defer db.w.Health.Leave()
+	if db.held != nil {
+		return db.held.Scan(prefix, after, fn)
+	}
 	return db.w.Health.ReadError(db.w.Scan(prefix, after, fn))
 }
 
@@ -76,16 +83,14 @@ func (db *DB) Info(ctx context.Context) (Info, error) {
 		return Info{}, err
 	}
 	defer db.w.Health.Leave()
-	stat, err := db.w.File.Stat()
+	info, err := db.fileInfo()
 	if err != nil {
 		return Info{}, err
 	}
 	total, runs := db.w.Totals(), db.w.Current().Runs
-	info := Info{
-		ID: hex.EncodeToString(db.w.About.ID[:]), Created: db.w.About.Created, Stat: stat, Wide: db.w.File.IsWide(),
-		Used: db.w.Used(), Items: total.Items, Bytes: total.Bytes, Runs: len(runs), Tolerated: cmp.Or(db.tolerated, db.w.File.CorruptAtOpening()),
-		Ahead: -max(db.w.Clock.Observe().Round(time.Second), -math.MaxInt64),
-	}
+	info.ID, info.Created = hex.EncodeToString(db.w.About.ID[:]), db.w.About.Created
+	info.Used, info.Items, info.Bytes, info.Runs = db.w.Used(), total.Items, total.Bytes, len(runs)
+	info.Ahead = -max(db.w.Clock.Observe().Round(time.Second), -math.MaxInt64)
 	for _, r := range runs {
 		info.Tables += len(r.Tables)
 	}
@@ -95,7 +100,7 @@ func (db *DB) Info(ctx context.Context) (Info, error) {
 		}
 	}
 	newer, noted := db.w.Noted(format.MetaNoLog)
-	err = db.w.File.Read(func(root pagewalk.Bucket) error {
+	err = db.w.ReadBuckets(func(root pagewalk.Bucket) error {
 		meta, err := format.LoadMeta(root)
 		if err != nil {
 			return err
@@ -116,10 +121,25 @@ func (db *DB) Info(ctx context.Context) (Info, error) {
 	return info, db.w.Health.ReadError(err)
 }
 
+// fileInfo returns the part of Info that depends on how the file is open.
+func (db *DB) fileInfo() (info Info, err error) {
+	if db.held != nil {
+		info.Stat, err = db.held.Stat()
+		info.Wide, info.Tolerated = err == nil && info.Stat.Mode().Perm()&0o077 != 0, db.tolerated
+		return info, err
+	}
+	info.Stat, err = db.w.File.Stat()
+	info.Wide, info.Tolerated = db.w.File.IsWide(), cmp.Or(db.tolerated, db.w.File.CorruptAtOpening())
+	return info, err
+}
+
 // Version returns the highest version that the file itself has.
 func (db *DB) Version() uint64 { return db.w.Stored().Version }
 
 // Check is recovery.Check.
 func (db *DB) Check(ctx context.Context, to recovery.Checker) (recovery.Checked, error) {
+	if db.held != nil {
+		return recovery.Checked{}, storage.ErrLocked
+	}
 	return recovery.Check(ctx, db.w, to)
 }

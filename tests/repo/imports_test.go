@@ -40,9 +40,9 @@ var layout = map[string]string{
 	"report":   "admin app chart htmlreport idem outbox quantity records render summary traffic walltime",
 	"runonce":  "app chunks housekeeping idem items outfile procid records render revised runlog runner spelling walltime",
 	"serve":    "admin app idem proxy render",
-	"records":  "admin app idem keyid kinds procid released render runlog runner spell spelling summary traffic walltime",
+	"records":  "admin app flockinfo idem keyid kinds procid released render runlog runner spell spelling summary traffic walltime",
 	"runlog":   "admin chunks idem idemhttp kinds runner",
-	"app":      "admin capability engine format housekeeping idem outfile render sleep spell spelling walltime",
+	"app":      "admin capability engine format housekeeping idem live outfile render sleep spell spelling walltime",
 
 	"proxy":      "capability fields idem idemhttp payload refusal reqheader revised sleep spell spelling",
 	"archive":    "admin format idem keylist render transfer txn",
@@ -106,12 +106,13 @@ var layout = map[string]string{
 	"jsclient":    "idem js needs",
 
 	// The root says what a record means, the engine stores bytes.
-	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid moving position procid readcache recovery replayable retry revised sleep storage transfer txn watch",
+	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid live moving position procid readcache recovery replayable retry revised sleep storage transfer txn watch",
 	"retry":    "storage",
-	"engine":   "backup batch bbolt boltfile clock durable fileid format groupcommit housekeeping item merge pagewalk recovery storage transfer txn view wal writer",
+	"engine":   "backup batch bbolt boltfile clock durable fileid format groupcommit housekeeping item live merge pagewalk recovery storage transfer txn view wal writer",
 	"format":   "bbolt boltfile checked clock item pagewalk run sealed storage",
 	"writer":   "bbolt boltfile checked clock durable format item pagewalk storage view wal",
-	"backup":   "bbolt boltfile checked clock durable format health merge recovery scratch storage view wal writer",
+	"backup":   "bbolt boltfile checked clock durable format health live merge recovery scratch storage view wal writer",
+	"live":     "boltfile clock durable fileid format pagewalk storage view waitline wal",
 	"health":   "boltfile pagewalk storage",
 	"batch":    "bbolt boltfile checked clock format item memtable pagewalk sealed storage view wal writer",
 	"recovery": "bbolt boltfile checked clock durable format item memtable pagewalk run sealed storage view wal writer",

@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/health"
+	"github.com/idembolt/idem/internal/engine/live"
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -33,6 +34,8 @@ type Source struct {
 	*writer.Writer
 	// Pause calls capture while no batch commits, possibly more than once.
 	Pause func(ctx context.Context, capture func(Moment) error) error
+	// Held, unless nil, reads a file that another process holds. It replaces Pause and the file of Writer.
+	Held *live.Store
 }
 
 // Moment is what only a store's commit pipeline knows.
@@ -43,7 +46,7 @@ type Moment struct {
 
 // Still returns the source of a store that nobody writes to.
 func Still(w *writer.Writer, newest format.State) Source {
-	return Source{w, func(_ context.Context, capture func(Moment) error) error { return capture(Moment{Newest: newest}) }}
+	return Source{Writer: w, Pause: func(_ context.Context, capture func(Moment) error) error { return capture(Moment{Newest: newest}) }}
 }
 
 // Snapshot returns a copy of the store at one moment, open for reading: everything that was acknowledged before the call is
@@ -58,7 +61,7 @@ func (db Source) Snapshot(ctx context.Context) (*SnapshotFile, error) {
 	defer db.Health.Leave()
 	made, err := db.snapshotIn(ctx, filepath.Dir(db.Path))
 	for _, dir := range []string{os.TempDir(), scratch.Dir(ctx)} {
-		if err == nil || dir == "" || errors.Is(err, storage.ErrCorrupt) || ctx.Err() != nil || db.Health.Usable() != nil {
+		if err == nil || dir == "" || errors.Is(err, storage.ErrCorrupt) || errors.Is(err, live.ErrBusy) || ctx.Err() != nil || db.Health.Usable() != nil {
 			break
 		}
 		earlier := err
@@ -136,9 +139,17 @@ func (s *snapshot) remove() error {
 }
 
 // copy copies the file, and keeps what only the log has.
-func (s *snapshot) copy(ctx context.Context) error {
+func (s *snapshot) copy(ctx context.Context) (err error) {
+	if s.db.Held != nil {
+		s.state, s.segments, err = s.db.Held.Copy(ctx, s.path)
+		if now := s.db.Clock.Now(); now.After(s.state.Time.Now) {
+			s.state.Time = s.db.TimeState(now)
+		}
+		s.machine = *s.db.Clock.Machine()
+		return err
+	}
 	s.db.Current().Active.Page(nil, nil, 1) // sorts the segment before writers have to wait for that
-	err := s.db.Pause(ctx, func(at Moment) error { return s.begin(ctx, at) })
+	err = s.db.Pause(ctx, func(at Moment) error { return s.begin(ctx, at) })
 	if s.copied == nil {
 		return err
 	}

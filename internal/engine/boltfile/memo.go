@@ -3,6 +3,7 @@ package boltfile
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"io"
 
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
@@ -24,10 +25,13 @@ func memoSum(m pagewalk.Meta, memo []byte) uint32 {
 }
 
 // Memo returns what SetMemo has written since a commit, or nil.
-func (f *File) Memo(m pagewalk.Meta) []byte {
+func (f *File) Memo(m pagewalk.Meta) []byte { return ReadMemo(f.handle, m) }
+
+// ReadMemo is Memo for a file that another process may hold.
+func ReadMemo(r io.ReaderAt, m pagewalk.Meta) []byte {
 	offset, size := memoPlace(m)
 	b := make([]byte, size)
-	if _, err := f.handle.ReadAt(b, offset); err != nil || size < memoHeader {
+	if _, err := r.ReadAt(b, offset); err != nil || size < memoHeader {
 		return nil
 	}
 	end := memoHeader + int(binary.BigEndian.Uint16(b[4:]))

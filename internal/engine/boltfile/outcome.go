@@ -30,3 +30,11 @@ func AsFull(err error) error {
 	}
 	return err
 }
+
+// MarkNoSpace makes the system's error for a full disk match ErrNoSpace.
+func MarkNoSpace(err error) error {
+	if err != nil && isNoSpace(err) {
+		return fmt.Errorf("%w: %w", ErrNoSpace, err)
+	}
+	return err
+}

@@ -89,3 +89,6 @@ func (f *File) trim(size int64) {
 		}
 	}
 }
+
+// Announce shows the name of this opening to readers in other processes, until the file is closed.
+func (f *File) Announce(name string) { waitline.Reside(f.handle, name) }

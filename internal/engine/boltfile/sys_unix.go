@@ -10,6 +10,8 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
+
+	"github.com/idembolt/idem/internal/platform/waitline"
 )
 
 var noSpaceErrnos = []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EFBIG}
@@ -36,6 +38,7 @@ func underLock(f *os.File, fn func() error) error {
 // abandon closes the file of a database that cannot be closed. Its memory map
 // stays, and would keep the lock with it.
 func abandon(f *os.File) error {
+	waitline.Vacate(f)
 	return errors.Join(unlock(f), f.Close())
 }
 

@@ -45,6 +45,8 @@ type Span struct{ From, To time.Time }
 
 func (s Span) contains(t time.Time) bool { return t.After(s.From) && !t.After(s.To) }
 
+func (s Span) overlaps(t Span) bool { return s.From.Before(t.To) && t.From.Before(s.To) }
+
 // New starts a clock at the later of wall and last.Now, as after a crash. It follows the monotonic clock only.
 func New(wall time.Time, last State, grace time.Duration, visitor bool) *Clock {
 	last.Now = later(last.Now, wall.Round(0)).UTC()
@@ -71,6 +73,22 @@ func (m Machine) Start(source Source, last State, grace time.Duration, visitor b
 	c.view.Store(v)
 	c.nextWake.Store(int64(wakeInterval))
 	return c
+}
+
+// Join turns a clock that was just started from m and last into that of a reader alongside the running service. The reader's start
+// is no downtime and no recovery. Join returns when a service last started, or an earlier time if the file does not tell.
+func (c *Clock) Join(m Machine, last State) (started time.Time) {
+	c.change(func(v *view, _ Reading) bool {
+		v.machine.serving, v.machine.recovered, v.downtimes = m.serving, m.recovered, last.Downtimes
+		return true
+	})
+	started = m.recovered
+	for _, down := range last.Downtimes {
+		if !slices.ContainsFunc(c.Machine().skipped, down.overlaps) { // a service survives a suspend
+			started = later(started, down.To)
+		}
+	}
+	return started
 }
 
 // Now returns the store's time.

@@ -36,19 +36,24 @@ type Stored struct {
 }
 
 // ReadStored reads what an opening needs.
-func ReadStored(root pagewalk.Bucket) (Stored, error) {
-	s, err := readStored(root)
+func ReadStored(root pagewalk.Bucket) (Stored, error) { return RereadStored(root, nil) }
+
+// RereadStored is ReadStored for a caller that knows the runs of an earlier commit. Most commits keep them, and they take the longest.
+func RereadStored(root pagewalk.Bucket, known run.Set) (Stored, error) {
+	s, err := readStored(root, known)
 	if page, bare := err.(pagewalk.Problem); bare { //nolint:errorlint // a wrapped one has its explanation
 		err = fmt.Errorf("%w: %w", storage.ErrCorrupt, page)
 	}
 	return s, err
 }
 
-func readStored(root pagewalk.Bucket) (s Stored, err error) {
+func readStored(root pagewalk.Bucket, known run.Set) (s Stored, err error) {
 	if s.About, s.State, err = ReadMeta(root); err != nil {
 		return s, err
 	}
-	if s.Runs, s.CleanRuns, err = run.LoadChecked(root); err != nil {
+	if len(known) > 0 && known.IsListed(root) {
+		s.Runs, s.CleanRuns = known, true
+	} else if s.Runs, s.CleanRuns, err = run.LoadChecked(root); err != nil {
 		return s, err
 	}
 	meta, err := LoadMeta(root)

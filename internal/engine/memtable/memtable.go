@@ -163,13 +163,23 @@ func (t *Table) sorted() []int32 {
 		added = append(added, int32(i))
 	}
 	slices.SortFunc(added, compare)
-	order = merge(order, added, compare)
+	order = insert(order, added, compare)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(order) > len(t.order) {
 		t.order = order
 	}
 	return order
+}
+
+// insert merges two sorted lists without common elements. It compares only a few of the old ones with each new one.
+func insert(old, added []int32, compare func(a, b int32) int) []int32 {
+	merged := make([]int32, 0, len(old)+len(added))
+	for _, next := range added {
+		before, _ := slices.BinarySearchFunc(old, next, compare)
+		merged, old = append(append(merged, old[:before]...), next), old[before:]
+	}
+	return append(merged, old...)
 }
 
 // Merge merges two pages, of which newer has the last word.

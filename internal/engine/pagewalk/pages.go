@@ -16,6 +16,12 @@ type Pages struct {
 	free     []byte // ascending page numbers within it, 8 bytes each
 }
 
+// Cache is a file that keeps pages in memory, which Pages then does not copy.
+type Cache interface {
+	// Cached returns the page at an offset, which never changes afterwards, or nil.
+	Cached(offset int64) []byte
+}
+
 // Read returns the pages of a file. A page that cannot be read counts as corrupt. So does a page on the freelist, which may be
 // an older copy of the right one. If the file is sealed, Read ignores a corrupt freelist and corrects one flipped bit in the root page.
 func Read(r io.ReaderAt, m Meta) *Pages {
@@ -93,6 +99,11 @@ func (p *Pages) read(id uint64, pages int64) ([]byte, error) {
 	offset, size := int64(id)*p.meta.PageSize, pages*p.meta.PageSize
 	if p.r == nil {
 		return p.mapped[offset : offset+size], nil
+	}
+	if c, ok := p.r.(Cache); ok && pages == 1 {
+		if page := c.Cached(offset); page != nil {
+			return page, nil
+		}
 	}
 	data := make([]byte, size)
 	if _, err := p.r.ReadAt(data, offset); err != nil {

@@ -44,6 +44,11 @@ func LoadChecked(root pagewalk.Bucket) (runs Set, clean bool, err error) {
 	return runs, len(values) == listed+1, err
 }
 
+// IsListed reports whether a commit has exactly these runs.
+func (s Set) IsListed(root pagewalk.Bucket) bool {
+	return slices.Equal(catalog.Get(root, keyRuns), s.encode())
+}
+
 // Decode returns the runs that a run list names.
 func Decode(list []byte, descriptor func(key []byte) []byte) (runs Set, err error) {
 	d := decoder{b: list}

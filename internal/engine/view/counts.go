@@ -128,6 +128,9 @@ func (r *Reader) HourCounts(ctx context.Context, fn func(hour int64, sum []byte)
 	defer r.Health.Leave()
 	l, sums := r.Current(), make(map[int64][]byte)
 	err := r.file.Read(func(root pagewalk.Bucket) error {
+		if l.unreconciled != nil { // the read has chosen the commit
+			l = r.Current()
+		}
 		_ = format.StoredHours.Each(root, func(k, v []byte) { // Check reports the hours that are skipped
 			if len(k) == 8 {
 				sums[int64(binary.BigEndian.Uint64(k))] = slices.Clone(v)

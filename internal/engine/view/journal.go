@@ -58,7 +58,7 @@ func ReadJournal(path string, c wal.Config, found *format.Stored, giveUp bool) (
 		}
 		return left, nil
 	case err != nil:
-		return nil, logError(err)
+		return nil, JournalError(err)
 	}
 	left.Exists, left.Recovered = true, recovered
 	for _, b := range recovered.Batches {
@@ -67,7 +67,7 @@ func ReadJournal(path string, c wal.Config, found *format.Stored, giveUp bool) (
 			err = fmt.Errorf("%w: it was written for a file with version %d, this one has %d", wal.ErrForeign, version, found.State.Version)
 		}
 		if err != nil {
-			return nil, logError(fmt.Errorf("read journal %s: %w", logPath, err))
+			return nil, JournalError(fmt.Errorf("read journal %s: %w", logPath, err))
 		}
 		left.State.Follow(s)
 		left.uncounted = left.uncounted || delta == nil
@@ -76,8 +76,8 @@ func ReadJournal(path string, c wal.Config, found *format.Stored, giveUp bool) (
 	return left, nil
 }
 
-// logError gives the log's errors their meaning here.
-func logError(err error) error {
+// JournalError gives the log's errors their meaning here.
+func JournalError(err error) error {
 	switch {
 	case errors.Is(err, wal.ErrCorrupt):
 		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
@@ -99,7 +99,7 @@ func (j *Journal) Newest(file format.State) format.State {
 func (r *Reader) replay(left *Journal) *Segment {
 	s := NewSegment()
 	for i, b := range left.Batches {
-		r.replayBatch(s, b, left.batches[i])
+		s.replay(b, left.batches[i], r.Counter)
 	}
 	if last := left.State; last.Version > 0 {
 		s.Last.Store(&last)
@@ -109,21 +109,25 @@ func (r *Reader) replay(left *Journal) *Segment {
 
 // Follow adds a batch that another process has appended to the log, and returns its state.
 func (r *Reader) Follow(b wal.Batch) (format.State, error) {
+	return r.Current().Active.Follow(b, r.Counter)
+}
+
+// Follow adds a batch of the segment, and returns its state. counter may be nil.
+func (s *Segment) Follow(b wal.Batch, counter format.Counter) (format.State, error) {
 	_, state, delta, counts, err := format.DecodeBatchState(b.State)
 	if err == nil {
-		active := r.Current().Active
-		r.replayBatch(active, b, batchState{delta, counts})
-		active.Last.Store(&state)
+		s.replay(b, batchState{delta, counts}, counter)
+		s.Last.Store(&state)
 	}
 	return state, err
 }
 
-func (r *Reader) replayBatch(s *Segment, b wal.Batch, state batchState) {
+func (s *Segment) replay(b wal.Batch, state batchState, counter format.Counter) {
 	for _, e := range b.Entries {
 		s.Add(e)
 	}
-	if r.Counter != nil {
-		s.Counts.Add(state.counts, r.Counter)
+	if counter != nil {
+		s.Counts.Add(state.counts, counter)
 	}
 	s.Census.AddAll(state.census)
 }

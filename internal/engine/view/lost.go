@@ -99,7 +99,7 @@ func (l *View) mergeCorrupt(root pagewalk.Bucket, prefix, after []byte, memory [
 	for i, s := range sources {
 		sources[i] = run.Tolerant(s, from)
 	}
-	return run.NewMerge((*memorySource)(&memory), &provedSource{keys: run.NewMerge(sources...), root: root, runs: l.Runs})
+	return l.withMemory(memory, &provedSource{keys: run.NewMerge(sources...), root: root, runs: l.Runs})
 }
 
 // provedSource looks up each key, because a corrupt part of a newer level may have replaced its item.

@@ -17,7 +17,7 @@ import (
 
 // File gives a Reader the committed pages of a store's file.
 type File interface {
-	// Read calls fn with the root bucket of the newest durable commit.
+	// Read calls fn with the root bucket of the newest durable commit. A file that another process holds may call it again.
 	Read(fn func(root pagewalk.Bucket) error) error
 	// Settle waits until the view reflects every commit that Read has shown.
 	Settle() error
@@ -129,7 +129,8 @@ func (r *Reader) Lookup(key []byte, fn func(root pagewalk.Bucket, value []byte) 
 		if err := r.lostError(l, key); err != nil {
 			return err
 		}
-		if e, ok := l.InMemory(key); ok && !e.InFile {
+		e, logged := l.InMemory(key)
+		if logged = logged && !e.InFile; logged && l.unreconciled == nil {
 			return fn(pagewalk.Bucket{}, e.Value)
 		}
 		if !r.InTree.MayHave(key) && !l.Runs.MayHold(key) {
@@ -138,9 +139,13 @@ func (r *Reader) Lookup(key []byte, fn func(root pagewalk.Bucket, value []byte) 
 		err := r.Read(l, func(root pagewalk.Bucket) (err error) {
 			var value []byte
 			if r.InTree.MayHave(key) {
-				if value, err = format.ReadTree(root, l.Runs).Get(key); err != nil {
-					return err
-				}
+				value, err = format.ReadTree(root, l.Runs).Get(key)
+			}
+			if logged && l.logWins(key, e, value, err) {
+				return fn(root, e.Value)
+			}
+			if err != nil {
+				return err
 			}
 			if value == nil {
 				if value, err = l.Runs.Find(root, key); err != nil {

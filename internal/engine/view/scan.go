@@ -88,7 +88,7 @@ func (l *View) AllInMemory() []memtable.Item {
 
 // Merge returns the items of all levels whose key is greater than after and not less than prefix.
 func (l *View) Merge(root pagewalk.Bucket, prefix, after []byte, memory []memtable.Item) *run.Merge {
-	return run.NewMerge(append([]run.Source{(*memorySource)(&memory)}, format.ReadTree(root, l.Runs).Sources(scanStart(prefix, after))...)...)
+	return l.withMemory(memory, format.ReadTree(root, l.Runs).Sources(scanStart(prefix, after))...)
 }
 
 func scanStart(prefix, after []byte) []byte {

@@ -20,6 +20,9 @@ type View struct {
 	Frozen *Segment // being flushed to the file, or nil
 	Runs   run.Set
 	Lost   format.Losses // override every level
+
+	// unreconciled is the state of the file if the tree may have newer items than the segments, or nil. See Adopt.
+	unreconciled *format.State
 }
 
 // Segment is what one segment of the log holds.

@@ -21,7 +21,10 @@ import (
 // Read implements transfer.Service.Dump. It reads a temporary snapshot, and calls release as soon as it no longer needs the store.
 // If no snapshot can be made, it reads the store itself and fails if a bucket changes meanwhile.
 func Read(ctx context.Context, s idem.Store, release func(), each func(transfer.Frame) error) error {
-	frozen, err := freeze(ctx, s)
+	frozen, err := Freeze(ctx, s)
+	if errors.Is(err, idem.ErrLocked) { // another process holds the file, and changes it too often
+		return err
+	}
 	if err != nil {
 		return readLive(ctx, s, err, each)
 	}
@@ -33,7 +36,8 @@ func Read(ctx context.Context, s idem.Store, release func(), each func(transfer.
 	return Files{frozen}.buckets(ctx, each)
 }
 
-func freeze(ctx context.Context, s idem.Store) (*idem.BoltStore, error) {
+// Freeze returns an open snapshot of a file store. Its file is already removed where the system allows that.
+func Freeze(ctx context.Context, s idem.Store) (*idem.BoltStore, error) {
 	if capability.Migrating(s) {
 		return nil, errors.New("the store is being migrated")
 	}

@@ -149,7 +149,8 @@ func LockedHint(e *idem.LockedError) string {
 	if e.PID != 0 {
 		holder = fmt.Sprintf("process %d", e.PID)
 	}
-	return "stop " + holder + ", or wait longer with --lock-timeout 30s; idemctl can reach a running service that uses admin.Socket"
+	return "stop " + holder + ", or wait longer with --lock-timeout 30s; idemctl can reach a running service that uses admin.Socket: " +
+		"pass admin.Socket(admin.Config{}) to idem.Open"
 }
 
 // Report prints an error in its one form and returns the exit code.

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/live"
 )
 
 // Access is what a command needs of the store: Read or Write, combined with any of the other values. A command that opens the file
@@ -18,7 +19,7 @@ import (
 type Access uint8
 
 const (
-	// Read never changes the store.
+	// Read never changes the store. It reads a file without the lock if a process without a socket keeps that.
 	Read Access = 1 << iota
 	// Write changes the store like a visitor, which leaves no trace of a service.
 	Write
@@ -32,6 +33,8 @@ const (
 	Shared
 	// Job reports a path that cannot be created with the exit code of run.
 	Job
+	// Locked is for a Read that needs the lock of a file, or a service's socket.
+	Locked
 )
 
 func (a Access) has(some Access) bool { return a&some != 0 }
@@ -46,6 +49,7 @@ type Handle struct {
 	access Access
 	named  bool         // Path is not the default
 	server *serverStore // if set, service and file are not used
+	reads  live.Session // of a file that another process holds
 
 	mu      sync.Mutex
 	service *admin.Client        // nil unless one answers
@@ -117,6 +121,7 @@ func (a *App) newHandle(ctx context.Context, access Access, adjust ...func(*idem
 	case a.OnServer():
 		h.server, err = a.openServer(ctx, ServerConfig{Create: access.has(Create), Secret: h.Config.Secret, Cache: h.Config.CacheBytes >= 0})
 		h.last = h.server
+	case access == Read|Shared && h.sharesNothing(ctx):
 	case access.has(Transient | Shared):
 		err = h.try(ctx, false, func(idem.Store) error { return nil })
 	}
@@ -124,6 +129,27 @@ func (a *App) newHandle(ctx context.Context, access Access, adjust ...func(*idem
 		return nil, err
 	}
 	return h, nil
+}
+
+// sharesNothing turns a Shared reader into a plain one if another process keeps the lock, and reports whether it did.
+func (h *Handle) sharesNothing(ctx context.Context) (held bool) {
+	shared := h.access
+	h.access = Read
+	_ = h.Read(ctx, func(s Store) error { held = IsHeld(s); return nil }) // the next opening reports the error
+	if !held {
+		h.access = shared
+	}
+	return held
+}
+
+// IsHeld reports whether s is a file that is read without the lock, because another process holds it.
+func IsHeld(s idem.Store) bool {
+	file, ok := s.(*idem.BoltStore)
+	if !ok {
+		return false
+	}
+	db, ok := file.Transfer().(*engine.DB)
+	return ok && db.Held() != nil
 }
 
 // Patient returns a Transient handle of the same store that waits so long for the file. The caller closes it.
@@ -220,8 +246,11 @@ func (h *Handle) leaveService() {
 }
 
 // openFile opens and locks the file. A reader shares the lock, and sees what a service would: leases and records that expired
-// while the service was down still count for a while.
+// while the service was down still count for a while. Alongside a service, it takes no lock.
 func (h *Handle) openFile(ctx context.Context) (Store, error) {
+	if h.access == Read {
+		ctx = live.Allow(ctx, &h.reads)
+	}
 	file, err := idem.OpenBoltStore(ctx, h.Path, h.Config)
 	if err != nil {
 		return nil, h.openError(err)

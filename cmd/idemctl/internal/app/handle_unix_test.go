@@ -70,7 +70,7 @@ func TestHandleWaitsOnceForAFileWithoutSocket(t *testing.T) {
 		holder, err := a.Hold(t.Context(), Write)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, holder.Close()) }()
-		for _, access := range []Access{Read, Write, Write | Exclusive} {
+		for _, access := range []Access{Read | Locked, Read | Exclusive, Write, Write | Exclusive} {
 			began := time.Now()
 			require.ErrorIs(t, a.Use(t.Context(), access, func(Store) error { return nil }), idem.ErrLocked)
 			require.Less(t, time.Since(began), 2*a.Flags.LockTimeout)

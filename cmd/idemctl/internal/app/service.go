@@ -20,7 +20,7 @@ func (a *App) DialService(ctx context.Context) (*admin.Client, error) {
 		return nil, Fail(ExitUsage, "--addr with the admin API of a service, or "+a.Hint("ls --state processing"), "this command watches a running service, not a database server")
 	}
 	// The file is opened only to learn who holds it. A job holds it for single calls.
-	h, err := a.Open(ctx, Read, func(c *idem.BoltConfig) { c.LockTimeout = 100 * time.Millisecond })
+	h, err := a.Open(ctx, Read|Locked, func(c *idem.BoltConfig) { c.LockTimeout = 100 * time.Millisecond })
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,8 @@ package cli_test
 
 import (
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -23,11 +25,13 @@ func TestLockTimeout(t *testing.T) {
 	_, stop := app.WithSignals(t.Context()) // the runtime starts its signal goroutine once, and must do so outside a bubble
 	stop()
 	token := strings.Repeat("A", 32) + " --scope form"
-	for _, command := range []string{
-		"ls", "get charge/1", "stats", "report", "metrics", "info", "check", "purge --expired --yes", "tail", "top", "fsm show orders/1",
-		"outbox ls", "outbox stats", "outbox retry 1", "outbox drop 1 -y", "token issue --scope form", "token consume " + token,
-		"token inspect " + token, "proxy --to http://127.0.0.1:1 --scope shop", "run --key k -- true",
-	} {
+	readers := []string{
+		"ls", "get charge/1", "stats", "report", "metrics", "info", "fsm show orders/1", "outbox ls", "outbox stats", "token inspect " + token,
+	}
+	for _, command := range append([]string{
+		"check", "purge --expired --yes", "tail", "top", "outbox retry 1", "outbox drop 1 -y", "token issue --scope form",
+		"token consume " + token, "proxy --to http://127.0.0.1:1 --scope shop", "run --key k -- true",
+	}, readers...) {
 		byDefault := time.Second
 		if strings.HasPrefix(command, "run ") {
 			byDefault = 5 * time.Second
@@ -38,8 +42,13 @@ func TestLockTimeout(t *testing.T) {
 					var out strings.Builder
 					args, began := append([]string{"--db", path}, strings.Fields(flag+" "+command)...), time.Now()
 					code := cli.Run(t.Context(), args, strings.NewReader(""), &out, &out, func(string) string { return "" })
-					require.Equal(t, app.ExitLocked, code, out.String())
-					if command == "tail" || command == "top" { // they need the service, not the file
+					needsNoLock := slices.Contains(readers, command) && runtime.GOOS != "windows"
+					if needsNoLock {
+						require.Contains(t, []int{app.ExitOK, app.ExitNotFound}, code, out.String())
+					} else {
+						require.Equal(t, app.ExitLocked, code, out.String())
+					}
+					if needsNoLock || command == "tail" || command == "top" { // these two need the service, not the file
 						want = 0
 					}
 					require.InDelta(t, want, time.Since(began), float64(300*time.Millisecond))

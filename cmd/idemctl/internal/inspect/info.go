@@ -21,8 +21,8 @@ func newInfoCommand(a *app.App) *cobra.Command {
 		Use:     "info",
 		GroupID: app.GroupInspect,
 		Short:   "Describe the file",
-		Long: `Describes the store's file. If it is locked by a process without an admin
-socket, prints only file metadata and the lock holder, and exits with 6.`,
+		Long: `Describes the store's file and names the process that holds it. If a locked
+file cannot be read, prints only file metadata and the holder, and exits with 6.`,
 		Example: "  idemctl info\n  idemctl info --db /var/lib/app/idem.db -o json",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return info(cmd.Context(), a) },
@@ -35,7 +35,7 @@ type fileJSON struct {
 	Mode string `json:"mode"`
 }
 
-// lockedJSON describes a file that is held without a socket. What cannot be seen from outside is null.
+// lockedJSON describes a file that is held and cannot be read. What cannot be seen from outside is null.
 func lockedJSON(f *fileJSON) map[string]any {
 	return map[string]any{
 		"path": f.Path, "held": true, "holder": f.Holder, "file_bytes": f.FileBytes, "mode": f.Mode, "warnings": []string{},
@@ -55,9 +55,9 @@ func info(ctx context.Context, a *app.App) error {
 		return err
 	}
 	heldBy := ""
-	if holder != nil {
+	if holder != nil && holder.PID != 0 {
 		heldBy = fmt.Sprintf("pid %d (%s)", holder.PID, cmp.Or(holder.Command, "-"))
-	} else if locked != nil {
+	} else if holder != nil || locked != nil {
 		heldBy = "another process"
 	}
 	if !pr.IsJSON() {

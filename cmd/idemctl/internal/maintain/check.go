@@ -85,7 +85,7 @@ func checkedAreas(r *idem.CheckReport) []checkedArea {
 // checkStore reads all of a store. That it is damaged is no error.
 func checkStore(ctx context.Context, a *app.App, path string) (*checkResult, error) {
 	r, began := &checkResult{Path: path, Warnings: []string{}}, time.Now()
-	err := a.Use(ctx, app.Read, func(s app.Store) (err error) {
+	err := a.Use(ctx, app.Read|app.Locked, func(s app.Store) (err error) {
 		if r.info, err = s.Info(ctx); err == nil {
 			r.CheckReport, err = s.Check(ctx)
 		}

@@ -42,8 +42,16 @@ func (c *exportCommand) readAll(ctx context.Context, info idem.BoltInfo, out *ar
 	return dump.Read(ctx, s, release, each)
 }
 
-// readRecords exports the records that match the filter, with their parts.
+// readRecords exports the records that match the filter, with their parts. It reads a held file from a snapshot.
 func (c *exportCommand) readRecords(ctx context.Context, r *records.Reader, record func(*admin.Found) error) error {
+	if r.Held {
+		var frozen *idem.BoltStore
+		if err := r.With(ctx, func(s app.Store) (err error) { frozen, err = dump.Freeze(ctx, s); return err }); err != nil {
+			return err
+		}
+		defer func() { _ = frozen.Close() }()
+		r.Snapshot = frozen
+	}
 	selected := make(map[string]bool)
 	if !c.filter.Empty() {
 		for e, err := range r.Entries(ctx, c.filter.Query(), func(e *records.Entry) bool { return c.filter.Selects(e, r.Now()) }) {

@@ -46,7 +46,7 @@ func (l *loader) planLost(ctx context.Context) ([]byte, error) {
 
 // spare exempts the keys that have a record in the store, so that they continue to replay.
 func (l *loader) spare(ctx context.Context, lost []format.LostRange) error {
-	r, err := records.NewReader(ctx, l.App)
+	r, err := records.NewLockedReader(ctx, l.App)
 	if err != nil {
 		return err
 	}

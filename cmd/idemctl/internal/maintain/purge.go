@@ -156,7 +156,7 @@ func (c *purgeCommand) run(ctx context.Context, args []string) error {
 
 // preview counts what would be deleted.
 func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
-	r, err := records.NewReader(ctx, c.App)
+	r, err := records.NewLockedReader(ctx, c.App)
 	if err != nil {
 		return nil, err
 	}

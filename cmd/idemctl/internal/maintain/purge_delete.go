@@ -85,7 +85,7 @@ func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 		}
 		return c.deleteParts(ctx)
 	}
-	r, err := records.NewReader(ctx, c.App)
+	r, err := records.NewLockedReader(ctx, c.App)
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func (c *resolveCommand) resolveMatching(ctx context.Context) error {
 }
 
 func (c *resolveCommand) preview(ctx context.Context) (plan []previewed, err error) {
-	r, err := records.NewReader(ctx, c.App)
+	r, err := records.NewLockedReader(ctx, c.App)
 	if err != nil {
 		return nil, err
 	}

@@ -56,7 +56,11 @@ func (c *outboxCommand) completeBuckets(cmd *cobra.Command, _ []string, _ string
 
 // read runs fn on the service, or on the open file.
 func (c *outboxCommand) read(ctx context.Context, fn func(s app.Store, o admin.Outboxes) error) error {
-	return c.Use(ctx, app.Read, func(s app.Store) error {
+	return c.readWith(ctx, app.Read, fn)
+}
+
+func (c *outboxCommand) readWith(ctx context.Context, access app.Access, fn func(s app.Store, o admin.Outboxes) error) error {
+	return c.Use(ctx, access, func(s app.Store) error {
 		c.warnBucket(ctx, s)
 		return bucketError(fn(s, app.Outboxes(s)))
 	})

@@ -89,7 +89,7 @@ func (c *outboxDropCommand) drop(ctx context.Context, ids []string) error {
 // preview finds out which of the ids are parked.
 func (c *outboxDropCommand) preview(ctx context.Context, ids []string) (*droppedJSON, error) {
 	plan := &droppedJSON{Bucket: c.bucket, DryRun: c.dryRun, Matched: []string{}, Dropped: []string{}, Missing: []string{}}
-	err := c.read(ctx, func(_ app.Store, o admin.Outboxes) error {
+	err := c.readWith(ctx, app.Read|app.Locked, func(_ app.Store, o admin.Outboxes) error {
 		for _, id := range ids {
 			if id == "" {
 				plan.Missing = append(plan.Missing, id)

@@ -5,6 +5,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/platform/flockinfo"
 )
 
 // FileJSON describes a store's file in the JSON of info, stats and report.
@@ -19,11 +20,19 @@ type FileJSON struct {
 // NewFileJSON describes a file. holder is the service that has it open, or nil.
 func NewFileJSON(info idem.BoltInfo, holder *admin.Process) FileJSON {
 	info = walltime.Of(&info).Info(info)
-	return FileJSON{info, holder != nil, holder, info.Ahead.Milliseconds(), admin.Time(info.GraceUntil)}
+	known := holder
+	if holder != nil && holder.PID == 0 {
+		known = nil
+	}
+	return FileJSON{info, holder != nil, known, info.Ahead.Milliseconds(), admin.Time(info.GraceUntil)}
 }
 
-// Holder returns the service through which s is reached, or nil if idemctl opened the file itself.
+// Holder returns the process that holds the store, or nil if idemctl has locked the file itself. Its PID is 0 if it is unknown.
 func Holder(s app.Store) *admin.Process {
+	if file, ok := s.(*idem.BoltStore); ok && app.IsHeld(s) {
+		pid, _ := flockinfo.Holder(file.Path())
+		return &admin.Process{PID: pid, Command: flockinfo.Command(pid)}
+	}
 	client, ok := s.(*admin.Client)
 	if !ok {
 		return nil

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"time"
@@ -38,6 +39,10 @@ type Reader struct {
 	Most int
 	// Only is what keep selects at least. A service does not send the rest.
 	Only admin.Filter
+	// Held reports that another process held the file at the first opening, and had no socket.
+	Held bool
+	// Snapshot, unless nil, is scanned instead of the store, which still judges the records.
+	Snapshot idem.Store
 }
 
 // Records is how many there are in the file, without the parts met so far.
@@ -45,12 +50,22 @@ func (r *Reader) Records() int64 { return r.Info.Records - r.parts }
 
 // NewReader opens the file once, to learn what it is.
 func NewReader(ctx context.Context, a *app.App) (*Reader, error) {
-	store, err := a.Open(ctx, app.Read)
+	return newReader(ctx, a, app.Read)
+}
+
+// NewLockedReader is NewReader for a command that goes on to write. It fails early if another process holds the file.
+func NewLockedReader(ctx context.Context, a *app.App) (*Reader, error) {
+	return newReader(ctx, a, app.Read|app.Locked)
+}
+
+func newReader(ctx context.Context, a *app.App, access app.Access) (*Reader, error) {
+	store, err := a.Open(ctx, access)
 	if err != nil {
 		return nil, err
 	}
 	r := &Reader{app: a, store: store, Most: largePage, kinds: make(map[string]bool)}
 	err = r.With(ctx, func(s app.Store) (err error) {
+		r.Held = app.IsHeld(s)
 		r.Info, err = s.Info(ctx)
 		return err
 	})
@@ -82,7 +97,7 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 			var service *admin.Client // nobody waits for the file while it answers
 			page = page[:0]
 			err := r.With(ctx, func(s app.Store) (err error) {
-				if service, _ = s.(*admin.Client); service != nil {
+				if service, _ = s.(*admin.Client); service != nil && r.Snapshot == nil {
 					page, last, err = r.pageOf(ctx, service, q, keep, page[:0])
 				} else {
 					page, last, err = r.pageOfFile(ctx, s, q, size, keep, page[:0])
@@ -114,7 +129,7 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size int, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
 	judge, began, held := NewJudge(s, r.Info), time.Now(), 0
 	var e Entry // one for all: keep takes its address
-	for rec, err := range s.Scan(ctx, q) {
+	for rec, err := range cmp.Or[idem.Store](r.Snapshot, s).Scan(ctx, q) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return page, "", err
 		}

@@ -115,7 +115,7 @@ func diagnoseClients(a *app.App, f *findings, s *statistics) {
 // watchAdvice adds the command that shows a scope's requests. It works only while a service answers.
 func watchAdvice(a *app.App, s *statistics, scope string, given advice) advice {
 	command := a.Hint("tail " + scope + "/")
-	if s.holder == nil {
+	if s.holder == nil || s.held {
 		given.fix += " Once the service is running with an admin socket, this shows the requests: " + render.Printable(command)
 	} else {
 		given.commands = []string{command}

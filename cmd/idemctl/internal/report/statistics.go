@@ -24,6 +24,7 @@ type statistics struct {
 	history  []idem.HourCounts
 	outboxes []admin.OutboxStats
 	holder   *admin.Process // nil if no service has the store open
+	held     bool           // the holder has no socket
 	volume   volume
 }
 
@@ -33,7 +34,7 @@ func collect(ctx context.Context, a *app.App, top int) (*statistics, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &statistics{info: r.Info, volume: volumeOf(r.Info.Path)}
+	s := &statistics{info: r.Info, held: r.Held, volume: volumeOf(r.Info.Path)}
 	if err := r.With(ctx, func(store app.Store) (err error) {
 		s.holder = records.Holder(store)
 		if s.history, err = store.History(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {

@@ -1,0 +1,52 @@
+package idem
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"strings"
+
+	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/live"
+	"github.com/idembolt/idem/internal/platform/flockinfo"
+	"github.com/idembolt/idem/internal/platform/procid"
+)
+
+// openEngine lets idemctl read a file that another process holds: see live.Allow.
+func openEngine(ctx context.Context, path string, c engine.Config) (*engine.DB, error) {
+	if session := live.Allowed(ctx); session != nil && c.ReadOnly && c.Sharer == nil {
+		return engine.Inspect(ctx, path, c, session)
+	}
+	return engine.Open(ctx, path, c)
+}
+
+func newLockedError(path string) *LockedError {
+	locked := &LockedError{Path: path}
+	if pid, ok := flockinfo.Holder(path); ok {
+		locked.PID, locked.Command = pid, flockinfo.Command(pid)
+	}
+	return locked
+}
+
+// busyError names the holder whose commits have left no time for a read.
+func busyError(path string) error { return fmt.Errorf("%w: %w", newLockedError(path), live.ErrBusy) }
+
+// noteOwner collects evidence of which openings have preceded the one that holds the file.
+func (s *BoltStore) noteOwner(rec *Record) {
+	if held := s.db.Held(); held != nil && rec.State == Processing && strings.HasPrefix(rec.Owner, residentOwner) {
+		held.Wrote(procid.OfOwner(rec.Owner), rec.UpdatedAt)
+	}
+}
+
+// notingOwners is noteOwner for a scan.
+func (s *BoltStore) notingOwners(scan iter.Seq2[Record, error]) iter.Seq2[Record, error] {
+	if s.db.Held() == nil {
+		return scan
+	}
+	return func(yield func(Record, error) bool) {
+		scan(func(rec Record, err error) bool {
+			s.noteOwner(&rec)
+			return yield(rec, err)
+		})
+	}
+}

@@ -1,0 +1,77 @@
+package view
+
+import (
+	"bytes"
+
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/memtable"
+	"github.com/idembolt/idem/internal/engine/run"
+)
+
+// Adopt replaces the view with a commit that another process has made, and the segments of its log. frozen may be nil. Reconciling
+// them would take longer than the commit stays readable, so each read compares the versions of the keys that it meets.
+func (r *Reader) Adopt(found *format.Stored, active, frozen *Segment) {
+	change := make(format.Census)
+	for until, t := range r.Census.Copy() {
+		change[until] = format.Tally{Items: -t.Items, Bytes: -t.Bytes}
+	}
+	change.AddAll(found.Census)
+	r.Census.AddAll(change)
+	r.SetStored(found.State)
+	r.Change(func(l *View) {
+		*l = View{Active: active, Frozen: frozen, Runs: found.Runs, Lost: found.Lost, unreconciled: r.Stored()}
+	})
+}
+
+// logWins reports whether an entry of the log is newer than the tree's value of its key, by the rule of Reconcile. err is why the
+// tree cannot be read.
+func (l *View) logWins(key []byte, e memtable.Entry, tree []byte, err error) bool {
+	if err != nil || tree != nil && !item.IsWhole(key, tree) {
+		return e.Version > l.unreconciled.Version // else the unreadable item may be newer
+	}
+	return !l.unreconciled.IsNewer(tree, e.Version+1)
+}
+
+// withMemory merges a page of the segments with the sources of the file, of which the first has the tree.
+func (l *View) withMemory(memory []memtable.Item, file ...run.Source) *run.Merge {
+	if l.unreconciled == nil {
+		return run.NewMerge(append([]run.Source{(*memorySource)(&memory)}, file...)...)
+	}
+	file[0] = &newerSource{Source: file[0], levels: l, memory: memory}
+	return run.NewMerge(file...)
+}
+
+// newerSource merges unreconciled segments into the tree.
+type newerSource struct {
+	run.Source
+	levels     *View
+	memory     memorySource
+	key, value []byte // the tree's next item, if it was read
+	ended      bool   // the tree has no more
+}
+
+// Next implements run.Source.
+func (s *newerSource) Next() (key, value []byte) {
+	if s.key == nil && !s.ended {
+		s.key, s.value = s.Source.Next()
+		s.ended = s.key == nil
+	}
+	if s.ended && s.Err() != nil {
+		return nil, nil
+	}
+	if len(s.memory) > 0 {
+		switch logged := s.memory[0]; {
+		case s.ended || bytes.Compare(logged.Key, s.key) < 0:
+			return s.memory.Next()
+		case !bytes.Equal(logged.Key, s.key):
+		case s.levels.logWins(s.key, logged.Entry, s.value, nil):
+			s.key = nil
+			return s.memory.Next()
+		default:
+			s.memory = s.memory[1:]
+		}
+	}
+	key, s.key = s.key, nil
+	return key, s.value
+}
