@@ -1,6 +1,6 @@
 // Package live reads a store that another process holds. It takes no lock, writes nothing, and does not map the file, which the
 // holder may truncate. Each read sees one commit and the log as it was during that commit, which is what a crash would have left.
-// See docs/adr/0026-reading-a-held-file.md.
+// See docs/adr/0027-reading-a-held-file.md.
 package live
 
 import (
