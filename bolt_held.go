@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem/internal/engine"
-	"github.com/idembolt/idem/internal/engine/live"
+	"github.com/idembolt/idem/internal/engine/view/live"
 	"github.com/idembolt/idem/internal/platform/flockinfo"
 	"github.com/idembolt/idem/internal/platform/procid"
 )

@@ -14,10 +14,10 @@ import (
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/health"
 	"github.com/idembolt/idem/internal/engine/item"
-	"github.com/idembolt/idem/internal/engine/live"
-	"github.com/idembolt/idem/internal/engine/readcache"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/view/live"
 	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/readcache"
 	"github.com/idembolt/idem/internal/watch"
 )
 

@@ -1,8 +1,9 @@
 // Package engine is a key-value store with versions and expiry in one bbolt file and the write-ahead log
 // beside it. It knows bytes only: what is in a value, but for its head, is its caller's business.
 //
-// This package opens and closes a store, and has the pipeline that commits its writes. It connects the packages below it, which
-// docs/architecture.md describes.
+// This package opens and closes a store, and has the pipeline that commits its writes. It connects the packages below it: view
+// reads, merge flushes and merges, txn has transactions, recovery checks, repairs and salvages, and backup copies.
+// docs/architecture.md describes them all.
 package engine
 
 import (
@@ -14,10 +15,10 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
-	"github.com/idembolt/idem/internal/engine/live"
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/txn"
+	"github.com/idembolt/idem/internal/engine/view/live"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
 	"github.com/idembolt/idem/internal/platform/durable"

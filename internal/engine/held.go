@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"github.com/idembolt/idem/internal/engine/batch"
-	"github.com/idembolt/idem/internal/engine/live"
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/txn"
+	"github.com/idembolt/idem/internal/engine/view/live"
 	"github.com/idembolt/idem/internal/engine/writer"
 )
 

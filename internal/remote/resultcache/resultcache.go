@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/engine/readcache"
+	"github.com/idembolt/idem/internal/readcache"
 )
 
 // What stores take where their configuration says nothing.

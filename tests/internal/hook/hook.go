@@ -14,7 +14,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
-	"github.com/idembolt/idem/internal/engine/readcache"
+	"github.com/idembolt/idem/internal/readcache"
 )
 
 // MinSegmentBytes is the smallest BoltConfig.SegmentBytes.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/engine/readcache"
+	"github.com/idembolt/idem/internal/readcache"
 )
 
 func newCache(max int64) *readcache.Cache[string, string] {

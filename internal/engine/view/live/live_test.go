@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/engine/live"
+	"github.com/idembolt/idem/internal/engine/view/live"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
