@@ -96,12 +96,12 @@ func (a *Attempt) endOf(rec Record, value []byte, fnErr error, outcome Outcome) 
 		end.rec.ErrorNames = a.guard.settings.errors.namesOf(fnErr)
 	case OutcomeNothing:
 		end.kind = EventReleased
-		if len(rec.Steps) == 0 && a.call.job == nil {
+		if len(rec.Steps) == 0 && !a.call.keepFailure {
 			return end
 		}
 		end.rec.finish(Interrupted, now, retention)
 		end.rec.Resume = true // the steps did happen: the next attempt goes on after them
-		if a.call.job != nil {
+		if a.call.keepFailure {
 			end.rec.setValue(value)
 		}
 	default:

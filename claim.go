@@ -24,7 +24,7 @@ func (g *Guard) begin(ctx context.Context, c *call) (Record, *Attempt, error) {
 	var rec Record
 	var a *Attempt
 	err := ErrClosed
-	if remote, ok := g.store.(RemoteStore); ok && remote.Remote() && c.holds == nil && c.job == nil {
+	if remote, ok := g.store.(RemoteStore); ok && remote.Remote() && c.holds == nil && c.rules.Admit == nil {
 		rec, a, err = g.claim(ctx, c, nil) // a look before would be a round trip of its own
 	}
 	if errors.Is(err, ErrClosed) || errors.Is(err, ErrElsewhere) { // repeats are still answered
@@ -103,14 +103,15 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 	changed := !rec.Fingerprint.Equal(fp) && !rec.Imported()
 	superseded := c.supersedes(rec, changed)
 	if changed && !superseded {
-		err := &MismatchError{Record: *rec, Parts: rec.Fingerprint.Diff(fp)}
-		e := c.event(EventMismatch, rec, err)
-		e.Parts, e.Fingerprint = err.Parts, c.fp
-		g.emitAnswer(ctx, rec, e)
-		return answer, err
+		return answer, g.mismatch(ctx, c, rec, fp)
 	}
+	mayBeStale := rec.State == Processing && rec.Version != c.reread
+	foreignSteps := changed && len(rec.Steps) > 0 // their results belong to the other input
 	switch {
 	case superseded && ended(rec):
+		if c.rules.Replacing != nil {
+			c.rules.Replacing(*rec)
+		}
 		return takeOver, nil
 	case rec.State == Completed:
 		g.emitAnswer(ctx, rec, c.event(EventReplayed, rec, nil))
@@ -121,11 +122,15 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 		return answer, err
 	case Running(g.store, *rec):
 		return waitFor, nil
+	case foreignSteps && mayBeStale:
+		return reread, nil
+	case foreignSteps:
+		return answer, g.mismatch(ctx, c, rec, fp)
 	case rec.Resume && StandsForWork(rec.Kind) == StandsForWork(c.kind), c.policy.OnInterrupted.rerun:
 		return takeOver, nil
 	case c.commit != nil && rec.State == Processing && rec.OnInterrupted == RecoveryRerun:
 		return takeOver, nil // its transaction has died with it
-	case rec.State == Processing && rec.Version != c.reread:
+	case mayBeStale:
 		return reread, nil
 	case c.policy.OnInterrupted.reconcile != nil:
 		return reconcile, nil
@@ -135,15 +140,13 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 	return answer, err
 }
 
-// supersedes reports whether the call replaces rec.
-func (c *call) supersedes(rec *Record, changed bool) bool {
-	if c.retries != nil && rec.Imported() {
-		return c.retries(*rec)
-	}
-	if c.job == nil || rec.Kind != c.kind && !rec.Imported() {
-		return false
-	}
-	return rec.released() || c.job.Supersedes != nil && c.job.Supersedes(*rec, changed)
+// mismatch emits and returns the error of a call whose input, with the fingerprint fp, differs from that of rec.
+func (g *Guard) mismatch(ctx context.Context, c *call, rec *Record, fp Fingerprint) error {
+	err := &MismatchError{Record: *rec, Parts: rec.Fingerprint.Diff(fp)}
+	e := c.event(EventMismatch, rec, err)
+	e.Parts, e.Fingerprint = err.Parts, c.fp
+	g.emitAnswer(ctx, rec, e)
+	return err
 }
 
 // ended reports whether rec leaves nothing for another attempt to continue.
@@ -151,8 +154,8 @@ func ended(rec *Record) bool { return rec.State == Completed || rec.State == Fai
 
 // admit returns an error if something other than the key's record forbids a claim.
 func (g *Guard) admit(ctx context.Context, c *call) error {
-	if c.job != nil && c.job.Admit != nil {
-		if err := c.job.Admit(ctx); err != nil {
+	if c.rules.Admit != nil {
+		if err := c.rules.Admit(ctx); err != nil {
 			return err
 		}
 	}
@@ -234,7 +237,7 @@ func (g *Guard) hold(c *call, prev *Record, sent time.Time) (Record, *Attempt, e
 func (g *Guard) attemptRecord(c *call, prev *Record) Record {
 	now := g.now()
 	rec := Record{
-		Key: c.key, State: Processing, Fingerprint: c.fp, Kind: c.kind, Attempt: 1, TraceID: c.traceID,
+		Key: c.key, State: Processing, Fingerprint: c.fp, Kind: c.kind, Attempt: 1, TraceID: c.traceID, Note: c.rules.Note,
 		OnInterrupted: c.policy.OnInterrupted.Kind(),
 		Owner:         fmt.Sprintf("%s#%016x", g.owner(), rand.Uint64()),
 		CreatedAt:     now, StartedAt: now, UpdatedAt: now,
@@ -242,9 +245,6 @@ func (g *Guard) attemptRecord(c *call, prev *Record) Record {
 	}
 	if c.commit != nil {
 		rec.OnInterrupted = RecoveryRerun
-	}
-	if c.job != nil {
-		rec.Note = c.job.Note
 	}
 	if prev != nil && !ended(prev) {
 		rec.CreatedAt, rec.Attempt, rec.Steps = prev.CreatedAt, prev.Attempt+1, prev.Steps

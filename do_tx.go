@@ -115,7 +115,7 @@ func runTx[T any](ctx context.Context, s *BoltStore, a *Attempt, fn func(context
 // finish makes the record of the end part of the transaction. Of a failed one it
 // is all that remains.
 func (tx *Tx) finish(end *attemptEnd) error {
-	if end.kind == EventReleased {
+	if end.kind == EventReleased && !end.rec.released() {
 		return end.err
 	}
 	value := encodeRecord(&end.rec)
@@ -131,8 +131,10 @@ func (a *Attempt) reportTx(ctx context.Context, stored *Record, end *attemptEnd,
 	case errors.Is(err, txn.ErrRaced):
 		a.endTrace(a.call.event(EventReleased, &a.rec, err))
 		return err
-	case end.kind == EventReleased:
+	case end.kind == EventReleased && !end.rec.released():
 		*stored, result = Record{}, err
+	case end.kind == EventReleased && err != nil:
+		*stored, result = Record{}, fmt.Errorf("%w (the failure was not kept: %w)", end.err, err)
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()): // in time: nothing was written
 		*stored, kind, result = Record{}, EventReleased, fmt.Errorf("commit %q: %w", a.rec.Key.String(), err)
 	case err != nil:

@@ -15,7 +15,6 @@ import (
 	"github.com/idembolt/idem/internal/canonjson"
 	"github.com/idembolt/idem/internal/fields"
 	"github.com/idembolt/idem/internal/jsontype"
-	"github.com/idembolt/idem/internal/revised"
 )
 
 const (
@@ -106,22 +105,13 @@ func NewFingerprint(secret []byte, input any) (Fingerprint, error) {
 	return fp, nil
 }
 
-type job = revised.Job[Parts, Record]
-
 // setInput fingerprints the input of a call.
 func (c *call) setInput(secret []byte, input any) (err error) {
-	if in, ok := input.(*revised.Input[Parts, Record]); ok {
-		input, c.earlier, c.others, c.uncompared = in.Current, in.Earlier, in.Others, in.Uncompared
-		c.unverified, c.retries = in.Unverified, in.Retries
-	}
-	if in, ok := input.(*job); ok {
-		input, c.job = in.Input, in
-	}
 	if whole := input; whole != nil && !c.choice.All() {
 		if input, err = chosenParts(whole, c.choice); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalidInput, err)
 		}
-		c.others = append(c.others, func(Record) Parts {
+		c.rules.Others = append(slices.Clip(c.rules.Others), func(Record) Parts {
 			parts, _ := splitInput(whole) // an invalid input cannot have written a record
 			return parts
 		})
@@ -132,7 +122,7 @@ func (c *call) setInput(secret []byte, input any) (err error) {
 
 // fingerprintFor returns the fingerprint of the call's input under the rules that wrote rec.
 func (c *call) fingerprintFor(secret []byte, rec *Record) Fingerprint {
-	if c.unverified && rec.Kind == c.kind && rec.State != Completed && rec.State != Failed {
+	if c.rules.Unverified && rec.Kind == c.kind && rec.State != Completed && rec.State != Failed {
 		return rec.Fingerprint
 	}
 	current := c.aligned(c.fp, rec)
@@ -146,25 +136,25 @@ func (c *call) fingerprintFor(secret []byte, rec *Record) Fingerprint {
 		}
 		return c.aligned(fp, rec)
 	}
-	for _, other := range c.others {
+	for _, other := range c.rules.Others {
 		if fp := under(other); fp.Equal(rec.Fingerprint) {
 			return fp
 		}
 	}
-	if c.earlier == nil {
+	if c.rules.Earlier == nil {
 		return current
 	}
-	return under(c.earlier)
+	return under(c.rules.Earlier)
 }
 
 // aligned returns fp with the record's parts in place of those that the call does not compare.
 func (c *call) aligned(fp Fingerprint, rec *Record) Fingerprint {
-	if c.uncompared == nil || rec.Kind != c.kind || fp.Equal(rec.Fingerprint) {
+	if c.rules.Uncompared == nil || rec.Kind != c.kind || fp.Equal(rec.Fingerprint) {
 		return fp
 	}
-	fp.parts = slices.DeleteFunc(slices.Clone(fp.parts), func(p partSum) bool { return c.uncompared(*rec, p.name) })
+	fp.parts = slices.DeleteFunc(slices.Clone(fp.parts), func(p partSum) bool { return c.rules.Uncompared(*rec, p.name) })
 	for _, p := range rec.Fingerprint.parts {
-		if c.uncompared(*rec, p.name) {
+		if c.rules.Uncompared(*rec, p.name) {
 			fp.parts = append(fp.parts, p)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/retry"
 )
 
@@ -261,19 +262,14 @@ func (g *Guard) now() time.Time { return g.clock.Now().UTC().Truncate(time.Micro
 // call is one call of Do on its way to an answer.
 type call struct {
 	*callSettings
-	key        Key
-	holds      *holds // of a DoTx: where its key is held in place of a record
-	fp         Fingerprint
-	earlier    func(Record) Parts        // see revised.Input; nil for other inputs
-	others     []func(Record) Parts      // see revised.Input
-	uncompared func(Record, string) bool // see revised.Input
-	retries    func(Record) bool         // see revised.Input
-	unverified bool                      // see revised.Input
-	job        *job                      // nil for other inputs
-	traceID    string
-	began      time.Time // zero until the call has to wait
-	waited     time.Duration
-	reread     uint64 // version of the claim that was read again after its owner had gone
+	key     Key
+	holds   *holds // of a DoTx: where its key is held in place of a record
+	fp      Fingerprint
+	rules   rules.Call[Parts, Record]
+	traceID string
+	began   time.Time // zero until the call has to wait
+	waited  time.Duration
+	reread  uint64 // version of the claim that was read again after its owner had gone
 }
 
 // newCall checks everything that can be checked without the store.
@@ -286,14 +282,9 @@ func (g *Guard) newCall(ctx context.Context, key Key, input any, opts []CallOpti
 		return c, err
 	}
 	if len(opts) > 0 {
-		own := g.settings.call
-		for _, o := range opts {
-			o.applyCall(&own)
-		}
-		if err := own.validate(); err != nil {
+		if err := c.apply(opts); err != nil {
 			return c, err
 		}
-		c.callSettings = &own
 	}
 	c.traceID = c.callSettings.traceID
 	if c.traceID == "" && g.settings.traceFrom != nil {
@@ -305,6 +296,25 @@ func (g *Guard) newCall(ctx context.Context, key Key, input any, opts []CallOpti
 	c.traceID = cutText(c.traceID, maxTraceBytes)
 	err := c.setInput(g.secret, input)
 	return c, err
+}
+
+// apply gives the call a copy of the guard's settings, changed by opts.
+func (c *call) apply(opts []CallOption) error {
+	defaults, own := c.callSettings, *c.callSettings
+	own.rerunOnChange, own.keepFailure = false, false
+	for _, o := range opts {
+		if private, ok := o.(rules.Carrier[Parts, Record]); ok {
+			c.rules = private.PrivateRules()
+		} else {
+			o.applyCall(&own)
+		}
+	}
+	if own.kind == defaults.kind { // an adapter on the same guard must still reject a reused key
+		own.rerunOnChange = own.rerunOnChange || defaults.rerunOnChange
+		own.keepFailure = own.keepFailure || defaults.keepFailure
+	}
+	c.callSettings = &own
+	return own.validate()
 }
 
 func (c *call) event(kind EventKind, rec *Record, err error) Event {

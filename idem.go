@@ -32,10 +32,14 @@
 //   - Interrupted: what the policy says, see below;
 //   - any of these with other input: a [*MismatchError] that names the parts.
 //
+// [WithRerunOnChange] and [WithForce] replace a finished record by a new run, and
+// [Guard.Forget] removes it. None of them overrides a running or unresolved attempt.
+//
 // # How a run ends
 //
 // A nil error completes the record. [Permanent] stores the failure. A plain
-// error means that nothing happened: the key is released and a repeat runs. An
+// error means that nothing happened: the key is released and a repeat runs
+// ([WithKeepFailure] leaves the error visible meanwhile). An
 // error that leaves the outcome open ([Unknown], an ended context, a network
 // timeout, a panic) makes the record Interrupted, because a timeout from a
 // payment provider does not mean "not charged".
@@ -45,7 +49,7 @@
 // When the process dies in the middle of an attempt nobody knows whether the
 // work was done. The next process to open the file sees at once that the owner
 // is gone: bbolt's exclusive lock proves it. What then happens is chosen per
-// operation with [Policy.OnInterrupted]: [FailClosed] reports
+// operation with [Policy.OnInterrupted] or [WithRecovery]: [FailClosed] reports
 // [*InterruptedError] until the key is settled, with idemctl resolve or
 // [Guard.Settle], or its retention is over, [Rerun] runs again, [Reconcile] asks the
 // outside world.
@@ -55,6 +59,12 @@
 // The lease says how long a running attempt is trusted without a sign of life;
 // it is renewed while the function runs. The retention says how long a finished
 // record answers repeats. They are separate settings of a [Policy].
+//
+// # Testing
+//
+// A guard on a [MemoryStore] needs no file. To advance time, create the guard inside
+// synctest.Test and call time.Sleep: records and leases then expire without waiting.
+// The package examples simulate a crash and a duplicate in flight.
 //
 // # Limits
 //

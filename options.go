@@ -48,6 +48,8 @@ type callSettings struct {
 	choice   fields.Choice
 	classify Classifier
 	commit   func(context.Context, Record) (Record, error) // nil if the work is no transaction
+
+	rerunOnChange, force, keepFailure bool
 }
 
 type guardOption func(*settings)
@@ -73,6 +75,11 @@ func WithRetention(d time.Duration) CallOption {
 			c.policy.RetryWindow = 0
 		}
 	})
+}
+
+// WithRecovery changes only the OnInterrupted of the policy. A later WithPolicy replaces it.
+func WithRecovery(r Recovery) CallOption {
+	return callOption(func(c *callSettings) { c.policy.OnInterrupted = r })
 }
 
 // WithWait makes a call that finds an attempt in progress wait for it, at most
@@ -182,6 +189,9 @@ func newSettings(opts []Option) (settings, error) {
 	}
 	if !s.call.choice.All() {
 		return s, fmt.Errorf("%w: WithCompareFields and WithIgnoreFields describe one input: pass them to Func or Do", ErrInvalidInput)
+	}
+	if s.call.force {
+		return s, fmt.Errorf("%w: WithForce as a default would run every duplicate: pass it to Func or Do", ErrInvalidInput)
 	}
 	return s, s.errors.validate()
 }

@@ -48,7 +48,7 @@ type Record struct {
 	Steps []StepResult
 	// Resume says of an Interrupted record that the attempt ended with nothing left
 	// open: the next call goes on after its last step, whatever the policy. Without steps,
-	// it marks the last failure of a command that idemctl will retry.
+	// it marks a failure that WithKeepFailure has kept, as idemctl does for commands.
 	Resume bool
 
 	// Value is the result that repeats get. Nil and empty are told apart.
@@ -119,7 +119,7 @@ func (r *Record) Imported() bool {
 	return r.Kind == imported.Kind && r.Owner == "" // an application may use the same kind, but its attempts have owners
 }
 
-// released reports whether the record only keeps the last failure of a job: see revised.Job.
+// released reports whether the record only keeps the last failure: see WithKeepFailure.
 func (r *Record) released() bool { return r.Resume && len(r.Steps) == 0 }
 
 // Fence returns the fencing number of the attempt that holds the key, or was interrupted:

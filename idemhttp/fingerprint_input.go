@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 	"github.com/idembolt/idem/internal/revised"
 )
@@ -22,18 +23,18 @@ const (
 
 // input is the request under the current rules and under those of earlier records. Its functions parse the body again
 // rather than keep the parts, which can be much larger than a compressed body, for as long as the call lasts.
-func (x *exchange) input(ctx context.Context) (*revised.Input[idem.Parts, idem.Record], error) {
+func (x *exchange) input(ctx context.Context) (idem.Parts, private.Rules, error) {
 	parts, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), x.m.choice)
 	if err != nil {
-		return nil, err
+		return nil, private.Rules{}, err
 	}
-	in := &revised.Input[idem.Parts, idem.Record]{Current: parts, Uncompared: x.uncompared}
+	in := private.Rules{Uncompared: x.uncompared}
 	whole := func(rec idem.Record) idem.Parts { return x.wholeParts(ctx, rec) }
 	switch {
 	case !x.m.bodyChoice.All() || !x.m.queryChoice.All():
 		in.Others = append(in.Others, whole) // a record written before fields were chosen
 	case x.isEmptyForm():
-		in.Current, in.Earlier = append(parts, idem.Part{Name: emptyFormPart}), whole
+		parts, in.Earlier = append(parts, idem.Part{Name: emptyFormPart}), whole
 	default:
 		in.Earlier = func(rec idem.Record) idem.Parts {
 			if x.body.parsed == nil && !fromFirstRelease(&rec) && !hasPart(rec, emptyFormPart) {
@@ -43,10 +44,14 @@ func (x *exchange) input(ctx context.Context) (*revised.Input[idem.Parts, idem.R
 		}
 	}
 	if revised.AllWasField(ctx) {
-		in.Current = append(in.Current, idem.Part{Name: allFieldsPart})
+		parts = append(parts, idem.Part{Name: allFieldsPart})
 		in.Others = append(in.Others, func(rec idem.Record) idem.Parts { return x.allAsField(ctx, rec) })
 	}
-	return in, nil
+	if x.m.webhook {
+		in.Unverified = true
+		in.Supersedes = func(rec idem.Record, _ bool) bool { return rec.Imported() && x.m.importedFailure(rec) }
+	}
+	return parts, in, nil
 }
 
 func hasPart(rec idem.Record, name string) bool {

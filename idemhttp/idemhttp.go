@@ -117,6 +117,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
@@ -257,12 +258,12 @@ func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.H
 		m.countConsumed(r)
 		logConsumed(m.logger, r, x.route, key)
 	}
-	opts := m.call
+	opts := append(make([]idem.CallOption, 0, 8), m.call...) // with room for those of this request
 	if wait := reqheader.Wait(r.Header, m.maxWait); wait > 0 {
-		opts = append(slices.Clip(opts), idem.WithWait(wait))
+		opts = append(opts, idem.WithWait(wait))
 	}
 	if id := m.traceID(r); id != "" {
-		opts = append(slices.Clip(opts), idem.WithTraceID(id))
+		opts = append(opts, idem.WithTraceID(id))
 	}
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Context()))
 	defer cancel(nil)
@@ -274,15 +275,12 @@ func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.H
 	}
 	defer x.detach()
 
-	input, err := x.input(ctx)
+	input, rules, err := x.input(ctx)
 	if err != nil {
 		m.refuse(w, r, key, bodyProblem(err), err)
 		return
 	}
-	if m.webhook {
-		input.Unverified, input.Retries = true, m.importedFailure
-	}
-	res, err := idem.Do(ctx, m.guard, key, input, x.run, opts...)
+	res, err := idem.Do(ctx, m.guard, key, input, x.run, append(opts, private.With(rules))...)
 	m.onAnswer(r, x.answer(ctx, res, err))
 	if x.broken != nil {
 		logBroken(m.logger, r, x.route, key, x.rec.status, x.broken)

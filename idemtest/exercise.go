@@ -86,6 +86,7 @@ func contracts() []topic {
 		{"Waiter", waiterChecks()},
 		{"Optional", optionalChecks()},
 		{"Guard", guardChecks()},
+		{"Rerun", rerunChecks()},
 	}
 }
 

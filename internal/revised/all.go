@@ -1,3 +1,4 @@
+// Package revised tells idemhttp of a setting whose meaning has changed since a release.
 package revised
 
 import "context"

@@ -38,7 +38,7 @@ var layout = map[string]string{
 	"maintain": "admin app archive backup chunks dump engine fileid format idem idemhttp imported keylist kinds outfile procid proxy records recovery released render runlog scratch spelling table transfer walltime",
 	"patterns": "admin app fsm idem outbox records render spelling token walltime",
 	"report":   "admin app chart htmlreport idem outbox quantity records render summary traffic walltime",
-	"runonce":  "app chunks housekeeping idem items outfile procid records render revised runlog runner spelling walltime",
+	"runonce":  "app chunks housekeeping idem items outfile private procid records render runlog runner spelling walltime",
 	"serve":    "admin app idem proxy render",
 	"records":  "admin app flockinfo idem keyid kinds procid released render runlog runner spell spelling summary traffic walltime",
 	"runlog":   "admin chunks idem idemhttp kinds runner",
@@ -52,6 +52,7 @@ var layout = map[string]string{
 	"outfile":    "durable fileid",
 	"payments":   "admin idem idemhttp",
 	"resumable":  "idem",
+	"uploader":   "idem",
 	"shop":       "fsm idem idemhttp inbox js outbox saga table token",
 
 	// Shared by the NATS and Watermill adapters.
@@ -78,7 +79,8 @@ var layout = map[string]string{
 	"table":    "canonjson idem jsontype sleep",
 	"tiered":   "idem passthrough",
 	"token":    "idem idemhttp",
-	"idemhttp": "canonjson chunks fields housekeeping idem imported payload refusal reqheader revised",
+	"idemhttp": "canonjson chunks fields housekeeping idem imported payload private refusal reqheader revised",
+	"private":  "idem rules",
 	"chunks":   "idem procid retry",
 	"traffic":  "chart idem quantity",
 
@@ -106,7 +108,7 @@ var layout = map[string]string{
 	"jsclient":    "idem js needs",
 
 	// The root says what a record means, the engine stores bytes.
-	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid live moving position procid readcache recovery replayable retry revised sleep storage transfer txn watch",
+	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid live moving position procid readcache recovery replayable retry rules sleep storage transfer txn watch",
 	"retry":    "storage",
 	"engine":   "backup batch bbolt boltfile clock durable fileid format groupcommit housekeeping item live merge pagewalk recovery storage transfer txn view wal writer",
 	"format":   "bbolt boltfile checked clock item pagewalk run sealed storage",

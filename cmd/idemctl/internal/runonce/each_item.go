@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/private"
 )
 
 // maxRetryDelay is where the delay between attempts stops doubling.
@@ -136,22 +137,21 @@ func (b *batch) runItem(ctx context.Context, item string) {
 func (b *batch) attempt(ctx context.Context, item string) itemOutcome {
 	var held heldOutput
 	r := &onceRun{app: b.app, flags: b.flags.runFlags, key: b.key(item), argv: b.command.expand(item), store: b.store}
-	input := &jobInput{
-		Input: argvInput(r.argv),
+	rules := private.Rules{
 		// checkCommand has accepted the command, so it may continue what another one left unfinished.
 		Supersedes: func(rec idem.Record, _ bool) bool {
 			return rec.State == idem.Processing || rec.State == idem.Interrupted
 		},
 		Admit: b.admitItem,
 	}
-	res, err := idem.Do(ctx, b.guard, r.key, input, func(holding context.Context, at *idem.Attempt) (runner.Result, error) {
+	res, err := idem.Do(ctx, b.guard, r.key, argvInput(r.argv), func(holding context.Context, at *idem.Attempt) (runner.Result, error) {
 		res, err := b.runner.Run(holding, runner.Command{
 			Args: r.argv, Env: append(os.Environ(), attemptEnv(at)...),
 			Stdout: heldStream{&held, runner.Stdout}, Stderr: heldStream{&held, runner.Stderr}, Merge: b.merge,
 			Keep: r.flags.maxOutput, Timeout: r.flags.timeout, Graceful: r.flags.outcomes.graceful,
 		})
 		return r.keep(holding, ctx, at, res, err)
-	})
+	}, private.With(rules))
 	if r.ran == nil {
 		if errors.Is(err, idem.ErrInProgress) {
 			return itemOutcome{status: itemElsewhere}

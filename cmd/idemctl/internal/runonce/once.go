@@ -14,11 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/internal/housekeeping"
-	"github.com/idembolt/idem/internal/revised"
 )
-
-// jobInput is the input of a command. With it, the guard keeps the last failure of a retryable command.
-type jobInput = revised.Job[idem.Parts, idem.Record]
 
 // onceRun is one call of run on its way to an outcome.
 type onceRun struct {
@@ -72,7 +68,7 @@ func (r *onceRun) open(ctx context.Context) (_ *idem.Guard, err error) {
 		return nil, app.Fail(app.ExitRunFailure, "idemctl run on the service's host", "%s does not reveal the secret needed to fingerprint commands", r.store.Path)
 	}
 	return idem.New(r.store.ForGuard(), idem.WithPolicy(r.flags.policy()), idem.WithKind(runlog.Kind),
-		idem.WithClassifier(r.outcomeOf), idem.WithWait(r.flags.wait))
+		idem.WithClassifier(r.outcomeOf), idem.WithWait(r.flags.wait), idem.WithKeepFailure())
 }
 
 // execute runs the command. Its context ends only if the key is lost: signals

@@ -1,0 +1,23 @@
+// Package private makes the call option that carries the rules which only this module may set.
+package private
+
+import (
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+// Rules are the private rules of one call.
+type Rules = rules.Call[idem.Parts, idem.Record]
+
+// With returns an option for idem.Do or idem.DoTx, and for nothing else. A later one replaces all rules of an earlier one.
+func With(r Rules) idem.CallOption { return &option{rules: r} }
+
+type option struct {
+	idem.CallOption // nil: it only supplies the unexported methods, and the guard calls PrivateRules instead
+	rules           Rules
+}
+
+var _ rules.Carrier[idem.Parts, idem.Record] = (*option)(nil)
+
+// PrivateRules implements rules.Carrier.
+func (o *option) PrivateRules() Rules { return o.rules }

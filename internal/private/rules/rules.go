@@ -1,0 +1,37 @@
+// Package rules defines what this module's adapters can ask of a guarded call beyond the public options. Package private
+// turns it into an option.
+package rules
+
+import "context"
+
+// Call holds the private rules of one call. Every field is optional. The type parameters are always idem.Parts and
+// idem.Record, which this package cannot import.
+type Call[Parts, Record any] struct {
+	// Earlier returns the input under the fingerprint rules that wrote a record, or nil if those are the current rules.
+	// The guard calls it only for a record that does not match. Every claim stores the current form, including a takeover.
+	Earlier func(Record) Parts
+	// Others return further forms of the input that match a record, such as the whole request for a record written
+	// before fields were chosen. Unlike Earlier, they do not affect which parts a mismatch names.
+	Others []func(Record) Parts
+	// Uncompared reports whether a part may differ from the record's, or be missing on either side.
+	Uncompared func(rec Record, part string) bool
+	// Unverified means that only the function can tell a genuine request from a forged one. The input of an unfinished
+	// attempt then does not bind the key.
+	Unverified bool
+
+	// Supersedes reports whether the call treats a record of its kind, or an imported one, as idem.WithForce does;
+	// changed is true if the fingerprints differ. It may be called more than once.
+	Supersedes func(rec Record, changed bool) bool
+	// Replacing is called with each finished record that the call tries to replace.
+	Replacing func(Record)
+	// Admit is called before the claim is written and again after it, so that of two calls that look for each
+	// other's claim at least one finds it. An error withdraws the claim and ends the call.
+	Admit func(context.Context) error
+	// Note is stored in the attempt's record.
+	Note string
+}
+
+// Carrier is a call option that holds private rules.
+type Carrier[Parts, Record any] interface {
+	PrivateRules() Call[Parts, Record]
+}
