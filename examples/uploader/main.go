@@ -1,0 +1,85 @@
+// Command uploader uploads the files that are new or were edited since its last run. Ctrl-C stops it, and the next run continues.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"time"
+
+	"github.com/idembolt/idem"
+)
+
+type sender func(ctx context.Context, name string, content []byte) error
+
+func main() {
+	log.SetFlags(0)
+	path := flag.String("db", "uploads.db", "`file` that records the uploads")
+	force := flag.Bool("force", false, "upload unchanged files too")
+	flag.Parse()
+	var opts []idem.CallOption
+	if *force {
+		opts = append(opts, idem.WithForce())
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
+	if err := uploadAll(ctx, *path, flag.Args(), send, opts...); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// send stands in for an object store, where a second upload overwrites the first.
+func send(ctx context.Context, name string, content []byte) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(500 * time.Millisecond):
+	}
+	_, err := fmt.Printf("uploaded %s (%d bytes)\n", name, len(content))
+	return err
+}
+
+func uploadAll(ctx context.Context, path string, files []string, send sender, opts ...idem.CallOption) error {
+	guard, err := idem.OpenShared(path,
+		idem.WithRetention(idem.MaxRetention),
+		idem.WithRerunOnChange(),        // an edited file is no mismatch
+		idem.WithRecovery(idem.Rerun()), // an upload that Ctrl-C or a crash interrupted needs no operator
+		idem.WithKeepFailure(),          // idemctl get shows why an upload failed
+	)
+	if err != nil {
+		return err
+	}
+	var failures []error
+	for _, name := range files {
+		err := upload(ctx, guard, name, send, opts)
+		if ctx.Err() != nil {
+			failures = append(failures, fmt.Errorf("stopped, run again to continue: %w", ctx.Err()))
+			break
+		}
+		if err != nil {
+			failures = append(failures, fmt.Errorf("%s: %w", name, err))
+		}
+	}
+	return errors.Join(append(failures, guard.Close())...)
+}
+
+func upload(ctx context.Context, guard *idem.Guard, name string, send sender, opts []idem.CallOption) error {
+	id, err := filepath.Abs(name)
+	if err != nil {
+		return err
+	}
+	content, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	_, err = idem.Do(ctx, guard, idem.Key{Scope: "upload", ID: id}, content, // only a hash of the content is stored
+		func(ctx context.Context, _ *idem.Attempt) (struct{}, error) {
+			return struct{}{}, send(ctx, name, content)
+		}, opts...)
+	return err
+}
