@@ -49,6 +49,10 @@ func DoTx[T any](ctx context.Context, g *Guard, key Key, input any,
 	c.holds = &store.holds
 	for {
 		rec, a, err := g.begin(ctx, &c)
+		if a != nil && (c.force || c.rerunOnChange) && store.overtaken(ctx, a) {
+			store.endHold(a)
+			continue
+		}
 		if a != nil {
 			res, err := runTx(ctx, store, a, fn)
 			if errors.Is(err, txn.ErrRaced) {
@@ -60,13 +64,23 @@ func DoTx[T any](ctx context.Context, g *Guard, key Key, input any,
 	}
 }
 
+// overtaken reports whether the key's record changed between the read and the hold. The commit would notice too, but a
+// call that replaces results would then run its function a second time.
+func (s *BoltStore) overtaken(ctx context.Context, a *Attempt) bool {
+	rec, err := s.stored(ctx, a.rec.Key)
+	return (err == nil || errors.Is(err, ErrNotFound)) && rec.Version != a.base
+}
+
+// endHold frees the key that the attempt of a DoTx holds.
+func (s *BoltStore) endHold(a *Attempt) {
+	s.holds.release(a.rec.Key)
+	s.watch.Notify(a.rec.Key)
+	a.guard.running.Done()
+}
+
 // runTx runs fn in transactions until one commits, or fn fails.
 func runTx[T any](ctx context.Context, s *BoltStore, a *Attempt, fn func(context.Context, *Tx) (T, error)) (res Result[T], err error) {
-	defer a.guard.running.Done()
-	defer func() {
-		s.holds.release(a.rec.Key)
-		s.watch.Notify(a.rec.Key)
-	}()
+	defer s.endHold(a)
 	fnCtx := a.startInTx(ctx)
 	ended := false
 	defer func() {
