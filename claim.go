@@ -187,6 +187,7 @@ func (g *Guard) claim(ctx context.Context, c *call, prev *Record) (Record, *Atte
 	}
 	acknowledged := err == nil
 	if acknowledged { // again: writing it may have taken long
+		rec, sent = g.renewLateClaim(ctx, &c.policy, rec, sent)
 		if err = g.admit(ctx, c); err != nil && !errors.Is(err, ErrElsewhere) && !isAnswer(err) {
 			err = fmt.Errorf("%v", err) // the claim may stand: it must not match ErrUnavailable and the like, after which nothing was written
 		}

@@ -4,16 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/sleep"
 	"github.com/idembolt/idem/internal/retry"
 )
 
 // lease keeps a claimed record alive while its function runs. It renews at a
 // third of the lease's length by a timer, so a run that is shorter costs no
 // goroutine and no write.
+//
+// An owner that runs but cannot renew gives up before others may take over. One that has stalled is too late for that, so it asks
+// the store first. Whoever takes over, resolves, purges or expires a key changes its record, which makes that renewal a conflict.
 type lease struct {
 	guard  *Guard
 	policy Policy
@@ -26,8 +32,13 @@ type lease struct {
 	rec   Record     // as last written
 	until time.Time  // by this process's clock: when to give up, see giveUpAt
 	timer *time.Timer
+	due   time.Time // when the lease is next at work, unless the process stalls
+	late  bool      // until was extended after a stall, and no renewal has been in time since
 	ended bool
 	lost  error
+
+	began   time.Time
+	trusted atomic.Int64 // for how long after began the work may start a step without waiting for a renewal
 
 	forgetOwner func() bool // ends the watch over the owner, see OwnerContext
 }
@@ -36,7 +47,7 @@ type lease struct {
 // time. It cancels the function's context with ErrLeaseLost when the key is
 // taken over or cannot be renewed in time.
 func startLease(ctx context.Context, g *Guard, p Policy, rec Record, sent time.Time, cancel context.CancelCauseFunc) *lease {
-	l := &lease{guard: g, policy: p, cancel: cancel, values: ctx, rec: rec, until: giveUpAt(sent, p.Lease)}
+	l := &lease{guard: g, policy: p, cancel: cancel, values: ctx, rec: rec, began: sent}
 	l.forgetOwner = func() bool { return true }
 	if o, ok := g.store.(OwnerContext); ok {
 		owner := o.OwnerContext(procid.OfOwner(rec.Owner))
@@ -45,7 +56,88 @@ func startLease(ctx context.Context, g *Guard, p Policy, rec Record, sent time.T
 	l.mu.Lock() // the timer may fire before it is stored
 	defer l.mu.Unlock()
 	l.timer = time.AfterFunc(p.Lease/3, l.renew)
+	if l.lost == nil {
+		l.renewed(sent)
+	}
 	return l
+}
+
+// renewed notes that the store has accepted a lease that began at sent.
+func (l *lease) renewed(sent time.Time) {
+	l.until = giveUpAt(sent, l.policy.Lease)
+	l.late = l.late && !time.Now().Before(l.until)
+	l.trusted.Store(int64(l.until.Sub(l.began)))
+	l.renewAt(sent.Add(l.policy.Lease / 3))
+}
+
+func (l *lease) renewAt(t time.Time) {
+	l.due = t
+	l.awake()
+	l.timer.Reset(time.Until(t))
+}
+
+// awake keeps the time spent waiting for the store from counting as a stall. That wait ends at l.until.
+func (l *lease) awake() {
+	now := time.Now()
+	if now.After(l.until) {
+		now = l.until
+	}
+	if now.After(l.due) {
+		l.due = now
+	}
+}
+
+// allowForStall leaves time for a renewal if the process has stalled, and reports whether it did. It does so once, or a store that
+// always answers late would keep the work running without a lease.
+func (l *lease) allowForStall() bool {
+	now := time.Now()
+	until := now.Add(confirmTime(l.policy.Lease))
+	if l.late || now.Sub(l.due) < l.policy.Lease/12 || !until.After(l.until) {
+		return false
+	}
+	l.until, l.late = until, true
+	return true
+}
+
+// confirmTime is how long the store may take to confirm that a stalled owner still has its key.
+func confirmTime(lease time.Duration) time.Duration { return min(lease/3, 5*time.Second) }
+
+// awaitConfirmation returns immediately, except after a stall: it then waits until the lease is renewed or lost, or ctx ends.
+func (l *lease) awaitConfirmation(ctx context.Context) {
+	for time.Since(l.began) >= time.Duration(l.trusted.Load()) {
+		if !sleep.For(ctx, firstPoll) {
+			return
+		}
+	}
+}
+
+// renewLateClaim renews a claim that was acknowledged too late to use. It returns the claim that now stands and when that was sent,
+// which are its arguments if the store does not confirm it.
+func (g *Guard) renewLateClaim(ctx context.Context, p *Policy, rec Record, sent time.Time) (Record, time.Time) {
+	again := time.Now()
+	if again.Before(giveUpAt(sent, p.Lease)) {
+		return rec, sent
+	}
+	if o, ok := g.store.(OwnerContext); ok && o.OwnerContext(procid.OfOwner(rec.Owner)).Err() != nil {
+		return rec, sent
+	}
+	ctx, cancel := context.WithTimeout(ctx, confirmTime(p.Lease))
+	defer cancel()
+	renewed, err := g.store.Swap(ctx, rec.Version, g.leased(rec, p))
+	if errors.Is(err, ErrConflict) && renewed.Owner == rec.Owner && renewed.State == Processing { // see leaveToPerson
+		renewed, err = g.store.Swap(ctx, renewed.Version, g.leased(rec, p))
+	}
+	if err != nil {
+		return rec, sent
+	}
+	return renewed, again
+}
+
+// leased returns rec with a lease that begins now.
+func (g *Guard) leased(rec Record, p *Policy) Record {
+	now := g.now()
+	rec.UpdatedAt, rec.LeaseUntil, rec.ExpiresAt = now, now.Add(p.Lease), now.Add(p.Lease).Add(p.Retention)
+	return rec
 }
 
 // giveUpAt is when an attempt whose last renewal was sent at the given time must
@@ -61,6 +153,7 @@ func (l *lease) stop() (Record, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ended = true
+	l.trusted.Store(math.MaxInt64)
 	l.timer.Stop()
 	return l.rec, l.lost
 }
@@ -76,7 +169,7 @@ func (l *lease) renew() {
 	case err == nil:
 	case errors.Is(err, ErrConflict) && rec.Owner == l.rec.Owner && rec.State == Processing:
 		l.rec = rec // an earlier renewal was written although it reported an error
-		l.timer.Reset(0)
+		l.renewAt(time.Now())
 	case errors.Is(err, ErrConflict):
 		l.lose(leaseLost(rec))
 	case errors.Is(err, ErrClosed), errors.Is(err, ErrPoisoned): // which do not pass
@@ -84,7 +177,7 @@ func (l *lease) renew() {
 	case !time.Now().Before(l.until):
 		l.lose(fmt.Errorf("%w: it could not be renewed in time: %w", ErrLeaseLost, err))
 	default: // the store may come back before the lease is over
-		l.timer.Reset(min(l.policy.Lease/12, time.Until(l.until)))
+		l.renewAt(time.Now().Add(min(l.policy.Lease/12, time.Until(l.until))))
 	}
 }
 
@@ -115,6 +208,7 @@ func (l *lease) lose(err error) {
 		TraceID: l.rec.TraceID, RecordKind: l.rec.Kind, Err: err,
 	})
 	l.cancel(err)
+	l.trusted.Store(math.MaxInt64)
 }
 
 // saveSteps stores the finished steps, renews the lease with them, and retries during an outage.
@@ -152,15 +246,19 @@ func (l *lease) writeSteps(steps []StepResult) error {
 
 // swap writes the record with a lease that begins now.
 func (l *lease) swap(next Record) (Record, error) {
-	sent, now := time.Now(), l.guard.now()
-	next.UpdatedAt, next.LeaseUntil = now, now.Add(l.policy.Lease)
-	next.ExpiresAt = next.LeaseUntil.Add(l.policy.Retention)
+	l.allowForStall()
+	sent := time.Now()
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(l.values), l.until)
 	defer cancel()
-	rec, err := l.guard.store.Swap(l.writing.context(ctx), l.rec.Version, next)
-	if err == nil {
-		l.rec, l.until = rec, giveUpAt(sent, l.policy.Lease)
-		l.timer.Reset(l.policy.Lease / 3)
+	rec, err := l.guard.store.Swap(l.writing.context(ctx), l.rec.Version, l.guard.leased(next, &l.policy))
+	if err != nil {
+		l.awake()
+		if l.allowForStall() { // during the write
+			return l.swap(next)
+		}
+		return rec, err
 	}
-	return rec, err
+	l.rec = rec
+	l.renewed(sent)
+	return rec, nil
 }

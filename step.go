@@ -55,6 +55,7 @@ func Step[T any](ctx context.Context, a *Attempt, name string, fn func(context.C
 	if err := checkFunction[T](a.guard, fn == nil); err != nil {
 		return zero, fmt.Errorf("step %q of %q: %w", name, a.rec.Key.String(), err)
 	}
+	a.lease.awaitConfirmation(ctx)
 	if err := context.Cause(ctx); err != nil {
 		return zero, err // a lost attempt must not go on
 	}

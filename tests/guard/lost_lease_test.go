@@ -213,16 +213,15 @@ func TestLostOwnerStopsTheFunctionAtOnce(t *testing.T) {
 	})
 }
 
-// A claim that is acknowledged after its lease runs nothing: another caller may have found the key interrupted meanwhile,
-// and have run the work again.
+// A claim that is acknowledged after its lease runs only if the store confirms it: another caller may have found the key
+// interrupted meanwhile, and have run the work again.
 func TestClaimAcknowledgedTooLate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store := newHookStore()
-		pause := lease
 		store.onCreate = func(ctx context.Context, rec idem.Record) (idem.Record, error) {
 			rec, err := store.MemoryStore.Create(ctx, rec)
-			time.Sleep(pause)
+			time.Sleep(2 * lease)
 			return rec, err
 		}
 		runs := 0
@@ -238,18 +237,16 @@ func TestClaimAcknowledgedTooLate(t *testing.T) {
 		time.Sleep(lease)
 		_, err := idem.Do(t.Context(), other, order, pay, run)
 		late.Wait()
-		if err != nil { // the late one may have withdrawn its claim first
-			_, err = idem.Do(t.Context(), other, order, pay, run)
-		}
 		require.NoError(t, err)
 		require.Equal(t, 1, runs)
 
 		unused := idem.Key{Scope: "order", ID: "unused"}
+		store.onSwap = func(context.Context, uint64, idem.Record) (idem.Record, error) { return idem.Record{}, errDisk }
 		_, err = idem.Do(t.Context(), slow, unused, nil, run)
 		require.ErrorContains(t, err, "nothing was run")
 		_, err = store.Get(t.Context(), unused)
 		require.ErrorIs(t, err, idem.ErrNotFound, "the claim is withdrawn")
-		pause = lease / 2
+		store.onSwap = nil
 		_, err = idem.Do(t.Context(), slow, unused, nil, run)
 		require.NoError(t, err)
 	})

@@ -99,7 +99,7 @@ var layout = map[string]string{
 	"stored":      "debounce fsm idem idemhttp imported inbox lock outbox position saga table token",
 	"setclock":    "needs",
 	"dbserver":    "needs",
-	"promise":     "idem ledger migrate",
+	"promise":     "idem ledger migrate passthrough",
 	"hook":        "engine idem readcache",
 	"linear":      "idem",
 	"brokertest":  "idem inbox outbox readme",

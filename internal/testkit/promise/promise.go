@@ -7,6 +7,8 @@
 // Nothing is killed here; examples/cluster does that. So the checker also requires that the attempts of a key never overlap,
 // that their fencing tokens increase, and that every outcome is recorded.
 //
+// In fake time, owners then stall for longer than their leases. Each must continue unless its key was taken.
+//
 // The seed determines each key's policy, work and clients. It does not determine how goroutines are scheduled.
 package promise
 
@@ -86,6 +88,9 @@ func Run(t *testing.T, random *rand.Rand, system System, log io.Writer) *ledger.
 	stop := r.startOperators(ctx, random)
 	r.load(ctx, random)
 	stop()
+	if r.Tick == FakeTime {
+		r.stallOwners(ctx)
+	}
 
 	for i, guard := range r.guards {
 		r.must("close a guard", guard.Close())
