@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/clock"
@@ -116,21 +115,6 @@ func clockWarning(offset time.Duration) string {
 		offset.Abs().Round(time.Second), direction)
 }
 
-// logClockSteps returns a sweep that logs each later step of the wall clock once.
-func (s *BoltStore) logClockSteps(logger *slog.Logger) func(context.Context) error {
-	logged := s.db.Clock().Observe()
-	return func(ctx context.Context) error {
-		offset := s.db.Clock().Observe()
-		if (offset - logged).Abs() > clock.Tolerance {
-			logged = offset
-			if warning := clockWarning(offset); warning != "" {
-				logger.WarnContext(ctx, "idem", slog.String("path", s.path), slog.String("warning", warning))
-			}
-		}
-		return nil
-	}
-}
-
 func noJournalWarning(why string) string {
 	return "the service works without its journal, so that every write takes longer: " + why
 }
@@ -152,18 +136,6 @@ func (w *journalWatch) look(ctx context.Context) error {
 		return nil
 	}
 	return errors.New(noJournalWarning(w.told))
-}
-
-// logLosses returns a sweep that logs each change of the lost ranges.
-func (s *BoltStore) logLosses(logger *slog.Logger) func(context.Context) error {
-	logged := s.db.Reader().LossWarning()
-	return func(ctx context.Context) error {
-		if warning := s.db.Reader().LossWarning(); warning != "" && warning != logged {
-			logged = warning
-			logger.WarnContext(ctx, "idem", slog.String("path", s.path), slog.String("warning", warning))
-		}
-		return nil
-	}
 }
 
 // CheckArea is what a finding of Check is about.

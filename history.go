@@ -143,12 +143,17 @@ func (c CallCounts) Calls() uint64 {
 // History returns what happened in the last 14 days, oldest hour first. Hours in
 // which nothing happened are left out.
 func (s *BoltStore) History(ctx context.Context) ([]HourCounts, error) {
+	return s.history(ctx, s.events)
+}
+
+// history adds the counts that are not stored yet to those of the file.
+func (s *BoltStore) history(ctx context.Context, pending *eventCounts) ([]HourCounts, error) {
 	sums := make(map[int64][]byte)
 	err := s.db.Reader().HourCounts(ctx, func(hour int64, sum []byte) error { sums[hour] = sum; return nil })
 	if err != nil {
 		return nil, s.err(err)
 	}
-	s.events.addHoursTo(sums)
+	pending.addHoursTo(sums)
 	hours := make([]HourCounts, 0, len(sums))
 	for _, hour := range slices.Sorted(maps.Keys(sums)) {
 		scopes, err := decodeHour(sums[hour])

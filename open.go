@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 )
 
 // Open opens the bbolt file at path, creating it if there is none, and returns a
@@ -58,10 +57,8 @@ func start(store Store, s settings) (*Guard, error) {
 
 // startAll starts what runs beside the guard.
 func (g *Guard) startAll(s settings) error {
-	for _, file := range storesOf[*BoltStore](g.store) {
-		if err := g.watchFile(file, s); err != nil {
-			return err
-		}
+	if err := g.watchFiles(s.logger); err != nil {
+		return err
 	}
 	var j *Janitor
 	if !s.bolt.ReadOnly {
@@ -80,25 +77,6 @@ func (g *Guard) startAll(s settings) error {
 	}
 	g.janitor = j // only now: a failed start removes nothing
 	g.openingRound()
-	return nil
-}
-
-// watchFile logs what is wrong with the file now, and has the janitor's rounds tell of a journal that is missing later.
-func (g *Guard) watchFile(file *BoltStore, s settings) error {
-	if s.logger != nil {
-		g.Sweep("loss "+file.path, file.logLosses(s.logger))
-		info, err := file.Info(context.Background())
-		if err != nil {
-			return err
-		}
-		for _, warning := range info.Warnings {
-			s.logger.Warn("idem", slog.String("path", info.Path), slog.String("warning", warning))
-		}
-		g.Sweep("clock "+file.path, file.logClockSteps(s.logger))
-	}
-	journal := journalWatch{store: file}
-	_ = journal.look(context.Background()) // a warning of Info: it is told by now
-	g.Sweep("journal "+file.path, journal.look)
 	return nil
 }
 
@@ -126,6 +104,9 @@ func (g *Guard) reportRound(removed int, err error) {
 // OpenShared is Open for programs that may run several times at once, such as commands and cron jobs. The file is locked only
 // during a read or write, never while a guarded function runs. Close the guard before exiting; otherwise the newest
 // records may stay in the journal beside the file until the next program writes. See TransientStore.
+//
+// It takes the options of Open. admin.Socket serves nothing, because idemctl opens a shared file itself. Transactions need
+// Open. docs/concepts.md lists the other differences.
 func OpenShared(path string, opts ...Option) (*Guard, error) {
 	s, err := newSettings(opts)
 	if err != nil {

@@ -53,7 +53,7 @@ type TransientStore struct {
 
 // OpenTransient prepares to work on the file at path and creates it if there is
 // none. Errors and waiting are those of OpenBoltStore, of which every call of
-// the store may return any. Close is needed only with BoltConfig.KeepOpen.
+// the store may return any. Without BoltConfig.KeepOpen, Close only saves the counts of events.
 func OpenTransient(ctx context.Context, path string, c BoltConfig) (*TransientStore, error) {
 	c, err := c.withDefaults()
 	if err != nil {
@@ -232,6 +232,29 @@ func (t *TransientStore) Get(ctx context.Context, key Key) (rec Record, err erro
 	return rec, err
 }
 
+// Info describes the store. It only reads, like Get. See BoltInfo.
+func (t *TransientStore) Info(ctx context.Context) (info BoltInfo, err error) {
+	err = t.read(ctx, func(s *BoltStore) (err error) {
+		info, err = s.Info(ctx)
+		return err
+	})
+	return info, err
+}
+
+// History is BoltStore.History. It lacks the counts that other processes have not saved yet.
+func (t *TransientStore) History(ctx context.Context) (hours []HourCounts, err error) {
+	err = t.read(ctx, func(s *BoltStore) (err error) {
+		hours, err = s.history(ctx, &t.events)
+		return err
+	})
+	return hours, err
+}
+
+// read calls fn, which changes nothing and may run twice.
+func (t *TransientStore) read(ctx context.Context, fn func(*BoltStore) error) error {
+	return t.call(ctx, access{readOnly: true}, fn)
+}
+
 // Scan implements Store. The file is not locked while the caller works on a record.
 func (t *TransientStore) Scan(ctx context.Context, q Query) iter.Seq2[Record, error] {
 	return scanPages(q, false, func(p *scannedPage) error {
@@ -387,9 +410,6 @@ func (t *TransientStore) reopen(ctx context.Context, readOnly bool) error {
 // Close ends BoltConfig.KeepOpen: it saves the counts of events, removes the journal unless another process still writes to it, and
 // closes the file. If the file is locked, the journal is left to the next writer. Later calls open the file each time.
 func (t *TransientStore) Close() (err error) {
-	if !t.config.KeepOpen {
-		return nil
-	}
 	k := &t.kept
 	ctx, cancel := context.WithTimeout(context.Background(), closingTime) // counts are not worth a long wait
 	defer cancel()

@@ -28,12 +28,15 @@ const headerTime = 5 * time.Second
 // Socket has idem.Open serve the API on a unix socket beside the file, until the guard is closed. Only the user of the
 // service, and root, can connect: they could use the file itself. Open fails if there is something else than a socket under
 // that name. On Windows, where nobody can tell who connects, there is no socket.
+//
+// With idem.OpenShared, or any idem.TransientStore, the option has no effect. idemctl opens a shared file itself, and through a
+// socket its commands would depend on a process that may exit at any time.
 func Socket(c Config) idem.Option {
 	return idem.WithCompanion(func(g *idem.Guard) (io.Closer, error) {
-		if runtime.GOOS == "windows" {
+		files, shared := capability.All[*idem.BoltStore](g.Store()), capability.All[*idem.TransientStore](g.Store())
+		if runtime.GOOS == "windows" || len(files) == 0 && len(shared) > 0 {
 			return New(g, c), nil // only mounted elsewhere it would be of use
 		}
-		files := capability.All[*idem.BoltStore](g.Store())
 		if len(files) == 0 {
 			return nil, fmt.Errorf("admin.Socket requires a file store: serve admin.New instead (%T: %w)", g.Store(), idem.ErrNoTransactions)
 		}

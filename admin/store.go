@@ -14,7 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
-var errUnsupported = refuse(http.StatusNotImplemented, "unsupported", "the store of this service is not a file: use the database server's tools")
+var errUnsupported = refuse(http.StatusNotImplemented, "unsupported", "the store of this service is not a file that it holds: use the database server's tools, or idemctl on a shared file")
 
 // Process names a process.
 type Process struct {

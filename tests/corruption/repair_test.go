@@ -107,6 +107,12 @@ func TestLostKeysFailClosed(t *testing.T) {
 	require.NoError(t, repair(ctx, s))
 	require.NoError(t, s.Close())
 
+	var sharedLog bytes.Buffer
+	shared, err := idem.OpenShared(path, idem.WithLogger(slog.NewTextHandler(&sharedLog, nil)))
+	require.NoError(t, err)
+	require.NoError(t, shared.Close())
+	require.Equal(t, 1, bytes.Count(sharedLog.Bytes(), []byte("records were lost")))
+
 	var log bytes.Buffer
 	g, err := idem.Open(path, idem.WithLogger(slog.NewTextHandler(&log, nil)))
 	require.NoError(t, err)

@@ -27,14 +27,14 @@ func Measure(s idem.Store) Offset { return Offset(time.Since(idem.StoreNow(s)).R
 
 // OfStore returns the offset of any store. It is zero for a database server, whose time is a wall clock.
 func OfStore(ctx context.Context, s idem.Store) Offset {
+	_, shared := capability.As[*idem.TransientStore](s) // its Info may wait for the file
+	if _, memory := capability.As[*idem.MemoryStore](s); shared || memory {
+		return Measure(s)
+	}
 	if informer, ok := capability.As[capability.Informer](s); ok {
 		if info, err := informer.Info(ctx); err == nil {
 			return Of(&info)
 		}
-		return Measure(s)
-	}
-	_, shared := capability.As[*idem.TransientStore](s)
-	if _, memory := capability.As[*idem.MemoryStore](s); shared || memory {
 		return Measure(s)
 	}
 	return 0
