@@ -13,7 +13,7 @@ type Bucket struct {
 	Raw *bolt.Bucket
 	// Committed is the bucket as the transaction found it.
 	Committed pagewalk.Bucket
-	// Trust, unless nil, must accept the neighbours of an inserted key; see pagewalk.Bucket.Get.
+	// Trust, unless nil, must accept the neighbours of an absent key; see pagewalk.Bucket.Get.
 	Trust func(pagewalk.Item) bool
 
 	verified pagewalk.Verified
@@ -79,9 +79,12 @@ func (b *Bucket) Get(key []byte) []byte {
 	return b.Raw.Get(key)
 }
 
+// VerifyPlace verifies the pages that lead to a key and, if it is absent, that Trust accepts its neighbours.
+func (b *Bucket) VerifyPlace(key []byte) error { return b.verified.Insert(b.Committed, key, b.Trust) }
+
 // Put sets the value of a key.
 func (b *Bucket) Put(key, value []byte) error {
-	if err := b.verified.Insert(b.Committed, key, b.Trust); err != nil {
+	if err := b.VerifyPlace(key); err != nil {
 		return err
 	}
 	return b.Raw.Put(key, value)

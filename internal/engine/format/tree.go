@@ -103,10 +103,14 @@ func (t Tree) put(key, value []byte) error {
 	return errors.Join(t.Items.Put(key, value), t.Expiry.Put(Due{item.Expires(value), key}.Encode(), nil))
 }
 
-// Take removes what the tree has under a key, with its entry in the index.
+// Take removes what the tree has under a key, with its entry in the index. It fails if corruption may have renamed the item:
+// the entry would remain, and a later repair would report the key as lost although the caller has replaced it.
 func (t Tree) Take(key, old []byte, damaged bool) error {
 	if old == nil {
-		return nil
+		if !t.Keys.MayHave(key) {
+			return nil
+		}
+		return t.Items.VerifyPlace(key)
 	}
 	if len(old) != item.HeadBytes { // no removal
 		t.state.Items--
