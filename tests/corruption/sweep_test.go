@@ -7,8 +7,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -159,7 +161,7 @@ func sweep(t *testing.T, check func(t *testing.T, m image, l layout, d damage, p
 			}
 			for i, d := range cases {
 				t.Run(fmt.Sprintf("%s/%s/%s", m.name, kind.name, d), func(t *testing.T) {
-					defer time.AfterFunc(2*time.Minute, func() { panic(t.Name() + " hangs") }).Stop()
+					watch(t)
 					own := filepath.Join(dir, fmt.Sprint(m.name, kind.name, i))
 					t.Cleanup(func() { require.NoError(t, os.RemoveAll(own)) })
 					check(t, m.withoutTorn(l, d), l, d, d.apply(m).write(t, own))
@@ -167,4 +169,22 @@ func sweep(t *testing.T, check func(t *testing.T, m image, l layout, d damage, p
 			}
 		}
 	}
+}
+
+// watch ends the process if a test runs for two minutes. It counts ticks, so that the time for which the process is suspended does not count.
+func watch(t *testing.T) {
+	t.Helper()
+	var watcher sync.WaitGroup
+	t.Cleanup(watcher.Wait)
+	watcher.Go(func() {
+		for range 120 {
+			select {
+			case <-t.Context().Done():
+				return
+			case <-time.After(time.Second):
+			}
+		}
+		debug.SetTraceback("all") // shows where it hangs
+		panic(t.Name() + " hangs")
+	})
 }
