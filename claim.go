@@ -126,7 +126,7 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 		return reread, nil
 	case foreignSteps:
 		return answer, g.mismatch(ctx, c, rec, fp)
-	case rec.Resume && StandsForWork(rec.Kind) == StandsForWork(c.kind), c.policy.OnInterrupted.rerun:
+	case rec.Resume && (rec.Kind == c.kind || !c.isLock()), c.policy.OnInterrupted.rerun:
 		return takeOver, nil
 	case c.commit != nil && rec.State == Processing && rec.OnInterrupted == RecoveryRerun:
 		return takeOver, nil // its transaction has died with it

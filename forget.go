@@ -33,7 +33,7 @@ func (g *Guard) forget(ctx context.Context, key Key) error {
 		switch {
 		case err != nil:
 			return err
-		case !StandsForWork(rec.Kind):
+		case !StandsForWork(rec.BuiltinKind()):
 			return fmt.Errorf("%w: it is of kind %q: remove it through the package that wrote it", ErrInvalidInput, rec.Kind)
 		case Running(g.store, rec):
 			return &InProgressError{Record: rec, RetryAfter: g.retryAfter(&rec)}

@@ -92,7 +92,7 @@ func WithWait(d time.Duration) CallOption { return callOption(func(c *callSettin
 func WithTraceID(id string) CallOption { return callOption(func(c *callSettings) { c.traceID = id }) }
 
 // WithKind sets Record.Kind, for packages that build on Do. The default is
-// "func".
+// "func". The record remains an ordinary key even if idem uses the same name: see Record.BuiltinKind.
 func WithKind(kind string) CallOption { return callOption(func(c *callSettings) { c.kind = kind }) }
 
 // WithClassifier replaces Classify for errors that are not marked with Permanent, Unknown

@@ -110,7 +110,7 @@ func (r *Record) Expired(now time.Time) bool {
 // Unresolved reports whether the record stands for work that has no recorded outcome and is not safe to run again. If such a record
 // expires, a retry may duplicate the work.
 func (r *Record) Unresolved() bool {
-	return (r.State == Processing || r.State == Interrupted) && StandsForWork(r.Kind) && !r.Resume && r.OnInterrupted != RecoveryRerun
+	return r.unfinished() && StandsForWork(r.BuiltinKind()) && !r.Resume && r.OnInterrupted != RecoveryRerun
 }
 
 // Imported reports whether idemctl import made the record from another system's key. Its input is unknown, so it matches

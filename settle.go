@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/idembolt/idem/internal/replayable"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 // Verdict is what somebody has found out about an interrupted attempt: the answer of a
@@ -56,7 +56,7 @@ func (v *Verdict) checkValue(rec *Record) error {
 	if v.err != nil {
 		return v.err
 	}
-	return replayable.Check(rec.Kind, rec.Fingerprint.Names(), v.value)
+	return kind.Check(rec.BuiltinKind(), v.value)
 }
 
 // apply makes the record answer repeats by the verdict.
@@ -135,7 +135,7 @@ func (v *Verdict) refuse(s Store, rec *Record, reason string) error {
 		return fmt.Errorf("%w: the verdict is empty", ErrInvalidInput)
 	case unfit != nil:
 		return fmt.Errorf("%w: store the verdict: %w", ErrInvalidInput, unfit)
-	case v.end != 0 && !StandsForWork(rec.Kind):
+	case v.end != 0 && !StandsForWork(rec.BuiltinKind()):
 		return fmt.Errorf("%w: it is of kind %q, which has no outcome: it can only be released", ErrInvalidInput, rec.Kind)
 	}
 	return nil
@@ -153,21 +153,6 @@ func canSettle(s Store, rec *Record) bool {
 	_, settled := rec.Settled()
 	return settled
 }
-
-// StandsForWork reports whether records of a kind are those of functions that run, so that it can
-// be unknown whether their work was done. Packages of this module keep other things in records
-// too, such as locks, tokens and the states of objects.
-func StandsForWork(kind string) bool {
-	switch kind {
-	case "lock", "intent", "token", "debounce", "fsm", "table", "table.unique":
-		return false
-	}
-	return !IsPart(kind)
-}
-
-// IsPart reports whether records of a kind hold a part of the value of another record, which
-// they come and go with: that of a response, or of what a command has printed.
-func IsPart(kind string) bool { return strings.HasSuffix(kind, ".chunk") }
 
 func (g *Guard) settle(ctx context.Context, rec Record, v Verdict, reason string, retention time.Duration) (Record, error) {
 	now, version, expires := g.now(), rec.Version, rec.ExpiresAt

@@ -40,7 +40,7 @@ func (g *Guard) awaitEnd(ctx context.Context, c *call, rec *Record) (current Rec
 	changed, stop := g.watch(c.key)
 	defer func() { stop() }()
 	closing, closed := g.idle, false // until then an attempt of this guard may deliver the result
-	if !StandsForWork(c.kind) {
+	if c.isLock() {
 		closing = g.stopping // there is no result, and a closed guard cannot take the key
 	}
 	for poll := firstPoll; ; poll = min(2*poll, slowestPoll) {

@@ -89,14 +89,14 @@ func (f *Found) NextCall() string {
 }
 
 // LeftOpen reports whether the record is that of work which was interrupted, also if the next call deals with that.
-func (f *Found) LeftOpen() bool { return f.NextCall() != "" && idem.StandsForWork(f.Kind) }
+func (f *Found) LeftOpen() bool { return f.NextCall() != "" && idem.StandsForWork(f.BuiltinKind()) }
 
 // nextCall judges an interrupted attempt for everybody who shows or counts records. A refused call means that a person has
 // to settle the key.
 func nextCall(rec *idem.Record) (does string, refused bool) {
 	rerun := rec.Resume || rec.OnInterrupted == idem.RecoveryRerun
 	switch {
-	case !idem.StandsForWork(rec.Kind): // a lock
+	case !idem.StandsForWork(rec.BuiltinKind()): // a lock
 		return "takes it", false
 	case rerun && len(rec.Steps) > 0:
 		return "continues after the last finished step", false

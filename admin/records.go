@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -10,7 +12,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -189,6 +192,7 @@ func (h *Handler) remove(r *http.Request) (any, error) {
 type settlement struct {
 	Verdict   string          `json:"verdict"` // "completed", "failed" or "released"
 	Value     json.RawMessage `json:"value"`   // that repeats get, as JSON; absent if it is not known
+	Status    int             `json:"status"`  // of a response, whose body is Value
 	Error     string          `json:"error"`   // of a failure
 	Reason    string          `json:"reason"`  // how it is known
 	Retention float64         `json:"retention_seconds"`
@@ -205,38 +209,26 @@ func (h *Handler) settle(r *http.Request) (any, error) {
 		return nil, err
 	}
 	s.Verdict, _ = spelling.Word(s.Verdict, "completed", "failed", "released")
-	verdict, err := s.verdict()
+	if s.Verdict != "completed" && s.Verdict != "released" && (s.Verdict != "failed" || s.Error == "") {
+		return nil, refuse(http.StatusBadRequest, "invalid_input", `verdict must be "completed", "failed" with an error, or "released"`)
+	}
+	rec, err := h.guard.Store().Get(ctx, key)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("settle %q: %w", key.String(), err)
 	}
-	var opts []idem.CallOption
-	if s.Retention != 0 {
-		opts = append(opts, idem.WithRetention(time.Duration(s.Retention*float64(time.Second))))
+	resolution := resolve.Resolution{
+		Outcome: resolve.Outcome(s.Verdict), Value: s.Value, Raw: s.Value != nil, Status: s.Status, Message: s.Error, Reason: s.Reason,
+		Retention: cmp.Or(time.Duration(s.Retention*float64(time.Second)), h.guard.Policy().Retention),
+		Warn:      func(key idem.Key, err error) { h.log.WarnContext(ctx, "idem admin", "key", key, "error", err) },
 	}
-	rec, err := h.guard.Settle(ctx, key, verdict, s.Reason, opts...)
-	if err == nil && s.Verdict == "released" {
-		if err := released.Keep(ctx, h.guard.Store(), key, s.Reason); err != nil {
-			h.log.WarnContext(ctx, "idem admin", "key", key, "error", err)
-		}
+	if output := ""; rec.BuiltinKind() == kind.Run && json.Unmarshal(s.Value, &output) == nil {
+		resolution.Value, resolution.Raw = []byte(output), false
 	}
+	rec, err = resolution.Apply(ctx, h.guard.Store(), &rec)
 	if err != nil || rec.Version == 0 {
 		return struct{}{}, err
 	}
 	return newItem(h.judge(ctx).Look(ctx, rec, nil), false)
-}
-
-func (s *settlement) verdict() (idem.Verdict, error) {
-	switch {
-	case s.Verdict == "completed" && s.Value == nil:
-		return idem.DoneNotKept(), nil
-	case s.Verdict == "completed":
-		return idem.Done([]byte(s.Value)), nil
-	case s.Verdict == "failed" && s.Error != "":
-		return idem.FailedWith([]byte(s.Value), &Error{Code: "failed", Message: s.Error}), nil
-	case s.Verdict == "released":
-		return idem.NotDone(), nil
-	}
-	return idem.Verdict{}, refuse(http.StatusBadRequest, "invalid_input", `verdict must be "completed", "failed" with an error, or "released"`)
 }
 
 func (h *Handler) discard(r *http.Request) (any, error) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/keyid"
+	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -57,7 +57,7 @@ func Search(ctx context.Context, s idem.Store, judge Judge, q idem.Query, f Filt
 			return p, err
 		}
 		found := judge.Look(ctx, rec, err)
-		if p.Kinds[found.Kind]++; !released.Unlisted(found.Kind) {
+		if p.Kinds[found.Kind]++; !kind.Unlisted(found.BuiltinKind()) {
 			p.Seen[found.State]++
 		}
 		if selects(&found) {
@@ -82,7 +82,7 @@ func held(rec *idem.Record) int {
 }
 
 // IsPart reports whether the record holds a part of the value of another one, which it comes and goes with.
-func (f *Found) IsPart() bool { return idem.IsPart(f.Kind) }
+func (f *Found) IsPart() bool { return idem.IsPart(f.BuiltinKind()) }
 
 // Search is the function Search in the service: only what it has found is sent. Limit is at most 1000.
 func (c *Client) Search(ctx context.Context, q idem.Query, f Filter, limit int) (Part, error) {

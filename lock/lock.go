@@ -66,7 +66,7 @@ func (l *Locks) policy() idem.Policy {
 // takeOver lets the next holder have the lock of one that has gone. A record of something
 // else is left alone.
 func takeOver(_ context.Context, rec idem.Record) (idem.Verdict, error) {
-	if rec.Kind != kind {
+	if rec.BuiltinKind() != kind {
 		return idem.StillUnknown(), nil
 	}
 	return idem.NotDone(), nil

@@ -16,7 +16,7 @@ const kind = "idem.migrate"
 const placeLife = 10 * time.Second
 
 // isPlace tells whether a record in the new store is only a place for one of the old store.
-func isPlace(rec idem.Record) bool { return rec.Kind == kind && rec.Key.Scope != scope }
+func isPlace(rec idem.Record) bool { return rec.BuiltinKind() == kind && rec.Key.Scope != scope }
 
 // bring moves the record of the key from the old store to the new one, if there is one. Any number of processes may do so at
 // the same time, and stop at any step.

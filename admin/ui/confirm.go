@@ -30,7 +30,7 @@ func (f *finding) confirm() answer {
 	case f.Verdict == verdictRetry:
 		c.Button = "Allow retry"
 		c.Says = []string{"Nothing happened. The record is removed and the next call does the work."}
-	case f.Value == "" && f.Status == "" && f.Kind != "inbox" && !f.Run():
+	case f.Value == "" && f.Status == "" && !f.Inbox() && !f.Run():
 		c.Says = []string{"The work was done.", "Duplicates get an error reporting that the work completed without a stored result."}
 	default:
 		c.Says = []string{"The work was done.", "Duplicates get the result that you gave."}

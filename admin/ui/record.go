@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 // shownBytes is how much of a value a page shows.
@@ -145,7 +146,7 @@ func known(failure string, ownerAlive *bool) string {
 // readValue makes a value readable: a response by its parts, everything else as readText does.
 func readValue(rec *idem.Record) value {
 	var response idemhttp.Response
-	if rec.Kind != "http" || response.UnmarshalBinary(rec.Value) != nil {
+	if rec.Kind != kind.HTTP || response.UnmarshalBinary(rec.Value) != nil {
 		return readText(rec.Value)
 	}
 	v := readText(response.Body)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -42,7 +42,7 @@ func filterOf(form url.Values) (filter, error) {
 
 func (f *filter) selects(found *admin.Found, now time.Time) bool {
 	switch {
-	case f.Kind == "" && released.Unlisted(found.Kind):
+	case f.Kind == "" && kind.Unlisted(found.BuiltinKind()):
 	case !f.olderThan.IsZero() && found.CreatedAt.After(f.olderThan.Ago(now)):
 	default:
 		return true

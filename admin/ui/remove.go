@@ -7,7 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 // removable returns the record that a request is about, if it may be removed.
@@ -35,7 +35,7 @@ func (h *Handler) removeForm(r *http.Request) (answer, error) {
 		Fields: [][2]string{{"key", found.Key.String()}, {"version", strconv.FormatUint(found.Version, 10)}},
 		Says:   []string{"The record is deleted permanently. A retry will run the work again."},
 	}
-	if !kinds.IsKey(found.Kind) {
+	if !kind.IsKey(found.BuiltinKind()) {
 		c.Says = []string{"This record is data of kind " + visible(found.Kind) + ", not an idempotency key. Removing it is permanent."}
 	}
 	if found.LeftOpen() {

@@ -2,9 +2,6 @@ package ui
 
 import (
 	"cmp"
-	"context"
-	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"strconv"
@@ -12,8 +9,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/resolve"
 )
 
 // What a person can have found out about an interrupted attempt.
@@ -33,8 +30,6 @@ type finding struct {
 	Message string // of a failed attempt
 	Reason  string
 	Problem string // what is wrong with it
-
-	result ResultFunc // of its kind, or nil
 }
 
 // mistake is what a person has to mend in a form, as a sentence.
@@ -42,21 +37,21 @@ type mistake string
 
 func (m mistake) Error() string { return string(m) }
 
-// HTTP reports whether repeats get a response.
-func (f *finding) HTTP() bool { return f.Kind == "http" }
+// HTTP reports whether repeats may get a response.
+func (f *finding) HTTP() bool { return f.Kind == kind.HTTP }
 
 // Run reports whether repeats get what a command has printed.
-func (f *finding) Run() bool { return f.Kind == "run" }
+func (f *finding) Run() bool { return f.BuiltinKind() == kind.Run }
 
-// ReleaseOnly reports whether only idemctl knows what repeats of this kind have to get.
-func (f *finding) ReleaseOnly() bool { return f.Run() && f.result == nil }
+// Inbox reports whether the key is a message, which has no value.
+func (f *finding) Inbox() bool { return f.BuiltinKind() == kind.Inbox }
 
 func (h *Handler) settleForm(r *http.Request) (answer, error) {
 	found, err := h.changeable(r)
 	if err != nil {
 		return answer{}, err
 	}
-	return settlePage(&finding{Found: &found, result: h.config.Results[found.Kind]}), nil
+	return settlePage(&finding{Found: &found}), nil
 }
 
 func settlePage(f *finding) answer {
@@ -82,10 +77,9 @@ func (h *Handler) changeable(r *http.Request) (admin.Found, error) {
 	return found, err
 }
 
-func (h *Handler) filledIn(r *http.Request, found *admin.Found) *finding {
+func filledIn(r *http.Request, found *admin.Found) *finding {
 	return &finding{
-		Found: found, result: h.config.Results[found.Kind],
-		Verdict: r.PostFormValue("verdict"), Reason: strings.TrimSpace(r.PostFormValue("reason")),
+		Found: found, Verdict: r.PostFormValue("verdict"), Reason: strings.TrimSpace(r.PostFormValue("reason")),
 		Value:  strings.ReplaceAll(r.PostFormValue("value"), "\r\n", "\n"), // as browsers end lines
 		Status: r.PostFormValue("status"), Type: r.PostFormValue("type"), Message: r.PostFormValue("message"),
 	}
@@ -97,11 +91,17 @@ func (h *Handler) settle(r *http.Request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	f := h.filledIn(r, &found)
+	f := filledIn(r, &found)
 	if err := unchanged(r, &found); err != nil {
 		return answer{}, err
 	}
-	verdict, err := f.verdict(r.Context())
+	resolution, err := f.resolution(h.config.Results[found.Kind])
+	if err == nil {
+		_, err = resolution.Verdict(r.Context(), &found.Record)
+	}
+	if errors.Is(err, resolve.ErrNotJSON) {
+		err = mistake("The result must be JSON, as the function returns it. For bytes use idemctl resolve --raw.")
+	}
 	if err == nil && f.Reason == "" {
 		err = mistake("Enter a reason: it is stored in the record.")
 	}
@@ -112,15 +112,8 @@ func (h *Handler) settle(r *http.Request) (answer, error) {
 	if r.PostFormValue("sure") == "" {
 		return f.confirm(), nil
 	}
-	guard, err := idem.New(asSeen{h.guard.Store(), found.Key, found.Version}, idem.WithSecret([]byte(rand.Text()))) // it compares no content
-	if err == nil {
-		_, err = guard.Settle(r.Context(), found.Key, verdict, f.Reason)
-	}
-	if err == nil && f.Verdict == verdictRetry {
-		if err := released.Keep(r.Context(), h.guard.Store(), found.Key, f.Reason); err != nil {
-			h.log.WarnContext(r.Context(), "idem ui", "key", found.Key, "error", err)
-		}
-	}
+	resolution.Warn = func(key idem.Key, err error) { h.log.WarnContext(r.Context(), "idem ui", "key", key, "error", err) }
+	_, err = resolution.Apply(r.Context(), h.guard.Store(), &found.Record)
 	h.tell(r, "settle", found.Key, err)
 	switch {
 	case errors.Is(err, idem.ErrInvalidInput):
@@ -132,50 +125,28 @@ func (h *Handler) settle(r *http.Request) (answer, error) {
 	return answer{goTo: recordLink(found.Key.String()) + "&done=settled"}, nil
 }
 
-// verdict is the finding in the words of the library, or what the person has to mend.
-func (f *finding) verdict(ctx context.Context) (idem.Verdict, error) {
+// resolution reads the form. encode is the application's encoding for the record's kind, or nil.
+func (f *finding) resolution(encode ResultFunc) (*resolve.Resolution, error) {
+	r := &resolve.Resolution{Outcome: resolve.Outcome(f.Verdict), Message: f.Message, Reason: f.Reason, Encode: encode}
 	switch {
 	case f.Verdict == verdictRetry:
-		return idem.NotDone(), nil
-	case f.ReleaseOnly():
-		return idem.Verdict{}, mistake("Only idemctl resolve can set a command's output.")
+		r.Outcome = resolve.Released
 	case f.Verdict == verdictFailed && strings.TrimSpace(f.Message) == "":
-		return idem.Verdict{}, mistake("Enter the error message that duplicates will get.")
-	case f.Verdict == verdictFailed && f.result != nil:
-		value, err := f.result(ctx, &f.Record, false, f.Message)
-		return idem.FailedWith(value, errors.New(f.Message)), err
+		return nil, mistake("Enter the error message that duplicates will get.")
 	case f.Verdict == verdictFailed:
-		return idem.FailedWith[[]byte](nil, errors.New(f.Message)), nil
 	case f.Verdict != verdictCompleted:
-		return idem.Verdict{}, mistake("Choose an outcome.")
-	case f.result != nil:
-		value, err := f.result(ctx, &f.Record, true, f.Value)
-		return idem.Done(value), err
-	case f.Kind == "inbox":
-		return idem.Done([]byte("{}")), nil // a handled message has no value
-	case f.HTTP() && f.Status+f.Value != "":
-		return f.response()
-	case f.Value == "":
-		return idem.DoneNotKept(), nil
-	case !json.Valid([]byte(f.Value)):
-		return idem.Verdict{}, mistake("The result must be JSON, as the function returns it. For bytes use idemctl resolve --raw.")
+		return nil, mistake("Choose an outcome.")
+	case f.Value != "":
+		r.Value = []byte(f.Value)
 	}
-	return idem.Done([]byte(f.Value)), nil
-}
-
-// response is what the service would have answered.
-func (f *finding) response() (idem.Verdict, error) {
-	status, err := strconv.Atoi(f.Status)
-	if err != nil {
-		return idem.Verdict{}, mistake("A response needs a status, such as 201.")
+	if f.Verdict == verdictCompleted && f.Status != "" {
+		var err error
+		if r.Status, err = strconv.Atoi(f.Status); err != nil {
+			return nil, mistake("A response needs a status, such as 201.")
+		}
+		if f.Value != "" {
+			r.Header = http.Header{"Content-Type": {cmp.Or(f.Type, "application/json")}}
+		}
 	}
-	response := idemhttp.Response{Status: status, Header: make(http.Header), Body: []byte(f.Value)}
-	if f.Value != "" {
-		response.Header.Set("Content-Type", cmp.Or(f.Type, "application/json"))
-	}
-	if err := response.Validate(); err != nil {
-		return idem.Verdict{}, err
-	}
-	stored, err := response.MarshalBinary()
-	return idem.Done(stored), err
+	return r, nil
 }

@@ -1,11 +1,11 @@
 package ui_test
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"net/url"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -119,7 +119,7 @@ func TestRemove(t *testing.T) {
 func TestRemoveNamesData(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, ui.Config{AllowWrites: true})
-	_, err := idem.Do(t.Context(), s.guard, key("1"), nil, func(context.Context, *idem.Attempt) (int, error) { return 1, nil }, idem.WithKind("table"))
+	_, err := s.guard.Store().Create(t.Context(), idem.Record{Key: key("1"), State: idem.Completed, Kind: "table", ExpiresAt: time.Now().Add(time.Hour)})
 	require.NoError(t, err)
 	_, confirm := s.get(t, "remove?key=order%2F1")
 	require.Contains(t, confirm, "data of kind table, not an idempotency key")

@@ -130,7 +130,8 @@ func TestDamagedRecord(t *testing.T) {
 func TestSettleWithAResponse(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, ui.Config{AllowWrites: true})
-	_, err := idem.Do(t.Context(), s.guard, key("7"), nil, func(context.Context, *idem.Attempt) ([]byte, error) {
+	request := idem.Parts{{Name: "method"}, {Name: "path"}, {Name: "query"}}
+	_, err := idem.Do(t.Context(), s.guard, key("7"), request, func(context.Context, *idem.Attempt) ([]byte, error) {
 		return nil, idem.Unknown(errors.New("no answer"))
 	}, idem.WithKind("http"))
 	require.Error(t, err)

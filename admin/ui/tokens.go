@@ -7,11 +7,10 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/token"
 )
-
-// recordKindToken is the kind of the records of package token.
-const recordKindToken = "token"
 
 // tokenList is a page of one-time tokens. It names them by the keys of their records, which tell nobody the tokens.
 type tokenList struct {
@@ -38,8 +37,11 @@ func (t tokenRow) Short() string {
 
 func (h *Handler) tokens(r *http.Request) (answer, error) {
 	l, after := tokenList{Now: idem.StoreNow(h.guard.Store())}, r.URL.Query().Get("after")
-	next, err := h.search(r.Context(), idem.Query{After: after}, admin.Filter{Kind: recordKindToken}, pageRecords, func(part *admin.Part) bool {
+	next, err := h.search(r.Context(), idem.Query{After: after}, admin.Filter{Kind: kind.Token}, pageRecords, func(part *admin.Part) bool {
 		for _, found := range part.Found {
+			if !kinds.Describable(&found) {
+				continue
+			}
 			status, err := token.Describe(found.Record, l.Now)
 			l.Tokens = append(l.Tokens, tokenRow{found.Key, status, err != nil})
 		}

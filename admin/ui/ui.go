@@ -31,7 +31,7 @@ type Config struct {
 	AllowWrites bool
 	// HideValues never shows values and payloads, not even to who asks for them.
 	HideValues bool
-	// Results say by kind what repeats get when a key is settled. The kinds of packages idem, idemhttp and inbox need none.
+	// Results say by kind what repeats get when a key is settled. idem's own kinds need none.
 	Results map[string]ResultFunc
 	// Log is told of every change. Nil logs nothing.
 	Log slog.Handler

@@ -137,7 +137,14 @@ func (p *seedPlan) writeOne(ctx context.Context, s *idem.BoltStore, text string)
 
 func (p *seedPlan) record(s *idem.BoltStore, key idem.Key) (idem.Record, error) {
 	created := s.Now().Add(-p.duration("age"))
-	fp, err := idem.NewFingerprint(s.Secret(), map[string]int{"amount": 1})
+	var input any = map[string]int{"amount": 1}
+	switch p.settings["kind"] { // as idem's own records of these kinds have it
+	case "lock":
+		input = nil
+	case "run":
+		input = idem.Parts{{Name: "argv"}}
+	}
+	fp, err := idem.NewFingerprint(s.Secret(), input)
 	if err != nil {
 		return idem.Record{}, err
 	}

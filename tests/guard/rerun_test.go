@@ -104,7 +104,7 @@ func TestKeptFailureOfDoTxCommitsNothingElse(t *testing.T) {
 func TestForgetRejectsWhatIsNoWork(t *testing.T) {
 	t.Parallel()
 	g := memoryGuard(t)
-	_, err := idem.Do(t.Context(), g, order, nil, returns(1, nil), idem.WithKind("table"))
+	_, err := g.Store().Create(t.Context(), idem.Record{Key: order, State: idem.Completed, Kind: "table", ExpiresAt: time.Now().Add(time.Hour)})
 	require.NoError(t, err)
 	require.ErrorIs(t, g.Forget(t.Context(), order), idem.ErrInvalidInput)
 	require.ErrorIs(t, g.Forget(t.Context(), idem.Key{}), idem.ErrInvalidKey)

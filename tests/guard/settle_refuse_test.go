@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -53,14 +54,15 @@ func TestSettleRefuses(t *testing.T) {
 func TestSettleALock(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"lock", "outbox.chunk"} {
-		g := memoryGuard(t, idem.WithKind(kind))
-		interrupt(t, g)
+		g := memoryGuard(t)
+		_, err := g.Store().Create(t.Context(), idem.Record{Key: order, State: idem.Interrupted, Kind: kind, ExpiresAt: time.Now().Add(time.Hour)})
+		require.NoError(t, err)
 		for _, v := range []idem.Verdict{idem.Done(1), idem.DoneNotKept(), idem.FailedWith(1, errDeclined)} {
 			_, err := g.Settle(t.Context(), order, v, "x")
 			require.ErrorIs(t, err, idem.ErrInvalidInput)
 			require.ErrorContains(t, err, "has no outcome")
 		}
-		_, err := g.Settle(t.Context(), order, idem.NotDone(), "its process is gone")
+		_, err = g.Settle(t.Context(), order, idem.NotDone(), "its process is gone")
 		require.NoError(t, err)
 	}
 }

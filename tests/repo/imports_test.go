@@ -34,14 +34,14 @@ var layout = map[string]string{
 
 	// The families of commands share what is below them, and never each other.
 	"examine":  "app probe render spelling",
-	"inspect":  "admin app idem procid proxy records released render runlog runner spell spelling summary ui walltime",
-	"maintain": "admin app archive backup chunks dump engine fileid format idem idemhttp imported keylist kinds outfile procid proxy records recovery released render runlog scratch spelling table transfer walltime",
+	"inspect":  "admin app idem kind procid proxy records render runlog runner spell spelling summary ui walltime",
+	"maintain": "admin app archive backup chunks dump engine fileid format idem imported keylist kind outfile procid proxy records recovery render resolve runlog runner scratch spelling table transfer walltime",
 	"patterns": "admin app fsm idem outbox records render spelling token walltime",
 	"report":   "admin app chart htmlreport idem outbox quantity records render summary traffic walltime",
 	"runonce":  "app chunks housekeeping idem items outfile private procid records render runlog runner spelling walltime",
 	"serve":    "admin app idem proxy render",
-	"records":  "admin app flockinfo idem keyid kinds procid released render runlog runner spell spelling summary traffic walltime",
-	"runlog":   "admin chunks idem idemhttp kinds runner",
+	"records":  "admin app flockinfo idem keyid kind kinds procid released render runlog runner spell spelling summary traffic walltime",
+	"runlog":   "admin chunks idem idemhttp kind kinds runner",
 	"app":      "admin capability engine format housekeeping idem live outfile render sleep spell spelling walltime",
 
 	"proxy":      "capability fields idem idemhttp payload refusal reqheader revised sleep spell spelling",
@@ -59,14 +59,15 @@ var layout = map[string]string{
 	"deadletter": "idem inbox",
 
 	// The patterns, idemhttp and admin use the exported API.
-	"admin":    "capability dump idem keyid outbox procid released scratch spelling summary transfer walltime",
-	"ui":       "admin capability chart idem idemhttp kinds outbox quantity released spelling summary token traffic walltime",
+	"admin":    "capability dump idem keyid kind outbox procid resolve scratch spelling summary transfer walltime",
+	"ui":       "admin capability chart idem idemhttp kind kinds outbox quantity released resolve spelling summary token traffic walltime",
 	"fields":   "canonjson",
-	"released": "idem",
+	"resolve":  "idem idemhttp kind released",
+	"released": "idem kind",
 	"walltime": "capability clock idem spelling",
 	"payload":  "fields",
-	"summary":  "idem released",
-	"kinds":    "admin chunks fsm idem idemhttp imported lock table token walltime",
+	"summary":  "idem kind",
+	"kinds":    "admin chunks fsm idem idemhttp kind lock table token walltime",
 	"debounce": "idem",
 	"fsm":      "idem",
 	"idemtest": "idem imported probe",
@@ -108,7 +109,7 @@ var layout = map[string]string{
 	"jsclient":    "idem js needs",
 
 	// The root says what a record means, the engine stores bytes.
-	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid live moving position procid readcache recovery replayable retry rules sleep storage transfer txn watch",
+	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid kind live moving position procid readcache recovery retry rules sleep storage transfer txn watch",
 	"retry":    "storage",
 	"engine":   "backup batch bbolt boltfile clock durable fileid format groupcommit housekeeping item live merge pagewalk recovery storage transfer txn view wal writer",
 	"format":   "bbolt boltfile checked clock item pagewalk run sealed storage",

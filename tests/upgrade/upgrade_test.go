@@ -43,6 +43,7 @@ func TestLibrary(t *testing.T) {
 		}
 		for rec, err := range g.Store().Scan(t.Context(), idem.Query{}) {
 			require.NoError(t, err)
+			require.Equal(t, rec.Kind, rec.BuiltinKind(), "%s is not recognized", rec.Key)
 			found = append(found, rec.Kind)
 		}
 		require.Subset(t, found, kinds.Names(), "every kind of record needs a case")

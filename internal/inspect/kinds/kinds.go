@@ -10,36 +10,36 @@ import (
 	"github.com/idembolt/idem/fsm"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/lock"
 	"github.com/idembolt/idem/table"
 	"github.com/idembolt/idem/token"
 )
 
-// kind is how the records of one kind are described.
-type kind struct {
+// describer is how the records of one kind are described.
+type describer struct {
 	name     string
 	what     string // that has such a value
 	describe func(f *admin.Found, now time.Time, d *Detail) error
 }
 
-var all = []kind{
-	{name: "func"},
-	{"http", "a stored response", describeResponse},
-	{idemhttp.ChunkKind, "a response", func(f *admin.Found, _ time.Time, d *Detail) error {
+var all = []describer{
+	{name: kind.Func},
+	{kind.HTTP, "a stored response", describeResponse},
+	{kind.HTTPChunk, "a response", func(f *admin.Found, _ time.Time, d *Detail) error {
 		d.AddPart(f, "Body", "a response body")
 		return nil
 	}},
-	{"intent", "an intent", describeIntent},
-	{"token", "a token", describeToken},
-	{"lock", "a lock", describeLock},
-	{"debounce", "a name", describeDebounce},
-	{"fsm", "a state machine", describeInstance},
-	{"table", "a row", describeRow},
-	{"table.unique", "a unique column", describeRow},
-	{"inbox", "a message", describeMessage},
-	{name: imported.Kind},
+	{kind.Intent, "an intent", describeIntent},
+	{kind.Token, "a token", describeToken},
+	{kind.Lock, "a lock", describeLock},
+	{kind.Debounce, "a name", describeDebounce},
+	{kind.FSM, "a state machine", describeInstance},
+	{kind.Table, "a row", describeRow},
+	{kind.TableUnique, "a unique column", describeRow},
+	{kind.Inbox, "a message", describeMessage},
+	{name: kind.Imported},
 }
 
 // Names are those of the kinds that the packages of this module write.
@@ -55,7 +55,7 @@ func Names() []string {
 // has. A value that cannot be read is no error: the rest of the record still helps.
 func Describe(f *admin.Found, now time.Time, offset walltime.Offset) *Detail {
 	for _, k := range all {
-		if k.name != f.Kind || k.describe == nil || f.Damage != nil {
+		if k.name != f.Kind || k.describe == nil || !Describable(f) {
 			continue
 		}
 		d := Detail{Members: make(map[string]any), offset: offset}
@@ -67,6 +67,12 @@ func Describe(f *admin.Found, now time.Time, offset walltime.Offset) *Detail {
 		}
 	}
 	return nil
+}
+
+// Describable reports whether a record is readable and not known to be an application's key. For a record that stores no
+// recovery, its value decides; a lock has none.
+func Describable(f *admin.Found) bool {
+	return f.Damage == nil && (f.BuiltinKind() == f.Kind || f.OnInterrupted == 0 && f.Kind != kind.Lock)
 }
 
 // choose returns yes or no.

@@ -11,19 +11,14 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/kind"
 )
-
-// Kind is the kind and the scope of these records.
-const Kind = "idem.released"
 
 const retention = 30 * 24 * time.Hour
 
-// Unlisted reports whether records of a kind only accompany a key, so that lists and counts omit them.
-func Unlisted(kind string) bool { return kind == Kind || idem.IsPart(kind) }
-
 // keyOf hashes because a whole key may be too long for an id.
 func keyOf(key idem.Key) idem.Key {
-	return idem.Key{Scope: Kind, ID: fmt.Sprintf("%x", sha256.Sum256([]byte(key.String())))}
+	return idem.Key{Scope: kind.Released, ID: fmt.Sprintf("%x", sha256.Sum256([]byte(key.String())))}
 }
 
 // Keep stores the reason for releasing key, replacing an earlier one. Call it after the release, which must not depend on
@@ -31,7 +26,7 @@ func keyOf(key idem.Key) idem.Key {
 func Keep(ctx context.Context, s idem.Store, key idem.Key, reason string) error {
 	now := idem.StoreNow(s)
 	rec := idem.Record{
-		Key: keyOf(key), State: idem.Completed, Kind: Kind, Attempt: 1,
+		Key: keyOf(key), State: idem.Completed, Kind: kind.Released, Attempt: 1,
 		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(retention),
 		Note: fmt.Sprintf("%s (uid %d, at %s)", reason, os.Getuid(), time.Now().UTC().Format(time.RFC3339)),
 	}

@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 // Add counts a record; state and ownerAlive are those of admin.Found. Records must arrive in key order.
 func (s *Summary) Add(r *idem.Record, state string, ownerAlive *bool) {
-	if released.Unlisted(r.Kind) {
+	if kind.Unlisted(r.BuiltinKind()) {
 		return
 	}
 	if s.Records++; state == "damaged" {
@@ -25,7 +25,7 @@ func (s *Summary) Add(r *idem.Record, state string, ownerAlive *bool) {
 	}
 	sum.Count++
 	sum.Bytes += int64(r.Size)
-	if r.Kind == "token" && state != "expired" {
+	if r.BuiltinKind() == kind.Token && state != "expired" {
 		s.Tokens++
 	}
 	if r.Key.Scope != s.scope.Name {
@@ -43,7 +43,7 @@ func (s *Summary) Add(r *idem.Record, state string, ownerAlive *bool) {
 		StartedAt: r.StartedAt, UpdatedAt: r.UpdatedAt, LeaseUntil: r.LeaseUntil, ExpiresAt: r.ExpiresAt, LastReplayAt: r.LastReplayAt,
 		Size: r.Size, Replays: r.Replays, Mismatches: r.Mismatches, DistinctMismatches: r.DistinctMismatches,
 	}
-	s.addToLists(&s.entry, idem.StandsForWork(r.Kind))
+	s.addToLists(&s.entry, idem.StandsForWork(r.BuiltinKind()))
 	if state == "expired" && r.Unresolved() {
 		s.Unresolved.Add(&s.entry)
 	}

@@ -82,7 +82,7 @@ func (c *getCommand) run(ctx context.Context, text string) error {
 	default:
 		err = c.print(&e, pr, now)
 	}
-	if e.Kind != runlog.Kind || !e.Resume {
+	if e.BuiltinKind() != runlog.Kind || !e.Resume {
 		return err
 	}
 	// A command's last failure leaves its key free, and scripts test for that with get.
@@ -139,7 +139,7 @@ func (c *getCommand) printValue(e *records.Entry) error {
 
 // printRunOutput writes what a run has printed.
 func (c *getCommand) printRunOutput(ctx context.Context, e *records.Entry) error {
-	if e.Kind != runlog.Kind {
+	if e.BuiltinKind() != runlog.Kind {
 		return app.Fail(app.ExitFailure, c.KeyHint("get", e.Key, "--value"), "%q was not written by idemctl run: its kind is %q", e.Key.String(), e.Kind)
 	}
 	if err := c.refuseNoValue(e); err != nil {
@@ -195,7 +195,7 @@ func (c *getCommand) print(e *records.Entry, pr app.Printer, now time.Time) erro
 		c.Note("The outcome of attempt %d is unknown. Resolve the key by %s: after that, a call runs it again.",
 			e.Attempt, e.Offset.Format(e.ExpiresAt))
 		if !c.Flags.Quiet {
-			records.SettleHelp(c.App, e.Key, e.Kind)
+			records.SettleHelp(c.App, e.Key, e.BuiltinKind())
 		}
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -99,7 +99,7 @@ func (c *lsCommand) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.Details, r.ShowParts = pr.Format == render.FormatWide, slices.ContainsFunc(c.filter.Kinds, released.Unlisted)
+	r.Details, r.ShowParts = pr.Format == render.FormatWide, slices.ContainsFunc(c.filter.Kinds, kind.Unlisted)
 	r.Only, pr.Offset = c.filter.Only(), r.Offset()
 	opts := pr.Options(c.App)
 	opts.NUL = c.nul

@@ -12,12 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin/ui"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/proxy"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 )
 
 type uiCommand struct {
@@ -76,9 +73,7 @@ func (c *uiCommand) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	page := ui.New(guard, ui.Config{
-		AllowWrites: c.writes, HideValues: c.hideValues, Results: map[string]ui.ResultFunc{runlog.Kind: shortResult},
-	})
+	page := ui.New(guard, ui.Config{AllowWrites: c.writes, HideValues: c.hideValues})
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", c.listen)
 	if err != nil {
 		return errors.Join(err, page.Close())
@@ -91,14 +86,6 @@ func (c *uiCommand) run(ctx context.Context) error {
 		return errors.Join(err, l.Close(), page.Close())
 	}
 	return servePage(ctx, l, d, page)
-}
-
-// shortResult is what repeats of a run get whose outcome a person has written into the page.
-func shortResult(ctx context.Context, rec *idem.Record, done bool, text string) ([]byte, error) {
-	if len(text) >= runner.MaxChunks {
-		return nil, errors.New("the output is too long for the web UI: use idemctl resolve --value-file")
-	}
-	return runlog.Told(ctx, nil, rec, done, []byte(text), 0) // it needs the store for longer ones only
 }
 
 const (

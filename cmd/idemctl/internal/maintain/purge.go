@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 type purgeCommand struct {
@@ -95,12 +95,12 @@ func (c *purgeCommand) validate(args []string) error {
 			c.keys = append(c.keys, key)
 		}
 	}
-	for _, kind := range c.filter.Kinds {
-		if kind == "" {
+	for _, name := range c.filter.Kinds {
+		if name == "" {
 			return app.Usage("--kind contains an empty name")
 		}
-		if idem.IsPart(kind) {
-			return app.Usage("--kind %q: chunks are deleted with the record they belong to: purge that record", kind)
+		if e, named := kind.Lookup(name); named && e.Role == kind.Part {
+			return app.Usage("--kind %q: chunks are deleted with the record they belong to: purge that record", name)
 		}
 	}
 	return errors.Join(c.filter.Validate(), c.validateConsent())
@@ -210,7 +210,7 @@ func (c *purgeCommand) count(plan *purgePlan, e *records.Entry) {
 
 // spares protects live data other than idempotency keys, unless the user named its key or its kind.
 func (c *purgeCommand) spares(e *records.Entry) bool {
-	return !kinds.IsKey(e.Kind) && !c.expired && len(c.keys) == 0 && !slices.Contains(c.filter.Kinds, e.Kind)
+	return !kind.IsKey(e.BuiltinKind()) && !c.expired && len(c.keys) == 0 && !slices.Contains(c.filter.Kinds, e.Kind)
 }
 
 // deletes protects records of attempts that are running.

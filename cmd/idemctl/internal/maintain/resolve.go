@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/internal/resolve"
 )
 
 // resolveCommand settles keys by what a person has found out.
@@ -202,11 +203,7 @@ func (c *resolveCommand) resolve(ctx context.Context, s app.Store, key idem.Key,
 		return err
 	}
 	if c.dryRun {
-		return c.showPlan([]previewed{{key, rec.Version}})
+		return c.showPlan([]resolve.Target{{Key: key, Version: rec.Version}})
 	}
-	verdict, err := c.verdict(ctx, s, &rec, value)
-	if err != nil {
-		return err
-	}
-	return c.settle(ctx, s, &rec, verdict)
+	return c.settle(ctx, s, &rec, value)
 }

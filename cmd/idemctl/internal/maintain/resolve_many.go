@@ -2,7 +2,6 @@ package maintain
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -12,17 +11,12 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/resolve"
 )
 
 // promptKeys is how many keys are listed before the prompt.
 const promptKeys = 20
-
-// previewed is a record in the version that the operator agreed to resolve.
-type previewed struct {
-	key     idem.Key
-	version uint64
-}
 
 func (c *resolveCommand) validateFilter() error {
 	for _, state := range c.filter.States {
@@ -68,7 +62,7 @@ func (c *resolveCommand) resolveMatching(ctx context.Context) error {
 	return c.apply(ctx, plan)
 }
 
-func (c *resolveCommand) preview(ctx context.Context) (plan []previewed, err error) {
+func (c *resolveCommand) preview(ctx context.Context) (plan []resolve.Target, err error) {
 	r, err := records.NewLockedReader(ctx, c.App)
 	if err != nil {
 		return nil, err
@@ -79,34 +73,34 @@ func (c *resolveCommand) preview(ctx context.Context) (plan []previewed, err err
 	}
 	r.Only = filter.Only()
 	for e, err := range r.Entries(ctx, filter.Query(), func(e *records.Entry) bool {
-		return filter.Selects(e, now) && e.LeftOpen() && (kinds.IsKey(e.Kind) || slices.Contains(filter.Kinds, e.Kind))
+		return filter.Selects(e, now) && e.LeftOpen() && (kind.IsKey(e.BuiltinKind()) || slices.Contains(filter.Kinds, e.Kind))
 	}) {
 		if err != nil {
 			return nil, err
 		}
-		plan = append(plan, previewed{e.Key, e.Version})
+		plan = append(plan, resolve.Target{Key: e.Key, Version: e.Version})
 	}
 	r.WarnKinds(filter.Kinds)
 	r.WarnSparing(&filter)
 	return plan, nil
 }
 
-func (c *resolveCommand) showPlan(plan []previewed) error {
+func (c *resolveCommand) showPlan(plan []resolve.Target) error {
 	err := listKeys(c.Out, plan)
 	c.Note("%s", c.describe(plan))
 	return err
 }
 
-func listKeys(w io.Writer, plan []previewed) error {
+func listKeys(w io.Writer, plan []resolve.Target) error {
 	for _, p := range plan {
-		if _, err := fmt.Fprintln(w, render.Printable(p.key.String())); err != nil {
+		if _, err := fmt.Fprintln(w, render.Printable(p.Key.String())); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *resolveCommand) describe(plan []previewed) string {
+func (c *resolveCommand) describe(plan []resolve.Target) string {
 	effect := "recorded as failed: the work will not run again."
 	switch {
 	case c.retry:
@@ -117,17 +111,14 @@ func (c *resolveCommand) describe(plan []previewed) string {
 	return app.Plural(len(plan), "key") + " would be " + effect
 }
 
-func (c *resolveCommand) apply(ctx context.Context, plan []previewed) error {
-	resolved, rest := 0, plan
+func (c *resolveCommand) apply(ctx context.Context, plan []resolve.Target) error {
+	r, resolved, rest := c.resolution(), 0, plan
 	err := c.Turns(ctx, func(s app.Store) (more bool, err error) {
 		some := rest[:min(len(rest), writesAtOnce)]
 		rest = rest[len(some):]
-		results, err := atOnce(ctx, some, func(p previewed) (bool, error) {
-			err := c.resolvePreviewed(ctx, s, p)
-			if errors.Is(err, idem.ErrConflict) || errors.Is(err, idem.ErrNotFound) {
-				return false, nil
-			}
-			return err == nil, err
+		results, err := atOnce(ctx, some, func(p resolve.Target) (bool, error) {
+			defer sweepOutput(ctx, s, p.Key)
+			return r.ApplyTo(ctx, s, p)
 		})
 		for _, ok := range results {
 			if ok {
@@ -144,19 +135,4 @@ func (c *resolveCommand) apply(ctx context.Context, plan []previewed) error {
 		return app.Fail(app.ExitPartial, "", "%s changed after the preview and skipped", app.WereAre(int64(changed), "key"))
 	}
 	return nil
-}
-
-func (c *resolveCommand) resolvePreviewed(ctx context.Context, s app.Store, p previewed) error {
-	rec, err := s.Get(ctx, p.key)
-	if err != nil {
-		return err
-	}
-	if rec.Version != p.version || idem.Running(s, rec) {
-		return idem.ErrConflict
-	}
-	v, err := c.verdict(ctx, s, &rec, nil)
-	if err == nil {
-		_, err = c.record(ctx, s, &rec, v)
-	}
-	return err
 }

@@ -36,7 +36,7 @@ func TestResolveSkipsAttemptsAfterThePreview(t *testing.T) {
 	require.ErrorAs(t, c.apply(t.Context(), plan), &exit)
 	require.Equal(t, app.ExitPartial, exit.Code)
 	require.ErrorIs(t, a.Turns(t.Context(), func(s app.Store) (bool, error) {
-		_, err := c.record(t.Context(), s, &stale, idem.NotDone())
+		_, err := c.resolution().Apply(t.Context(), s, &stale)
 		return false, err
 	}), idem.ErrConflict)
 	require.EqualValues(t, 3, countRecords(t, a), "two keys and the reason for releasing the third")

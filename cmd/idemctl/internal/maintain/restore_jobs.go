@@ -30,7 +30,7 @@ func (c *restoreCommand) rejectRunningJobs(ctx context.Context, path string) err
 			continue
 		}
 		switch liveness, running := owner.Liveness(), idem.Running(s, rec); {
-		case liveness == procid.Alive && (running || rec.Kind == runlog.Kind): // a suspended run outlives its lease
+		case liveness == procid.Alive && (running || rec.BuiltinKind() == runlog.Kind): // a suspended run outlives its lease
 			return app.Fail(app.ExitLocked, "wait for the job, or stop it",
 				"%s is in use: process %d is running %q: nothing was changed", path, owner.PID(), rec.Key)
 		case running:

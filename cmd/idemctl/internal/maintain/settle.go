@@ -8,16 +8,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/idemhttp"
-
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -45,62 +45,77 @@ func (c *resolveCommand) refuseSettled(ctx context.Context, s app.Store, rec *id
 	return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q is not interrupted: it is %s", key, rec.State)
 }
 
-// verdict is what the person has found out, in the words of the library.
-func (c *resolveCommand) verdict(ctx context.Context, s idem.Store, rec *idem.Record, given []byte) (idem.Verdict, error) {
-	value, err := c.answer(ctx, s, rec, given)
+// resolution returns what the flags specify for any key.
+func (c *resolveCommand) resolution() *resolve.Resolution {
+	r := &resolve.Resolution{
+		Outcome: resolve.Failed, Message: c.failed, Raw: c.raw, Status: c.status, Reason: c.reason, Retention: c.retention,
+		Warn: func(key idem.Key, err error) { c.warnOnce.Do(func() { c.Warn("%q: %v", key.String(), err) }) },
+	}
 	switch {
-	case err != nil || c.retry:
-		return idem.NotDone(), err
-	case !c.completed:
-		return idem.FailedWith(value, errors.New(c.failed)), nil
-	case value == nil:
-		return idem.DoneNotKept(), nil
+	case c.retry:
+		r.Outcome = resolve.Released
+	case c.completed:
+		r.Outcome = resolve.Completed
 	}
-	return idem.Done(value), nil
+	return r
 }
 
-// pinned shows a guard the record that was found not to be running, so that a verdict cannot apply to a later attempt.
-type pinned struct {
-	app.Store
-	rec *idem.Record
-}
-
-func (p pinned) Get(ctx context.Context, key idem.Key) (idem.Record, error) {
-	if key == p.rec.Key {
-		return *p.rec, nil
+// resolutionOf adds the headers and the value file for one key.
+func (c *resolveCommand) resolutionOf(s idem.Store, rec *idem.Record, value []byte) (*resolve.Resolution, error) {
+	r, builtin := c.resolution(), rec.BuiltinKind()
+	if c.raw && (builtin == kind.HTTP || builtin == kind.Run || builtin == kind.Inbox) {
+		return nil, app.Usage("--raw is for a function that returns []byte: this key is of kind %q", rec.Kind)
 	}
-	return p.Store.Get(ctx, key)
-}
-
-func (pinned) LeaseRuns(idem.Record) bool { return false }
-
-// record stores the verdict, unless rec has changed.
-func (c *resolveCommand) record(ctx context.Context, s app.Store, rec *idem.Record, v idem.Verdict) (idem.Record, error) {
-	g, err := app.NewGuard(pinned{s, rec})
-	if err != nil {
-		return idem.Record{}, err
+	r.Value, r.Header = value, make(http.Header)
+	for _, line := range c.headers {
+		name, text, found := strings.Cut(line, ":")
+		if !found {
+			return nil, app.Usage("--header %q is not a header: write one such as 'Location: /orders/7'", line)
+		}
+		r.Header.Add(name, strings.TrimSpace(text))
 	}
-	// What an earlier answer had beside its record has to go with it.
-	defer func() { _ = chunks.SweepKey(ctx, s, runlog.OutputKind, rec.Key, runlog.RefersToOutput) }()
-	settled, err := g.Settle(ctx, rec.Key, v, c.reason, idem.WithPolicy(idem.Policy{Retention: c.retention, Lease: idem.MinLease}))
-	if err == nil && c.retry {
-		if err := released.Keep(ctx, s, rec.Key, c.reason); err != nil {
-			c.warnOnce.Do(func() { c.Warn("%q: %v", rec.Key.String(), err) })
+	// JSON has no byte order mark, so an editor added it. In other content it may be intended.
+	if text := spelling.Text(value); !c.raw && builtin != kind.Run && json.Valid(text) && !slices.ContainsFunc(c.headers, namesUTF16) {
+		r.Value = text
+	}
+	if builtin == kind.Run && len(value) > runner.MaxChunks {
+		r.Encode = func(ctx context.Context, rec *idem.Record, _ bool, _ string) ([]byte, error) {
+			return runlog.LargeResult(ctx, s, rec, value, c.retention)
 		}
 	}
-	return settled, err
+	return r, nil
 }
 
-// settle writes the verdict down and says what follows.
-func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Record, v idem.Verdict) error {
-	settled, err := c.record(ctx, s, rec, v)
+// sweepOutput removes the chunks of output that a key's record no longer refers to. A later sweep makes up for a failure.
+func sweepOutput(ctx context.Context, s idem.Store, key idem.Key) {
+	_ = chunks.SweepKey(ctx, s, runlog.OutputKind, key, runlog.RefersToOutput)
+}
+
+// settle resolves one key and reports what follows.
+func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Record, value []byte) error {
+	r, err := c.resolutionOf(s, rec, value)
+	if err != nil {
+		return err
+	}
+	settled, err := r.Apply(ctx, s, rec)
+	sweepOutput(ctx, s, rec.Key)
 	name := render.Printable(rec.Key.String())
 	until := func() string { return walltime.OfStore(ctx, s).Format(settled.ExpiresAt) }
 	switch {
 	case errors.Is(err, idem.ErrConflict), errors.Is(err, idem.ErrNotFound):
 		return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q was changed concurrently and skipped", rec.Key.String())
-	case errors.Is(err, idem.ErrInvalidInput) && !idem.StandsForWork(rec.Kind):
+	case errors.Is(err, idem.ErrInvalidInput) && !idem.StandsForWork(rec.BuiltinKind()):
 		return app.Fail(app.ExitFailure, "", "there is nothing to resolve for %q: a %s has no outcome, and the next call takes it", rec.Key.String(), rec.Kind)
+	case errors.Is(err, resolve.ErrNotHTTP):
+		return app.Usage("--status and --header are for a key of an HTTP request: this one is of kind %q", rec.Kind)
+	case errors.Is(err, resolve.ErrNoStatus):
+		return app.Fail(app.ExitUsage, "--status 201, or what the service would have answered", "%v", err)
+	case errors.Is(err, resolve.ErrNotJSON):
+		return app.Fail(app.ExitUsage, "--raw, if the function returns []byte", "value file: it is not JSON, which Do requires")
+	case errors.Is(err, resolve.ErrHasNoValue):
+		return app.Usage("%w: omit --value-file", err)
+	case errors.As(err, new(resolve.MisfitError)):
+		return app.Usage("%w", err)
 	case err != nil:
 		return err
 	case settled.Version == 0:
@@ -115,73 +130,4 @@ func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Reco
 	return nil
 }
 
-// answer returns the value from which a record of its kind answers repeats, made of what
-// the person gave. Nil means that repeats are told that it was not kept. What the kind's
-// reader could not read is refused.
-func (c *resolveCommand) answer(ctx context.Context, s idem.Store, rec *idem.Record, given []byte) ([]byte, error) {
-	isHTTP := rec.Kind == "http" || rec.Imported() && c.status != 0
-	if !isHTTP && (c.status != 0 || len(c.headers) > 0) {
-		return nil, app.Usage("--status and --header are for a key of an HTTP request: this one is of kind %q", rec.Kind)
-	}
-	if c.raw && rec.Kind != "func" && !rec.Imported() && slices.Contains(records.KindNames(), rec.Kind) {
-		return nil, app.Usage("--raw is for a function that returns []byte: this key is of kind %q", rec.Kind)
-	}
-	// JSON has no byte order mark, so an editor added it. In other content it may be intended.
-	if text := spelling.Text(given); !c.raw && rec.Kind != runlog.Kind && json.Valid(text) && !slices.ContainsFunc(c.headers, namesUTF16) {
-		given = text
-	}
-	switch {
-	case c.retry:
-		return nil, nil
-	case rec.Kind == runlog.Kind && c.completed:
-		return runlog.Told(ctx, s, rec, true, given, c.retention)
-	case rec.Kind == runlog.Kind:
-		return runlog.Told(ctx, s, rec, false, []byte(c.failed), c.retention)
-	case !c.completed:
-		return nil, nil
-	case isHTTP:
-		return c.response(given)
-	case rec.Kind == "inbox" && given != nil:
-		return nil, app.Usage("a handled message has no value: omit --value-file")
-	case rec.Kind == "inbox":
-		return []byte("{}"), nil
-	case given == nil || c.raw || json.Valid(given):
-		return given, nil
-	}
-	return nil, app.Fail(app.ExitUsage, "--raw, if the function returns []byte", "value file: it is not JSON, which Do requires")
-}
-
-// response is what the service would have answered, in the form in which repeats find
-// it.
-func (c *resolveCommand) response(body []byte) ([]byte, error) {
-	if c.status == 0 {
-		if body != nil || len(c.headers) > 0 {
-			return nil, app.Fail(app.ExitUsage, "--status 201, or what the service would have answered", "a response needs a status")
-		}
-		return nil, nil
-	}
-	r := idemhttp.Response{Status: c.status, Header: make(http.Header), Body: body}
-	for _, line := range c.headers {
-		name, value, found := strings.Cut(line, ":")
-		if !found {
-			return nil, app.Usage("--header %q is not a header: write one such as 'Location: /orders/7'", line)
-		}
-		r.Header.Add(name, strings.TrimSpace(value))
-	}
-	if r.Header.Get("Content-Type") == "" && len(body) > 0 {
-		r.Header.Set("Content-Type", contentType(body))
-	}
-	if err := r.Validate(); err != nil {
-		return nil, app.Usage("%w", err)
-	}
-	return r.MarshalBinary()
-}
-
 func namesUTF16(header string) bool { return strings.Contains(strings.ToLower(header), "utf-16") }
-
-func contentType(body []byte) string {
-	if json.Valid(body) {
-		return "application/json"
-	}
-	return http.DetectContentType(body)
-}

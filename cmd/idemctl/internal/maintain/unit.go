@@ -3,6 +3,7 @@ package maintain
 import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/table"
 )
 
@@ -18,7 +19,7 @@ const (
 
 // partOf returns the role of a record and, unless it is an owner, the name of its unit.
 func partOf(rec *idem.Record) (role, string) {
-	if idem.IsPart(rec.Kind) {
+	if idem.IsPart(rec.BuiltinKind()) {
 		if tag, _, ok := chunks.Owner(rec.Key); ok {
 			return roleChunk, tag
 		}
@@ -43,7 +44,7 @@ func unitOf(rec *idem.Record) string {
 
 // rowOf returns the row that a unique entry names.
 func rowOf(rec *idem.Record) (idem.Key, bool) {
-	if rec.Kind != "table.unique" {
+	if rec.BuiltinKind() != kind.TableUnique {
 		return idem.Key{}, false
 	}
 	status, err := table.Describe(*rec)

@@ -105,7 +105,7 @@ func endLabel(e *Entry) string {
 		return "Renewed"
 	case settled:
 		return "Settled"
-	case !idem.StandsForWork(e.Kind):
+	case !idem.StandsForWork(e.BuiltinKind()):
 		return "Updated"
 	}
 	return "Finished"
@@ -167,7 +167,7 @@ func valueCell(e *Entry, format string) render.Cell {
 		return render.Text(string(e.Value))
 	}
 	exact := fmt.Sprintf("%s, sha256:%x", render.Bytes(int64(len(e.Value))), sha256.Sum256(e.Value))
-	if e.Kind == runlog.Kind {
+	if e.BuiltinKind() == runlog.Kind {
 		return render.Cell{Text: exact + " (--run-output prints what it printed)", Piped: exact}
 	}
 	return render.Text(exact)

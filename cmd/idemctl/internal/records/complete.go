@@ -12,7 +12,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 const (
@@ -122,7 +122,7 @@ func firstScopes(ctx context.Context, s app.Store, prefix string) (scopes []stri
 			break
 		}
 		scope := p.Found[0].Key.Scope + "/"
-		if !released.Unlisted(p.Found[0].Kind) {
+		if !kind.Unlisted(p.Found[0].BuiltinKind()) {
 			scopes = append(scopes, scope)
 		}
 		q.After = scope + "\xff" // no id has this byte

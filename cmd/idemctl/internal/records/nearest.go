@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 // nearestCandidates bounds how many keys are compared with one that was not
@@ -46,7 +47,7 @@ func firstKeys(ctx context.Context, s idem.Store, prefix string, limit int) []st
 		if err != nil && rec.Key == (idem.Key{}) || len(keys) == limit {
 			break
 		}
-		if err == nil && !released.Unlisted(rec.Kind) {
+		if err == nil && !kind.Unlisted(rec.BuiltinKind()) {
 			keys = append(keys, rec.Key.String())
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/kinds"
-	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 const (
@@ -136,7 +136,7 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 		e = Entry{Found: judge.Look(ctx, rec, err), Offset: r.Offset()}
 		r.sumUp(&e, judge.Now())
 		r.kinds[e.Kind] = true
-		if released.Unlisted(e.Kind) && !r.ShowParts {
+		if kind.Unlisted(e.BuiltinKind()) && !r.ShowParts {
 			r.parts++
 		} else if keep(&e) {
 			page, held = append(page, e), held+len(e.Value)
@@ -156,15 +156,20 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep
 		return page, "", err
 	}
 	var e Entry
-	for kind, n := range part.Kinds {
-		r.kinds[kind] = true
-		if released.Unlisted(kind) && !r.ShowParts {
-			r.parts += int64(n)
-		}
+	unlisted := 0
+	for name, n := range part.Kinds {
+		r.kinds[name] = true
+		unlisted += n
+	}
+	for _, n := range part.Seen {
+		unlisted -= n
+	}
+	if !r.ShowParts {
+		r.parts += int64(unlisted)
 	}
 	for _, found := range part.Found {
 		e = Entry{Found: found, Offset: r.Offset()}
-		if r.sumUp(&e, s.Now()); (r.ShowParts || !released.Unlisted(found.Kind)) && keep(&e) {
+		if r.sumUp(&e, s.Now()); (r.ShowParts || !kind.Unlisted(found.BuiltinKind())) && keep(&e) {
 			page = append(page, e)
 		}
 	}

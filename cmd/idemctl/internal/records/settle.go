@@ -5,16 +5,16 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 // SettleHelp says what a person can do about a key of unknown outcome.
-func SettleHelp(a *app.App, key idem.Key, kind string) {
+func SettleHelp(a *app.App, key idem.Key, builtinKind string) {
 	value := " --value-file FILE"
-	switch kind {
-	case runlog.Kind, "inbox": // their repeats need no value
+	switch builtinKind {
+	case kind.Run, kind.Inbox: // their repeats need no value
 		value = ""
-	case "http":
+	case kind.HTTP:
 		value = " --status CODE" + value
 	}
 	fmt.Fprintf(a.Err, `Find out whether it did its work, then resolve the key:

@@ -14,7 +14,7 @@ import (
 func Describe(f *admin.Found) *kinds.Detail {
 	var d kinds.Detail
 	switch {
-	case f.Damage != nil:
+	case !kinds.Describable(f):
 		return nil
 	case f.Kind == OutputKind:
 		d.AddPart(f, "Output", "the output of a run")

@@ -17,13 +17,14 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/kind"
 )
 
 const (
 	// Kind is the kind of the records of runs.
-	Kind = "run"
+	Kind = kind.Run
 	// OutputKind is the kind of the records that hold parts of a large output.
-	OutputKind = "run.chunk"
+	OutputKind = kind.RunChunk
 	// StoringTime bounds the storing of a large output on a slow disk.
 	StoringTime = 10 * time.Minute
 	// partsPerCollection is how many parts are printed between garbage collections. On a busy machine the background collector
@@ -64,33 +65,23 @@ func StoreOutput(ctx context.Context, store idem.Store, value chunks.Value, rete
 	return &runner.Stored{Version: value.Version, Records: n, Bytes: large.Bytes()}, nil
 }
 
-// Told is the result of a run as a person tells it: what it has printed if it was done, else why it failed. An output
-// that is too large for the record is stored beside it, after what an attempt that died has left in its place.
-func Told(ctx context.Context, s idem.Store, rec *idem.Record, done bool, text []byte, retention time.Duration) ([]byte, error) {
-	run := runner.Result{StartedAt: rec.StartedAt} // nobody knows how long it took
-	printed := runner.Chunk{Stream: runner.Stdout, Data: text}
-	if !done {
-		run.ExitCode = 1
-		printed = runner.Chunk{Stream: runner.Stderr, Data: append(text, '\n')}
+// LargeResult returns the result of a resolved run whose output is too large for its record. It stores the output in chunks,
+// replacing those that an interrupted attempt left.
+func LargeResult(ctx context.Context, s idem.Store, rec *idem.Record, output []byte, retention time.Duration) ([]byte, error) {
+	large, err := runner.NewSpool()
+	if err != nil {
+		return nil, err
 	}
-	switch {
-	case len(printed.Data) > runner.MaxChunks:
-		large, err := runner.NewSpool()
-		if err != nil {
-			return nil, err
-		}
-		defer large.Close()
-		if err := errors.Join(large.Add(printed.Stream, printed.Data), chunks.SweepKey(ctx, s, OutputKind, rec.Key, RefersToOutput)); err != nil {
-			return nil, err
-		}
-		keep := max(retention, rec.ExpiresAt.Sub(idem.StoreNow(s))) // a record that is kept for longer stays so
-		if run.Stored, err = StoreOutput(ctx, s, OutputOf(rec.Key, rec.Version), keep, large); err != nil {
-			return nil, fmt.Errorf("value file: %w", err)
-		}
-	case len(printed.Data) > 0:
-		run.Chunks = []runner.Chunk{printed}
+	defer large.Close()
+	if err := errors.Join(large.Add(runner.Stdout, output), chunks.SweepKey(ctx, s, OutputKind, rec.Key, RefersToOutput)); err != nil {
+		return nil, err
 	}
-	return json.Marshal(run)
+	keep := max(retention, rec.ExpiresAt.Sub(idem.StoreNow(s))) // a record that is kept for longer stays so
+	stored, err := StoreOutput(ctx, s, OutputOf(rec.Key, rec.Version), keep, large)
+	if err != nil {
+		return nil, fmt.Errorf("value file: %w", err)
+	}
+	return json.Marshal(runner.Result{StartedAt: rec.StartedAt, Stored: stored})
 }
 
 // ErrIncomplete is the error for output of which a part is missing in the store.

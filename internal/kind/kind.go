@@ -1,0 +1,113 @@
+// Package kind is the table of the record kinds that idem writes.
+//
+// Applications may use the same names through idem.WithKind, so a name alone identifies nothing. To classify a record, look
+// up its idem.Record.BuiltinKind, which checks the record against its entry, and not its Kind.
+package kind
+
+import "strings"
+
+// The names are a stored format.
+const (
+	Func        = "func"
+	HTTP        = "http"
+	RPC         = "rpc"
+	Run         = "run"
+	Inbox       = "inbox"
+	Imported    = "imported"
+	EachCommand = "each.command"
+	Lock        = "lock"
+	Intent      = "intent"
+	Token       = "token"
+	Debounce    = "debounce"
+	FSM         = "fsm"
+	Table       = "table"
+	TableUnique = "table.unique"
+	HTTPChunk   = "http.chunk"
+	RunChunk    = "run.chunk"
+	Tiered      = "tiered"
+	Migrate     = "idem.migrate"
+	Released    = "idem.released"
+)
+
+// Role is what a record is for.
+type Role uint8
+
+const (
+	// Key is an idempotency key: its work can be interrupted and resolved.
+	Key Role = iota
+	// Data is application state, such as a lock or a table row.
+	Data
+	// Part is a chunk of another record's value, and is deleted with that record.
+	Part
+	// Bookkeeping is the state of a store or of a tool.
+	Bookkeeping
+)
+
+// Entry describes a kind, and what distinguishes its records from an application's records of the same name.
+type Entry struct {
+	Role Role
+	// Direct means that the package writes to the store itself: a record that an attempt claimed is an application's.
+	Direct bool
+	// Unlisted records only accompany a key, so lists and counts omit them.
+	Unlisted bool
+	// Input lists parts that every fingerprint has.
+	Input []string
+	// Scope is the prefix of every scope.
+	Scope string
+
+	replays func(value []byte) bool // nil if any value replays
+	advice  string                  // for a value that does not
+}
+
+var part = Entry{Role: Part, Direct: true, Unlisted: true}
+
+var table = map[string]Entry{
+	Func: {},
+	HTTP: {
+		Input: []string{"method", "path", "query"}, replays: isResponse,
+		advice: "an HTTP key replays only a response: pass the bytes of idemhttp.Response.MarshalBinary, use idemctl resolve --status, or give no value",
+	},
+	RPC:         {Input: []string{"method"}, replays: isReply, advice: "an RPC key replays only a reply: use idemrpc.Done or idemrpc.Failed, or give no value"},
+	Run:         {Input: []string{"argv"}, replays: isResult, advice: "a key of idemctl run replays only the result of a command: use idemctl resolve"},
+	Inbox:       {Scope: "inbox:"},
+	Imported:    {Direct: true},
+	EachCommand: {Direct: true}, // purged like the keys of its scope
+	Lock:        {Role: Data},
+	Intent:      {Role: Data, Direct: true},
+	Token:       {Role: Data, Direct: true},
+	Debounce:    {Role: Data, Direct: true},
+	FSM:         {Role: Data, Direct: true},
+	Table:       {Role: Data, Direct: true},
+	TableUnique: {Role: Data, Direct: true},
+	HTTPChunk:   part,
+	RunChunk:    part,
+	Tiered:      {Role: Bookkeeping, Direct: true},
+	Migrate:     {Role: Bookkeeping, Direct: true},
+	Released:    {Role: Bookkeeping, Direct: true, Unlisted: true},
+}
+
+// Lookup returns the entry of a kind, and whether the table names it. Other names follow two patterns, which cover the
+// records of later releases, or are keys.
+func Lookup(name string) (e Entry, named bool) {
+	e, named = table[name]
+	switch {
+	case named:
+	case strings.HasSuffix(name, ".chunk"):
+		e = part
+	case strings.HasPrefix(name, "idem."):
+		e = Entry{Role: Bookkeeping, Direct: true}
+	}
+	return e, named
+}
+
+// Of returns the entry of a kind.
+func Of(name string) Entry {
+	e, _ := Lookup(name)
+	return e
+}
+
+// IsKey reports whether records of a kind are idempotency keys.
+func IsKey(name string) bool { return Of(name).Role == Key }
+
+// Unlisted reports whether lists and counts omit the records of a kind.
+func Unlisted(name string) bool { return Of(name).Unlisted }

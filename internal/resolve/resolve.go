@@ -1,0 +1,130 @@
+// Package resolve records an operator's resolution of interrupted keys, for idemctl, the admin API and the web UI.
+//
+// A Resolution does not name a key, so one applies to any number of them. To preview a selection, collect the Target of each
+// record and call Verdict; after confirmation, call ApplyTo for each target, which skips records that have changed.
+package resolve
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/released"
+)
+
+// Outcome is what became of the work. The values are those of the admin API.
+type Outcome string
+
+// The outcomes. Released means that nothing happened.
+const (
+	Completed Outcome = "completed"
+	Failed    Outcome = "failed"
+	Released  Outcome = "released"
+)
+
+// Resolution is what an operator has established about interrupted work.
+type Resolution struct {
+	Outcome Outcome
+	// Value is a function's result as JSON, a command's output or a response's body. It is nil if unknown.
+	Value []byte
+	// Raw stores Value unchanged, because it already has the form that duplicates read.
+	Raw bool
+	// Status and Header complete the response of an HTTP key.
+	Status int
+	Header http.Header
+	// Message is the error of a failure.
+	Message string
+	// Reason is the evidence for the outcome.
+	Reason string
+	// Retention is counted from now and never shortens a record's life. Zero means the library's default.
+	Retention time.Duration
+	// Encode, if set, replaces the encoding of the record's kind. It receives Value if done, and otherwise Message.
+	Encode func(ctx context.Context, rec *idem.Record, done bool, text string) ([]byte, error)
+	// Warn receives the error if a key was released but its reason could not be stored. Apply requires it.
+	Warn func(key idem.Key, err error)
+}
+
+// Verdict returns what Apply would record, or why the resolution does not fit rec. It writes nothing, unless Encode does.
+func (r *Resolution) Verdict(ctx context.Context, rec *idem.Record) (idem.Verdict, error) {
+	value, err := r.stored(ctx, rec)
+	switch {
+	case err != nil:
+		return idem.Verdict{}, err
+	case r.Outcome == Released:
+		return idem.NotDone(), nil
+	case r.Outcome == Failed:
+		return idem.FailedWith(value, errors.New(r.Message)), nil
+	case value == nil:
+		return idem.DoneNotKept(), nil
+	}
+	return idem.Done(value), nil
+}
+
+// Apply resolves rec, and fails with idem.ErrConflict or idem.ErrNotFound if the store no longer holds that version. The
+// result and the other errors are those of Verdict and idem.Guard.Settle.
+func (r *Resolution) Apply(ctx context.Context, s idem.Store, rec *idem.Record) (idem.Record, error) {
+	verdict, err := r.Verdict(ctx, rec)
+	if err != nil {
+		return idem.Record{}, err
+	}
+	g, err := idem.New(pinned{s, rec}, idem.WithSecret([]byte(rand.Text()))) // it compares no input
+	if err != nil {
+		return idem.Record{}, err
+	}
+	policy := idem.Policy{Retention: cmp.Or(r.Retention, g.Policy().Retention), Lease: idem.MinLease}
+	resolved, err := g.Settle(ctx, rec.Key, verdict, r.Reason, idem.WithPolicy(policy))
+	if err == nil && r.Outcome == Released {
+		if err := released.Keep(ctx, s, rec.Key, r.Reason); err != nil {
+			r.Warn(rec.Key, err)
+		}
+	}
+	return resolved, err
+}
+
+// Target is a record in the version that an operator saw.
+type Target struct {
+	Key     idem.Key
+	Version uint64
+}
+
+// Load returns the record. It fails with idem.ErrConflict if the record has changed or its attempt is running.
+func (t Target) Load(ctx context.Context, s idem.Store) (idem.Record, error) {
+	rec, err := s.Get(ctx, t.Key)
+	if err == nil && (rec.Version != t.Version || idem.Running(s, rec)) {
+		return idem.Record{}, idem.ErrConflict
+	}
+	return rec, err
+}
+
+// ApplyTo resolves a previewed record. It reports false, without an error, if the record has changed or is gone.
+func (r *Resolution) ApplyTo(ctx context.Context, s idem.Store, t Target) (bool, error) {
+	rec, err := t.Load(ctx, s)
+	if err == nil {
+		_, err = r.Apply(ctx, s, &rec)
+	}
+	if errors.Is(err, idem.ErrConflict) || errors.Is(err, idem.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// pinned shows a guard the record that the operator saw, so that a verdict cannot apply to a later attempt.
+type pinned struct {
+	idem.Store
+	rec *idem.Record
+}
+
+func (p pinned) Get(ctx context.Context, key idem.Key) (idem.Record, error) {
+	if key == p.rec.Key {
+		return *p.rec, nil
+	}
+	return p.Store.Get(ctx, key)
+}
+
+func (p pinned) Now() time.Time { return idem.StoreNow(p.Store) }
+
+func (p pinned) LeaseRuns(rec idem.Record) bool { return idem.Running(p.Store, rec) }
