@@ -33,9 +33,7 @@ func TestTortureRepair(t *testing.T) {
 
 func checkRepair(t *testing.T, m image, l layout, d damage, path string) {
 	repairable := slices.Contains([]string{"idem.records", "idem.expiry", "idem.runs", "idem.filters", "idem.notes", "idem.census", "idem.history", "idem.meta", "idem.tables"}, d.in.bucket)
-	repairable = repairable && !slices.ContainsFunc(l, func(r region) bool { // a page that lists buckets or tables
-		return r.what == "bucket header" && r.from/pageSize == d.offset/pageSize
-	})
+	repairable = repairable && !l.listsBuckets(d.offset)
 	original := image{file: readFile(t, path)}
 	if m.journal != nil {
 		original.journal = readFile(t, path+"-wal")
@@ -68,18 +66,39 @@ func checkRepair(t *testing.T, m image, l layout, d damage, path string) {
 		return
 	}
 
-	before, report := salvage(t, original.write(t, path+".original"))
-	rejected := m.failedKeys(t, before)
-	if err == nil {
-		require.Subset(t, rejected, failed, "the repair loses keys that salvage saves")
-	}
 	if opened {
 		_ = s.Close() // as above
 	}
+	if err != nil {
+		failed = nil // a failed repair promises nothing about them
+	}
+	m.requireNoWorseThanSalvage(t, original.write(t, path+".original"), path, failed)
+}
+
+// listsBuckets reports whether the page at an offset lists buckets or tables.
+func (l layout) listsBuckets(offset int) bool {
+	return slices.ContainsFunc(l, func(r region) bool { return r.what == "bucket header" && r.from/pageSize == offset/pageSize })
+}
+
+// requireNoWorseThanSalvage compares a repaired store, in which the given keys fail, with a salvage of the original.
+func (m image) requireNoWorseThanSalvage(t *testing.T, original, path string, failed []idem.Key) {
+	t.Helper()
+	before, report := salvage(t, original)
+	rejected := m.failedKeys(t, before)
+	require.Empty(t, without(failed, rejected), "the repair loses keys that salvage saves")
 	after, again := salvage(t, path)
-	require.Subset(t, rejected, m.failedKeys(t, after), "salvage saves less after the repair: %q", again.Problems)
+	require.Empty(t, without(m.failedKeys(t, after), rejected), "salvage saves less after the repair: %q", again.Problems)
 	require.GreaterOrEqual(t, m.intactEvents(t, after), m.intactEvents(t, before))
-	require.Subset(t, m.afterAccepting(t, after, again), m.afterAccepting(t, before, report), "fewer records survive the loss")
+	require.Empty(t, without(m.afterAccepting(t, before, report), m.afterAccepting(t, after, again)), "fewer records survive the loss")
+}
+
+// without replaces require.Subset, which takes quadratic time.
+func without(keys, others []idem.Key) []idem.Key {
+	omit := make(map[idem.Key]bool, len(others))
+	for _, k := range others {
+		omit[k] = true
+	}
+	return slices.DeleteFunc(slices.Clone(keys), func(k idem.Key) bool { return omit[k] })
 }
 
 // afterAccepting accepts the loss of a salvaged store, and returns the keys that then have their last record.

@@ -101,7 +101,7 @@ var layout = map[string]string{
 	"setclock":    "needs",
 	"dbserver":    "needs",
 	"promise":     "idem ledger migrate passthrough",
-	"hook":        "engine idem readcache",
+	"hook":        "engine idem merge readcache run writer",
 	"linear":      "idem",
 	"brokertest":  "idem inbox outbox readme",
 	"pace":        "idem",

@@ -146,7 +146,6 @@ func (w *salvageWriter) writeRun() error {
 			return err
 		}
 		defer clear(counted)
-		out = run.Appender{Run: made}
 		w.db.Change(func(l *view.View) { l.Runs = run.Set{made} })
 		return errors.Join(run.Set{made}.Save(tx), counted.Apply(tx, w.db.Clock))
 	})

@@ -6,7 +6,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// Appender adds a table to a run, if there is anything to write.
+// Appender adds tables to a run, if there is anything to write.
 type Appender struct {
 	Tx  *bolt.Tx
 	Run *Run
@@ -27,12 +27,13 @@ func (o *Appender) Put(key, value []byte, stays bool) error {
 	return o.w.Add(key, value, stays)
 }
 
-// Close ends the table.
+// Close ends the table. The next Put begins another one.
 func (o *Appender) Close() error {
 	if o.w == nil {
 		return nil
 	}
 	t, err := o.w.Close()
+	o.w = nil
 	if err != nil {
 		return fmt.Errorf("close table: %w", err)
 	}

@@ -103,6 +103,7 @@ func TestFilterFormat(t *testing.T) {
 }
 
 // TestOverlap gives a run a table whose keys are among those of another: a search by key would find one of the two.
+// Save rejects that list, and any other that would not load.
 func TestOverlap(t *testing.T) {
 	t.Parallel()
 	db := open(t)
@@ -114,11 +115,11 @@ func TestOverlap(t *testing.T) {
 		table, err := w.Close()
 		require.NoError(t, err)
 		s[0].Tables = append(s[0].Tables, table)
-		return s.Save(tx)
-	}))
-	require.NoError(t, db.View(func(tx *bolt.Tx) error {
-		_, err := run.Load(checked.Root(tx))
-		require.ErrorIs(t, err, storage.ErrCorrupt)
-		return nil
+		require.ErrorContains(t, s.Save(tx), "overlap")
+		s[0].Tables = s[0].Tables[1:]
+		require.NoError(t, s.Save(tx), "a table of the same transaction")
+		require.NoError(t, table.Drop(tx))
+		require.ErrorIs(t, s.Save(tx), storage.ErrCorrupt, "a dropped table")
+		return run.Set{}.Save(tx)
 	}))
 }

@@ -73,12 +73,17 @@ func Decode(list []byte, descriptor func(key []byte) []byte) (runs Set, err erro
 	return runs, nil
 }
 
-// Save writes which runs there are, and which tables they have. Tables are saved by their Writer.
+// Save writes which runs there are, and which tables they have. Tables are saved by their Writer. It rejects a list that
+// Decode would, because committing one makes the store unopenable.
 func (s Set) Save(tx *bolt.Tx) error {
 	if err := createCatalog(tx); err != nil {
 		return err
 	}
-	return catalog.Put(tx, keyRuns, s.encode())
+	list := s.encode()
+	if _, err := Decode(list, catalog.Pending(tx)); err != nil {
+		return fmt.Errorf("the new list of runs was not saved: %w", err)
+	}
+	return catalog.Put(tx, keyRuns, list)
 }
 
 func (s Set) encode() []byte {

@@ -50,6 +50,29 @@ func (m Mirror) Get(root pagewalk.Bucket, key []byte) (value []byte) {
 	return value
 }
 
+// Pending returns a function like Get that includes the writes of a transaction.
+func (m Mirror) Pending(tx *bolt.Tx) func(key []byte) []byte {
+	var copies []*checked.Bucket
+	for _, name := range m.buckets() {
+		_ = Try(func() { // Read reports it
+			if b := checked.Open(tx, name); b != nil {
+				copies = append(copies, b)
+			}
+		})
+	}
+	return func(key []byte) (value []byte) {
+		var latest uint64
+		for _, b := range copies {
+			_ = Try(func() { // as above
+				if v, txid, ok := OpenCopy(key, b.Get(key)); ok && txid >= latest {
+					value, latest = v, txid
+				}
+			})
+		}
+		return value
+	}
+}
+
 // Read returns the latest sound copy of every committed value. problem is not nil if a copy is corrupt, outdated or missing.
 // The keys in plain are not part of the mirror.
 func (m Mirror) Read(root pagewalk.Bucket, plain ...string) (values map[string][]byte, problem error) {

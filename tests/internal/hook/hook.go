@@ -14,6 +14,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/merge"
+	"github.com/idembolt/idem/internal/engine/run"
+	"github.com/idembolt/idem/internal/engine/writer"
 	"github.com/idembolt/idem/internal/readcache"
 )
 
@@ -87,4 +90,19 @@ func MemoryDir(t *testing.T) string {
 	}
 	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
 	return dir
+}
+
+// MergeOneStep stops background merging, and leaves the runs from the given index on half merged.
+func MergeOneStep(s *idem.BoltStore, from int) (more bool, err error) {
+	m := *field[*merge.Merger](Engine(s), "merger")
+	m.Stop()
+	return m.Step(merge.NewJob(Runs(s)[from:]))
+}
+
+// Runs returns the runs of a store, the newest first.
+func Runs(s *idem.BoltStore) run.Set { return (*field[*writer.Writer](Engine(s), "w")).Current().Runs }
+
+// Repair repairs a store without the merge that follows in Compact.
+func Repair(ctx context.Context, s *idem.BoltStore) error {
+	return (*field[*writer.Writer](Engine(s), "w")).Repair(ctx)
 }
