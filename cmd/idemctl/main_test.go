@@ -63,6 +63,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"seed":        seed,
 			"pattern":     pattern,
+			"zeropages":   zeroPages,
 			"damage":      damage,
 			"losejournal": loseJournal,
 			"holdlock":    holdLock,

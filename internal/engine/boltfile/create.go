@@ -1,7 +1,7 @@
 package boltfile
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -14,6 +14,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
 )
 
@@ -47,12 +48,15 @@ func inspect(path string, marker []byte) error {
 	if err != nil || hasBoltMagic(head) {
 		return err
 	}
+	if wal.HasMagic(head) {
+		return cmp.Or(RejectJournal(path), errTryAgain)
+	}
 	// The second meta page, for page sizes up to 64 KiB, and the page with the names of the
 	// buckets, to tell a damaged file from something else.
-	if head, err = readHead(f, 512<<10); err != nil || hasBoltMagic(head) {
+	if head, err = readHead(f, headBytes); err != nil || hasBoltMagic(head) {
 		return err
 	}
-	if bytes.Contains(head, marker) {
+	if hasMarker(f, head, marker) {
 		return fmt.Errorf("open %s: %w: both of its header pages are damaged", path, storage.ErrCorrupt)
 	}
 	return refuse("something else")

@@ -45,10 +45,13 @@ func (f *File) needsFreelist(tx *bolt.Tx) bool {
 
 // CorruptAtOpening returns the first corruption that opening the file has repaired or worked around, or nil.
 func (f *File) CorruptAtOpening() error {
-	if len(f.integrity.atOpening) == 0 {
-		return nil
+	if len(f.integrity.atOpening) > 0 {
+		return f.integrity.atOpening[0]
 	}
-	return f.integrity.atOpening[0]
+	if f.config.ReadOnly { // a writer restores the header
+		return pagewalk.CheckHeaders(f.handle)
+	}
+	return nil
 }
 
 // prepare verifies what every use of the file depends on. The caller holds the file's lock.

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"math"
 	"slices"
 	"syscall"
 
@@ -87,6 +88,17 @@ func ReadMeta(r io.ReaderAt, limit uint64) (Meta, error) {
 		return Meta{}, ErrNoMeta
 	}
 	return best, nil
+}
+
+// CheckHeaders returns a Problem if only one of the two header pages is sound.
+func CheckHeaders(r io.ReaderAt) error {
+	m, err := ReadMeta(r, math.MaxUint64)
+	for page := uint64(0); page < 2 && err == nil; page++ {
+		if _, ok := readMetaAt(r, int64(page)*m.PageSize); !ok {
+			return Problem{Page: page, Detail: "one of the two headers is corrupt until the next write"}
+		}
+	}
+	return nil
 }
 
 func readMetaAt(r io.ReaderAt, offset int64) (Meta, bool) {

@@ -44,7 +44,8 @@ func ReadJournal(path string, c wal.Config, found *format.Stored, giveUp bool) (
 	recovered, err := wal.Read(logPath, c, found.State.Flushed)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && found.HasLog && !giveUp:
-		advice := "put it back, or give it up with idemctl reset-journal"
+		advice := "put it back, or give it up with idemctl reset-journal; " +
+			"if this file is a copy of a store in use, copy that with the snapshot command instead"
 		if fileid.IsMountPoint(path) {
 			advice = "the store is mounted as a single file, so look for the journal next to the original file and mount that directory; " +
 				"use idemctl reset-journal only if the journal is lost"

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -33,6 +34,9 @@ const (
 
 // Suffix is what a log's name adds to that of its store.
 const Suffix = "-wal"
+
+// HasMagic reports whether a file that starts with head is a log.
+func HasMagic(head []byte) bool { return bytes.HasPrefix(head, []byte(headerMagic)) }
 
 // Create makes an empty log at path that goes on after the flushed
 // generation. Nothing may be there. The file is complete and synced before it

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,7 +59,7 @@ func (a *App) WritePath(code int) (string, error) {
 		return path, nil
 	}
 	if named {
-		return path, missingDir(path, code)
+		return path, cmp.Or(rejectJournalName(path, code), missingDir(path, code))
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return "", fmt.Errorf("create the directory of the default store: %w", err)
@@ -104,6 +105,9 @@ func Outboxes(s Store) admin.Outboxes {
 func (a *App) ExistingPath() (path string, named bool, err error) {
 	path, named, err = a.DBPath()
 	if err != nil || a.addr() != "" || a.OnServer() {
+		return path, named, err
+	}
+	if err := rejectJournalName(path, ExitFailure); err != nil {
 		return path, named, err
 	}
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"syscall"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/platform/waitline"
 )
 
 // Exit codes of every command. Scripts branch on them: a number never changes
@@ -149,8 +151,19 @@ func LockedHint(e *idem.LockedError) string {
 	if e.PID != 0 {
 		holder = fmt.Sprintf("process %d", e.PID)
 	}
-	return "stop " + holder + ", or wait longer with --lock-timeout 30s; idemctl can reach a running service that uses admin.Socket: " +
+	return StopHint(holder, e.Path) + "; idemctl can reach a running service that uses admin.Socket: " +
 		"pass admin.Socket(admin.Config{}) to idem.Open"
+}
+
+// StopHint suggests stopping the holder of a file, or waiting unless that is a service, which keeps the lock.
+func StopHint(holder, path string) string {
+	if f, err := os.Open(path); err == nil {
+		defer f.Close()
+		if waitline.Resident(f) != 0 {
+			return "stop " + holder
+		}
+	}
+	return "stop " + holder + ", or wait longer with --lock-timeout 30s"
 }
 
 // Report prints an error in its one form and returns the exit code.

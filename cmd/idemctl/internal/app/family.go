@@ -31,6 +31,9 @@ func UnknownCommand(cmd *cobra.Command, args []string) error {
 	if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
 		try = cmd.CommandPath() + " " + cmp.Or(spell.Nearest(args[0], similar), similar[0])
 	}
+	if call := MisplacedStore(cmd.CommandPath(), args[0]); call != "" {
+		try = call + " COMMAND"
+	}
 	for _, sub := range cmd.Commands() {
 		if slices.Contains(sub.SuggestFor, args[0]) { // a synonym beats a similar spelling
 			try = sub.CommandPath()

@@ -265,6 +265,9 @@ func (h *Handle) openError(err error) error {
 	if errors.Is(err, fs.ErrNotExist) && !h.access.has(Create) {
 		return missingStore(h.Path, h.named)
 	}
+	if errors.Is(err, idem.ErrJournal) || errors.Is(err, idem.ErrCorrupt) {
+		return rewordedError{err, h.app.WithStore(err.Error())}
+	}
 	return err
 }
 

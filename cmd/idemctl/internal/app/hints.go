@@ -28,6 +28,31 @@ func (a *App) Hint(args string) string {
 	return call + " " + args
 }
 
+// WithStore makes the commands that a message of the library suggests go to the same store, like Hint.
+func (a *App) WithStore(message string) string {
+	for _, command := range []string{"check", "compact", "purge", "reset-clock", "reset-journal", "salvage"} {
+		message = strings.ReplaceAll(message, "idemctl "+command, a.Hint(command))
+	}
+	return message
+}
+
+// rewordedError replaces the message of an error.
+type rewordedError struct {
+	cause   error
+	message string
+}
+
+func (e rewordedError) Error() string { return e.message }
+func (e rewordedError) Unwrap() error { return e.cause }
+
+// LossNote tells the user that the store rejects the keys of lost records, if it does.
+func (a *App) LossNote(info *idem.BoltInfo) {
+	if info.Loss != "" {
+		a.Note("Warning: records were lost to corruption, and their keys are rejected. To let them run again: %s",
+			a.Hint("purge --damaged "+render.ShellQuote(info.Loss)))
+	}
+}
+
 // FlagHint is a flag and its value, quoted for a shell. The value may look like a flag.
 func FlagHint(flag, value string) string {
 	if strings.HasPrefix(value, "-") {

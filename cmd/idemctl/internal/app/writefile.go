@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
+	"github.com/idembolt/idem/internal/engine/boltfile"
 )
 
 // WriteFile has write fill the file of a name, or standard output for "-". A file that is there is replaced when the new one
@@ -49,6 +50,9 @@ func unchanged(t outfile.Target) string {
 func refuseStore(ctx context.Context, name string, t outfile.Target) error {
 	if t.Info == nil || t.Info.Size() == 0 {
 		return nil
+	}
+	if err := boltfile.RejectJournal(t.Path); err != nil {
+		return Usage("%q is the journal of a store: name another file", name)
 	}
 	s, err := idem.OpenBoltStore(ctx, t.Path, idem.BoltConfig{ReadOnly: true, LockTimeout: -1, CacheBytes: -1})
 	switch {

@@ -2,6 +2,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -154,7 +155,8 @@ func nameArguments(cmd *cobra.Command) {
 			}
 			for i, arg := range slices.Backward(args) {
 				if check(cmd, args[:i]) == nil {
-					return fmt.Errorf("unexpected argument %q", arg)
+					try := cmp.Or(app.MisplacedStore(cmd.CommandPath()+strings.TrimPrefix(cmd.Use, cmd.Name()), arg), cmd.CommandPath()+" --help")
+					return app.Fail(app.ExitUsage, try, "unexpected argument %q", arg)
 				}
 			}
 			return fmt.Errorf("missing argument %s", strings.Trim(strings.Fields(cmd.Use)[1+len(args)], "{…"))

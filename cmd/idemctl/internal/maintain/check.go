@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
 type checkCommand struct {
@@ -56,7 +57,8 @@ type checkResult struct {
 	LeasesAlive   int `json:"leases_alive"`   // superseded by alive
 	LeasesOverdue int `json:"leases_overdue"` // superseded by overdue
 
-	info idem.BoltInfo
+	info       idem.BoltInfo
+	unopenable bool // even for writing
 }
 
 type checkedArea struct {
@@ -85,7 +87,9 @@ func checkedAreas(r *idem.CheckReport) []checkedArea {
 // checkStore reads all of a store. That it is damaged is no error.
 func checkStore(ctx context.Context, a *app.App, path string) (*checkResult, error) {
 	r, began := &checkResult{Path: path, Warnings: []string{}}, time.Now()
+	opened := false
 	err := a.Use(ctx, app.Read|app.Locked, func(s app.Store) (err error) {
+		opened = true
 		if r.info, err = s.Info(ctx); err == nil {
 			r.CheckReport, err = s.Check(ctx)
 		}
@@ -93,10 +97,17 @@ func checkStore(ctx context.Context, a *app.App, path string) (*checkResult, err
 	})
 	if errors.Is(err, idem.ErrCorrupt) { // it cannot even be read
 		r.CheckReport = idem.CheckReport{Problems: 1, Findings: []idem.Finding{{Area: idem.CheckPages, Detail: err.Error()}}}
+		r.unopenable = !opened && !errors.As(err, new(pagewalk.Problem)) // a writer corrects one bit in the list of buckets
 	} else if err != nil {
 		return nil, err
 	}
 	r.OK, r.Findings, r.Warnings = r.Problems == 0, append([]idem.Finding{}, r.Findings...), append(r.Warnings, r.info.Warnings...)
+	for i := range r.Findings {
+		r.Findings[i].Detail = a.WithStore(r.Findings[i].Detail)
+	}
+	for i, warning := range r.Warnings {
+		r.Warnings[i] = a.WithStore(warning)
+	}
 	if r.Overdue > 0 {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%s overdue: %s", app.Plural(r.Overdue, "lease"), a.Hint("ls --state interrupted")))
 	}
@@ -142,8 +153,10 @@ func (c *checkCommand) run(ctx context.Context) error {
 	} else {
 		p := page{app.NewPage(c.App, pr)}
 		p.check(result)
-		if err = p.Err; corrupt {
-			c.Note("To repair it in place: idemctl compact. If problems remain, copy what is readable into a new store: idemctl salvage NEW")
+		if err = p.Err; result.unopenable {
+			c.Note("It cannot be repaired in place. To copy what is readable into a new store: %s", c.Hint("salvage NEW"))
+		} else if corrupt {
+			c.Note("To repair it in place: %s. If problems remain, copy what is readable into a new store: %s", c.Hint("compact"), c.Hint("salvage NEW"))
 		}
 	}
 	if err == nil && (!result.OK || c.strict && len(result.Warnings) > 0) {

@@ -69,6 +69,9 @@ func compactStore(ctx context.Context, a *app.App, pr app.Printer, s app.Store, 
 		if by := app.Interrupted(ctx); err != nil && by != nil {
 			return app.Fail(by.Code(), "", "stopped: the store is intact, and the next compaction resumes from here")
 		}
+		if info, unknown := s.Info(ctx); unknown == nil { // a repair may have succeeded although the rest has failed
+			defer a.LossNote(&info)
+		}
 		if err != nil {
 			return err
 		}

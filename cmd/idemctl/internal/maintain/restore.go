@@ -80,6 +80,7 @@ func (c *restoreCommand) run(ctx context.Context, name string) error {
 	if err := c.restore(ctx, r, &result); err != nil {
 		return err
 	}
+	defer c.LossNote(&info)
 	if pr.IsJSON() {
 		return pr.WriteJSON(c.Out, result)
 	}
@@ -103,6 +104,9 @@ func (c *restoreCommand) paths(name string) (r backup.Restore, err error) {
 	}
 	path, err := c.WritePath(app.ExitFailure)
 	if err != nil {
+		return r, err
+	}
+	if err := app.RejectJournal(path, app.ExitFailure); err != nil {
 		return r, err
 	}
 	if from.Is(path) {
@@ -146,7 +150,7 @@ func (c *restoreCommand) restore(ctx context.Context, r backup.Restore, result *
 		case !app.Sleep(ctx, app.YieldTime):
 			return context.Cause(ctx)
 		case time.Since(began) >= c.Flags.LockTimeout:
-			return app.Fail(app.ExitLocked, "stop the service, or wait longer with --lock-timeout 30s", "%s is in use: nothing was changed", r.To)
+			return app.Fail(app.ExitLocked, app.StopHint("the service", r.To), "%s is in use: nothing was changed", r.To)
 		}
 	}
 }

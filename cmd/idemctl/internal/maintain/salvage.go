@@ -91,7 +91,7 @@ func salvage(ctx context.Context, a *app.App, name string) error {
 	case err != nil && ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.Is(err, engine.ErrLocked):
-		return app.Fail(app.ExitLocked, "stop the service, or wait longer with --lock-timeout 30s", "%s is in use", from)
+		return app.Fail(app.ExitLocked, app.StopHint("the service", from), "%s is in use", from)
 	case errors.Is(err, fs.ErrExist):
 		return app.Fail(app.ExitFailure, "another name for the new store", "%w", err)
 	case err != nil:
@@ -119,6 +119,9 @@ func salvagePaths(a *app.App, name string) (from, to string, err error) {
 		return "", "", app.Usage("salvage needs a file name for the new store")
 	}
 	if from, _, err = a.DBPath(); err != nil {
+		return "", "", err
+	}
+	if err := app.RejectJournal(from, app.ExitFailure); err != nil {
 		return "", "", err
 	}
 	if _, err := os.Lstat(from); errors.Is(err, fs.ErrNotExist) {

@@ -56,11 +56,11 @@ func firstKeys(ctx context.Context, s idem.Store, prefix string, limit int) []st
 
 // Find reads the record of a key and what its value says. The error for a key without one names those that are most like it.
 func Find(ctx context.Context, a *app.App, key idem.Key) (e Entry, now time.Time, err error) {
-	err = a.Use(ctx, app.Read, func(s app.Store) (err error) { e, now, err = find(ctx, s, key); return err })
+	err = a.Use(ctx, app.Read, func(s app.Store) (err error) { e, now, err = find(ctx, a, s, key); return err })
 	return e, now, err
 }
 
-func find(ctx context.Context, s app.Store, key idem.Key) (e Entry, now time.Time, err error) {
+func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, now time.Time, err error) {
 	info, err := s.Info(ctx)
 	if err != nil {
 		return e, now, err
@@ -68,6 +68,8 @@ func find(ctx context.Context, s app.Store, key idem.Key) (e Entry, now time.Tim
 	rec, err := s.Get(ctx, key)
 	if errors.Is(err, idem.ErrNotFound) {
 		err = NotFound(ctx, s, key)
+	} else if errors.Is(err, idem.ErrCorrupt) && info.Loss != "" {
+		err = app.Fail(app.ExitFailure, a.KeyHint("purge", key, "--damaged"), "%w", err)
 	}
 	if err != nil {
 		return e, now, err

@@ -28,7 +28,7 @@ func diagnoseServer(f *findings, s *statistics) {
 // diagnoseFile looks at the file and at where it is.
 func diagnoseFile(a *app.App, f *findings, s *statistics) {
 	path, dir := render.ShellQuote(s.info.Path), filepath.Dir(s.info.Path)
-	if s.Damaged > 0 {
+	if s.Damaged > 0 && s.info.Loss == "" { // a scan shows lost ranges as damaged records, and diagnoseLost reports them
 		f.add(severityProblem, "damaged", app.Plural(int(s.Damaged), "record")+" cannot be read", advice{
 			why: "Calls with these keys fail.", fix: "Check the file. purge --damaged deletes such a record, so that its key runs again.",
 			commands: []string{a.Hint("check")},

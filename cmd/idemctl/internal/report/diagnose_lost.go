@@ -12,7 +12,7 @@ func diagnoseLost(a *app.App, f *findings, s *statistics) {
 	}
 	f.add(severityProblem, "lost-records", "Records were lost to corruption", advice{
 		why:      "Keys that may have been among them are rejected until their retention ends. Other keys work.",
-		fix:      "Check the disk. Then wait, or accept the loss, which lets these keys run again.",
+		fix:      "Check the disk, and the file for further corruption. Then wait, or accept the loss, which lets these keys run again.",
 		commands: []string{a.Hint("check"), a.Hint("purge --damaged " + render.ShellQuote(s.info.Loss))},
 	})
 }

@@ -1,0 +1,39 @@
+package app
+
+import (
+	"path/filepath"
+	"strings"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/wal"
+)
+
+// RejectJournal fails with the exit code if the path of the store names a journal instead.
+func RejectJournal(path string, code int) error {
+	err := boltfile.RejectJournal(path)
+	if err == nil {
+		return nil
+	}
+	store, named := strings.CutSuffix(path, wal.Suffix)
+	if !named {
+		store = "STORE"
+	}
+	return &ExitError{Code: code, Err: err, Try: FlagHint("--db", store)}
+}
+
+// rejectJournalName is RejectJournal for commands that go on to open the store, which detects a renamed journal. It reads no file
+// for an ordinary name.
+func rejectJournalName(path string, code int) error {
+	if !strings.HasSuffix(path, wal.Suffix) {
+		return nil
+	}
+	return RejectJournal(path, code)
+}
+
+// MisplacedStore returns the call that was probably meant if a stray argument names a store, or "".
+func MisplacedStore(command, arg string) string {
+	if filepath.Ext(arg) != ".db" && !boltfile.HasHeader(arg) {
+		return ""
+	}
+	return command + " " + FlagHint("--db", arg)
+}
