@@ -127,3 +127,25 @@ func TestTortureSeveralPages(t *testing.T) {
 		m.requireNoWorseThanSalvage(t, damaged.write(t, filepath.Join(dir, "original")), path, failed)
 	})
 }
+
+// TestCorruptIndexOfOrphanedTree changes a key in the expiry index, which alone names the keys below a lost branch of the tree.
+func TestCorruptIndexOfOrphanedTree(t *testing.T) {
+	t.Parallel()
+	m, victim := tabledStore(t), key(2650)
+	for _, r := range m.layout() {
+		switch {
+		case r.bucket == "idem.records" && r.what == "branch":
+			clear(m.file[r.from:r.to])
+		case r.bucket == "idem.expiry" && r.what == "key" && bytes.HasSuffix(m.file[r.from:r.to], []byte(victim.String())):
+			m.file[r.to-1] ^= 0x40
+		}
+	}
+	salvaged, _ := salvage(t, m.write(t, hook.MemoryDir(t)))
+	require.Contains(t, m.failedKeys(t, salvaged), victim)
+
+	s, err := idem.OpenBoltStore(t.Context(), m.write(t, hook.MemoryDir(t)), config())
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Close()) }()
+	require.NoError(t, repair(t.Context(), s))
+	require.Contains(t, m.failedKeys(t, s), victim)
+}

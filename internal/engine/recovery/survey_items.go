@@ -149,6 +149,7 @@ type expiryIndex struct {
 	pagewalk.Bucket
 	entries int
 	digest  uint64
+	unnamed []format.Due // entries that it probably had; see doubtIndex
 }
 
 func (s *survey) linkTree() {

@@ -95,6 +95,16 @@ func (s *survey) lostRanges(p *part, until time.Time) (lost []format.LostRange) 
 	}
 	holes := p.holes
 	if p.rank == treeRank {
+		var doubted format.LostRange
+		for _, d := range s.index.unnamed {
+			doubted.Keys = append(doubted.Keys, string(d.Key))
+			if at := clock.FromMicros(d.At); at.After(doubted.Until) {
+				doubted.Until = at
+			}
+		}
+		if doubted.Keys != nil {
+			lost = append(lost, doubted)
+		}
 		if named := s.indexedKeys(holes); len(named.Keys) > 0 {
 			if lost = append(lost, named); p.records.Items+int64(len(named.Keys)) >= s.state.Items {
 				return lost

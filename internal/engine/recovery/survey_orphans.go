@@ -74,7 +74,9 @@ func (s *survey) adopt() {
 	for _, o := range s.orphans() {
 		if o.items {
 			owner := s.ownerOf(o)
-			claims[owner] = append(claims[owner], o)
+			if claims[owner] = append(claims[owner], o); owner == nil {
+				s.doubtIndex(o)
+			}
 		} else if !o.internal {
 			s.adoptPlain(o)
 		}
@@ -161,6 +163,23 @@ func (s *survey) ownerOf(o *orphan) *part {
 		return nil
 	}
 	return owners[0]
+}
+
+// doubtIndex notes the keys that the expiry index lacks of an orphan whose other items it names. The index has no checksums, so such
+// an entry may be corrupt, and the key must not count as absent from the tree.
+func (s *survey) doubtIndex(o *orphan) {
+	var unnamed []format.Due
+	named := false
+	for key, value := range s.soundItems(o.Bucket, func(fault) {}) {
+		if s.tree().holds(key, value) {
+			named = true
+		} else {
+			unnamed = append(unnamed, format.Due{At: item.Expires(value), Key: bytes.Clone(key)})
+		}
+	}
+	if named {
+		s.index.unnamed = append(s.index.unnamed, unnamed...)
+	}
 }
 
 // fill fills the holes of a part. If any orphan overlaps known keys, some are outdated and none is used.
