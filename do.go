@@ -52,9 +52,16 @@ func Do[T any](ctx context.Context, g *Guard, key Key, input any,
 	if err != nil {
 		return Result[T]{}, err
 	}
+	m, err := c.marked(input)
+	if err != nil {
+		return Result[T]{}, err
+	}
 	rec, a, err := g.begin(ctx, &c)
 	if a == nil {
 		return answered[T](rec, err)
+	}
+	if m != nil {
+		return runMarked(ctx, a, m, fn)
 	}
 	return run(ctx, a, fn)
 }

@@ -9,6 +9,7 @@ import (
 // Forget removes the record of a key, so that the next call runs as for a new key. It removes a result, a stored or kept
 // failure, and an interrupted attempt that is safe to rerun and has no finished steps. An absent key is no error.
 // The chunks of a large HTTP response are left to the janitor, and those of a command's output until they expire.
+// A key of idemsql.DoTx also has a marker, which only idemsql.Forget removes.
 //
 // Errors: *InProgressError while an attempt runs; *InterruptedError for any other unfinished attempt, see Guard.Settle;
 // ErrInvalidInput for a record that stands for no work, such as a lock or the row of a table; *KeyError; the store's error.

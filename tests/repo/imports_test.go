@@ -70,6 +70,7 @@ var layout = map[string]string{
 	"kinds":    "admin chunks fsm idem idemhttp kind lock table token walltime",
 	"debounce": "idem",
 	"fsm":      "idem",
+	"idemsql":  "idem private rules sleep",
 	"idemtest": "idem imported probe",
 	"probe":    "sleep",
 	"inbox":    "idem outbox position sleep",

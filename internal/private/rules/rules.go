@@ -29,6 +29,8 @@ type Call[Parts, Record any] struct {
 	Admit func(context.Context) error
 	// Note is stored in the attempt's record.
 	Note string
+	// Decider takes over between the claim and the end of an attempt of idem.Do.
+	Decider Decider[Record]
 }
 
 // Carrier is a call option that holds private rules.

@@ -1,10 +1,11 @@
-// Package dbserver launches PostgreSQL and Redis for tests, benchmarks and examples/cluster. Each server keeps its data, its log and
+// Package dbserver launches PostgreSQL, Redis and MariaDB for tests, benchmarks and examples/cluster. Each server keeps its data, its log and
 // a Unix socket in one directory, and opens no port unless it is configured to.
 //
-// The programs come from the directory in IDEM_SERVERS if that is set, and otherwise from the system.
+// PostgreSQL and Redis come from the directory in IDEM_SERVERS if that is set, and otherwise from the system.
 package dbserver
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -30,6 +31,7 @@ type Server struct {
 
 	command func() *exec.Cmd
 	ready   func() bool
+	stop    os.Signal // nil means os.Interrupt
 	process *os.Process
 	exited  chan struct{}
 	exitErr error // valid once exited is closed
@@ -103,7 +105,7 @@ func (s *Server) End(signal os.Signal) error {
 }
 
 // Stop shuts the server down cleanly.
-func (s *Server) Stop() { _ = s.End(os.Interrupt) }
+func (s *Server) Stop() { _ = s.End(cmp.Or(s.stop, os.Interrupt)) }
 
 // Kill crashes the main process. Its children exit later.
 func (s *Server) Kill() { _ = s.End(os.Kill) }

@@ -20,6 +20,12 @@ func NeedRedis(t testing.TB) {
 	need(t, RedisProgram("server"), RedisProgram("cli"))
 }
 
+// NeedMariaDB is NeedPostgres for MariaDB.
+func NeedMariaDB(t testing.TB) {
+	t.Helper()
+	need(t, mariaDBProgram("mariadb-install-db"), mariaDBProgram("mariadbd"))
+}
+
 func need(t testing.TB, programs ...*exec.Cmd) {
 	t.Helper()
 	for _, program := range programs {

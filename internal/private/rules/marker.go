@@ -1,0 +1,27 @@
+package rules
+
+import (
+	"context"
+	"time"
+)
+
+// Decider runs work that commits with a marker in a SQL database. The marker decides the outcome of the key.
+type Decider[Record any] interface {
+	// Decide is called once the guard has claimed the key. It returns nil if the marker holds the outcome of the
+	// attempt's latest Run or Adopt.
+	Decide(ctx context.Context, a *Marked[Record]) error
+}
+
+// Marked is the guard's side of Decide. Its records have fingerprints that do not depend on the store's secret.
+type Marked[Record any] struct {
+	// Retention is the least time for which to keep the marker.
+	Retention time.Duration
+	// First is false if the guard holds the record of an earlier attempt, which may have committed.
+	First bool
+	// Pending is the marker's content until Run returns: completed, without a result.
+	Pending Record
+	// Run calls the function. It returns a completed or permanently failed record, or any other error.
+	Run func(context.Context) (Record, error)
+	// Adopt takes the outcome from an existing marker. It fails if that was written for another input.
+	Adopt func(Record) error
+}
