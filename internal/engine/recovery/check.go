@@ -113,7 +113,7 @@ func (k *check) goOn(read int) error {
 // tree names the items and entries in which the tree, its index and its totals differ, if the survey has found that they do.
 func (k *check) tree(found *survey, l *view.View) error {
 	s := found.state
-	if found.treeMatches() && found.tree().version <= s.Version {
+	if found.treeMatches() && len(found.tree().flaws) == 0 && found.tree().version <= s.Version {
 		return nil
 	}
 	items, expiry := k.tx.Bucket(format.BucketTree), k.tx.Bucket(format.BucketExpiry)
