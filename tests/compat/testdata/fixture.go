@@ -65,7 +65,9 @@ func seedRecords(ctx context.Context, s *idem.BoltStore) {
 		r.Key, r.Attempt, r.TraceID = must(idem.ParseKey(key)), 1, "trace"
 		r.Owner = "r:" + strings.Repeat("0", 32) + "#0000000000000001"
 		r.CreatedAt, r.StartedAt, r.UpdatedAt, r.ExpiresAt = earlier, earlier, earlier.Add(time.Second), later
-		r.Fingerprint = must(idem.NewFingerprint(s.Secret(), map[string]int{"amount": 1}))
+		if r.Kind != "lock" { // a lock has no input
+			r.Fingerprint = must(idem.NewFingerprint(s.Secret(), map[string]int{"amount": 1}))
+		}
 		must(s.Create(ctx, r))
 	}
 }

@@ -130,7 +130,11 @@ step 0 'idemctl purge charge/corrupt --damaged --yes -o json'
 section=locked IDEM_DB=locked.db
 fixture serve >service.log 2>&1 &
 service=$(url service.log)
-for command in info ls stats report check 'get charge/1' 'purge --expired --yes'; do
+for command in info ls stats report; do
+  step 0 "idemctl $command --lock-timeout 0 -o json"
+done
+step 3 'idemctl get charge/1 --lock-timeout 0 -o json'
+for command in check 'purge --expired --yes'; do
   step 6 "idemctl $command --lock-timeout 0 -o json"
 done
 
