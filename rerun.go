@@ -17,7 +17,8 @@ func WithRerunOnChange() CallOption {
 // policy. Finished steps are resumed only with the input that they ran for: other input is a *MismatchError. A record of
 // another kind (see WithKind) is never replaced.
 //
-// The old result is gone once the new run begins, even if that run fails. The exception is a DoTx that commits nothing.
+// The old result is gone once the new run begins, even if that run fails. The exception is this package's DoTx, if it
+// commits nothing. The marker of idemsql.DoTx is never replaced: use idemsql.Forget.
 func WithForce() CallOption { return callOption(func(c *callSettings) { c.force = true }) }
 
 // WithKeepFailure makes an error that releases the key leave its message and the returned value in the record, where

@@ -29,6 +29,8 @@ import (
 // DoTx is idem.Do for work in db: what fn writes through tx commits together with the key's marker, once or not at all.
 // A duplicate gets the first result with Replayed set. If the guard has that result, DoTx does not use db.
 //
+// A key names one effect, so use a separate scope for each database that a guard serves.
+//
 // fn must use only tx, return every error of a statement, and neither commit nor roll back. After a deadlock, a
 // serialization failure or a busy error the transaction is repeated, up to 10 times in all, so fn must have no other effects.
 //
@@ -62,7 +64,7 @@ func DoTx[T any](ctx context.Context, g *idem.Guard, db *sql.DB, key idem.Key, i
 		value, err := fn(ctx, t.tx)
 		switch { // these must not reach the caller's classifier, which may take every error for permanent or unknown
 		case transient(err):
-			err = idem.Retryable(err)
+			err = idem.Retryable(fmt.Errorf("the function of %q met a lock (it must use tx, not db): %w", key.String(), err))
 		case err != nil && ctx.Err() != nil && idem.Classify(err) == idem.OutcomeNothing:
 			err = idem.Retryable(fmt.Errorf("%w: %w", ctx.Err(), err))
 		}

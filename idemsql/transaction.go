@@ -92,12 +92,15 @@ func (t *transaction) try(ctx context.Context, a *attempt, work func(context.Con
 	keep := int64(a.Retention/time.Second) + 2 // both this division and the database's clock round down
 	found, err := t.begin(ctx, pending, keep)
 	if err != nil {
+		if !transient(err) {
+			t.checked.Store(nil) // the next call checks the table again, and says what to do
+		}
 		return fmt.Errorf("claim the marker of %q: %w", t.key.String(), err)
 	}
 	defer t.rollBack()
 	switch {
 	case bytes.Equal(found.token, t.token):
-	case found.expired && a.First: // the janitor would remove it
+	case found.expired && !t.wrote(a, found): // the janitor would remove it
 		if err := t.update(ctx, found.token, pending, keep); err != nil {
 			return t.failed(ctx, err)
 		}
@@ -116,6 +119,13 @@ func (t *transaction) try(ctx context.Context, a *attempt, work func(context.Con
 		return t.failed(ctx, err)
 	}
 	return t.commit(ctx)
+}
+
+// wrote reports whether a marker is from an attempt of the guard's current record, which all share its creation time. Such a marker
+// decides even if it has expired, because the record still promises one effect.
+func (t *transaction) wrote(a *attempt, found marker) bool {
+	rec, err := idem.UnmarshalRecord(t.key, found.record)
+	return err == nil && rec.CreatedAt.UnixMicro() == a.Pending.CreatedAt.UnixMicro()
 }
 
 // begin starts a transaction that holds the lock on the key's marker, and inserts the marker if there is none.

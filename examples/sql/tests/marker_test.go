@@ -154,20 +154,28 @@ func TestExpiredMarker(t *testing.T) {
 	onEach(t, func(t *testing.T, d *database) {
 		d.place(host(t), "k", false)
 		d.exec("UPDATE idem_markers SET expires_at = 1")
-		receipt := d.place(host(t), "k", false)
+		res, err := d.do(host(t), "k", insert("k"))
+		require.NoError(t, err)
+		require.False(t, res.Replayed)
 
-		// The database's clock jumps ahead while the guard holds the claim of a crashed attempt.
-		d.exec("UPDATE idem_markers SET expires_at = 1")
-		g := host(t)
-		d.place(g, "other", false)
-		res, err := d.do(g, "other", mustNotRun(t))
-		require.NoError(t, err)
-		claim := res.Record
-		claim.Key, claim.State, claim.LeaseUntil = keyOf("k"), idem.Processing, time.Unix(1, 0)
-		_, err = g.Store().Create(t.Context(), claim)
-		require.NoError(t, err)
-		require.Equal(t, receipt, d.place(g, "k", true))
-		require.Zero(t, d.count("idem_markers WHERE expires_at = 1"))
+		// crashed returns a guard that holds the claim of a crashed attempt, and expires the marker.
+		crashed := func(created time.Time) *idem.Guard {
+			g := host(t)
+			other, err := d.do(g, "other", insert("other"))
+			require.NoError(t, err)
+			claim := other.Record
+			claim.Key, claim.State, claim.CreatedAt, claim.LeaseUntil = keyOf("k"), idem.Processing, created, time.Unix(1, 0)
+			_, err = g.Store().Create(t.Context(), claim)
+			require.NoError(t, err)
+			d.exec("UPDATE idem_markers SET expires_at = 1")
+			return g
+		}
+		// The attempt committed, and then the database's clock jumped ahead.
+		require.Equal(t, res.Value, d.place(crashed(res.Record.CreatedAt), "k", true))
+		require.Equal(t, 1, d.count("idem_markers WHERE expires_at > 1"))
+
+		// The attempt was replacing an expired marker, and rolled back.
+		d.place(crashed(time.Now()), "k", false)
 	})
 }
 

@@ -16,8 +16,6 @@ type Decider[Record any] interface {
 type Marked[Record any] struct {
 	// Retention is the least time for which to keep the marker.
 	Retention time.Duration
-	// First is false if the guard holds the record of an earlier attempt, which may have committed.
-	First bool
 	// Pending is the marker's content until Run returns: completed, without a result.
 	Pending Record
 	// Run calls the function. It returns a completed or permanently failed record, or any other error.
