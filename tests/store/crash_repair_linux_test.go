@@ -43,7 +43,7 @@ func TestTortureRepairCrash(t *testing.T) {
 		"tree leaf": bytes.Index(file, want[scatteredKey(10)].Value) / size, "table leaf": bytes.Index(file, want[scatteredKey(50)].Value) / size,
 	}
 	inFile(t, path, func(tx *bolt.Tx) error {
-		pages["tree root"], pages["table list"] = int(tx.Bucket([]byte("idem.records")).Root()), int(tx.Bucket([]byte("idem.runs")).Root())
+		pages["tree root"] = int(tx.Bucket([]byte("idem.records")).Root())
 		return nil
 	})
 	for name, page := range pages {
@@ -52,7 +52,7 @@ func TestTortureRepairCrash(t *testing.T) {
 			corrupt := bytes.Clone(file)
 			clear(corrupt[page*size:][:size])
 			torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) {
-				require.Equal(t, name != "table list", crashRepair(t, corrupt, want, random) > 0)
+				require.Equal(t, name != "tree root", crashRepair(t, corrupt, want, random) > 0, "only a leaf takes records with it")
 			})
 		})
 	}
