@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261226111158-16ccec772fd2
+	github.com/idembolt/idem v0.0.0-20261226142737-d46392174321
 	github.com/idembolt/idem/idempg v0.0.0-20261226111214-9f0d316cbc37
 	github.com/idembolt/idem/idemredis v0.0.0-20261226111214-f9f97655f487
 	github.com/jackc/pgx/v5 v5.13.0

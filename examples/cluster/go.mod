@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261226111158-16ccec772fd2
+	github.com/idembolt/idem v0.0.0-20261226142737-d46392174321
 	github.com/idembolt/idem/idempg v0.0.0-20261226111214-9f0d316cbc37
 	github.com/idembolt/idem/idemredis v0.0.0-20261226111214-f9f97655f487
 	github.com/jackc/pgx/v5 v5.12.0
