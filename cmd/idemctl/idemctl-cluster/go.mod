@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261226142737-d46392174321
-	github.com/idembolt/idem/idempg v0.0.0-20261226111214-9f0d316cbc37
+	github.com/idembolt/idem/idempg v0.0.0-20261226142903-67fbc2a84eb3
 	github.com/idembolt/idem/idemredis v0.0.0-20261226142903-7e83aa5bd03d
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
