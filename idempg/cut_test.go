@@ -65,7 +65,7 @@ func TestDoCut(t *testing.T) {
 			if atClaim {
 				_, err := g.Store().Get(t.Context(), key)
 				require.ErrorIs(t, err, idem.ErrNotFound)
-				p.cutAt("func", written) // the kind of the record, which only a write has
+				p.cutAt(key.ID, written) // the claim comes first; the removal of an earlier claim names another key
 				_, err = do()
 				require.ErrorContains(t, err, "it is unknown whether")
 				require.Zero(t, runs.Load(), "the key was not claimed")

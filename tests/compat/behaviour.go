@@ -29,6 +29,8 @@ var notBlackBox = []string{
 	"TestCtrlCAtTheQuestion", "TestDropAsks", "TestResetJournalAsks", "TestTopOnATerminal",
 	// It looks for a link in the web UI by its label.
 	"TestWhatTheNextCallDealsWith",
+	// About once in a hundred runs it cuts the background removal of an earlier claim instead of its own write.
+	"TestDoCut",
 }
 
 // runReleasedTests runs a release's black-box tests with the working tree's product, and returns those that fail.
