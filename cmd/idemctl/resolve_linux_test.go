@@ -96,7 +96,7 @@ func (d *desk) byAPI(r ruling) {
 	}{r.outcome, value, r.status, "declined", "checked"})
 	require.NoError(d, err)
 	h := admin.New(d.guard, admin.Config{})
-	defer h.Close()
+	defer func() { require.NoError(d, h.Close()) }()
 	w := d.request(h, http.MethodPost, "/v1/settle?key="+d.key.String(), "application/json", string(body))
 	require.Equal(d, http.StatusOK, w.Code, w.Body)
 }
@@ -112,7 +112,7 @@ func (d *desk) byUI(r ruling) {
 		form.Set("status", strconv.Itoa(r.status))
 	}
 	h := ui.New(d.guard, ui.Config{AllowWrites: true})
-	defer h.Close()
+	defer func() { require.NoError(d, h.Close()) }()
 	w := d.request(h, http.MethodPost, "/settle", "application/x-www-form-urlencoded", form.Encode())
 	require.Equal(d, http.StatusSeeOther, w.Code, w.Body)
 }
@@ -193,7 +193,7 @@ func TestApplicationKindsAreOrdinaryKeys(t *testing.T) {
 				require.Regexp(t, `s/k|"id": ?"k-`, stdout, "%s: %s", args, stderr)
 			}
 			h := ui.New(d.guard, ui.Config{})
-			defer h.Close()
+			defer func() { require.NoError(t, h.Close()) }()
 			require.Contains(t, d.request(h, http.MethodGet, "/records?state=interrupted", "", "").Body.String(), "key=s%2Fk")
 
 			for i, resolve := range []func(ruling){d.byCLI, d.byAPI, d.byUI} {
