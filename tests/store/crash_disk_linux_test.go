@@ -12,6 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -56,7 +57,24 @@ func recordDisk(t *testing.T, path string, c idem.BoltConfig) (*diskLog, idem.Bo
 	l := &diskLog{t: t, path: path, base: readDisk(t, path)}
 	l.logThere = l.base.log != nil
 	hook.Of(&c).Tap, hook.Of(&c).Commit = l.tap, l.commit
+	hook.Of(&c).Pages = func(f pagewalk.File) pagewalk.File { return recordedPages{f, l} }
 	return l, c
+}
+
+// recordedPages records the writes that do not go through bbolt, such as a new freelist after a repair.
+type recordedPages struct {
+	pagewalk.File
+	log *diskLog
+}
+
+func (r recordedPages) WriteAt(b []byte, off int64) (int, error) {
+	r.log.fileWrite(b, off)
+	return r.File.WriteAt(b, off)
+}
+
+func (r recordedPages) Sync() error {
+	r.log.add(diskEvent{what: fileSync})
+	return nil
 }
 
 func (l *diskLog) tap(db *bolt.DB, c *wal.Config) {
