@@ -40,6 +40,7 @@ type write struct {
 
 	err error // the outcome
 }
+
 type group = []*groupcommit.Op[*write]
 
 // pipeline makes writes durable in batches. The caller that leads the queue plans and commits a batch for all, and owns the other

@@ -81,6 +81,7 @@ func (j *journal) createLog() error {
 	j.setLog(log)
 	return nil
 }
+
 func (j *journal) setLog(log *wal.Log) {
 	j.log = log
 	j.logging.Store(log != nil)

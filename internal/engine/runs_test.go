@@ -169,6 +169,7 @@ func (c *counter) Take(bool) (taken format.Counts) {
 	taken, c.take = c.take, format.Counts{}
 	return taken
 }
+
 func (c *counter) Pending() bool                   { return !c.take.Empty() }
 func (c *counter) AddKey(sum, delta []byte) []byte { return append(bytes.Clone(sum), delta...) }
 func (c *counter) AddHour(_, delta []byte) []byte  { return delta }

@@ -219,6 +219,7 @@ func (s *sharing) resume() bool {
 	}
 	return !s.outdated
 }
+
 func (s *sharing) pending(key []byte) (sync func() error) {
 	needed := s != nil && s.log != nil
 	if needed && key != nil {
