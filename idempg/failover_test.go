@@ -34,6 +34,8 @@ func startPair(t *testing.T) (primary, standby *server, pool *pgxpool.Pool) {
 	pool, err := pgxpool.New(t.Context(), "host="+primary.Dir+","+standby.Dir+" user=idem dbname=postgres target_session_attrs=read-write pool_max_conns=8")
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
+	// A standby accepts connections before it has connected to the primary and reported its position.
+	require.Eventually(t, follower(t, pool, "state = 'streaming' AND flush_lsn IS NOT NULL"), time.Minute, 10*time.Millisecond)
 	return primary, standby, pool
 }
 

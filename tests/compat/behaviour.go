@@ -29,8 +29,14 @@ var notBlackBox = []string{
 	"TestCtrlCAtTheQuestion", "TestDropAsks", "TestResetJournalAsks", "TestTopOnATerminal",
 	// It looks for a link in the web UI by its label.
 	"TestWhatTheNextCallDealsWith",
-	// About once in a hundred runs it cuts the background removal of an earlier claim instead of its own write.
-	"TestDoCut",
+}
+
+// racy names, by module, the released tests that sometimes fail with any product. The working tree has corrected copies.
+var racy = map[string][]string{
+	"idempg": {
+		"TestDoCut",    // it can cut the background removal of an earlier claim instead of its own write
+		"TestWarnings", // it can stop a standby that has not yet reported its position
+	},
 }
 
 // runReleasedTests runs a release's black-box tests with the working tree's product, and returns those that fail.
@@ -66,7 +72,7 @@ func runReleasedTests(root, commit, release string) (found []difference, err err
 }
 
 func testModule(tree, module string, packages []string) (results, error) {
-	args := []string{"test", "-json", "-short", "-vet=off", "-count=1", "-skip=^(" + strings.Join(notBlackBox, "|") + ")$"}
+	args := []string{"test", "-json", "-short", "-vet=off", "-count=1", "-skip=^(" + strings.Join(slices.Concat(notBlackBox, racy[module]), "|") + ")$"}
 	var stderr bytes.Buffer
 	cmd := exec.Command("go", append(args, packages...)...)
 	cmd.Dir, cmd.Env, cmd.Stderr = filepath.Join(tree, module), append(goEnv(), "RAPID_SEED=1"), &stderr
