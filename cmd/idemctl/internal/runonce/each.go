@@ -3,10 +3,7 @@ package runonce
 import (
 	"context"
 	"errors"
-	"fmt"
-	"math"
 	"os"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,52 +11,38 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/items"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
-	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
-const (
-	defaultEachRetention = 30 * 24 * time.Hour
-	// maxJobs keeps a batch below Go's limit of threads, of which every running item takes one.
-	maxJobs = 4096
-)
-
-const eachText = `Runs a command once per item of a list. Calling it again skips completed items,
-retries failed ones and reports interrupted ones.
-
-Items are the lines of standard input or --file. The item replaces {} in the
-arguments, or is appended if there is none; it is never split or given to a
-shell as code. Its key is SCOPE/ITEM, so the list may grow or be reordered, and
-concurrent calls share the work.
-
-An item's output is printed when the item ends, and stored for idemctl get. With
--o json, it goes to standard error and the summary to standard output.
-
-The first Ctrl-C or SIGTERM lets the running items finish and starts no more.
-The second stops them, which leaves them interrupted.
-
---lock-timeout defaults to 30s.
-
-Exit codes:`
-
-func eachHelp() string {
-	text := eachText
-	for _, c := range app.EachExitCodes() {
-		text += fmt.Sprintf("\n  %-4d %s", c.Code, c.Meaning)
-	}
-	return text
-}
-
 // eachFlags are the flags of each.
 type eachFlags struct {
 	runFlags
-	file                   string
-	jobs, retries          int
-	retryDelay, waitOthers time.Duration
-	null, dryRun, failFast bool
-	acceptCommand          bool
+	listFlags
+	scheduleFlags
+	outputFlags
+	attemptFlags
+	skipFlags
 }
+
+// batch is one call of each.
+type batch struct {
+	app    *app.App
+	flags  eachFlags
+	list   *list
+	store  *app.Handle // nil in a dry run before the store exists
+	guard  *idem.Guard
+	runner *runner.Supervisor
+	report *eachReport
+
+	starting context.Context // ends when no further item may start
+	stop     context.CancelCauseFunc
+
+	dispatcher
+	finder
+}
+
+func (b *batch) key(it item) idem.Key { return idem.Key{Scope: b.flags.scope, ID: it.id} }
 
 func newEachCommand(a *app.App) *cobra.Command {
 	var f eachFlags
@@ -75,9 +58,7 @@ func newEachCommand(a *app.App) *cobra.Command {
 			if !cmd.Flags().Changed("lock-timeout") {
 				a.Flags.LockTimeout = heldTime
 			}
-			if !cmd.Flags().Changed("wait") {
-				f.waitOthers = math.MaxInt64
-			}
+			f.waitSet, f.retentionSet = cmd.Flags().Changed("wait"), cmd.Flags().Changed("retention")
 			return each(cmd.Context(), a, f, args)
 		},
 	}
@@ -91,31 +72,20 @@ func (f *eachFlags) register(a *app.App, cmd *cobra.Command) {
 	flags.SortFlags = false
 	flags.SetInterspersed(false)
 	flags.StringVar(&f.scope, "scope", "", "`SCOPE` of the keys, which names the job (required)")
-	flags.VarP(app.NewTextFlag("file", &f.file), "file", "a", "read the items from `FILE` instead of standard input")
-	flags.BoolVarP(&f.null, "null", "0", false, "items are separated by NUL, as from find -print0")
-	flags.VarP(app.NewCountFlag("jobs", &f.jobs, 1), "jobs", "j", "run `N` items at a time")
-	flags.BoolVarP(&f.dryRun, "dry-run", "n", false, "print the commands that would run, and change nothing")
-	flags.BoolVar(&f.acceptCommand, "accept-command", false, "continue the scope with a changed command; completed items stay completed")
-	flags.Var(app.NewCountFlag("retries", &f.retries, 0), "retries", "retry a failed item up to `N` times")
-	flags.Var(app.NewDurationFlag(&f.retryDelay, time.Second), "retry-delay", "delay before the first retry; it doubles up to 5m")
-	flags.BoolVar(&f.failFast, "fail-fast", false, "start no more items after one fails or is interrupted")
-	flags.Var(app.NewDurationFlag(&f.timeout, 0), "timeout", "send an item SIGTERM after this time, then SIGKILL 5s later")
-	flags.Var(app.NewDurationFlag(&f.waitOthers, 0), "wait", "wait at most this long for items in progress elsewhere (default no limit)")
-	app.AddChoice(cmd, "on-interrupted", &f.onInterrupted, failInterrupted, "`WHAT` to do about an interrupted item: fail, or rerun if running twice does no harm",
-		failInterrupted, rerunInterrupted)
-	f.outcomes.register(cmd)
-	flags.Var(app.NewDurationFlag(&f.retention, defaultEachRetention), "retention", "how long to remember an item after it ran")
-	flags.Lookup("retention").DefValue = "30d"
-	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per item, up to 1GiB")
+	f.registerList(cmd)
+	f.registerSchedule(cmd)
+	f.registerAttempt(cmd)
+	f.registerSkip(cmd)
+	f.registerOutput(cmd)
 	_ = cmd.RegisterFlagCompletionFunc("scope", records.CompleteScopes(a))
 }
 
 func (f *eachFlags) validate() error {
-	switch {
-	case f.scope == "":
+	if f.scope == "" {
 		return app.Usage("--scope is required: name the job, as in --scope import")
-	case f.jobs < 1 || f.jobs > maxJobs:
-		return app.Usage("--jobs must be between 1 and %d", maxJobs)
+	}
+	if err := f.validateSchedule(); err != nil {
+		return err
 	}
 	item := f.runFlags
 	item.key = "ITEM"
@@ -134,21 +104,11 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if err := f.validate(); err != nil {
 		return err
 	}
-	b := &batch{app: a, flags: f, report: newEachReport(a, f.scope, pr.IsJSON()), taken: map[itemHash]struct{}{}}
-	if b.command, err = newTemplate(argv); err != nil {
+	b := &batch{app: a, flags: f, report: newEachReport(a, f.scope, pr.IsJSON())}
+	if b.list, err = openList(a, &f, argv); err != nil {
 		return err
 	}
-	list := a.In
-	if f.file != "" && f.file != "-" {
-		file, err := os.Open(f.file)
-		if err != nil {
-			return app.Usage("--file: %w", err)
-		}
-		defer func() { _ = file.Close() }()
-		list = file
-	} else if render.IsTTY(list) {
-		return app.Usage("no list is given: pipe the items into idemctl each, or pass --file")
-	}
+	defer b.list.close()
 
 	running, abort := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer abort(nil)
@@ -162,7 +122,9 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if err := b.open(b.starting, owner); err != nil {
 		b.stop(err)
 	} else {
-		b.process(running, list, render.IsTTY(a.Err) && a.Getenv("TERM") != "dumb" && !a.Flags.Quiet)
+		b.runner = runner.NewSupervisor()
+		b.process(running)
+		b.runner.Close()
 	}
 	owner.tidy()
 	if caught := release(); caught != nil {

@@ -6,43 +6,53 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"io"
 	"iter"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem"
+	"github.com/spf13/cobra"
+
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/items"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 )
+
+// maxJobs keeps a batch below Go's limit of threads, of which every running item takes one.
+const maxJobs = 4096
 
 // errFailFast stops a batch without being an error itself.
 var errFailFast = errors.New("an item did not complete")
 
-// batch is one call of each.
-type batch struct {
-	app     *app.App
-	flags   eachFlags
-	command template
-	store   *app.Handle // nil in a dry run before the store exists
-	guard   *idem.Guard
-	runner  *runner.Supervisor
-	merge   bool // both streams have one destination
-	report  *eachReport
-	skipped int // by reading their records
-	done    *doneIndex
+// scheduleFlags specify when items start.
+type scheduleFlags struct {
+	jobs             int
+	waitOthers       time.Duration
+	dryRun, failFast bool
+}
 
-	rememberCommand func() error // nil unless admitCommand has postponed that
+func (f *eachFlags) registerSchedule(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.VarP(app.NewCountFlag("jobs", &f.jobs, 1), "jobs", "j", "run `N` items at a time")
+	flags.BoolVarP(&f.dryRun, "dry-run", "n", false, "print the commands that would run, and change nothing")
+	flags.BoolVar(&f.failFast, "fail-fast", false, "start no more items after one fails or is interrupted")
+	flags.Var(app.NewDurationFlag(&f.waitOthers, 0), "wait", "wait at most this long for items in progress elsewhere (default no limit)")
+}
 
-	starting context.Context // ends when no further item may start
-	stop     context.CancelCauseFunc
+func (f *eachFlags) validateSchedule() error {
+	if f.jobs < 1 || f.jobs > maxJobs {
+		return app.Usage("--jobs must be between 1 and %d", maxJobs)
+	}
+	return nil
+}
+
+// dispatcher is the state of the items that a batch has taken.
+type dispatcher struct {
+	merge bool // both streams have one destination
 
 	mu        sync.Mutex
 	taken     map[itemHash]struct{} // to recognize duplicates of unfinished items; the store knows the completed ones
-	elsewhere []string              // items that another process was running
+	elsewhere []item                // that another process was running
 }
 
 // itemHash stands for an item in memory. The seeds are random, so no list can be made to collide.
@@ -56,58 +66,39 @@ func hashItem(item string) (hash itemHash) {
 	return hash
 }
 
-func (b *batch) key(item string) idem.Key { return idem.Key{Scope: b.flags.scope, ID: items.ID(item)} }
-
 // process works through the list. The end of ctx stops the running items.
-func (b *batch) process(ctx context.Context, list io.Reader, progress bool) {
-	b.runner, b.merge = runner.NewSupervisor(), runner.SameOutput(b.app.Out, b.app.Err)
-	defer b.runner.Close()
+func (b *batch) process(ctx context.Context) {
+	b.taken, b.merge = map[itemHash]struct{}{}, runner.SameOutput(b.app.Out, b.app.Err)
 	ahead := 1024
-	if progress {
+	if render.IsTTY(b.app.Err) && b.app.Getenv("TERM") != "dumb" && !b.app.Flags.Quiet {
 		defer b.report.showProgress()()
-		b.report.total.Store(countItems(list, b.flags.null))
+		b.report.total.Store(b.list.count())
 		if b.report.total.Load() == 0 {
 			ahead = 1 << 17 // to find the end of a pipe early
 		}
 	}
 	var listErr error
-	b.dispatch(ctx, b.read(list, ahead, &listErr))
+	b.dispatch(ctx, b.read(ahead, &listErr))
 	if listErr != nil {
 		b.stop(listErr)
 	}
 	b.awaitOthers(ctx)
 }
 
-// countItems returns the length of a list in a regular file without consuming it, or 0.
-func countItems(list io.Reader, null bool) (n int64) {
-	f, ok := list.(*os.File)
-	if !ok {
-		return 0
-	}
-	info, statErr := f.Stat()
-	if statErr != nil || !info.Mode().IsRegular() {
-		return 0
-	}
-	for range items.Read(io.NewSectionReader(f, 0, info.Size()), null) {
-		n++
-	}
-	return n
-}
-
 // read yields the items until the batch stops, even if the list stalls. A read of standard input cannot be cancelled, so the
 // goroutine then ends with that read or with the process.
-func (b *batch) read(list io.Reader, ahead int, failure *error) iter.Seq[string] {
-	queue, stopped := make(chan string, ahead), b.starting.Done()
+func (b *batch) read(ahead int, failure *error) iter.Seq[item] {
+	queue, stopped := make(chan item, ahead), b.starting.Done()
 	var readErr error
 	go func() {
 		defer close(queue)
 		var n int64
-		for item, err := range items.Read(list, b.flags.null) {
+		for it, err := range b.list.items {
 			if readErr = err; err != nil {
 				return
 			}
 			select {
-			case queue <- item:
+			case queue <- it:
 				n++
 			case <-stopped:
 				return
@@ -115,14 +106,14 @@ func (b *batch) read(list io.Reader, ahead int, failure *error) iter.Seq[string]
 		}
 		b.report.total.Store(n)
 	}()
-	return func(yield func(string) bool) {
+	return func(yield func(item) bool) {
 		for {
 			select {
-			case item, ok := <-queue:
+			case it, ok := <-queue:
 				if !ok {
 					*failure = readErr
 				}
-				if !ok || !yield(item) {
+				if !ok || !yield(it) {
 					return
 				}
 			case <-stopped:
@@ -134,46 +125,53 @@ func (b *batch) read(list io.Reader, ahead int, failure *error) iter.Seq[string]
 
 // dispatch runs the pending items, --jobs at a time. An item holds its slot from before its claim until its outcome is durable, which
 // bounds the number of items that a crash interrupts.
-func (b *batch) dispatch(ctx context.Context, list iter.Seq[string]) {
+func (b *batch) dispatch(ctx context.Context, list iter.Seq[item]) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	work, started := make(chan string), 0
+	work, started := make(chan item), 0
 	defer close(work)
-	for item := range list {
+	for it := range list {
 		if b.starting.Err() != nil {
 			return
 		}
-		key := b.key(item)
-		o, err := b.lookUp(key)
+		key := b.key(it)
+		o, err := b.lookUp(it)
 		switch {
 		case err != nil:
 			b.stop(err)
 		case o.status == itemSkipped:
 			b.report.count(key, o)
-		case !b.take(item):
+		case !b.take(it):
 			b.report.count(key, itemOutcome{status: itemSkipped})
 		case o.status != itemPending:
-			b.finish(item, o)
+			b.finish(it, o)
 		case b.flags.dryRun:
-			b.preview(item)
-			b.finish(item, o)
+			b.preview(it)
+			b.finish(it, o)
 		default:
 			if started < b.flags.jobs {
 				started++
+				slot := started
 				workers.Go(func() {
-					for item := range work {
-						b.runItem(ctx, item)
+					for it := range work {
+						o := b.runItem(ctx, it, slot, &itemOutput{batch: b})
+						if o.ran {
+							b.report.ran.Add(1)
+						}
+						if o.status != itemPending {
+							b.finish(it, o)
+						}
 					}
 				})
 			}
-			work <- item
+			work <- it
 		}
 	}
 }
 
 // take reports whether the item is not a duplicate of an unfinished one.
-func (b *batch) take(item string) bool {
-	hash := hashItem(item)
+func (b *batch) take(it item) bool {
+	hash := hashItem(it.id)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	_, duplicate := b.taken[hash]
@@ -182,17 +180,19 @@ func (b *batch) take(item string) bool {
 }
 
 // finish counts a taken item, or sets it aside while another process runs it.
-func (b *batch) finish(item string, o itemOutcome) {
+func (b *batch) finish(it item, o itemOutcome) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if o.status == itemElsewhere {
-		b.elsewhere = append(b.elsewhere, item)
+		b.elsewhere = append(b.elsewhere, it)
 		return
 	}
 	if o.status == itemCompleted || o.status == itemSkipped {
-		delete(b.taken, hashItem(item))
+		delete(b.taken, hashItem(it.id))
+	} else if o.ran && b.flags.failFast {
+		b.stop(errFailFast)
 	}
-	b.report.count(b.key(item), o)
+	b.report.count(b.key(it), o)
 }
 
 // awaitOthers follows the items that other processes were running, so that success means that the whole list is done.
@@ -200,7 +200,7 @@ func (b *batch) awaitOthers(ctx context.Context) {
 	const poll, quietRounds = 100 * time.Millisecond, 10
 	began := time.Now()
 	for round := 0; len(b.elsewhere) > 0 && b.starting.Err() == nil; round++ {
-		if round > 0 && (b.flags.dryRun || time.Since(began) >= b.flags.waitOthers || !app.Sleep(b.starting, poll)) {
+		if round > 0 && (b.flags.dryRun || b.flags.waitSet && time.Since(began) >= b.flags.waitOthers || !app.Sleep(b.starting, poll)) {
 			break
 		}
 		if round == quietRounds {
@@ -211,7 +211,7 @@ func (b *batch) awaitOthers(ctx context.Context) {
 		clear(b.taken)
 		b.dispatch(ctx, slices.Values(again))
 	}
-	for _, item := range b.elsewhere {
-		b.report.count(b.key(item), itemOutcome{status: itemElsewhere})
+	for _, it := range b.elsewhere {
+		b.report.count(b.key(it), itemOutcome{status: itemElsewhere})
 	}
 }

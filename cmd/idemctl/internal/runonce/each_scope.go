@@ -39,7 +39,7 @@ func (b *batch) admitItem(context.Context) error {
 // checkCommand compares the command with the scope's previous one, and remembers it. The items' own fingerprints would show a change
 // only after the new items before them had run.
 func (b *batch) checkCommand(ctx context.Context) error {
-	fp, err := idem.NewFingerprint(b.store.Secret(), argvInput(b.command.args))
+	fp, err := idem.NewFingerprint(b.store.Secret(), argvInput(b.list.command.args))
 	if err != nil {
 		return err
 	}

@@ -61,10 +61,14 @@ func shellScript(args []string) int {
 	return -1
 }
 
-func (t template) expand(item string) []string {
+// expand returns the command of an item that runs in the given one of the --jobs slots, from 1.
+func (t template) expand(it item, _ int) []string {
 	argv := slices.Clone(t.args)
 	for _, i := range t.slots {
-		argv[i] = strings.ReplaceAll(argv[i], placeholder, item)
+		argv[i] = strings.ReplaceAll(argv[i], placeholder, it.text)
 	}
 	return argv
 }
+
+// fixedProgram reports whether all items start the same program.
+func (t template) fixedProgram() bool { return t.slots[0] != 0 }
