@@ -87,3 +87,6 @@ func (l *list) count() (n int64) {
 
 // inputs returns the paths of --input for an item.
 func (l *list) inputs(item) []string { return nil }
+
+// identity returns the template that derives the keys, whatever the format of the list. It is "" for plain lines.
+func (l *list) identity() string { return "" }
