@@ -84,6 +84,7 @@ func EachExitCodes() []ExitCode {
 		{ExitRunUnwritten, "output could not be written"},
 		{ExitRunInProgress, "the remaining items are still in progress elsewhere after --wait"},
 		{ExitRunInterrupted, "some items are interrupted: idemctl resolve"},
+		{ExitRunIncomplete, "every item is completed, but --replay-output lacks some output"},
 		{ExitRunFailure, "idemctl itself failed, or the command has changed"},
 		{exitRunNotExecutable, "the command was found but cannot be executed"},
 		{exitRunNotFound, "the command was not found"},

@@ -1,7 +1,9 @@
 package runonce
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,48 +13,38 @@ import (
 	"sync"
 	"time"
 
-	"github.com/spf13/cobra"
-
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 )
-
-// maxJobs keeps a batch below Go's limit of threads, of which every running item takes one.
-const maxJobs = 4096
 
 // errFailFast stops a batch without being an error itself.
 var errFailFast = errors.New("an item did not complete")
 
-// scheduleFlags specify when items start.
-type scheduleFlags struct {
-	jobs             int
-	waitOthers       time.Duration
-	dryRun, failFast bool
-}
-
-func (f *eachFlags) registerSchedule(cmd *cobra.Command) {
-	flags := cmd.Flags()
-	flags.VarP(app.NewCountFlag("jobs", &f.jobs, 1), "jobs", "j", "run `N` items at a time")
-	flags.BoolVarP(&f.dryRun, "dry-run", "n", false, "print the commands that would run, and change nothing")
-	flags.BoolVar(&f.failFast, "fail-fast", false, "start no more items after one fails or is interrupted")
-	flags.Var(app.NewDurationFlag(&f.waitOthers, 0), "wait", "wait at most this long for items in progress elsewhere (default no limit)")
-}
-
-func (f *eachFlags) validateSchedule() error {
-	if f.jobs < 1 || f.jobs > maxJobs {
-		return app.Usage("--jobs must be between 1 and %d", maxJobs)
-	}
-	return nil
-}
-
 // dispatcher is the state of the items that a batch has taken.
 type dispatcher struct {
-	merge bool // both streams have one destination
+	output    batchOutput
+	nextStart time.Time // with --delay
 
-	mu        sync.Mutex
-	taken     map[itemHash]struct{} // to recognize duplicates of unfinished items; the store knows the completed ones
-	elsewhere []item                // that another process was running
+	mu sync.Mutex
+	// taken recognizes duplicates. The store knows the completed items, but not whether --replay-output has printed them.
+	taken     map[itemDigest]struct{}
+	elsewhere []job // that another process was running
+}
+
+// itemDigest stands for an item of any length in memory.
+type itemDigest [16]byte
+
+func digestOf(it item) itemDigest {
+	sum := sha256.Sum256([]byte(it.id))
+	return itemDigest(sum[:])
+}
+
+// job is an item on its way through the batch.
+type job struct {
+	item
+	out *itemOutput // nil until the item is taken
+	// started, unless nil, receives true when the command starts, or false when the item has finished without that.
+	started chan bool
 }
 
 // itemHash stands for an item in memory. The seeds are random, so no list can be made to collide.
@@ -68,9 +60,10 @@ func hashItem(item string) (hash itemHash) {
 
 // process works through the list. The end of ctx stops the running items.
 func (b *batch) process(ctx context.Context) {
-	b.taken, b.merge = map[itemHash]struct{}{}, runner.SameOutput(b.app.Out, b.app.Err)
+	b.taken = map[itemDigest]struct{}{}
+	defer b.openOutput()()
 	ahead := 1024
-	if render.IsTTY(b.app.Err) && b.app.Getenv("TERM") != "dumb" && !b.app.Flags.Quiet {
+	if wantsProgress(b.app) {
 		defer b.report.showProgress()()
 		b.report.total.Store(b.list.count())
 		if b.report.total.Load() == 0 {
@@ -87,7 +80,7 @@ func (b *batch) process(ctx context.Context) {
 
 // read yields the items until the batch stops, even if the list stalls. A read of standard input cannot be cancelled, so the
 // goroutine then ends with that read or with the process.
-func (b *batch) read(ahead int, failure *error) iter.Seq[item] {
+func (b *batch) read(ahead int, failure *error) iter.Seq[job] {
 	queue, stopped := make(chan item, ahead), b.starting.Done()
 	var readErr error
 	go func() {
@@ -106,14 +99,14 @@ func (b *batch) read(ahead int, failure *error) iter.Seq[item] {
 		}
 		b.report.total.Store(n)
 	}()
-	return func(yield func(item) bool) {
+	return func(yield func(job) bool) {
 		for {
 			select {
 			case it, ok := <-queue:
 				if !ok {
 					*failure = readErr
 				}
-				if !ok || !yield(it) {
+				if !ok || !yield(job{item: it}) {
 					return
 				}
 			case <-stopped:
@@ -125,74 +118,144 @@ func (b *batch) read(ahead int, failure *error) iter.Seq[item] {
 
 // dispatch runs the pending items, --jobs at a time. An item holds its slot from before its claim until its outcome is durable, which
 // bounds the number of items that a crash interrupts.
-func (b *batch) dispatch(ctx context.Context, list iter.Seq[item]) {
+func (b *batch) dispatch(ctx context.Context, list iter.Seq[job]) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	work, started := make(chan item), 0
+	work, slots := make(chan job), 0
 	defer close(work)
-	for it := range list {
+	for j := range list {
 		if b.starting.Err() != nil {
 			return
 		}
-		key := b.key(it)
-		o, err := b.lookUp(it)
-		switch {
-		case err != nil:
+		o, err := b.lookUp(j.item)
+		if err != nil {
 			b.stop(err)
-		case o.status == itemSkipped:
-			b.report.count(key, o)
-		case !b.take(it):
-			b.report.count(key, itemOutcome{status: itemSkipped})
+			return
+		}
+		if j.out == nil {
+			if o.status == itemSkipped && !b.replays() {
+				b.report.count(b.key(j.item), o)
+				continue
+			}
+			if !b.take(j.item) {
+				b.report.count(b.key(j.item), itemOutcome{status: itemSkipped})
+				continue
+			}
+			j.out = b.newOutput(j.item)
+		}
+		switch {
 		case o.status != itemPending:
-			b.finish(it, o)
+			b.finish(ctx, j, o)
 		case b.flags.dryRun:
-			b.preview(it)
-			b.finish(it, o)
+			j.out.preview()
+			b.finish(ctx, j, o)
 		default:
-			if started < b.flags.jobs {
-				started++
-				slot := started
+			if slots < b.flags.jobs {
+				slots++
+				slot := slots
 				workers.Go(func() {
-					for it := range work {
-						o := b.runItem(ctx, it, slot, &itemOutput{batch: b})
-						if o.ran {
-							b.report.ran.Add(1)
-						}
-						if o.status != itemPending {
-							b.finish(it, o)
-						}
+					for j := range work {
+						b.work(ctx, j, slot)
 					}
 				})
 			}
-			work <- it
+			b.start(j, work)
 		}
 	}
 }
 
-// take reports whether the item is not a duplicate of an unfinished one.
+// start hands a job to a worker. Only the worker finds out whether the item runs, so start waits for that where the next item
+// depends on it.
+func (b *batch) start(j job, work chan<- job) {
+	if b.flags.delay == 0 && !b.mayFailFast(j.item) {
+		work <- j
+		return
+	}
+	if !app.Sleep(b.starting, time.Until(b.nextStart)) {
+		return
+	}
+	j.started = make(chan bool, 1)
+	work <- j
+	if <-j.started {
+		b.nextStart = time.Now().Add(b.flags.delay)
+	}
+}
+
+// mayFailFast reports whether an earlier call may have left the item in a state that stops the batch. Other slots must not start
+// later items meanwhile, or every call would get a little further past it.
+func (b *batch) mayFailFast(it item) bool {
+	if !b.flags.failFast || b.flags.jobs == 1 {
+		return false
+	}
+	rec, err := b.store.Get(b.starting, b.key(it))
+	return err == nil && !rec.Resume && rec.State != idem.Completed
+}
+
+// work runs a job in a slot.
+func (b *batch) work(ctx context.Context, j job, slot int) {
+	started := j.started
+	j.started = nil
+	announce := func(runs bool) {
+		if started != nil {
+			started <- runs
+			started = nil
+		}
+	}
+	defer announce(false)
+	j.out.onBegin = func() {
+		b.report.running.add(slot, j.item)
+		announce(true)
+	}
+	o := b.runItem(ctx, j.item, slot, j.out)
+	b.report.running.remove(slot)
+	j.out.endAttempts(o.status)
+	if o.ran {
+		b.report.ran.Add(1)
+	}
+	if o.status == itemPending {
+		j.out.close()
+		return
+	}
+	b.finish(ctx, j, o)
+}
+
+// take reports whether the item is not a duplicate of a taken one.
 func (b *batch) take(it item) bool {
-	hash := hashItem(it.id)
+	digest := digestOf(it)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	_, duplicate := b.taken[hash]
-	b.taken[hash] = struct{}{}
+	_, duplicate := b.taken[digest]
+	b.taken[digest] = struct{}{}
 	return !duplicate
 }
 
 // finish counts a taken item, or sets it aside while another process runs it.
-func (b *batch) finish(it item, o itemOutcome) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if o.status == itemElsewhere {
-		b.elsewhere = append(b.elsewhere, it)
-		return
-	}
-	if o.status == itemCompleted || o.status == itemSkipped {
-		delete(b.taken, hashItem(it.id))
-	} else if o.ran && b.flags.failFast {
+func (b *batch) finish(ctx context.Context, j job, o itemOutcome) {
+	if b.flags.failFast && b.failsFast(o) {
 		b.stop(errFailFast)
 	}
-	b.report.count(b.key(it), o)
+	b.mu.Lock()
+	if o.status == itemElsewhere {
+		b.elsewhere = append(b.elsewhere, j)
+		b.mu.Unlock()
+		return
+	}
+	if (o.status == itemCompleted || o.status == itemSkipped) && !b.replays() {
+		delete(b.taken, digestOf(j.item))
+	}
+	b.mu.Unlock()
+	if b.replays() && !o.ran && (o.status == itemSkipped || o.status == itemFailed) {
+		j.out.replay(ctx, o.status)
+	}
+	j.out.close()
+	b.report.count(b.key(j.item), o)
+}
+
+// failsFast reports whether an outcome triggers --fail-fast. Resolving an item as failed lets a batch pass it, unless failures are
+// replayed: the record then stands for the failure that stopped the earlier call.
+func (b *batch) failsFast(o itemOutcome) bool {
+	recorded := !o.ran && !o.expires.IsZero()
+	return o.status == itemInterrupted || o.status == itemFailed && (!recorded || b.flags.onFailure == replayFailure)
 }
 
 // awaitOthers follows the items that other processes were running, so that success means that the whole list is done.
@@ -208,10 +271,10 @@ func (b *batch) awaitOthers(ctx context.Context) {
 		}
 		again := b.elsewhere
 		b.elsewhere = nil
-		clear(b.taken)
+		slices.SortFunc(again, func(x, y job) int { return cmp.Compare(x.number, y.number) })
 		b.dispatch(ctx, slices.Values(again))
 	}
-	for _, it := range b.elsewhere {
-		b.report.count(b.key(it), itemOutcome{status: itemElsewhere})
+	for _, j := range b.elsewhere {
+		b.report.count(b.key(j.item), itemOutcome{status: itemElsewhere})
 	}
 }

@@ -1,8 +1,6 @@
 package runonce
 
 import (
-	"bytes"
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -16,45 +14,49 @@ import (
 )
 
 // outputFlags specify how the output of the items is printed.
-type outputFlags struct{}
+type outputFlags struct{ tag, keepOrder, lineBuffer, replayOutput bool }
 
 func (f *eachFlags) registerOutput(cmd *cobra.Command) {
-	cmd.Flags().Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per item, up to 1GiB")
+	flags := cmd.Flags()
+	flags.BoolVar(&f.tag, "tag", false, "start each line of output with the item and a tab")
+	flags.BoolVarP(&f.keepOrder, "keep-order", "k", false, "print output in the order of the list")
+	flags.BoolVar(&f.lineBuffer, "line-buffer", false, "print whole lines as they come, not when the item ends (also --lb)")
+	flags.BoolVar(&f.lineBuffer, "lb", false, "same as --line-buffer")
+	flags.Lookup("lb").Hidden = true
+	flags.BoolVar(&f.replayOutput, "replay-output", false, "print the stored output of skipped items too")
+	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per item, up to 1GiB")
 }
 
-// itemOutput receives what the attempts of one item print.
-type itemOutput struct {
-	batch *batch
-	held  *heldOutput
+// batchOutput is what the outputs of all items share.
+type batchOutput struct {
+	merge                    bool // both streams have one destination
+	outTerminal, errTerminal bool
+	spill                    spillFile
+	order                    *outputOrder // nil without --keep-order
+	warnMerged               sync.Once
 }
 
-// begin returns the streams of the next attempt, and whether both have one destination.
-func (o *itemOutput) begin() (stdout, stderr io.Writer, merge bool) {
-	o.held = &heldOutput{}
-	return heldStream{o.held, runner.Stdout}, heldStream{o.held, runner.Stderr}, o.batch.merge
-}
-
-// end follows an attempt that started its command.
-func (o *itemOutput) end(it item, res *runner.Result) {
-	b := o.batch
-	b.report.print(func(a *app.App) {
-		b.checkWritten(cmp.Or(o.held.release(a.Out, a.Err), res.Unwritten))
-		if res.NotKept > 0 {
-			a.Note("idemctl: %s: the last %s of the output were not stored", render.Printable(b.key(it).String()), render.Bytes(res.NotKept))
-		}
-	})
-}
-
-// preview prints the command of an item.
-func (b *batch) preview(it item) {
-	argv := b.list.command.expand(it, 1)
-	for i, arg := range argv {
-		argv[i] = render.ShellQuote(arg)
+// openOutput prepares b.output. The returned function prints what is still held.
+func (b *batch) openOutput() (end func()) {
+	out := &b.output
+	out.merge, out.errTerminal = runner.SameOutput(b.app.Out, b.app.Err), render.IsTTY(b.app.Err)
+	if out.outTerminal = render.IsTTY(b.app.Out); b.report.json {
+		out.outTerminal = out.errTerminal
 	}
-	b.report.print(func(a *app.App) {
-		_, err := fmt.Fprintln(a.Out, strings.Join(argv, " "))
-		b.checkWritten(err)
-	})
+	if !b.flags.keepOrder {
+		return out.spill.close
+	}
+	out.order = newOutputOrder(&out.spill, b.printHeld)
+	return func() {
+		out.order.flush()
+		out.spill.close()
+	}
+}
+
+func (b *batch) printHeld(h *heldOutput) {
+	if !h.empty() {
+		b.report.print(func(a *app.App) { b.checkWritten(h.release(a.Out, a.Err)) })
+	}
 }
 
 // checkWritten stops the batch after output was lost.
@@ -67,49 +69,132 @@ func (b *batch) checkWritten(err error) {
 	}
 }
 
-// heldOutput holds back all that an item prints, including what exceeds --max-output, so that it can be printed in one piece.
-type heldOutput struct {
-	mu   sync.Mutex
-	size int64
-	head []runner.Chunk
-	rest *runner.Spool
+// itemOutput receives what the attempts of one item print.
+type itemOutput struct {
+	batch   *batch
+	item    item
+	place   *place // nil without --keep-order
+	onBegin func() // called at the start of every attempt
+
+	attempts int
+	current  *capture    // nil between attempts
+	withheld *heldOutput // standard output of the latest attempt, if another one could follow
 }
 
-// heldStream is one stream of a heldOutput.
-type heldStream struct {
-	*heldOutput
-	stream runner.Stream
+// newOutput must be called in the order of the list.
+func (b *batch) newOutput(it item) *itemOutput {
+	o := &itemOutput{batch: b, item: it}
+	if b.output.order != nil {
+		o.place = b.output.order.join()
+	}
+	return o
 }
 
-// Write implements io.Writer.
-func (h heldStream) Write(data []byte) (n int, err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.size += int64(len(data)); h.size <= runner.MaxChunks {
-		h.head = append(h.head, runner.Chunk{Stream: h.stream, Data: bytes.Clone(data)})
-		return len(data), nil
+// begin returns the streams of the next attempt, and whether both have one destination.
+func (o *itemOutput) begin() (stdout, stderr io.Writer, merge bool) {
+	b := o.batch
+	o.endCapture()
+	o.dropWithheld()
+	o.attempts++
+	c := o.beginCapture()
+	if b.flags.lineBuffer {
+		c.stdout.held, c.stdout.onLines = &heldOutput{file: &b.output.spill}, o.emit
+		c.stderr.onLines = o.emit
 	}
-	if h.rest == nil {
-		if h.rest, err = runner.NewSpool(); err != nil {
-			return 0, err
-		}
+	// Standard error shows every attempt, and so does output that goes to the same place.
+	if o.attempts <= b.flags.retries && !b.output.merge && !b.report.json {
+		o.withheld = &heldOutput{file: &b.output.spill}
+		c.stdout.held, c.stdout.onLines = o.withheld, nil
 	}
-	return len(data), h.rest.Add(h.stream, data)
+	o.onBegin()
+	return &c.stdout, &c.stderr, b.output.merge
 }
 
-// release prints the output and frees it.
-func (h *heldOutput) release(stdout, stderr io.Writer) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	to := runner.NewPrinter(stdout, stderr)
-	to.Print(h.head...)
-	if h.rest == nil {
-		return to.Err()
+// end follows an attempt that started its command.
+func (o *itemOutput) end(it item, res *runner.Result) {
+	b := o.batch
+	o.endCapture()
+	b.checkWritten(res.Unwritten)
+	if res.NotKept > 0 {
+		b.report.note(fmt.Sprintf("%s: the last %s of the output were not stored", b.key(it), render.Bytes(res.NotKept)))
 	}
-	defer h.rest.Close()
-	from, err := h.rest.Reader()
-	if err == nil {
-		_, err = io.Copy(to, from)
+}
+
+// endAttempts follows the last attempt. If another process took the item over between retries, the result is not from this one.
+func (o *itemOutput) endAttempts(status itemStatus) {
+	o.endCapture()
+	if o.withheld != nil && status != itemSkipped && status != itemElsewhere {
+		o.emit(o.withheld)
 	}
-	return cmp.Or(err, to.Err())
+	o.dropWithheld()
+	o.attempts = 0
+}
+
+// close lets the output of later items follow.
+func (o *itemOutput) close() {
+	if o.place != nil {
+		o.batch.checkWritten(o.batch.output.order.leave(o.place))
+	}
+}
+
+// preview prints the command of the item.
+func (o *itemOutput) preview() {
+	argv := o.batch.list.command.expand(o.item, 1)
+	for i, arg := range argv {
+		argv[i] = render.ShellQuote(arg)
+	}
+	_, err := fmt.Fprintln(&o.beginCapture().stdout, strings.Join(argv, " "))
+	o.endCapture()
+	o.batch.checkWritten(err)
+}
+
+// beginCapture returns streams whose output endCapture prints in one piece.
+func (o *itemOutput) beginCapture() *capture {
+	shared := &o.batch.output
+	c := &capture{both: heldOutput{file: &shared.spill}}
+	stream := func(id runner.Stream, terminal bool) captureStream {
+		return captureStream{of: c, id: id, held: &c.both, tag: o.tag(terminal), terminal: terminal, last: '\n'}
+	}
+	c.stdout, c.stderr = stream(runner.Stdout, shared.outTerminal), stream(runner.Stderr, shared.errTerminal)
+	o.current = c
+	return c
+}
+
+func (o *itemOutput) endCapture() {
+	c := o.current
+	if c == nil {
+		return
+	}
+	o.current = nil
+	o.batch.checkWritten(c.close())
+	if c.stdout.held != o.withheld {
+		o.emit(c.stdout.held)
+	}
+	o.emit(c.stderr.held)
+}
+
+func (o *itemOutput) tag(terminal bool) string {
+	switch {
+	case !o.batch.flags.tag:
+		return ""
+	case terminal:
+		return render.Printable(o.item.text) + "\t"
+	}
+	return o.item.text + "\t"
+}
+
+// emit empties h. It prints the output now, or when the item's turn comes.
+func (o *itemOutput) emit(h *heldOutput) {
+	if o.place == nil {
+		o.batch.printHeld(h)
+	} else if !h.empty() {
+		o.batch.checkWritten(o.batch.output.order.add(o.place, h))
+	}
+}
+
+func (o *itemOutput) dropWithheld() {
+	if o.withheld != nil {
+		o.withheld.discard()
+		o.withheld = nil
+	}
 }

@@ -1,13 +1,31 @@
 package runonce
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
+
+// wantsProgress reports whether to draw a progress line. The reader of a pipe, such as tee or less, may write to the terminal at
+// any time, so the line could not keep clear of it.
+func wantsProgress(a *app.App) bool {
+	if !render.IsTTY(a.Err) || a.Getenv("TERM") == "dumb" || a.Flags.Quiet {
+		return false
+	}
+	out, _ := a.Out.(*os.File)
+	info, err := out.Stat()
+	return err != nil || info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) == 0
+}
 
 // progressLine is the last line of a terminal, below the output of the items.
 type progressLine struct {
@@ -17,8 +35,9 @@ type progressLine struct {
 }
 
 func (p *progressLine) draw(text string) {
-	p.shown = true
-	_, _ = io.WriteString(p.terminal, "\r"+text+"\x1b[K")
+	if p.shown = !mayPrompt(p.terminal); p.shown {
+		_, _ = io.WriteString(p.terminal, "\r"+text+"\x1b[K")
+	}
 }
 
 // endOutput makes the next item, message or progress line start on a new line.
@@ -30,10 +49,10 @@ func (p *progressLine) endOutput() {
 }
 
 func (p *progressLine) clear() {
-	if p.shown {
-		p.shown = false
+	if p.shown && !mayPrompt(p.terminal) {
 		_, _ = io.WriteString(p.terminal, "\r\x1b[K")
 	}
+	p.shown = false
 }
 
 // above returns a writer to w that does not mix with the line.
@@ -76,4 +95,54 @@ func progressText(s *eachSummary, total, ran int64, took time.Duration) string {
 		text += ", " + render.Count(s.Failed) + " failed"
 	}
 	return text
+}
+
+// withRunning appends as many of the running items as fit into width columns.
+func withRunning(text string, running []item, width int) string {
+	const label, shortest = "; running ", 8
+	best, names := render.Truncate(text, width), ""
+	for i, it := range running {
+		more := ""
+		if n := len(running) - i - 1; n > 0 {
+			more = fmt.Sprintf(" +%d", n)
+		}
+		room, name := width-len(text)-len(label)-len(more), render.Printable(it.text)
+		if i > 0 {
+			names += ", " + name
+		} else {
+			names = render.Truncate(name, max(room, shortest))
+		}
+		if render.Width(names) > room {
+			break
+		}
+		best = text + label + names + more
+	}
+	return best
+}
+
+// runningItems are the items whose commands have started, by slot. Blocked output never holds its lock.
+type runningItems struct {
+	mu    sync.Mutex
+	slots map[int]item
+}
+
+func (r *runningItems) add(slot int, it item) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.slots == nil {
+		r.slots = map[int]item{}
+	}
+	r.slots[slot] = it
+}
+
+func (r *runningItems) remove(slot int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.slots, slot)
+}
+
+func (r *runningItems) oldestFirst() []item {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.SortedFunc(maps.Values(r.slots), func(x, y item) int { return cmp.Compare(x.number, y.number) })
 }

@@ -25,12 +25,16 @@ type eachSummary struct {
 	FirstExpiry *time.Time `json:"first_expires_at"`
 	ExitCode    int        `json:"exit_code"`
 	Error       string     `json:"error,omitempty"`
+
+	incomplete int // items whose output --replay-output could not print in full
 }
 
 // eachReport counts the items of a batch and serializes all that it prints.
 type eachReport struct {
-	total atomic.Int64 // 0 until the length of the list is known
-	ran   atomic.Int64
+	total   atomic.Int64 // 0 until the length of the list is known
+	ran     atomic.Int64
+	running runningItems
+	json    bool // the items' output goes to standard error
 
 	mu   sync.Mutex
 	app  app.App // its streams keep clear of line
@@ -39,7 +43,7 @@ type eachReport struct {
 }
 
 func newEachReport(a *app.App, scope string, json bool) *eachReport {
-	r := &eachReport{app: *a, line: progressLine{terminal: a.Err}, sum: eachSummary{Scope: scope}}
+	r := &eachReport{json: json, app: *a, line: progressLine{terminal: a.Err}, sum: eachSummary{Scope: scope}}
 	r.app.Out, r.app.Err = r.line.above(a.Out), r.line.above(a.Err)
 	if json {
 		r.app.Out = r.app.Err
@@ -57,6 +61,14 @@ func (r *eachReport) print(fn func(*app.App)) {
 
 func (r *eachReport) note(text string) {
 	r.print(func(a *app.App) { a.Note("idemctl: %s", render.Printable(text)) })
+}
+
+// incomplete reports an item whose stored output is not all that it printed.
+func (r *eachReport) incomplete(key idem.Key, why error) {
+	r.print(func(a *app.App) {
+		r.sum.incomplete++
+		a.Warn("the output of %s is incomplete: %s", render.Printable(key.String()), render.Printable(why.Error()))
+	})
 }
 
 // count adds the final outcome of an item.
@@ -94,11 +106,15 @@ func (r *eachReport) showProgress() (stop func()) {
 	done.Go(func() {
 		for began := time.Now(); app.Sleep(ctx, 200*time.Millisecond); {
 			r.print(func(a *app.App) {
-				text := progressText(&r.sum, r.total.Load(), r.ran.Load(), time.Since(began))
-				if term, err := render.Detect(r.line.terminal, a.Getenv, "never"); err == nil && term.Width > 1 {
-					text = render.Truncate(text, term.Width-1)
+				running := r.running.oldestFirst()
+				if r.sum.Items == 0 && len(running) == 0 { // the program that writes the list may be prompting
+					return
 				}
-				r.line.draw(text)
+				width := 80
+				if term, err := render.Detect(r.line.terminal, a.Getenv, "never"); err == nil && term.Width > 1 {
+					width = term.Width
+				}
+				r.line.draw(withRunning(progressText(&r.sum, r.total.Load(), r.ran.Load(), time.Since(began)), running, width-1))
 			})
 		}
 		r.print(func(*app.App) { r.line.clear() })
@@ -118,6 +134,8 @@ func (s *eachSummary) exitCode() int {
 		return app.ExitFailure
 	case s.InProgress > 0:
 		return app.ExitRunInProgress
+	case s.incomplete > 0:
+		return app.ExitRunIncomplete
 	}
 	return app.ExitOK
 }
@@ -139,6 +157,9 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 			text += separator + render.Count(c.n) + " " + c.name
 			separator = ", "
 		}
+	}
+	if s.incomplete > 0 {
+		text += "; the output of " + app.Plural(s.incomplete, "item") + " is incomplete"
 	}
 	if s.Stopped {
 		text += "; stopped early"
