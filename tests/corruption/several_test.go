@@ -149,3 +149,25 @@ func TestCorruptIndexOfOrphanedTree(t *testing.T) {
 	require.NoError(t, repair(t.Context(), s))
 	require.Contains(t, m.failedKeys(t, s), victim)
 }
+
+// TestMergeDropsCorruptTable corrupts the part of a table that a merge has already read. The merge must have the file repaired
+// before it drops the table, whose outdated pages would otherwise stay allocated and mislead the next survey.
+func TestMergeDropsCorruptTable(t *testing.T) {
+	t.Parallel()
+	m := tabledStore(t)
+	for _, r := range m.layout() {
+		if r.bucket == "idem.runs" && r.what == "leaf" && slices.Contains(r.keys, key(0).String()) {
+			clear(m.file[r.from:r.to])
+		}
+	}
+	c := config()
+	c.Visitor = true
+	s, err := idem.OpenBoltStore(t.Context(), m.write(t, hook.MemoryDir(t)), c)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Close()) }()
+	_, err = hook.MergeOneStep(s, 2)
+	require.NoError(t, err)
+	report, err := s.Check(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, report.Findings)
+}

@@ -12,13 +12,14 @@ import (
 // Discard removes a nested bucket even if it is corrupt. first and owns, as in pagewalk.Bucket, keep it from freeing the pages
 // of another bucket.
 func (b *Bucket) Discard(name, first []byte, owns pagewalk.Owner) error {
-	if b.isSound(name, first, owns) {
+	if b.IsSound(name, first, owns) {
 		return b.DeleteBucket(name)
 	}
 	return b.abandon(name)
 }
 
-func (b *Bucket) isSound(name, first []byte, owns pagewalk.Owner) bool {
+// IsSound reports whether Discard would free the pages of a nested bucket.
+func (b *Bucket) IsSound(name, first []byte, owns pagewalk.Owner) bool {
 	defer func() { _ = recover() }() // an unreadable sector faults
 	nested, err := b.Committed.Bucket(name)
 	nested.First, nested.Owns = first, owns

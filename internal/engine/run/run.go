@@ -144,6 +144,11 @@ func (s Set) Find(root pagewalk.Bucket, key []byte) ([]byte, error) {
 
 func idKey(id uint64) []byte { return binary.BigEndian.AppendUint64(nil, id) }
 
+// IsSound reports whether Drop would free the pages of the table.
+func (t *Table) IsSound(tx *bolt.Tx) bool {
+	return checked.Open(tx, bucketItems).IsSound(idKey(t.ID), []byte(t.First), t.Owns)
+}
+
 // Drop removes a table from the file.
 func (t *Table) Drop(tx *bolt.Tx) error {
 	id := idKey(t.ID)
