@@ -30,11 +30,10 @@ func TestWhoDealsWithAnInterruption(t *testing.T) {
 		"lock of an earlier build": {idem.Record{Kind: "lock"}, "retryable", "takes it"},
 	}
 	store := idem.NewMemoryStore(idem.MemoryConfig{})
-	now := store.Now()
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			rec := tt.rec
+			rec, now := tt.rec, store.Now()
 			rec.Key, rec.State, rec.ExpiresAt = idem.Key{Scope: "order", ID: "7"}, idem.Interrupted, now.Add(time.Hour)
 			found := admin.NewJudge(store, false).Look(t.Context(), rec, nil)
 			require.Equal(t, tt.state, found.State)
