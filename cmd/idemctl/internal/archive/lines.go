@@ -8,7 +8,7 @@ import (
 	"io"
 	"unicode/utf8"
 
-	"github.com/idembolt/idem/cmd/idemctl/internal/keylist"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
 const (
@@ -27,7 +27,7 @@ type lines struct {
 }
 
 func newLines(from io.Reader) (*lines, error) {
-	in := bufio.NewReaderSize(keylist.UTF8(from), 64<<10)
+	in := bufio.NewReaderSize(sheet.UTF8(from), 64<<10)
 	head, err := in.Peek(sniffBytes)
 	switch {
 	case bytes.HasPrefix(head, []byte("\x1f\x8b")), bytes.HasPrefix(head, []byte("\x28\xb5\x2f\xfd")), bytes.HasPrefix(head, []byte("PK\x03\x04")):

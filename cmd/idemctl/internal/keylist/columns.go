@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
 // The fields of a row.
@@ -35,16 +36,6 @@ var aliases = [fieldCount]map[string]int{
 	fieldTenant:  {"tenant": 1, "tenantid": 1},
 }
 
-// normalize drops case, spacing and punctuation.
-func normalize(name string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, name)
-}
-
 // rank is positive if a column with the normalized name can hold field f.
 func (p *parser) rank(f int, name string) int {
 	switch _, chosen := p.Columns[fieldNames[f]]; {
@@ -62,7 +53,7 @@ func (p *parser) rank(f int, name string) int {
 func (p *parser) match(names []string) (columns [fieldCount]int, err error) {
 	normal := make([]string, len(names))
 	for i, name := range names {
-		normal[i] = normalize(name)
+		normal[i] = sheet.Normalize(name)
 	}
 	for f, field := range fieldNames {
 		best, rival := 0, ""
@@ -88,7 +79,7 @@ func describe(names []string, columns [fieldCount]int) string {
 	for i, name := range names {
 		if f := slices.Index(columns[:], i); f >= 0 {
 			used = append(used, fieldNames[f]+"="+name)
-		} else if !isBlank(name) {
+		} else if !sheet.IsBlank(name) {
 			ignored = append(ignored, name)
 		}
 	}

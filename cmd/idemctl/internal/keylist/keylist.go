@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
 // maxListed is how many bad rows, and how many duplicates, are reported individually.
@@ -135,7 +136,7 @@ func (f *File) Records(from io.Reader, each func(idem.Record) error) error {
 // parser is one pass over a file.
 type parser struct {
 	Options
-	lines      *lines
+	lines      *sheet.Reader
 	line       int    // where the current row begins
 	named      values // the normalized names of chosen columns
 	hasOutcome bool   // the row has a column for its status or HTTP status
@@ -163,17 +164,17 @@ func (p *parser) warn(text string) {
 // read calls each with every row's record or problem, and returns the file's checksum.
 func (p *parser) read(from io.Reader, each func(idem.Record, error) error) (uint32, error) {
 	for f, field := range fieldNames {
-		p.named[f] = normalize(p.Columns[field])
+		p.named[f] = sheet.Normalize(p.Columns[field])
 	}
 	sum := crc32.NewIEEE()
-	p.lines = newLines(io.TeeReader(from, sum))
+	p.lines = sheet.NewReader(io.TeeReader(from, sum))
 	readRow, err := p.detect()
 	for err == nil {
-		line, ok := p.lines.next()
+		line, ok := p.lines.Next()
 		if !ok {
 			break
 		}
-		if p.line = p.lines.number; isBlank(content(line)) {
+		if p.line = p.lines.Line(); sheet.IsBlank(sheet.Content(line)) {
 			continue
 		}
 		if v, problem := readRow(line); problem != nil {
@@ -182,5 +183,5 @@ func (p *parser) read(from io.Reader, each func(idem.Record, error) error) (uint
 			err = each(p.record(v))
 		}
 	}
-	return sum.Sum32(), cmp.Or(p.lines.err(), err)
+	return sum.Sum32(), cmp.Or(p.lines.Err(), err)
 }

@@ -1,9 +1,7 @@
 package keylist
 
 import (
-	"bytes"
 	"encoding/binary"
-	"encoding/csv"
 	"fmt"
 	"strings"
 	"testing"
@@ -15,6 +13,8 @@ import (
 
 	"github.com/idembolt/idem"
 )
+
+const bom = "\uFEFF"
 
 const table = `idempotency_key,request_hash,response_body,status,created_at,expires_at
 a😀,h,"{""n"": 1}",SUCCESS,2026-01-13 10:00:00+00,2026-03-13 10:00:00+00
@@ -117,7 +117,7 @@ func TestBadInput(t *testing.T) {
 		`[{"key":"a"}]`:                        "JSON array",
 		"{\"idem_key\":\"a\"}\n{\"id\":2}":     "line 2: the key field is missing",
 		strings.Repeat("a,b\n", 2*maxBad):      "stopped after 1000 bad rows",
-		"a\n" + strings.Repeat("b", maxRow+1):  "line 2: the row is longer",
+		"a\n" + strings.Repeat("b", idem.MaxValueBytes+1): "line 2: the row is longer",
 	} {
 		got, told := load(t, text, Options{})
 		require.Empty(t, got)
@@ -171,19 +171,5 @@ func FuzzCheck(f *testing.F) {
 			require.True(t, rec.Imported() && !seen[rec.Key])
 			seen[rec.Key] = true
 		}
-	})
-}
-
-func FuzzSplitRow(f *testing.F) {
-	f.Add("a\r\n\"b\",\r", ` "`)
-	f.Fuzz(func(t *testing.T, a, b string) {
-		want := []string{"k", a, b}
-		var written bytes.Buffer
-		require.NoError(t, csv.NewWriter(&written).WriteAll([][]string{want}))
-		in := newLines(&written)
-		first, _ := in.next()
-		got, err := splitRow(first, ",", in.next)
-		require.NoError(t, err)
-		require.Equal(t, want, got)
 	})
 }

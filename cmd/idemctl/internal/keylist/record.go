@@ -10,17 +10,15 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 	"github.com/idembolt/idem/internal/imported"
 )
 
-var (
-	uuid       = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
-	scientific = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`)
-)
+var uuid = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
 func (p *parser) record(v *values) (rec idem.Record, err error) {
 	for f, text := range v {
-		if err := checkText(text); err != nil {
+		if err := sheet.CheckText(text); err != nil {
 			return rec, err
 		}
 		if f != fieldKey && f != fieldBody {
@@ -38,8 +36,10 @@ func (p *parser) setKey(rec *idem.Record, v *values) error {
 	case p.Format == List:
 	case binary:
 		return fmt.Errorf("the key %.60q is a bytea: dump it as the text that callers send", id)
-	case scientific.MatchString(id):
-		return fmt.Errorf("the key %.60q was rounded by a spreadsheet: export the column as text", id)
+	default:
+		if err := sheet.CheckDigits(id); err != nil {
+			return err
+		}
 	}
 	if lower := strings.ToLower(id); lower != id && uuid.MatchString(id) {
 		if p.LowerUUIDs {
@@ -84,7 +84,7 @@ func (p *parser) setOutcome(rec *idem.Record, v *values) error {
 			status = "completed"
 		}
 	}
-	switch normalize(status) {
+	switch sheet.Normalize(status) {
 	case "completed", "complete", "success", "successful", "succeeded", "done", "finished", "processed", "ok":
 		rec.State, rec.Note = idem.Completed, imported.Note(cmp.Or(code, p.HTTPStatus))
 	case "failed", "failure", "fail", "error":
@@ -98,7 +98,7 @@ func (p *parser) setOutcome(rec *idem.Record, v *values) error {
 	switch data, binary := bytea(v[fieldBody]); {
 	case binary:
 		rec.Value = data
-	case isBlank(v[fieldBody]):
+	case sheet.IsBlank(v[fieldBody]):
 		rec.ValueOmitted = 1
 	default:
 		rec.Value = []byte(v[fieldBody])

@@ -1,4 +1,5 @@
-package keylist
+// Package sheet reads tables in CSV and JSON Lines as spreadsheets and databases save them.
+package sheet
 
 import (
 	"bufio"
@@ -22,11 +23,13 @@ const (
 
 var errLongRow = errors.New("the row is longer than 16 MiB, or lacks a closing quote")
 
-// lines reads UTF-8 or UTF-16 text by line, with line endings.
-type lines struct {
+// Reader reads UTF-8 or UTF-16 text by line, with line endings.
+type Reader struct {
+	Trim bool // the white space around cells without quotes
+
 	scanner *bufio.Scanner
 	ahead   []string
-	number  int // of the line that next returned last
+	number  int // of the line that Next returned last
 }
 
 // UTF8 decodes input that begins with a UTF-16 byte order mark, which it keeps. Other input is unchanged.
@@ -43,8 +46,9 @@ func UTF8(r io.Reader) io.Reader {
 	return r
 }
 
-func newLines(r io.Reader) *lines {
-	l := &lines{scanner: bufio.NewScanner(UTF8(r))}
+// NewReader returns a reader at the first line of r.
+func NewReader(r io.Reader) *Reader {
+	l := &Reader{scanner: bufio.NewScanner(UTF8(r))}
 	l.scanner.Buffer(nil, maxRow)
 	l.scanner.Split(splitLine)
 	return l
@@ -53,7 +57,7 @@ func newLines(r io.Reader) *lines {
 func splitLine(data []byte, atEOF bool) (int, []byte, error) {
 	end := bytes.IndexAny(data, "\r\n") + 1
 	switch {
-	case len(data) == 0, !atEOF && (end == 0 || end == len(data)):
+	case len(data) == 0, !atEOF && (end == 0 || end == len(data) && data[end-1] == '\r'):
 		return 0, nil, nil
 	case end == 0:
 		end = len(data)
@@ -63,8 +67,8 @@ func splitLine(data []byte, atEOF bool) (int, []byte, error) {
 	return end, data[:end], nil
 }
 
-// peek returns the line that follows the next i lines.
-func (l *lines) peek(i int) (string, bool) {
+// Peek returns the line that follows the next i lines.
+func (l *Reader) Peek(i int) (string, bool) {
 	for len(l.ahead) <= i {
 		if l.number > maxLines || l.scanner.Err() != nil || !l.scanner.Scan() {
 			return "", false
@@ -74,16 +78,20 @@ func (l *lines) peek(i int) (string, bool) {
 	return l.ahead[i], true
 }
 
-func (l *lines) next() (string, bool) {
-	line, ok := l.peek(0)
+// Line returns the number of the line that Next returned last.
+func (l *Reader) Line() int { return l.number }
+
+// Next consumes a line.
+func (l *Reader) Next() (string, bool) {
+	line, ok := l.Peek(0)
 	if ok {
 		l.ahead, l.number = l.ahead[1:], l.number+1
 	}
 	return line, ok
 }
 
-// err returns why the lines ended early.
-func (l *lines) err() error {
+// Err returns why the lines ended early.
+func (l *Reader) Err() error {
 	err := l.scanner.Err()
 	switch {
 	case l.number > maxLines:
@@ -96,12 +104,14 @@ func (l *lines) err() error {
 	return fmt.Errorf("line %d: %w", l.number+len(l.ahead)+1, err)
 }
 
-// content strips the line ending, and the byte order mark that concatenated files have on any line.
-func content(line string) string { return strings.TrimPrefix(strings.TrimRight(line, "\r\n"), bom) }
+// Content strips the line ending, and the byte order mark that concatenated files have on any line.
+func Content(line string) string { return strings.TrimPrefix(strings.TrimRight(line, "\r\n"), bom) }
 
-func isBlank(text string) bool { return strings.TrimSpace(text) == "" }
+// IsBlank reports whether text is only white space.
+func IsBlank(text string) bool { return strings.TrimSpace(text) == "" }
 
-func checkText(text string) error {
+// CheckText rejects text in another encoding, and binary data.
+func CheckText(text string) error {
 	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
 		return errors.New("not UTF-8, or UTF-16 with a byte order mark: save the file as uncompressed UTF-8 text")
 	}

@@ -1,0 +1,113 @@
+package sheet
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+)
+
+const (
+	// Separators are the characters that may separate cells.
+	Separators = ",;\t|"
+	// HeaderLines is the number of lines within which the header is expected.
+	HeaderLines = 20
+
+	headerBytes = 1 << 20
+	maxColumns  = 1 << 14 // those of a spreadsheet
+)
+
+// Header is one reading of a row as the names of the columns.
+type Header struct {
+	Names        []string
+	Above, Lines int // how many unread lines precede it, and how many it spans
+
+	separator string
+}
+
+// Headers yields each of the next lines as a header, read with every separator. It consumes nothing.
+func (l *Reader) Headers() iter.Seq[[]Header] {
+	return func(yield func([]Header) bool) {
+		for i, size := 0, 0; i < HeaderLines; i++ {
+			line, ok := l.Peek(i)
+			if size += len(line); !ok || size > headerBytes {
+				return
+			}
+			var readings []Header
+			for separator := range strings.SplitSeq(Separators, "") {
+				h := Header{Above: i, Lines: 1, separator: separator}
+				h.Names, _ = l.splitRow(line, separator, func() (string, bool) {
+					if h.Lines++; i+h.Lines > HeaderLines {
+						return "", false
+					}
+					return l.Peek(i + h.Lines - 1)
+				})
+				readings = append(readings, h)
+			}
+			if !yield(readings) {
+				return
+			}
+		}
+	}
+}
+
+// Skip consumes a header and the titles above it.
+func (l *Reader) Skip(h Header) {
+	for range h.Above + h.Lines {
+		l.Next()
+	}
+}
+
+// Cells returns the row that begins with line, with a cell for every named column. It returns nil for an empty row and for
+// a repetition of the header.
+func (l *Reader) Cells(h Header, line string) ([]string, error) {
+	filled := func(cell string) bool { return !IsBlank(cell) }
+	cells, err := l.splitRow(line, h.separator, l.Next)
+	if err != nil || !slices.ContainsFunc(cells, filled) || slices.Equal(cells, h.Names) && len(h.Names) > 1 {
+		return nil, err
+	}
+	if n := min(len(cells), len(h.Names)); slices.ContainsFunc(cells[n:], filled) || slices.ContainsFunc(h.Names[n:], filled) {
+		return nil, fmt.Errorf("expected %d columns, found %d", len(h.Names), len(cells))
+	}
+	return cells, nil
+}
+
+// splitRow returns the cells of the row that begins with line; more supplies the lines of a quoted cell.
+// encoding/csv would change the line endings within a body, and has no limit on a row.
+func (l *Reader) splitRow(line, separator string, more func() (string, bool)) ([]string, error) {
+	line = strings.TrimPrefix(line, bom)
+	cells, size := make([]string, 0, 8), len(line)
+	for len(cells) < maxColumns {
+		rest, quoted := strings.CutPrefix(strings.TrimLeft(line, " "), `"`)
+		var text strings.Builder
+		for open := quoted; open; line = rest {
+			before, after, found := strings.Cut(rest, `"`)
+			text.WriteString(before)
+			if found {
+				if rest, open = strings.CutPrefix(after, `"`); open {
+					text.WriteByte('"')
+				}
+			} else if rest, found = more(); !found {
+				return nil, errors.New("a closing quote is missing")
+			} else if size += len(rest); size > maxRow {
+				return nil, errLongRow
+			}
+		}
+		cell, rest, found := strings.Cut(line, separator)
+		switch {
+		case !quoted && l.Trim:
+			cells = append(cells, strings.TrimSpace(cell))
+		case !quoted:
+			cells = append(cells, strings.TrimRight(cell, "\r\n"))
+		case IsBlank(cell):
+			cells = append(cells, text.String())
+		default:
+			return nil, errors.New(`text follows a closing quote: write a quote within a cell as ""`)
+		}
+		if line = rest; !found {
+			return cells, nil
+		}
+	}
+	return nil, fmt.Errorf("more than %d columns", maxColumns)
+}
