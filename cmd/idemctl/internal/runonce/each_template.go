@@ -1,74 +1,68 @@
 package runonce
 
 import (
+	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/items"
+	"github.com/idembolt/idem/cmd/idemctl/internal/placeholder"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
-
-const placeholder = "{}"
 
 // template is the command of each.
 type template struct {
-	args  []string
-	slots []int // the arguments in which the item replaces the placeholder
+	args  []string // as given, with {} appended if there is no placeholder
+	words placeholder.Template
 }
 
-// newTemplate appends a placeholder if there is none. It never puts an item into the script of a shell.
-func newTemplate(args []string) (template, error) {
-	hasSlot := func(arg string) bool { return strings.Contains(arg, placeholder) }
-	if before, _, found := strings.Cut(args[0], placeholder); found && strings.HasSuffix(before, " ") { // as parallel accepts it
-		return template{}, app.Fail(app.ExitUsage, `COMMAND {} without quotes, or sh -c 'COMMAND "$1"' sh {}`,
-			"%q is a command line, but each uses no shell", args[0])
-	}
-	if !slices.ContainsFunc(args, hasSlot) {
-		args = append(slices.Clone(args), placeholder)
-	}
-	t, script := template{args: args}, shellScript(args)
-	for i, arg := range args {
-		if i != script && hasSlot(arg) {
-			t.slots = append(t.slots, i)
-		}
-	}
-	if len(t.slots) == 0 {
-		return t, app.Fail(app.ExitUsage, `sh -c 'COMMAND "$1"' sh {}`, "the shell would run the item as code: pass {} after the script")
-	}
-	return t, nil
-}
-
-// shellScript returns the index of SCRIPT in "sh -c SCRIPT", which may follow a wrapper such as env, or -1.
-func shellScript(args []string) int {
-	shell := slices.IndexFunc(args, func(arg string) bool {
-		return slices.Contains([]string{"sh", "ash", "bash", "dash", "fish", "ksh", "zsh"}, strings.TrimSuffix(filepath.Base(arg), ".exe"))
-	})
-	inline := false
-	for i := shell + 1; shell >= 0 && i < len(args); i++ {
-		switch arg := args[i]; {
-		case strings.HasPrefix(arg, "--"):
-		case strings.HasPrefix(arg, "-"), strings.HasPrefix(arg, "+"):
-			inline = inline || strings.Contains(arg, "c")
-			if strings.ContainsAny(arg, "oO") { // -o pipefail
-				i++
-			}
-		case inline:
-			return i
-		default:
-			return -1
-		}
-	}
-	return -1
-}
-
-// expand returns the command of an item that runs in the given one of the --jobs slots, from 1.
-func (t template) expand(it item, _ int) []string {
-	argv := slices.Clone(t.args)
-	for _, i := range t.slots {
-		argv[i] = strings.ReplaceAll(argv[i], placeholder, it.text)
-	}
-	return argv
+// expand returns the command of an item that runs in the given one of the --jobs slots, from 1. Slot 0 is for fingerprints: it
+// leaves {#} and {%}, which depend on the order of the items.
+func (t template) expand(it item, slot int) []string {
+	return t.words.Expand(it.listValues(), it.number, slot)
 }
 
 // fixedProgram reports whether all items start the same program.
-func (t template) fixedProgram() bool { return t.slots[0] != 0 }
+func (t template) fixedProgram() bool { return t.words.Fixed(0) }
+
+// parseTemplates parses the command, --input and --key, and prints the warnings about them.
+func (l *list) parseTemplates(a *app.App, f *eachFlags, argv []string) (err error) {
+	var p placeholder.Parser
+	if f.format == listFormat {
+		p.Lists = max(1, len(f.files))
+	}
+	if l.command.args, l.command.words, err = p.Command(argv); err != nil {
+		return templateError("", err)
+	}
+	if l.paths, err = p.Paths(f.inputs); err != nil {
+		return templateError("--input: ", err)
+	}
+	if p.Lists == 0 {
+		key, err := p.Key(f.rowKey)
+		if err != nil {
+			return templateError("--key: ", err)
+		}
+		l.table, l.keyTemplate = &items.Table{JSON: f.format == jsonlFormat, Key: key, Columns: p.Columns}, f.rowKey
+	} else if p.Lists > 1 {
+		l.keyTemplate = fmt.Sprint(p.Lists, " lists")
+	} else if len(f.files) == 1 && slices.Contains([]string{".csv", ".tsv", ".jsonl"}, strings.ToLower(filepath.Ext(f.files[0]))) {
+		if name := placeholder.LoneName(argv); name != "" {
+			p.Warnings = append(p.Warnings, name+" is passed as it is: it names a column only with --format csv or jsonl")
+		}
+	}
+	for _, warning := range p.Warnings {
+		a.Note("idemctl: %s", render.Printable(warning))
+	}
+	return nil
+}
+
+func templateError(prefix string, err error) error {
+	var try string
+	if mistake := new(placeholder.Error); errors.As(err, &mistake) {
+		try = mistake.Try
+	}
+	return app.Fail(app.ExitUsage, try, "%s%w", prefix, err)
+}

@@ -1,0 +1,111 @@
+package placeholder
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// shellScript returns the index of SCRIPT in "sh -c SCRIPT", which may follow a wrapper such as env, or -1.
+func shellScript(args []string) int {
+	shell := slices.IndexFunc(args, func(arg string) bool {
+		return among(programName(arg), "sh ash bash dash fish ksh zsh")
+	})
+	inline := false
+	for i := shell + 1; shell >= 0 && i < len(args); i++ {
+		switch arg := args[i]; {
+		case strings.HasPrefix(arg, "--"):
+		case strings.HasPrefix(arg, "-"), strings.HasPrefix(arg, "+"):
+			inline = inline || strings.Contains(arg, "c")
+			if strings.ContainsAny(arg, "oO") { // -o pipefail
+				i++
+			}
+		case inline:
+			return i
+		default:
+			return -1
+		}
+	}
+	return -1
+}
+
+// expanded blanks out what a shell does not expand: single quotes, escaped characters and comments.
+func expanded(script string) string {
+	text := []byte(script)
+	inDouble := []bool{false} // one per open parenthesis
+	for i := 0; i < len(text); i++ {
+		top, end := len(inDouble)-1, i
+		switch c := script[i]; {
+		case c == '\\':
+			end = min(i+2, len(text))
+		case c == '"':
+			inDouble[top] = !inDouble[top]
+		case c == '(' && (!inDouble[top] || script[i-1] == '$'):
+			inDouble = append(inDouble, false)
+		case inDouble[top]:
+		case c == ')' && top > 0:
+			inDouble = inDouble[:top]
+		case c == '\'':
+			quoted, _, _ := strings.Cut(script[i+1:], "'")
+			end = min(i+len(quoted)+2, len(text))
+		case c == '#' && (i == 0 || strings.ContainsAny(script[i-1:i], " \t\n;")):
+			comment, _, _ := strings.Cut(script[i:], "\n")
+			end = i + len(comment)
+		}
+		if end > i {
+			copy(text[i:end], strings.Repeat(" ", end-i))
+			i = end - 1
+		}
+	}
+	return string(text)
+}
+
+// quoted reports whether braces in a script are in single quotes.
+func (s spot) quoted() bool { return expanded(s.arg)[len(s.before)] != '{' }
+
+var fileSuffix = pattern(`^\.\w`)
+
+// inScript rejects a placeholder in the script of a shell. It tolerates {}, and single quotes, which may hold another program's code.
+func (p *Parser) inScript(s spot) error {
+	switch {
+	case s.name == "" && (!fileSuffix().MatchString(s.after) || strings.Contains(s.before, "xargs") || strings.Contains(s.before, "-exec")):
+	case s.name == "", s.quoted() && strings.Contains(s.arg, "$"):
+		p.warn(`%s is not replaced in the script of a shell: to use the item, pass %[1]s after the script and read it as "$1"`, s.text())
+	default:
+		return mistake(afterScript+s.text(), "%s is not replaced in the script of a shell, which would run the item as code: pass it after the script", s.text())
+	}
+	return nil
+}
+
+var (
+	parameter = pattern(`\$(?:([1-9@*])|\{#?([1-9]\d*|[@*])(:?[-+=])?)|\bfor\s+\w+\s*(?:[;\n]\s*)?do\b`)
+	readsItem = pattern(`\$\{?#?0|BASH_ARGV0|IDEM_RUN_`)
+	// ownParameters matches a function, "set --" or a here-document, in which $1 is not an argument of the script.
+	ownParameters = pattern(`\w\s*\(\s*\)|\bfunction\s|\bset\s+(?:--|[^-+\s])|<<`)
+)
+
+// checkParameters rejects "sh -c SCRIPT {}" if the script looks for the item in $1: the first argument after a script is $0.
+func (p *Parser) checkParameters(args []string, t Template) error {
+	at := shellScript(args)
+	if at < 0 || at+1 == len(args) || t.Fixed(at+1) || slices.ContainsFunc(args[:at], func(arg string) bool { return programName(arg) == "fish" }) {
+		return nil
+	}
+	code := expanded(args[at])
+	uses, needed := parameter().FindAllStringSubmatch(code, -1), 0
+	for _, use := range uses {
+		if n, _ := strconv.Atoi(use[1] + use[2]); use[3] == "" && !ownParameters().MatchString(code) {
+			needed = max(needed, n)
+		}
+	}
+	given := len(t[at+2:].Expand(make([]string, max(p.Lists, len(p.Columns))), 0, 0))
+	if p.Lists > 1 && slices.ContainsFunc(t[at+1], func(p piece) bool { return p.kind == allValues }) {
+		given += p.Lists - 1
+	}
+	later := strings.Join(args[at+2:], " ")
+	lost := !readsItem().MatchString(args[at]) && slices.ContainsFunc(t[at+1], func(p piece) bool { return p.isValue() && !strings.Contains(later, p.text) })
+	if needed > given || lost && len(uses) > 0 {
+		return mistake("sh -c 'SCRIPT' sh "+strings.Join(args[at+1:], " "),
+			"the script would receive %s as $0, not as $1: put a name, such as sh, after the script", args[at+1])
+	}
+	return nil
+}
