@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"io"
 	"iter"
 	"maps"
@@ -71,33 +70,6 @@ func (s *source) Read(p []byte) (int, error) {
 		s.err = err
 	}
 	return n, err
-}
-
-// Distinct ends rows with an error at one that has the key of an earlier row but other values, since only one of them would run.
-// It keeps 16 bytes per key. The seed is random, so a collision of keys, which is reported as a conflict, does not recur.
-func Distinct(rows iter.Seq2[Row, error]) iter.Seq2[Row, error] {
-	type first struct{ values, line uint32 }
-	return func(yield func(Row, error) bool) {
-		seen := map[uint64]first{}
-		var hash maphash.Hash
-		for row, err := range rows {
-			hash.Reset()
-			for _, part := range row.Used {
-				maphash.WriteComparable(&hash, len(part.Data))
-				_, _ = hash.Write(part.Data)
-			}
-			key, this := maphash.String(hash.Seed(), row.Key), first{uint32(hash.Sum64()), uint32(row.Line)}
-			if earlier, found := seen[key]; !found {
-				seen[key] = this
-			} else if err == nil && earlier.values != this.values {
-				err = fmt.Errorf("%w: line %d: the key %.60q is also in line %d, with other values: remove one of the rows, or add a column to --key",
-					ErrInvalid, row.Line, row.Key, earlier.line)
-			}
-			if !yield(row, err) || err != nil {
-				return
-			}
-		}
-	}
 }
 
 // rowReader is one pass over a table.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -46,6 +47,9 @@ func Object(line string) (map[string]json.RawMessage, error) {
 
 // Text returns the text of a field: a string decoded, null as "", and any other value as it is written.
 func Text(field json.RawMessage) (text string, nested bool) {
+	if field[0] == '"' && !slices.Contains(field, '\\') {
+		return string(field[1 : len(field)-1]), false
+	}
 	if field[0] != '"' && field[0] != 'n' || json.Unmarshal(field, &text) != nil {
 		return string(field), field[0] == '{' || field[0] == '['
 	}
