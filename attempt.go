@@ -108,6 +108,9 @@ func (a *Attempt) endOf(rec Record, value []byte, fnErr error, outcome Outcome) 
 		end.kind = EventInterrupted
 		end.rec.finish(Interrupted, now, retention)
 		end.rec.OnInterrupted = a.call.policy.OnInterrupted.Kind()
+		if a.call.rules.KeepUnknown {
+			end.rec.setValue(value)
+		}
 	}
 	end.rec.Error = cutText(fnErr.Error(), maxErrorBytes)
 	return end

@@ -54,6 +54,9 @@ func (g *Guard) begin(ctx context.Context, c *call) (Record, *Attempt, error) {
 					rec, err = now, getErr // after a failure the first read stands, so that no adapter fails open
 				}
 			case takeOver:
+				if c.rules.Replacing != nil {
+					c.rules.Replacing(rec)
+				}
 				rec, a, err = g.claim(ctx, c, &rec)
 			case reconcile:
 				rec, a, err = g.reconcile(ctx, c, &rec)
@@ -109,9 +112,6 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 	foreignSteps := changed && len(rec.Steps) > 0 // their results belong to the other input
 	switch {
 	case superseded && ended(rec):
-		if c.rules.Replacing != nil {
-			c.rules.Replacing(*rec)
-		}
 		return takeOver, nil
 	case rec.State == Completed:
 		g.emitAnswer(ctx, rec, c.event(EventReplayed, rec, nil))
@@ -126,7 +126,7 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 		return reread, nil
 	case foreignSteps:
 		return answer, g.mismatch(ctx, c, rec, fp)
-	case rec.Resume && (rec.Kind == c.kind || !c.isLock()), c.policy.OnInterrupted.rerun:
+	case rec.Resume && (rec.Kind == c.kind || !c.isLock()), c.policy.OnInterrupted.rerun && survivors(ctx, rec) == nil:
 		return takeOver, nil
 	case c.commit != nil && rec.State == Processing && rec.OnInterrupted == RecoveryRerun:
 		return takeOver, nil // its transaction has died with it

@@ -98,7 +98,8 @@ const maxReasonBytes = 900
 // sooner. A failure undoes none of the finished steps. idemctl resolve does the same for a file that no service holds.
 //
 // Errors: ErrNotInterrupted for a key that is in progress or that its attempt has
-// finished; ErrInvalidInput for StillUnknown, a value that cannot be encoded or that the key of
+// finished, and for NotDone on a command of idemctl that has left processes running on this
+// machine; ErrInvalidInput for StillUnknown, a value that cannot be encoded or that the key of
 // an HTTP request, an RPC or a command cannot replay (see idemhttp.Response), a bad
 // reason, and any verdict but NotDone on a record that stands for no work, such as a
 // lock, which could never be taken again; ErrNotFound; ErrConflict if somebody else was
@@ -113,7 +114,7 @@ func (g *Guard) Settle(ctx context.Context, key Key, v Verdict, reason string, o
 	}
 	rec, err := g.store.Get(ctx, key)
 	if err == nil {
-		err = v.refuse(g.store, &rec, reason)
+		err = v.refuse(ctx, g.store, &rec, reason)
 	}
 	if err == nil {
 		rec, err = g.settle(ctx, rec, v, reason, c.policy.Retention)
@@ -125,7 +126,7 @@ func (g *Guard) Settle(ctx context.Context, key Key, v Verdict, reason string, o
 }
 
 // refuse returns why a record cannot be settled so.
-func (v *Verdict) refuse(s Store, rec *Record, reason string) error {
+func (v *Verdict) refuse(ctx context.Context, s Store, rec *Record, reason string) error {
 	switch unfit := v.checkValue(rec); {
 	case !canSettle(s, rec):
 		return fmt.Errorf("%w: it is %s", ErrNotInterrupted, rec.State)
@@ -137,6 +138,10 @@ func (v *Verdict) refuse(s Store, rec *Record, reason string) error {
 		return fmt.Errorf("%w: store the verdict: %w", ErrInvalidInput, unfit)
 	case v.end != 0 && !StandsForWork(rec.BuiltinKind()):
 		return fmt.Errorf("%w: it is of kind %q, which has no outcome: it can only be released", ErrInvalidInput, rec.Kind)
+	case v.end == 0:
+		if left := survivors(ctx, rec); left != nil {
+			return fmt.Errorf("%w: its command is still running as %s; stop that first", ErrNotInterrupted, left)
+		}
 	}
 	return nil
 }

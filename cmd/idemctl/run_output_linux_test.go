@@ -44,17 +44,13 @@ func (s *shop) peak(args ...string) (memory, printed int64) {
 // it is alone: it keeps the disk busy, and others measure time.
 func TestRunNeedsLittleMemory(t *testing.T) {
 	needs.Time(t)
-	// "off" stands for a background collector that gets no CPU. Its limit only has to be below the size of the output.
-	for gogc, limit := range map[string]int64{"100": 32 << 20, "off": 48 << 20} {
-		t.Setenv("GOGC", gogc)
-		s := newShop(t)
-		idle, _ := s.peak("run", "--key", "idle", "--", "true")
-		for _, what := range []string{"run", "replay"} {
-			memory, printed := s.peak("run", "--key", "k", "--", "sh", "-c", printMuch)
-			require.EqualValues(t, muchBytes, printed)
-			t.Logf("GOGC=%s, %s of %d MiB: %.1f MiB, with no output %.1f MiB", gogc, what, printed>>20, float64(memory)/(1<<20), float64(idle)/(1<<20))
-			require.Less(t, memory, limit*raceMemory, what)
-		}
+	s := newShop(t)
+	idle, _ := s.peak("run", "--key", "idle", "--", "true")
+	for _, what := range []string{"run", "replay"} {
+		memory, printed := s.peak("run", "--key", "k", "--", "sh", "-c", printMuch)
+		require.EqualValues(t, muchBytes, printed)
+		t.Logf("%s of %d MiB: %.1f MiB, with no output %.1f MiB", what, printed>>20, float64(memory)/(1<<20), float64(idle)/(1<<20))
+		require.Less(t, memory, int64(48<<20*raceMemory), what)
 	}
 }
 

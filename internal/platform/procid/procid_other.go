@@ -16,6 +16,8 @@ func Of(pid int) (ID, error) {
 
 func probe(ID) Liveness { return Unknown }
 
+func marked(string) Workers { return nil }
+
 func clock() string { return "" }
 
 func uptime() time.Duration { return 0 }

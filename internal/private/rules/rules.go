@@ -22,8 +22,10 @@ type Call[Parts, Record any] struct {
 	// Supersedes reports whether the call treats a record of its kind, or an imported one, as idem.WithForce does;
 	// changed is true if the fingerprints differ. It may be called more than once.
 	Supersedes func(rec Record, changed bool) bool
-	// Replacing is called with each finished record that the call tries to replace.
+	// Replacing is called with each record that the call tries to replace.
 	Replacing func(Record)
+	// KeepUnknown stores the value that the function returns alongside an error whose outcome is unknown.
+	KeepUnknown bool
 	// Admit is called before the claim is written and again after it, so that of two calls that look for each
 	// other's claim at least one finds it. An error withdraws the claim and ends the call.
 	Admit func(context.Context) error

@@ -62,7 +62,8 @@ the outcome first, then specify it:
                      message. No finished step is undone.
   --retry            nothing happened: the key is released and the next call
                      runs, or resumes after the last finished step if there are
-                     any.
+                     any. It is rejected while a process of the key's command
+                     is still running on this machine.
 
 Only interrupted, retryable and previously resolved keys can be resolved. The
 reason is stored, with --retry for 30 days, and idemctl get shows it.
@@ -72,7 +73,8 @@ retryable ones only with --state retryable. The keys are listed before a prompt;
 use --yes in scripts.
 
 Exit code 1 means that the key cannot be resolved, 3 that there is no record,
-5 that some keys changed after the preview and were skipped.`,
+5 that some keys were skipped: they changed after the preview, or their command
+is still running.`,
 		Example: `  idemctl resolve run/nightly-2026-11-30 --completed --reason 'the file is in the bucket'
   idemctl resolve charge/order-1042 --completed --value-file receipt.json --reason 'found at the provider'
   idemctl resolve shop/k-1 --completed --status 201 --header 'Location: /orders/7' --value-file order.json --reason 'order 7 is there'

@@ -2,9 +2,11 @@ package maintain
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
@@ -113,12 +115,20 @@ func (c *resolveCommand) describe(plan []resolve.Target) string {
 
 func (c *resolveCommand) apply(ctx context.Context, plan []resolve.Target) error {
 	r, resolved, rest := c.resolution(), 0, plan
+	var running []error
+	var mu sync.Mutex
 	err := c.Turns(ctx, func(s app.Store) (more bool, err error) {
 		some := rest[:min(len(rest), writesAtOnce)]
 		rest = rest[len(some):]
 		results, err := atOnce(ctx, some, func(p resolve.Target) (bool, error) {
 			defer sweepOutput(ctx, s, p.Key)
-			return r.ApplyTo(ctx, s, p)
+			ok, err := r.ApplyTo(ctx, s, p)
+			if errors.Is(err, idem.ErrNotInterrupted) {
+				mu.Lock()
+				defer mu.Unlock()
+				running, err = append(running, err), nil
+			}
+			return ok, err
 		})
 		for _, ok := range results {
 			if ok {
@@ -127,12 +137,18 @@ func (c *resolveCommand) apply(ctx context.Context, plan []resolve.Target) error
 		}
 		return len(rest) > 0, err
 	})
+	for _, err := range running {
+		c.Warn("%s", render.Printable(err.Error()))
+	}
 	if err != nil {
 		return stoppedAfter(ctx, err, fmt.Sprintf("stopped after %d of %d", resolved, len(plan)))
 	}
 	c.Note("Resolved %s.", app.Plural(resolved, "key"))
-	if changed := len(plan) - resolved; changed > 0 {
+	if changed := len(plan) - resolved - len(running); changed > 0 {
 		return app.Fail(app.ExitPartial, "", "%s changed after the preview and skipped", app.WereAre(int64(changed), "key"))
+	}
+	if len(running) > 0 {
+		return app.Fail(app.ExitPartial, "", "%s still running and skipped", app.WereAre(int64(len(running)), "key"))
 	}
 	return nil
 }

@@ -104,6 +104,8 @@ func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Reco
 	switch {
 	case errors.Is(err, idem.ErrConflict), errors.Is(err, idem.ErrNotFound):
 		return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q was changed concurrently and skipped", rec.Key.String())
+	case errors.Is(err, idem.ErrNotInterrupted):
+		return app.Fail(app.ExitFailure, "", "%w", err)
 	case errors.Is(err, idem.ErrInvalidInput) && !idem.StandsForWork(rec.BuiltinKind()):
 		return app.Fail(app.ExitFailure, "", "there is nothing to resolve for %q: a %s has no outcome, and the next call takes it", rec.Key.String(), rec.Kind)
 	case errors.Is(err, resolve.ErrNotHTTP):

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"runtime"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -27,9 +26,6 @@ const (
 	OutputKind = kind.RunChunk
 	// StoringTime bounds the storing of a large output on a slow disk.
 	StoringTime = 10 * time.Minute
-	// partsPerCollection is how many parts are printed between garbage collections. On a busy machine the background collector
-	// falls behind the copying of parts, and the heap triples.
-	partsPerCollection = 8
 )
 
 // OutputOf names the records that hold the output of an attempt.
@@ -51,7 +47,6 @@ func StoreOutput(ctx context.Context, store idem.Store, value chunks.Value, rete
 		var n int
 		n, err = from.Read(buf)
 		w.Add(buf[:n])
-		runtime.GC() // see partsPerCollection; writing a part leaves several times the garbage of reading it
 		err = cmp.Or(context.Cause(ctx), err)
 	}
 	if !errors.Is(err, io.EOF) {
@@ -105,9 +100,7 @@ func PrintOutput(ctx context.Context, store idem.Store, key idem.Key, res *runne
 		if _, err := to.Write(part); err != nil {
 			return fmt.Errorf("%w: %w", ErrIncomplete, err)
 		}
-		if n++; n%partsPerCollection == 0 {
-			runtime.GC()
-		}
+		n++
 	}
 	if n != res.Stored.Records || !to.Whole() {
 		return ErrIncomplete

@@ -10,8 +10,7 @@ import (
 
 // BenchmarkStart compares a supervised trivial command with a bare one.
 func BenchmarkStart(b *testing.B) {
-	v := NewSupervisor()
-	defer v.Close()
+	v := newBatch(b)
 	measure := func(name string, run func() error) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

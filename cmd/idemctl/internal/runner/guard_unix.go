@@ -3,68 +3,104 @@
 package runner
 
 import (
+	"bufio"
 	"io"
 	"os"
 	"os/exec"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
-// guardScript sleeps until its input ends, which happens when we close it or die. It then
-// kills the process groups on the last complete line of descriptor 3.
-const guardScript = `read -r _; while read -r line <&3; do last=$line; done; for group in $last; do kill -s KILL -- "-$group"; done`
+// guardScript answers each line of its input with the number of the last ending signal that it got. The input ends when we close it
+// or die. It then kills the commands on the last complete line of descriptor 3, each given as GROUP:MARK: their process groups, and
+// on Linux the processes with their marks. That is repeated, because a process may fork between the search and the signal.
+const guardScript = `trap '' PIPE
+for s in 1 2 3 15; do trap "heard=$s woken=1" $s; done
+while woken=; do
+	if read -r _; then echo $heard; elif [ -z "$woken" ]; then break; fi
+done
+trap '' 1 2 3 15
+while read -r line <&3; do last=$line; done
+for job in $last; do
+	[ "${job%:*}" = 0 ] || kill -s KILL -- "-${job%:*}"
+	marks="$marks -e ${job#*:}"
+done
+[ "$marks" ] && read -r self _ </proc/self/stat && [ "$self" = $$ ] || exit
+for _ in 1 2 3 4 5 6 7 8; do
+	found=$(grep -lsF $marks /proc/[0-9]*/environ)
+	[ "$found" ] || exit
+	for file in $found; do
+		pid=${file#/proc/}
+		kill -s KILL -- "-${pid%/*}" "${pid%/*}"
+	done
+done`
 
-// guard is a process that outlives us by the moment it takes to kill the groups of the
-// running commands. It is in a group of its own, so that what kills our group does not kill it.
+// guard is a child process with two jobs. It outlives us by the moment it takes to kill the running commands. And it is a sentinel: it
+// has a separate process group, so it gets only the signals that are sent to our whole process tree, which reach the commands too.
 //
-// The list of groups waits in a pipe that the guard reads only at the end, so a
-// command costs it no work.
+// The list of commands waits in a pipe that the guard reads only at the end.
 type guard struct {
 	cmd       *exec.Cmd
-	alive     io.Closer
+	wait      func() error
 	list, add *os.File // the two ends of the pipe
 
 	mu     sync.Mutex
-	groups []int
+	jobs   []string
 	queued int // bytes in the pipe
+
+	asking    sync.Mutex
+	asked     atomic.Uint64
+	questions io.WriteCloser
+	answers   *bufio.Reader
+	heard     syscall.Signal
 }
 
 // startGuard is called before a command is started, which may have children before we
 // get to run again. A guard that cannot be had is done without: it is nil then.
-func startGuard() *guard {
+func startGuard(detach bool) *guard {
 	list, add, err := os.Pipe()
 	if err != nil {
 		return nil
 	}
+	enlargePipe(add)
 	cmd := exec.Command("/bin/sh", "-c", guardScript, "idemctl-guard")
 	cmd.Dir, cmd.Env, cmd.ExtraFiles = "/", []string{}, []*os.File{list}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	alive, err := cmd.StdinPipe()
-	if err != nil || cmd.Start() != nil {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !detach, Setsid: detach}
+	questions, inErr := cmd.StdinPipe()
+	answers, outErr := cmd.StdoutPipe()
+	if inErr != nil || outErr != nil || cmd.Start() != nil {
 		_, _ = list.Close(), add.Close()
 		return nil
 	}
-	return &guard{cmd: cmd, alive: alive, list: list, add: add}
+	return &guard{cmd: cmd, wait: sync.OnceValue(cmd.Wait), list: list, add: add, questions: questions, answers: bufio.NewReader(answers)}
 }
 
-// protect adds a group to the list, or removes it.
-func (g *guard) protect(group int, running bool) {
+// pid returns 0 without a guard.
+func (g *guard) pid() int {
+	if g == nil {
+		return 0
+	}
+	return g.cmd.Process.Pid
+}
+
+// protect adds a command to the list, or removes it. Its group is 0 if it shares ours.
+func (g *guard) protect(group int, mark string, running bool) {
 	if g == nil {
 		return
 	}
+	job := strconv.Itoa(group) + ":" + mark
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.groups = slices.DeleteFunc(g.groups, func(n int) bool { return n == group })
 	if running {
-		g.groups = append(g.groups, group)
+		g.jobs = append(g.jobs, job)
+	} else {
+		g.jobs = slices.DeleteFunc(g.jobs, func(other string) bool { return other == job })
 	}
-	var line []byte
-	for _, n := range g.groups {
-		line = append(strconv.AppendInt(line, int64(n), 10), ' ')
-	}
-	line = append(line, '\n')
+	line := []byte(strings.Join(g.jobs, " ") + "\n")
 
 	// The new line goes in before the old one comes out: we may die in between.
 	written := 0
@@ -72,16 +108,46 @@ func (g *guard) protect(group int, running bool) {
 		_ = conn.Control(func(fd uintptr) { written, _ = syscall.Write(int(fd), line) }) // never blocks
 	}
 	stale := g.queued
-	if g.queued = written; written < len(line) { // thousands of groups overflow the pipe
+	if g.queued = written; written < len(line) { // thousands of commands overflow the pipe
 		stale, g.queued = stale+max(0, written), 0
 	}
 	_, _ = io.ReadFull(g.list, make([]byte, stale))
 }
 
+// treeSignal returns an ending signal that was sent to the guard before the call, or nil. Concurrent calls share a question.
+func (g *guard) treeSignal() os.Signal {
+	if g == nil {
+		return nil
+	}
+	before := g.asked.Load()
+	g.asking.Lock()
+	defer g.asking.Unlock()
+	if g.heard == 0 && g.asked.CompareAndSwap(before, before+1) {
+		g.heard = g.ask()
+	}
+	if g.heard == 0 {
+		return nil
+	}
+	return g.heard
+}
+
+func (g *guard) ask() syscall.Signal {
+	_, _ = g.questions.Write([]byte{'\n'}) // reading fails too
+	if answer, err := g.answers.ReadString('\n'); err == nil {
+		n, _ := strconv.Atoi(strings.TrimSpace(answer)) // empty for none
+		return syscall.Signal(n)
+	}
+	_ = g.wait() // a signal may have come before its traps were set
+	if sig, ok := killedBy(g.cmd.ProcessState); ok && sig != syscall.SIGKILL {
+		return sig
+	}
+	return 0
+}
+
 // relieve ends the guard.
 func (g *guard) relieve() {
 	if g != nil {
-		_, _, _ = g.add.Close(), g.list.Close(), g.alive.Close()
-		_ = g.cmd.Wait()
+		_, _, _ = g.add.Close(), g.list.Close(), g.questions.Close()
+		_ = g.wait()
 	}
 }

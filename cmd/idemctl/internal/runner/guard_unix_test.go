@@ -15,15 +15,15 @@ import (
 
 func TestGuardKillsOnlyListedGroups(t *testing.T) {
 	t.Parallel()
-	g := startGuard()
+	g := startGuard(false)
 	var cmds [3]*exec.Cmd
 	for i := range cmds {
 		cmds[i] = exec.CommandContext(t.Context(), "sleep", "300")
 		cmds[i].SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		require.NoError(t, cmds[i].Start())
-		g.protect(cmds[i].Process.Pid, true)
+		g.protect(cmds[i].Process.Pid, "IDEM_RUN_"+t.Name(), true)
 	}
-	g.protect(cmds[1].Process.Pid, false)
+	g.protect(cmds[1].Process.Pid, "IDEM_RUN_"+t.Name(), false)
 	g.relieve() // the same as our death
 	require.NoError(t, cmds[1].Process.Signal(syscall.SIGTERM))
 	for i, want := range []string{"killed", "terminated", "killed"} {
@@ -31,9 +31,18 @@ func TestGuardKillsOnlyListedGroups(t *testing.T) {
 	}
 }
 
+func newBatch(tb testing.TB) *Supervisor {
+	tb.Helper()
+	signals := CatchForBatch(tb.Context())
+	tb.Cleanup(signals.Stop)
+	v := NewSupervisor(signals)
+	tb.Cleanup(v.Close)
+	return v
+}
+
 func TestSupervisorRunsTheNamedProgram(t *testing.T) {
 	t.Parallel()
-	var v Supervisor
+	v := newBatch(t)
 	for _, name := range []string{"true", "true", "false", "no-such-program", "no-such-program", "false", "true"} {
 		res, err := v.Run(t.Context(), Command{Args: []string{name}, Stdout: io.Discard, Stderr: io.Discard})
 		if name == "no-such-program" {
@@ -47,8 +56,7 @@ func TestSupervisorRunsTheNamedProgram(t *testing.T) {
 
 func TestSupervisorStopsGracefully(t *testing.T) {
 	t.Parallel()
-	v := NewSupervisor()
-	defer v.Close()
+	v := newBatch(t)
 	for _, graceful := range []bool{false, true} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		_, err := v.Run(ctx, Command{

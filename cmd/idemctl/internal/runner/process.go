@@ -146,7 +146,20 @@ func (p *process) wait() error {
 	}
 	err := p.cmd.Wait()
 	p.leave()
+	if runtime.GOOS != "windows" && p.exitCode() == exitSignalled+int(syscall.SIGKILL) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.sendKill() // the command or one of its workers had no chance to stop the others
+	}
 	return err
+}
+
+// group returns the command's process group, or 0 if it shares ours.
+func (p *process) group() int {
+	if p.shared {
+		return 0
+	}
+	return p.cmd.Process.Pid
 }
 
 func (p *process) leave() {
@@ -177,8 +190,13 @@ func (p *process) ending(c *Command, cause error) (int, error) {
 	case signalled:
 		return code, &CutShortError{Why: "was killed by " + signalName(sig)}
 	case told != nil && !c.Graceful:
-		return cmp.Or(code, (&CaughtError{Signal: told}).ExitCode()),
-			&CutShortError{Why: fmt.Sprintf("ended with exit code %d after it got %s", code, signalName(told))}
+		return afterSignal(code, told)
 	}
 	return code, nil
+}
+
+// afterSignal is the ending of a command that exited after a signal. Its code is not trusted: a trap may exit with 0 half way through.
+func afterSignal(code int, sig os.Signal) (int, error) {
+	return cmp.Or(code, (&CaughtError{Signal: sig}).ExitCode()),
+		&CutShortError{Why: fmt.Sprintf("ended with exit code %d after it got %s", code, signalName(sig))}
 }

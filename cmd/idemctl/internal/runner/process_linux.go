@@ -34,7 +34,10 @@ func (p *process) hasEnded() bool {
 
 // processTable lists the live processes that we can see.
 func processTable(mark string) (table []relative) {
-	entries, _ := os.ReadDir("/proc") // without it, only the process group is reached
+	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
+		return nil // /proc is missing or shows another pid namespace, so only the process group is reached
+	}
+	entries, _ := os.ReadDir("/proc")
 	for _, entry := range entries {
 		pid, err := strconv.Atoi(entry.Name())
 		if err != nil {
@@ -52,6 +55,13 @@ func processTable(mark string) (table []relative) {
 		table = append(table, r)
 	}
 	return table
+}
+
+// enlargePipe makes room for two lists of the guard with 4096 commands each, if the system allows it.
+func enlargePipe(pipe *os.File) {
+	if conn, err := pipe.SyscallConn(); err == nil {
+		_ = conn.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, 512<<10) })
+	}
 }
 
 func queuedBytes(fd int) int {

@@ -51,9 +51,11 @@ func (p *process) prepare(bool) {}
 
 type guard struct{}
 
-func startGuard() *guard         { return nil }
-func (*guard) protect(int, bool) {}
-func (*guard) relieve()          {}
+func startGuard(bool) *guard             { return nil }
+func (*guard) pid() int                  { return 0 }
+func (*guard) protect(int, string, bool) {}
+func (*guard) treeSignal() os.Signal     { return nil }
+func (*guard) relieve()                  {}
 
 type family struct{}
 

@@ -104,8 +104,8 @@ func (p *process) prepare(detach bool) {
 	dieWithParent(p.cmd.SysProcAttr)
 }
 
-// send, sendTerm and sendKill are called with mu held, while the process has
-// not been collected. That it has ended is not an error.
+// send, sendTerm and sendKill are called with mu held, before the process is
+// collected or immediately after. That it has ended is not an error.
 
 func (p *process) send(sig os.Signal) {
 	if p.shared {
@@ -118,11 +118,13 @@ func (p *process) send(sig os.Signal) {
 }
 
 // endSignal is the signal that killed the command, if one did.
-func (p *process) endSignal() (os.Signal, bool) {
-	if p.cmd.ProcessState == nil {
-		return nil, false
+func (p *process) endSignal() (os.Signal, bool) { return killedBy(p.cmd.ProcessState) }
+
+func killedBy(state *os.ProcessState) (syscall.Signal, bool) {
+	if state == nil {
+		return 0, false
 	}
-	status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
+	status, ok := state.Sys().(syscall.WaitStatus)
 	return status.Signal(), ok && status.Signaled()
 }
 

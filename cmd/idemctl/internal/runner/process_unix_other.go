@@ -4,6 +4,7 @@ package runner
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -26,6 +27,8 @@ func processTable(string) (table []relative) {
 	}
 	return table
 }
+
+func enlargePipe(*os.File) {}
 
 func queuedBytes(fd int) int {
 	var info syscall.Stat_t

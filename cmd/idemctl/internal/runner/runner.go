@@ -41,16 +41,22 @@
 // terminal and is not sent a second time, and only the command itself, not its
 // children, gets SIGTERM and SIGHUP from us.
 //
+// The commands of a batch get no signals from us: see CatchForBatch.
+//
+// A signal to our whole process tree, as from systemctl stop, reaches a command without
+// our help, and possibly before us. A small shell process, the guard, gets it too. A command
+// that exits after that is cut short, as after a forwarded signal.
+//
 // A timeout stops everything that the command has started, in any group: its
-// descendants and, on Linux, orphans that inherited its IDEM_RUN_* variable.
+// descendants and, on Linux, orphans that inherited its IDEM_RUN_* variable. So does an
+// exit code of 137, which reports a SIGKILL.
 //
 // # When we are killed
 //
 // The command does not go on unsupervised when we die of SIGKILL. On Linux the
 // kernel kills it in that moment, unless it gained privileges when it started.
-// On every Unix a small shell process waits for our death beside it and kills
-// its process group; there is none where there is no /bin/sh or where the
-// command shares our group.
+// On every Unix the guard kills its process group, and on Linux every process with its
+// IDEM_RUN_* variable. There is no guard where there is no /bin/sh.
 package runner
 
 import (
@@ -62,6 +68,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -86,6 +93,8 @@ type Command struct {
 	Args []string
 	// Env is the environment; nil means ours.
 	Env []string
+	// Mark is the environment entry that identifies the command's processes; "" means a random one.
+	Mark string
 	// Stdin is read by the command; nil is empty. A file is handed over as it is.
 	Stdin io.Reader
 	// Stdout and Stderr get the output as it comes. Required.
@@ -143,10 +152,8 @@ func (e *CutShortError) Unwrap() error { return e.Cause }
 // Result.ExitCode is what a shell would report, ExitTimedOut after a timeout.
 // Result.Large must be closed.
 func Run(ctx context.Context, c Command, s *Signals) (Result, error) {
-	v := Supervisor{signals: s}
-	if !c.Terminal {
-		v.guard = startGuard()
-	}
+	v := NewSupervisor(s)
+	v.detach = false // a single command keeps the terminal
 	defer v.Close()
 	inputUse := observeInput(c.Stdin)
 	res, err := v.Run(ctx, c)
@@ -154,11 +161,12 @@ func Run(ctx context.Context, c Command, s *Signals) (Result, error) {
 	return res, err
 }
 
-// Supervisor runs any number of commands concurrently, with one guard process for all of
-// them. Signals are left to the caller, which stops a command through its context.
+// Supervisor runs commands, with one guard process for all of them. With the signals of
+// CatchForBatch, any number may run concurrently.
 type Supervisor struct {
 	guard   *guard
-	signals *Signals // only for the single command of the function Run
+	reaper  *reaper
+	signals *Signals
 	// detach starts each command in a new session. A Ctrl-Z between fork and exec would otherwise stop it in a group that no
 	// shell resumes, and block the thread that starts it forever.
 	detach bool
@@ -181,10 +189,18 @@ func (v *Supervisor) command(args []string) *exec.Cmd {
 }
 
 // NewSupervisor returns a Supervisor, which must be closed.
-func NewSupervisor() *Supervisor { return &Supervisor{guard: startGuard(), detach: hasTerminal()} }
+func NewSupervisor(s *Signals) *Supervisor {
+	v := &Supervisor{signals: s, detach: hasTerminal()}
+	v.guard = startGuard(v.detach)
+	v.reaper = startReaper(v.guard.pid())
+	return v
+}
 
 // Close releases the supervisor after its commands have ended.
-func (v *Supervisor) Close() { v.guard.relieve() }
+func (v *Supervisor) Close() {
+	v.reaper.close()
+	v.guard.relieve()
+}
 
 // Run is like the function Run. If ctx has already ended, it starts nothing and returns the cause.
 func (v *Supervisor) Run(ctx context.Context, c Command) (Result, error) {
@@ -211,22 +227,30 @@ func (v *Supervisor) Run(ctx context.Context, c Command) (Result, error) {
 		return Result{}, err
 	}
 	began := time.Now()
-	if err := p.start(); err != nil {
+	if err := v.reaper.start(p); err != nil {
 		v.signals.detach(ExitNotExecutable)
 		return Result{}, startError(c.Args[0], err)
 	}
-	v.guard.protect(p.cmd.Process.Pid, true)
-	defer v.guard.protect(p.cmd.Process.Pid, false)
+	v.guard.protect(p.group(), p.mark, true)
+	defer v.guard.protect(p.group(), p.mark, false)
 	for _, s := range streams {
 		s.start()
 	}
 	stopWatch := p.watch(ctx, c.Timeout, c.Grace)
 	waitErr := p.wait()
+	v.reaper.forget(p)
 	stopWatch()
 	res := Result{StartedAt: began.UTC().Round(0), Duration: time.Since(began), Merged: c.Merge}
 	v.signals.flush()
 	res.ExitCode, err = p.ending(&c, context.Cause(ctx))
 	v.signals.detach(res.ExitCode)
+	trusted := err == nil && !c.Graceful
+	if trusted {
+		v.awaitTreeSignal(res.Duration)
+	}
+	if sig := v.treeSignal(); sig != nil && trusted {
+		res.ExitCode, err = afterSignal(res.ExitCode, sig)
+	}
 	res.LeftBehind = drain(streams...)
 	rec.fill(&res)
 	if err == nil && p.cmd.ProcessState == nil {
@@ -235,10 +259,37 @@ func (v *Supervisor) Run(ctx context.Context, c Command) (Result, error) {
 	return res, err
 }
 
+// signalSpread bounds the wait for a signal that is sent to one process of our tree after another.
+const signalSpread = 200 * time.Millisecond
+
+// awaitTreeSignal gives a signal that may have ended a command the time to reach the guard. Unless we have got one ourselves, that
+// costs at most a hundredth of the time that the command ran.
+func (v *Supervisor) awaitTreeSignal(ran time.Duration) {
+	if v.signals.Caught() != nil {
+		time.Sleep(signalSpread)
+	} else {
+		time.Sleep(min(ran/100, signalSpread).Truncate(time.Millisecond))
+	}
+}
+
+// treeSignal returns the signal that was sent to all our processes, or nil. After one, a batch starts no more commands.
+func (v *Supervisor) treeSignal() os.Signal {
+	if caught := v.signals.Caught(); caught != nil && runtime.GOOS == "windows" { // the console signals all of its processes
+		return caught.Signal
+	}
+	sig := v.guard.treeSignal()
+	if sig != nil && v.signals.batch {
+		v.signals.cancel(&CaughtError{Signal: sig})
+	}
+	return sig
+}
+
 func (v *Supervisor) newProcess(c *Command, stdout, stderr *os.File) *process {
 	cmd := v.command(c.Args)
-	// The name is unique, not the value, so that a nested run keeps the outer mark.
-	p := &process{cmd: cmd, shared: c.Terminal, mark: "IDEM_RUN_" + rand.Text() + "=1"}
+	p := &process{cmd: cmd, shared: c.Terminal, mark: c.Mark}
+	if p.mark == "" {
+		p.mark = "IDEM_RUN_" + rand.Text() + "=1"
+	}
 	env := c.Env
 	if env == nil {
 		env = os.Environ()

@@ -30,6 +30,7 @@ func (e *CaughtError) ExitCode() int {
 // no command starts any more. One that comes again after that ends the process, see
 // patience. It is safe for concurrent use.
 type Signals struct {
+	batch   bool // see CatchForBatch
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	rest    context.Context
@@ -40,7 +41,7 @@ type Signals struct {
 
 	mu     sync.Mutex
 	first  *CaughtError // while no command ran
-	since  time.Time    // when that came
+	since  time.Time    // when that came, or the second signal of a batch
 	handOn func(os.Signal)
 	ctrlC  bool // SIGINT came, and no command has handled it
 }
@@ -50,10 +51,20 @@ type Signals struct {
 // a supervisor; the second one must not keep a key from being released.
 const patience = 2 * time.Second
 
+// Echo is the time within which the signals to a batch count as one: timeout(1) and sudo deliver theirs twice.
+const Echo = 50 * time.Millisecond
+
 // Catch begins to catch. A broken pipe no longer ends us either, as long as it
 // does not: writing then reports an error.
-func Catch(parent context.Context) *Signals {
-	s := &Signals{caught: make(chan os.Signal, 16), flushed: make(chan struct{}, 1)}
+func Catch(parent context.Context) *Signals { return catch(parent, false) }
+
+// CatchForBatch is Catch for many commands, to which it forwards nothing. The first signal cancels Context, so that the caller starts
+// no more. The second cancels Rest, with which the caller runs them. The third ends the process. SIGHUP counts only as the first:
+// a terminal that closes causes several.
+func CatchForBatch(parent context.Context) *Signals { return catch(parent, true) }
+
+func catch(parent context.Context, batch bool) *Signals {
+	s := &Signals{batch: batch, caught: make(chan os.Signal, 16), flushed: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancelCause(parent)
 	s.rest, s.hurry = context.WithCancelCause(parent)
 	for _, sig := range endingSignals() {
@@ -101,7 +112,7 @@ func (s *Signals) Finish() {
 // flush waits for the signals that were already sent to us. A command that gets Ctrl-C
 // together with us may exit before we have seen it.
 func (s *Signals) flush() {
-	if s == nil {
+	if s.batch {
 		return
 	}
 	select {
@@ -128,28 +139,36 @@ func (s *Signals) dispatch() {
 			}
 			continue
 		}
-		s.mu.Lock()
-		s.ctrlC = s.ctrlC || sig == os.Interrupt
-		if s.handOn != nil {
-			s.handOn(sig)
-		} else if s.first == nil {
-			s.first = &CaughtError{Signal: sig}
-			s.cancel(s.first)
-			s.since = time.Now()
-		} else if time.Since(s.since) > patience {
-			if s.ctrlC {
-				Interrupt()
-			}
-			os.Exit(s.first.ExitCode())
+		s.receive(sig)
+	}
+}
+
+func (s *Signals) receive(sig os.Signal) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ctrlC = s.ctrlC || sig == os.Interrupt
+	switch after := time.Since(s.since); {
+	case s.handOn != nil:
+		s.handOn(sig)
+	case s.first == nil:
+		s.first, s.since = &CaughtError{Signal: sig}, time.Now()
+		s.cancel(s.first)
+	case s.batch && (after < Echo || sig == syscall.SIGHUP):
+	case s.batch && s.rest.Err() == nil:
+		s.since = time.Now()
+		s.hurry(&CaughtError{Signal: sig})
+	case s.batch || after > patience:
+		if s.ctrlC {
+			Interrupt()
 		}
-		s.mu.Unlock()
+		os.Exit(s.first.ExitCode())
 	}
 }
 
 // attach hands signals to a command that is about to start, unless one came
 // already.
 func (s *Signals) attach(handOn func(os.Signal)) error {
-	if s == nil {
+	if s.batch {
 		return nil
 	}
 	s.mu.Lock()
@@ -164,7 +183,7 @@ func (s *Signals) attach(handOn func(os.Signal)) error {
 // detach has what comes from now on cancel Rest: the command has ended, and to write that
 // down must be done.
 func (s *Signals) detach(code int) {
-	if s == nil {
+	if s.batch {
 		return
 	}
 	s.mu.Lock()

@@ -3,7 +3,6 @@ package runonce
 import (
 	"context"
 	"errors"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -67,7 +66,7 @@ func newEachCommand(a *app.App) *cobra.Command {
 }
 
 func (f *eachFlags) register(a *app.App, cmd *cobra.Command) {
-	f.lease, f.onFailure = defaultRunLease, retryFailure
+	f.lease = defaultRunLease
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.SetInterspersed(false)
@@ -110,30 +109,27 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	}
 	defer b.list.close()
 
-	running, abort := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer abort(nil)
-	b.starting, b.stop = context.WithCancelCause(running)
-	release := b.catchSignals(abort)
+	signals := runner.CatchForBatch(context.WithoutCancel(ctx))
+	defer signals.Finish()
+	defer a.Close()       // Finish may end the process
 	if ctx.Err() != nil { // a signal that came before
-		_ = release()
 		return context.Cause(ctx)
 	}
+	b.starting, b.stop = context.WithCancelCause(signals.Context())
+	defer b.stop(nil)
+	stopExplaining := b.explainSignal(signals)
 	owner := &onceRun{app: a, flags: f.runFlags}
 	if err := b.open(b.starting, owner); err != nil {
 		b.stop(err)
 	} else {
-		b.runner = runner.NewSupervisor()
-		b.process(running)
+		b.runner = runner.NewSupervisor(signals)
+		b.process(signals.Rest())
 		b.runner.Close()
 	}
+	stopExplaining()
 	owner.tidy()
-	if caught := release(); caught != nil {
-		code := a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught)))
-		if caught.Signal == os.Interrupt {
-			a.Close()
-			runner.Interrupt()
-		}
-		return app.Silent(code)
+	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
+		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught))))
 	}
 	return b.conclude(pr, context.Cause(b.starting))
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"syscall"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // maxRetryDelay is where the delay between attempts stops doubling.
@@ -32,6 +30,8 @@ func (f *eachFlags) registerAttempt(cmd *cobra.Command) {
 	flags.Var(app.NewCountFlag("retries", &f.retries, 0), "retries", "retry a failed item up to `N` times")
 	flags.Var(app.NewDurationFlag(&f.retryDelay, time.Second), "retry-delay", "delay before the first retry; it doubles up to 5m")
 	flags.Var(app.NewDurationFlag(&f.timeout, 0), "timeout", "send an item SIGTERM after this time, then SIGKILL 5s later")
+	app.AddChoice(cmd, "on-failure", &f.onFailure, retryFailure, "`WHAT` later calls do about an item whose last attempt failed: retry, or replay the failure",
+		retryFailure, replayFailure)
 	app.AddChoice(cmd, "on-interrupted", &f.onInterrupted, failInterrupted, "`WHAT` to do about an interrupted item: fail, or rerun if running twice does no harm",
 		failInterrupted, rerunInterrupted)
 	f.outcomes.register(cmd)
@@ -60,7 +60,7 @@ type itemOutcome struct {
 func (b *batch) runItem(ctx context.Context, it item, slot int, out *itemOutput) (o itemOutcome) {
 	delay := b.flags.retryDelay
 	for retry := 1; b.starting.Err() == nil; retry++ {
-		o = b.attempt(ctx, it, slot, out)
+		o = b.attempt(ctx, it, slot, out, retry > b.flags.retries)
 		retryable := o.status == itemFailed || o.status == itemInterrupted && b.flags.onInterrupted == rerunInterrupted
 		if !o.ran || !retryable || retry > b.flags.retries || b.starting.Err() != nil {
 			break
@@ -72,31 +72,36 @@ func (b *batch) runItem(ctx context.Context, it item, slot int, out *itemOutput)
 	return o
 }
 
-// attempt runs an item as run does. An error that would affect every item stops the batch.
-func (b *batch) attempt(ctx context.Context, it item, slot int, out *itemOutput) itemOutcome {
+// attempt runs an item as run does. Only the last attempt can fail permanently. An error that would affect every item stops the batch.
+func (b *batch) attempt(ctx context.Context, it item, slot int, out *itemOutput, last bool) itemOutcome {
 	claim, err := b.claimOf(it)
 	if err != nil {
 		return itemOutcome{status: itemFailed, reason: err.Error()}
 	}
 	r := &onceRun{app: b.app, flags: b.flags.runFlags, key: b.key(it), argv: b.list.command.expand(it, slot), store: b.store}
-	opts := []idem.CallOption{private.With(claim.rules)}
+	if !last {
+		r.flags.onFailure = retryFailure
+	}
+	var opts []idem.CallOption
 	if claim.rerun {
 		opts = append(opts, idem.WithRerunOnChange())
 	}
-	res, err := idem.Do(ctx, b.guard, r.key, claim.input, func(holding context.Context, at *idem.Attempt) (runner.Result, error) {
-		stdout, stderr, merge := out.begin()
-		res, err := b.runner.Run(holding, runner.Command{
-			Args: r.argv, Env: append(os.Environ(), attemptEnv(at)...),
-			Stdout: stdout, Stderr: stderr, Merge: merge,
-			Keep: r.flags.maxOutput, Timeout: r.flags.timeout, Graceful: r.flags.outcomes.graceful,
-		})
+	res, err := r.attempt(ctx, b.guard, claim.input, claim.rules, func(holding context.Context, at *idem.Attempt) (runner.Result, error) {
+		c := r.command(at)
+		c.Stdout, c.Stderr, c.Merge = out.begin()
+		res, err := b.runner.Run(holding, c)
 		return r.keep(holding, ctx, at, res, err)
 	}, opts...)
+	var o itemOutcome
 	if r.ran == nil {
-		return b.refused(it, &res.Record, err)
+		o = b.refused(it, &res.Record, err)
+	} else {
+		o = b.ended(r, &res.Record, err)
+		out.end(it, r.ran)
 	}
-	o := b.ended(r, &res.Record, err)
-	out.end(it, r.ran)
+	if o.status == itemInterrupted {
+		o.reason += stillRunning(&res.Record)
+	}
 	return o
 }
 
@@ -108,11 +113,14 @@ func (b *batch) ended(r *onceRun, rec *idem.Record, err error) itemOutcome {
 	o := itemOutcome{status: itemFailed, reason: err.Error(), ran: true}
 	var notRecorded *idem.NotRecordedError
 	var start *runner.StartError
+	var permanent *idem.FailedError
 	switch {
 	case errors.As(err, &notRecorded):
 		o.status, o.reason = itemInterrupted, fmt.Sprintf("the command ran (exit %d), but that was not recorded", r.ran.ExitCode)
 		b.stop(app.Fail(app.ExitRunFailure, "", "%w", err))
-	case r.outcomeOf(err) == idem.OutcomeUnknown:
+	case errors.As(err, &permanent):
+		o.reason, o.expires = rec.Error, rec.ExpiresAt
+	case errors.Is(err, idem.ErrInterrupted):
 		o.status, o.reason, o.expires = itemInterrupted, cmp.Or(rec.Error, o.reason), rec.ExpiresAt
 	case errors.As(err, &start) && b.list.command.fixedProgram() && !errors.Is(err, syscall.E2BIG):
 		o.status = itemPending

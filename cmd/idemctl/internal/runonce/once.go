@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/internal/housekeeping"
+	"github.com/idembolt/idem/internal/platform/procid"
 )
 
 // onceRun is one call of run on its way to an outcome.
@@ -29,7 +30,10 @@ type onceRun struct {
 }
 
 // commandError says that the command ended by itself with a code that is not 0.
-type commandError struct{ code int }
+type commandError struct {
+	code      int
+	permanent bool // duplicates replay it
+}
 
 func (e *commandError) Error() string {
 	return fmt.Sprintf("the command ended with exit code %d", e.code)
@@ -68,25 +72,34 @@ func (r *onceRun) open(ctx context.Context) (_ *idem.Guard, err error) {
 		return nil, app.Fail(app.ExitRunFailure, "idemctl run on the service's host", "%s does not reveal the secret needed to fingerprint commands", r.store.Path)
 	}
 	return idem.New(r.store.ForGuard(), idem.WithPolicy(r.flags.policy()), idem.WithKind(runlog.Kind),
-		idem.WithClassifier(r.outcomeOf), idem.WithWait(r.flags.wait), idem.WithKeepFailure())
+		idem.WithClassifier(outcomeOf), idem.WithWait(r.flags.wait), idem.WithKeepFailure())
 }
 
-// execute runs the command. Its context ends only if the key is lost: signals
+// execute runs the command of run. Its context ends only if the key is lost: signals
 // are the command's to answer, and then its end is still recorded.
 func (r *onceRun) execute(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
-	res, err := runner.Run(ctx, runner.Command{
-		Args: r.argv, Env: append(os.Environ(), attemptEnv(at)...),
-		Stdin: r.app.In, Stdout: r.app.Out, Stderr: r.app.Err,
-		Keep: r.flags.maxOutput, Timeout: r.flags.timeout, Terminal: runner.Terminal(r.app.In),
-		Merge: runner.SameOutput(r.app.Out, r.app.Err), Graceful: r.flags.outcomes.graceful,
-	}, r.signals)
+	c := r.command(at)
+	c.Stdin, c.Terminal = r.app.In, runner.Terminal(r.app.In)
+	c.Stdout, c.Stderr, c.Merge = r.app.Out, r.app.Err, runner.SameOutput(r.app.Out, r.app.Err)
+	res, err := runner.Run(ctx, c, r.signals)
 	return r.keep(ctx, r.signals.Rest(), at, res, err)
+}
+
+// command returns what an attempt runs, without its streams.
+func (r *onceRun) command(at *idem.Attempt) runner.Command {
+	return runner.Command{
+		Args: r.argv, Env: append(os.Environ(), attemptEnv(at)...), Mark: procid.Mark(r.store.Owner(), r.key.String()),
+		Keep: r.flags.maxOutput, Timeout: r.flags.timeout, Graceful: r.flags.outcomes.graceful,
+	}
 }
 
 // keep turns what the runner returned into the result and the error of the attempt. It stores large output unless rest ends.
 func (r *onceRun) keep(ctx, rest context.Context, at *idem.Attempt, res runner.Result, err error) (runner.Result, error) {
-	err = r.flags.outcomes.check(res, err)
-	if res.Large != nil && (err == nil || r.outcomeOf(err) == idem.OutcomePermanent) {
+	if caught := new(runner.CaughtError); errors.As(context.Cause(ctx), &caught) { // that signal stopped the command, not the storing
+		ctx, rest = context.WithoutCancel(ctx), context.WithoutCancel(rest)
+	}
+	err = r.flags.outcomes.check(res, err, r.flags.onFailure == replayFailure)
+	if res.Large != nil && (err == nil || outcomeOf(err) != idem.OutcomeNothing) {
 		r.keepOutput(ctx, rest, at, &res)
 	}
 	kept := res
@@ -96,11 +109,6 @@ func (r *onceRun) keep(ctx, rest context.Context, at *idem.Attempt, res runner.R
 	res.Large.Close()
 	r.ran = &res
 	return kept, err
-}
-
-// outcomeOf says what an error of execute means for the key.
-func (r *onceRun) outcomeOf(err error) idem.Outcome {
-	return r.flags.outcomes.outcomeOf(err, r.flags.onFailure == replayFailure)
 }
 
 func attemptEnv(at *idem.Attempt) []string {

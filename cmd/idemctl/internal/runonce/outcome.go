@@ -48,7 +48,7 @@ func (f *outcomeFlags) validate() error {
 
 // check turns what the runner returned into the error of the attempt: nil if the work is
 // done, *commandError if it failed, *runner.CutShortError if its outcome is unknown.
-func (f *outcomeFlags) check(res runner.Result, err error) error {
+func (f *outcomeFlags) check(res runner.Result, err error, replayFailures bool) error {
 	switch code := res.ExitCode; {
 	case err != nil, code == 0, f.done.has(code):
 		return err
@@ -57,18 +57,18 @@ func (f *outcomeFlags) check(res runner.Result, err error) error {
 	case (code == exitWorkerKilled || code == exitWorkerTerminated) && !f.retry.has(code):
 		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, which reports a killed process", code)}
 	default:
-		return &commandError{code: code}
+		return &commandError{code: code, permanent: replayFailures && !f.retry.has(code)}
 	}
 }
 
 // outcomeOf classifies an error of check. After any other error the command did not start.
-func (f *outcomeFlags) outcomeOf(err error, replayFailures bool) idem.Outcome {
+func outcomeOf(err error) idem.Outcome {
 	var cut *runner.CutShortError
 	var failed *commandError
 	switch {
 	case errors.As(err, &cut):
 		return idem.OutcomeUnknown
-	case errors.As(err, &failed) && replayFailures && !f.retry.has(failed.code):
+	case errors.As(err, &failed) && failed.permanent:
 		return idem.OutcomePermanent
 	}
 	return idem.OutcomeNothing

@@ -17,9 +17,9 @@ import (
 const heldTime = 30 * time.Second
 
 // keepOutput stores the output of a command that is too large for the record of its
-// key. That comes after the command has ended, and only if a repeat will replay it: it
-// costs others who use the file nothing while commands run, and those that fail never. It
-// is given up when rest ends.
+// key. That comes after the command has ended, and only if a duplicate will replay it or an operator
+// must check it: it costs others who use the file nothing while commands run, and those that
+// will be retried never. It is given up when rest ends.
 func (r *onceRun) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *runner.Result) {
 	ctx, cancel := context.WithTimeoutCause(ctx, runlog.StoringTime, errors.New("the store was too slow"))
 	defer cancel()

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/platform/procid"
 )
 
 // What a call of run came to, as --result-file names it.
@@ -262,7 +263,7 @@ func (r *onceRun) cutShort(res runner.Result, rec *idem.Record, cut *runner.CutS
 	if cut.TimedOut {
 		o.Outcome = outcomeTimeout
 	}
-	o.Error = r.tell("%w: the outcome of attempt %d of %s is unknown", cut, rec.Attempt, r.key)
+	o.Error = r.tell("%w: the outcome of attempt %d of %s is unknown%s", cut, rec.Attempt, r.key, stillRunning(rec))
 	r.settleHelp(cut)
 	return o
 }
@@ -277,10 +278,19 @@ func (r *onceRun) interrupted(rec *idem.Record) runOutcome {
 		why = "its lease expired"
 	}
 	o := runOutcome{Outcome: outcomeInterrupted, ExitCode: app.ExitRunInterrupted}
-	o.Error = r.tell("attempt %d of %s was interrupted, its outcome is unknown: %s (began %s ago); nothing ran now", rec.Attempt,
-		r.key, why, since(r.store.Now(), rec.StartedAt))
+	o.Error = r.tell("attempt %d of %s was interrupted, its outcome is unknown: %s (began %s ago); nothing ran now%s", rec.Attempt,
+		r.key, why, since(r.store.Now(), rec.StartedAt), stillRunning(rec))
 	r.settleHelp(nil)
 	return o
+}
+
+// stillRunning returns the clause that names the processes left of an interrupted attempt, or "".
+func stillRunning(rec *idem.Record) string {
+	left := procid.Marked(procid.Mark(rec.Owner, rec.Key.String()))
+	if left == nil {
+		return ""
+	}
+	return fmt.Sprintf("; the command is still running as %s, and cannot run again until that has ended", left)
 }
 
 // settleHelp says what to do about the key. An attempt that has lost it may have

@@ -7,6 +7,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/chunks"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -18,26 +19,42 @@ const (
 
 // call runs, replays or marks the key, as the flags specify.
 func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wait time.Duration) (idem.Result[runner.Result], error) {
-	staleOutput := false
-	rules := private.Rules{Admit: r.admit, Replacing: func(rec idem.Record) { _, staleOutput = runlog.RefersToOutput(rec) }}
+	rules := private.Rules{Admit: r.admit}
 	if r.flags.markDone {
 		rules.Admit, rules.Note = nil, "marked as done without running"
 		rules.Supersedes = func(rec idem.Record, changed bool) bool { return !changed && rec.State == idem.Failed }
 	}
-	opts := []idem.CallOption{idem.WithWait(wait), private.With(rules)}
+	opts := []idem.CallOption{idem.WithWait(wait)}
 	if r.flags.force {
 		opts = append(opts, idem.WithForce())
 	}
 	if r.flags.onChange == rerunChange {
 		opts = append(opts, idem.WithRerunOnChange())
 	}
-	return idem.Do(ctx, g, r.key, parts, func(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
-		if staleOutput {
-			_ = r.announce(ctx, r.store, at) // for tidy; after an error, the replaced output stays until it expires
-		}
-		if r.flags.markDone {
+	work := r.execute
+	if r.flags.markDone {
+		work = func(context.Context, *idem.Attempt) (runner.Result, error) {
 			return runner.Result{StartedAt: time.Now()}, nil
 		}
-		return r.execute(ctx, at)
-	}, opts...)
+	}
+	return r.attempt(ctx, g, parts, rules, work, opts...)
+}
+
+// attempt is the guarded call of both run and each. It removes the large output of a record that it replaces.
+func (r *onceRun) attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, rules private.Rules,
+	work func(context.Context, *idem.Attempt) (runner.Result, error), opts ...idem.CallOption,
+) (idem.Result[runner.Result], error) {
+	staleOutput := false
+	rules.KeepUnknown = true
+	rules.Replacing = func(rec idem.Record) { _, staleOutput = runlog.RefersToOutput(rec) }
+	res, err := idem.Do(ctx, g, r.key, parts, func(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
+		if staleOutput {
+			_ = r.announce(ctx, r.store, at) // for tidy, if this process is killed; after an error, the output stays until it expires
+		}
+		return work(ctx, at)
+	}, append(opts, private.With(rules))...)
+	if staleOutput {
+		_ = chunks.SweepKey(ctx, r.store, runlog.OutputKind, r.key, runlog.RefersToOutput) // tidy makes up for a failure
+	}
+	return res, err
 }
