@@ -132,6 +132,7 @@ func TestSupervision(t *testing.T) {
 		"systemd stops idemctl first":   stopParentFirst,
 		"systemd stops idemctl last":    stopParentLast,
 		"systemd stops a graceful job":  stopGracefulJob,
+		"a stopped job leaves a worker": stopOrphan,
 		"a signal to idemctl alone":     signalAlone,
 		"cron":                          bareEnvironment,
 		"closed terminal":               closeTerminal,
@@ -189,6 +190,15 @@ func stopGracefulJob(s *supervised) {
 	sendSignal(syscall.SIGTERM, s.guardOf(c, job), job)
 	s.exits(c, 0, 143)
 	s.isLeft("completed")
+}
+
+func stopOrphan(s *supervised) {
+	c := s.start(s.args(fleeingWorkers)...)
+	workers := s.pids("worker", 2)
+	sendSignal(syscall.SIGTERM, s.pids("job", 1)...)
+	s.exits(c, 143, 76)
+	s.awaitGone(workers...)
+	s.isLeft("interrupted")
 }
 
 // This is the one intended difference: run forwards the signal, and each lets its items finish.

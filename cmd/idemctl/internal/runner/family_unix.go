@@ -2,7 +2,11 @@
 
 package runner
 
-import "syscall"
+import (
+	"slices"
+	"syscall"
+	"time"
+)
 
 // identity distinguishes a process from a later one with the same pid.
 type identity struct {
@@ -15,6 +19,7 @@ type relative struct {
 	identity
 	parent, group int
 	marked        bool // its environment has the command's mark
+	zombie        bool
 }
 
 // family is the processes known to belong to a command. They are remembered because the
@@ -61,6 +66,29 @@ func (p *process) sendAll(signals ...syscall.Signal) {
 
 // sendTerm also sends SIGCONT: a stopped process would not see SIGTERM.
 func (p *process) sendTerm() { p.sendAll(syscall.SIGTERM, syscall.SIGCONT) }
+
+// stopOrphans follows a command that was cut short, whose workers would otherwise continue under an interrupted key. They may be
+// cleaning up after the same signal, so they get time before SIGTERM, and no SIGKILL.
+func (p *process) stopOrphans() {
+	if !slices.ContainsFunc(p.relatives(), func(r relative) bool { return !r.zombie }) {
+		return
+	}
+	for _, r := range p.awaitOrphans() {
+		_ = syscall.Kill(r.pid, syscall.SIGTERM) // it may have ended
+	}
+	p.awaitOrphans()
+}
+
+// awaitOrphans returns the processes of the command that do not end within a second. It does not rely on the command's pid, which may
+// be reused by then.
+func (p *process) awaitOrphans() []relative {
+	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		left := slices.DeleteFunc(processTable(p.mark), func(r relative) bool { return r.zombie || !r.marked && !p.family[r.identity] })
+		if len(left) == 0 || time.Since(began) > time.Second {
+			return left
+		}
+	}
+}
 
 // killRounds bounds the pursuit of processes that keep forking and that we may not signal.
 const killRounds = 16

@@ -32,7 +32,7 @@ func (p *process) hasEnded() bool {
 	return unix.Waitid(unix.P_PID, p.cmd.Process.Pid, &info, unix.WEXITED|unix.WNOWAIT|unix.WNOHANG, nil) == nil && info.Signo != 0
 }
 
-// processTable lists the live processes that we can see.
+// processTable lists the processes that we can see.
 func processTable(mark string) (table []relative) {
 	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
 		return nil // /proc is missing or shows another pid namespace, so only the process group is reached
@@ -49,7 +49,7 @@ func processTable(mark string) (table []relative) {
 			continue
 		}
 		env, _ := os.ReadFile("/proc/" + entry.Name() + "/environ")
-		r := relative{identity: identity{pid, fields[19]}, marked: bytes.Contains(env, []byte(mark))}
+		r := relative{identity: identity{pid, fields[19]}, marked: bytes.Contains(env, []byte(mark)), zombie: fields[0] == "Z"}
 		r.parent, _ = strconv.Atoi(fields[1])
 		r.group, _ = strconv.Atoi(fields[2])
 		table = append(table, r)

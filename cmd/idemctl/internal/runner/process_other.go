@@ -62,6 +62,8 @@ type family struct{}
 // send does nothing: only killing is possible here.
 func (p *process) send(os.Signal) {}
 
+func (p *process) stopOrphans() {}
+
 func (p *process) sendTerm() { p.sendKill() }
 
 // sendKill ends the command and its descendants.

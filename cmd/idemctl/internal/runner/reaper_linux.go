@@ -44,8 +44,8 @@ func (r *reaper) collect() {
 	r.starting.Lock()
 	defer r.starting.Unlock()
 	for _, p := range table {
-		if _, own := r.own.Load(p.pid); p.parent == 1 && !own {
-			_, _ = syscall.Wait4(p.pid, nil, syscall.WNOHANG, nil) // it may be running
+		if _, own := r.own.Load(p.pid); p.zombie && p.parent == 1 && !own {
+			_, _ = syscall.Wait4(p.pid, nil, syscall.WNOHANG, nil) // one of its threads may still run
 		}
 	}
 }

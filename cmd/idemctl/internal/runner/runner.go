@@ -49,7 +49,8 @@
 //
 // A timeout stops everything that the command has started, in any group: its
 // descendants and, on Linux, orphans that inherited its IDEM_RUN_* variable. So does an
-// exit code of 137, which reports a SIGKILL.
+// exit code of 137, which reports a SIGKILL. After a command was cut short in another way,
+// those that remain for a second get SIGTERM.
 //
 // # When we are killed
 //
@@ -250,6 +251,9 @@ func (v *Supervisor) Run(ctx context.Context, c Command) (Result, error) {
 	}
 	if sig := v.treeSignal(); sig != nil && trusted {
 		res.ExitCode, err = afterSignal(res.ExitCode, sig)
+	}
+	if err != nil {
+		p.stopOrphans()
 	}
 	res.LeftBehind = drain(streams...)
 	rec.fill(&res)

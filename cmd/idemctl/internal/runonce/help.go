@@ -31,7 +31,8 @@ A non-zero exit code releases the key, so a retry runs the command again, unless
 exits with 137 or 143, exits after a forwarded signal (even with 0, unless
 --graceful is given) or hits --timeout, or if idemctl dies. The key is then
 interrupted: later runs exit with 76 until an operator runs idemctl resolve,
-unless they use --on-interrupted rerun. --done-codes, --retry-codes and
+unless they use --on-interrupted rerun and no process of the command is left.
+idemctl get --run-output prints what it wrote. --done-codes, --retry-codes and
 --unknown-codes change what an exit code means.
 
 The store is not locked while the command runs, so commands can run

@@ -30,7 +30,7 @@ func TestRunJudge(t *testing.T) {
 	}{
 		{"not recorded", runner.Result{}, &idem.NotRecordedError{Key: key, Store: disk},
 			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(0)}, "THE COMMAND RAN (exit 0), BUT THAT WAS NOT RECORDED"},
-		{"failed and not released", runner.Result{ExitCode: 3}, &idem.NotRecordedError{Key: key, Store: disk, Func: &commandError{3}},
+		{"failed and not released", runner.Result{ExitCode: 3}, &idem.NotRecordedError{Key: key, Store: disk, Func: &commandError{code: 3}},
 			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(3)}, "resolve 'run/a b' --retry"},
 		{"killed and not recorded", runner.Result{ExitCode: 137}, &idem.NotRecordedError{Key: key, Store: disk, Func: cut},
 			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(137)}, "the disk is gone"},
