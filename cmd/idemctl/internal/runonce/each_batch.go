@@ -31,8 +31,8 @@ type dispatcher struct {
 	elsewhere []job // that another process was running
 }
 
-// itemDigest stands for an item of any length in memory.
-type itemDigest [16]byte
+// itemDigest stands for an item of any length in memory. Among a billion items, the chance of a collision is below 1e-11.
+type itemDigest [12]byte
 
 func digestOf(it item) itemDigest {
 	sum := sha256.Sum256([]byte(it.id))
