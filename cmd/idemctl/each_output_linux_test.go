@@ -16,8 +16,8 @@ import (
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
-// untilGate stalls a script until the file "gate" exists.
-const untilGate = `until [ -e gate ]; do sleep 0.02; done`
+// awaitGate stalls a script until the file "gate" exists.
+const awaitGate = `until [ -e gate ]; do sleep 0.02; done`
 
 // printedLine waits for the next line of standard output.
 func (c *child) printedLine(t *testing.T) string {
@@ -74,7 +74,7 @@ func TestEachKeepsOrderInBoundsBehindASlowItem(t *testing.T) {
 	needs.Time(t)
 	const items, size = 100, 1 << 20
 	s := newShop(t)
-	_, args := s.eachOf(items, `[ $1 != 1 ] || `+untilGate+fmt.Sprintf(`; echo $1; head -c %d /dev/zero; echo $1 >>log`, size), "-k", "--max-output", "0")
+	_, args := s.eachOf(items, `[ $1 != 1 ] || `+awaitGate+fmt.Sprintf(`; echo $1; head -c %d /dev/zero; echo $1 >>log`, size), "-k", "--max-output", "0")
 	c := s.start(args...)
 	s.awaitItems(items - 1)
 	files, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", c.Process.Pid))
@@ -95,7 +95,7 @@ func TestEachKeepsOrderInBoundsBehindASlowItem(t *testing.T) {
 func TestEachKeepsOrderWhenAborted(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	_, args := s.eachOf(9, `echo item$1; echo $1 >>log; case $1 in 1|4) `+untilGate+`; esac`, "-k")
+	_, args := s.eachOf(9, `echo item$1; echo $1 >>log; case $1 in 1|4) `+awaitGate+`; esac`, "-k")
 	cmd, terminal := onTerminal(t, s.dir, args...)
 	s.awaitItems(4)
 	require.NoError(t, cmd.Process.Signal(os.Interrupt))
@@ -107,7 +107,7 @@ func TestEachKeepsOrderWhenAborted(t *testing.T) {
 
 func TestEachKeepsOrderAroundItemsInProgressElsewhere(t *testing.T) {
 	t.Parallel()
-	const script = `echo $1 >>log; if [ $1 = 1 ] && mkdir first 2>/dev/null; then ` + untilGate + `; [ ! -e fail ] || exit 1; fi; echo $1`
+	const script = `echo $1 >>log; if [ $1 = 1 ] && mkdir first 2>/dev/null; then ` + awaitGate + `; [ ! -e fail ] || exit 1; fi; echo $1`
 	for name, c := range map[string]struct {
 		flags      []string
 		otherFails bool
@@ -149,7 +149,7 @@ func TestEachKeepsOrderAroundItemsInProgressElsewhere(t *testing.T) {
 func TestEachLineBuffer(t *testing.T) {
 	t.Parallel()
 	// Item 2 prints a whole line while item 1 is in the middle of one.
-	const script = `if [ $1 = 1 ]; then printf 'a\nhalf'; echo 1 >>log; ` + untilGate + `; echo ' line'; else until [ -e log ]; do sleep 0.02; done; echo b; echo 2 >>log; fi`
+	const script = `if [ $1 = 1 ]; then printf 'a\nhalf'; echo 1 >>log; ` + awaitGate + `; echo ' line'; else until [ -e log ]; do sleep 0.02; done; echo b; echo 2 >>log; fi`
 	s := newShop(t)
 	_, args := s.eachOf(2, script, "--line-buffer", "--tag")
 	c := s.start(args...)
@@ -169,7 +169,7 @@ func TestEachLineBuffer(t *testing.T) {
 
 	// The last possible attempt is not held back.
 	s = newShop(t)
-	_, args = s.eachOf(1, `mkdir tried && echo first && exit 1; echo last; `+untilGate, "--line-buffer", "--retries", "1", "--retry-delay", "1ms")
+	_, args = s.eachOf(1, `mkdir tried && echo first && exit 1; echo last; `+awaitGate, "--line-buffer", "--retries", "1", "--retry-delay", "1ms")
 	c = s.start(args...)
 	require.Equal(t, "last\n", c.printedLine(t))
 	s.openGate()
@@ -215,7 +215,7 @@ func TestEachProgressNamesRunningItems(t *testing.T) {
 	t.Setenv("TERM", "xterm")
 	s := newShop(t)
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "list"), []byte("a\x1b[2J\nb\n"), 0o600))
-	cmd, terminal := onTerminal(t, s.dir, "each", "--scope", "s", "-j", "2", "-k", "--tag", "-a", "list", "--", "sh", "-c", untilGate+`; printf x; : "$1"`, "sh")
+	cmd, terminal := onTerminal(t, s.dir, "each", "--scope", "s", "-j", "2", "-k", "--tag", "-a", "list", "--", "sh", "-c", awaitGate+`; printf x; : "$1"`, "sh")
 	shown := readUntil(t, terminal, `] 0/2; running a\x1b[2J, b`)
 	s.openGate()
 	shown += readUntil(t, terminal, "")
