@@ -33,6 +33,7 @@ func TestEachExpandsAsParallel(t *testing.T) {
 		"two lists":    {"-a left -a paths", "{2} {1} {1.} {2/} {2//} {2/.} {-1} {-2.} {1}@{2} {#}"},
 		"all values":   {"-a left -a right", "{} {.} {/} x{}y"},
 		"three lists":  {"-a left -a right -a left", "x"},
+		"tagged":       {"--tag -a left -a right", "{2}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
