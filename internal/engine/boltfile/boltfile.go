@@ -67,6 +67,7 @@ type File struct {
 	// meta page to readers before it has synced it; View does not.
 	durable  atomic.Int64
 	writing  sync.Mutex
+	closed   bool  // guarded by writing
 	failed   error // of the commit that ended the file's use; guarded by writing
 	reserved int64 // up to where in the file disk blocks have been set aside; guarded by writing
 
@@ -286,6 +287,10 @@ func (f *File) Close() error {
 func (f *File) close() error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
+	if f.closed { // an abandoned commit may be releasing the descriptor
+		return nil
+	}
+	f.closed = true
 	if f.isStuck(f.failed) {
 		return abandon(f.handle)
 	}
