@@ -160,7 +160,17 @@ func TestOneRunForManyClients(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	t.Run("HTTP/1.1", func(t *testing.T) { testOneRun(t, start) }) // one after the other: they need the machine
-	t.Run("HTTP/2", func(t *testing.T) { testOneRun(t, startHTTP2) })
+	t.Run("HTTP/2", func(t *testing.T) {
+		testOneRun(t, func(t testing.TB, handler http.Handler) *httptest.Server {
+			server := httptest.NewUnstartedServer(handler)
+			server.EnableHTTP2, server.Config.HTTP2 = true, &http.HTTP2Config{MaxConcurrentStreams: 1000}
+			server.StartTLS()
+			t.Cleanup(server.Close)
+			// On a loaded machine, a handshake per client outlasts the server's wait for the first settings.
+			server.Client().Transport.(*http.Transport).MaxConnsPerHost = 1
+			return server
+		})
+	})
 }
 
 func testOneRun(t *testing.T, start func(testing.TB, http.Handler) *httptest.Server) {
@@ -195,7 +205,9 @@ func testOneRun(t *testing.T, start func(testing.TB, http.Handler) *httptest.Ser
 		})
 	}
 	wg.Wait()
-	require.Empty(t, failed)
+	if len(failed) > 0 {
+		require.NoError(t, <-failed)
+	}
 	require.EqualValues(t, 1, runs.Load())
 	executed := 0
 	for _, a := range answers {
