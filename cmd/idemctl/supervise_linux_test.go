@@ -19,12 +19,12 @@ import (
 
 // The scripts of the supervised jobs. Each writes its pid to a file once it is ready for a signal.
 const (
-	// awaitGate also ends with the test's directory.
-	awaitGate = `until [ -e gate ] || [ ! -e list ]; do sleep 0.02; done`
+	// supervisedWait also ends with the test's directory.
+	supervisedWait = `until [ -e gate ] || [ ! -e list ]; do sleep 0.02; done`
 	// gatedJob has a trap that claims success half way through.
-	gatedJob = `trap 'exit 0' TERM HUP; echo row1; echo $$ >>job; ` + awaitGate + `; echo done >>ledger`
+	gatedJob = `trap 'exit 0' TERM HUP; echo row1; echo $$ >>job; ` + supervisedWait + `; echo done >>ledger`
 	// payingWorker is the file "pay".
-	payingWorker = `echo $$ >>worker; ` + awaitGate + `; echo paid >>ledger`
+	payingWorker = `echo $$ >>worker; ` + supervisedWait + `; echo paid >>ledger`
 	// fleeingWorkers leaves the job's process group in two ways, and starts one worker without the job's environment.
 	fleeingWorkers = `echo $$ >>job; exec >/dev/null 2>&1; (setsid sh pay &); timeout 600 env -i sh pay & wait $!`
 )
@@ -292,7 +292,7 @@ func killJob(s *supervised) {
 }
 
 func killWorker(s *supervised) {
-	c := s.start(s.args(`(setsid sh pay >/dev/null 2>&1 &); sh -c 'echo $$ >job; ` + awaitGate + `'; exit $?`)...)
+	c := s.start(s.args(`(setsid sh pay >/dev/null 2>&1 &); sh -c 'echo $$ >job; ` + supervisedWait + `'; exit $?`)...)
 	workers := s.pids("worker", 1)
 	sendSignal(syscall.SIGKILL, s.pids("job", 1)...)
 	s.exits(c, 137, 76)
