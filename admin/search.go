@@ -50,11 +50,14 @@ type Part struct {
 
 // Search looks for up to limit records. It may return before it has found one: go on from Next.
 func Search(ctx context.Context, s idem.Store, judge Judge, q idem.Query, f Filter, limit int) (Part, error) {
-	p, size, began := Part{Seen: make(map[string]int), Kinds: make(map[string]int)}, 0, time.Now()
+	p, size, began := Part{Seen: make(map[string]int), Kinds: make(map[string]int)}, 0, time.Time{}
 	selects := f.selector()
 	for rec, err := range s.Scan(ctx, q) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return p, err
+		}
+		if began.IsZero() { // a memory store sorts its keys first, which could leave time for only one record
+			began = time.Now()
 		}
 		found := judge.Look(ctx, rec, err)
 		if p.Kinds[found.Kind]++; !kind.Unlisted(found.BuiltinKind()) {
@@ -87,7 +90,13 @@ func (f *Found) IsPart() bool { return idem.IsPart(f.BuiltinKind()) }
 // Search is the function Search in the service: only what it has found is sent. Limit is at most 1000.
 func (c *Client) Search(ctx context.Context, q idem.Query, f Filter, limit int) (Part, error) {
 	part, err := c.page(ctx, q, f, limit)
-	// An older service ignores the id.
-	part.Found = slices.DeleteFunc(part.Found, func(found Found) bool { return !keyid.Matches(f.ID, found.Key.ID) })
+	// An older service ignores the id, and finds nothing for a list of states.
+	missed := Filter{ID: f.ID}
+	if states := spelling.List(f.State); len(states) > 1 && len(part.Found) == 0 && slices.ContainsFunc(states, func(s string) bool { return part.Seen[s] > 0 }) {
+		missed.State, f.State = f.State, ""
+		part, err = c.page(ctx, q, f, limit)
+	}
+	selects := missed.selector()
+	part.Found = slices.DeleteFunc(part.Found, func(found Found) bool { return !selects(&found) })
 	return part, err
 }

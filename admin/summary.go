@@ -72,10 +72,11 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
 	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords {
 		query, told := url.Values{"limit": {strconv.Itoa(limit)}}, summary.Summary{Done: true}
+		told.Batches.Count = -1 // remains if the service predates batches
 		if !sum.Deadline.IsZero() {
 			query.Set("within", time.Until(sum.Deadline).String())
 		}
-		if c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told) == nil {
+		if c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told) == nil && told.Batches.Count >= 0 {
 			*sum = told
 		}
 	}

@@ -48,7 +48,7 @@ type Entry struct {
 	Role Role
 	// Direct means that the package writes to the store itself: a record that an attempt claimed is an application's.
 	Direct bool
-	// Unlisted records only accompany a key, so lists and counts omit them.
+	// Unlisted records only accompany keys, so lists and counts omit them.
 	Unlisted bool
 	// Input lists parts that every fingerprint has.
 	Input []string
@@ -71,7 +71,7 @@ var table = map[string]Entry{
 	Run:         {Input: []string{"argv"}, replays: isResult, advice: "a key of idemctl run replays only the result of a command: use idemctl resolve"},
 	Inbox:       {Scope: "inbox:"},
 	Imported:    {Direct: true},
-	EachCommand: {Direct: true}, // purged like the keys of its scope
+	EachCommand: {Direct: true, Unlisted: true}, // but purged like the keys of its scope
 	Lock:        {Role: Data},
 	Intent:      {Role: Data, Direct: true},
 	Token:       {Role: Data, Direct: true},

@@ -40,6 +40,11 @@ var all = []describer{
 	{kind.TableUnique, "a unique column", describeRow},
 	{kind.Inbox, "a message", describeMessage},
 	{name: kind.Imported},
+	{kind.EachCommand, "a batch", func(f *admin.Found, _ time.Time, d *Detail) error {
+		d.Brief, d.Members["scope"] = "command of a batch", f.Key.ID
+		d.Add("Purpose", "not an item: idemctl each uses it to detect a changed command in scope %s", f.Key.ID)
+		return nil
+	}},
 }
 
 // Names are those of the kinds that the packages of this module write.

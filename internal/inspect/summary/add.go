@@ -31,6 +31,10 @@ func (s *Summary) Add(r *idem.Record, state string, ownerAlive *bool) {
 	if r.Key.Scope != s.scope.Name {
 		s.beginScope(r.Key.Scope)
 	}
+	s.batch.Add(r, state, ownerAlive)
+	if RetryableFailure(r, state) {
+		s.RetryableFailures++
+	}
 	s.scope.Records++
 	s.scope.Bytes += int64(r.Size)
 	s.scope.Replays += r.Replays
@@ -53,7 +57,11 @@ func (s *Summary) beginScope(name string) {
 	if s.scope.Records > 0 {
 		s.Scopes.Add(&s.scope)
 	}
-	s.scope = Scope{Name: name}
+	if s.batch.Commands {
+		s.batch.Finish()
+		s.Batches.Add(&s.batch)
+	}
+	s.scope, s.batch = Scope{Name: name}, Batch{Scope: name}
 }
 
 func (s *Summary) addTimes(r *idem.Record, state string) {

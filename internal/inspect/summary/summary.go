@@ -15,21 +15,23 @@ type Summary struct {
 	Deadline time.Time `json:"-"`    // if set, when to stop with partial counts
 	Done     bool      `json:"-"`
 
-	Records        int64             `json:"records"`
-	Damaged        int64             `json:"damaged"`
-	Tokens         int               `json:"tokens"` // unexpired
-	States         map[string]*State `json:"states"`
-	OwnerGone      int64             `json:"interrupted_owner_gone"`
-	LeaseOver      int64             `json:"interrupted_lease_over"`
-	Attempts       Attempts          `json:"attempts"`
-	Replays        uint64            `json:"replays"`
-	Mismatches     uint64            `json:"mismatches"`
-	Hold           idem.Durations    `json:"hold"`
-	CreatedPerHour [24]int64         `json:"created_per_hour"` // ends with the current hour
-	ExpirePerHour  [14 * 24]int64    `json:"expire_per_hour"`  // starts with the current hour
-	ExpireLater    int64             `json:"expire_later"`
+	Records           int64             `json:"records"`
+	Damaged           int64             `json:"damaged"`
+	Tokens            int               `json:"tokens"` // unexpired
+	States            map[string]*State `json:"states"`
+	OwnerGone         int64             `json:"interrupted_owner_gone"`
+	LeaseOver         int64             `json:"interrupted_lease_over"`
+	RetryableFailures int64             `json:"retryable_failures"` // see RetryableFailure
+	Attempts          Attempts          `json:"attempts"`
+	Replays           uint64            `json:"replays"`
+	Mismatches        uint64            `json:"mismatches"`
+	Hold              idem.Durations    `json:"hold"`
+	CreatedPerHour    [24]int64         `json:"created_per_hour"` // ends with the current hour
+	ExpirePerHour     [14 * 24]int64    `json:"expire_per_hour"`  // starts with the current hour
+	ExpireLater       int64             `json:"expire_later"`
 
 	Scopes      Top[Scope] `json:"scopes"`
+	Batches     Top[Batch] `json:"batches"` // the scopes that have commands
 	Largest     Top[Entry] `json:"largest"`
 	Replayed    Top[Entry] `json:"replayed"`
 	Suspects    Top[Entry] `json:"suspects"`
@@ -41,6 +43,7 @@ type Summary struct {
 
 	calls map[string]idem.CallCounts // the history, by scope
 	scope Scope                      // being counted: key order keeps a scope's records together
+	batch Batch                      // of that scope
 	entry Entry                      // reused, so that Add does not allocate
 }
 
@@ -67,6 +70,7 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 		At: now, States: map[string]*State{}, Hold: idem.Durations{}, calls: map[string]idem.CallCounts{},
 		Attempts: Attempts{At: now}, Retryable: oldest, Stuck: oldest, Unresolved: oldest,
 		Scopes:      Top[Scope]{Limit: limit, Order: func(a, b *Scope) int { return cmp.Compare(b.Records, a.Records) }},
+		Batches:     Top[Batch]{Limit: limit, Order: compareBatches},
 		Largest:     list(func(a, b *Entry) int { return cmp.Compare(b.Size, a.Size) }),
 		Replayed:    list(func(a, b *Entry) int { return cmp.Compare(b.Replays, a.Replays) }),
 		Interrupted: list(func(a, b *Entry) int { return a.ExpiresAt.Compare(b.ExpiresAt) }),
@@ -94,6 +98,7 @@ func (s *Summary) Reached(next string) {
 	if s.Next, s.Done = next, next == "" || s.Overdue(); s.Done {
 		s.beginScope("")
 		s.Scopes.Sort()
+		s.Batches.Sort()
 		for _, list := range s.lists() {
 			list.Sort()
 		}

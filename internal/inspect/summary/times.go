@@ -8,6 +8,9 @@ func (s *Summary) Times() []*time.Time {
 	for _, state := range s.States {
 		times = append(times, &state.Oldest)
 	}
+	for _, b := range s.Batches.First {
+		times = append(times, &b.UpdatedAt)
+	}
 	for _, list := range s.lists() {
 		for _, e := range list.First {
 			times = append(times, &e.StartedAt, &e.UpdatedAt, &e.LeaseUntil, &e.ExpiresAt, &e.LastReplayAt)

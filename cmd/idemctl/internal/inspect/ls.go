@@ -39,6 +39,9 @@ is "interrupted" if an operator must resolve it, and "retryable" if the next
 call recovers automatically. -o wide also summarizes each value: a response's
 status, a state machine's state, or whether a token is open.
 
+A failed command is "retryable" too, unless its failure is replayed. The record
+in which each remembers its command is listed only with --kind each.command.
+
 Sorting by anything but the key reads all matching records first and keeps the
 first --limit of them.`,
 		Example: `  idemctl ls charge/
@@ -99,7 +102,8 @@ func (c *lsCommand) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.Details, r.ShowParts = pr.Format == render.FormatWide, slices.ContainsFunc(c.filter.Kinds, kind.Unlisted)
+	r.Details = pr.Format == render.FormatWide
+	r.ShowParts = slices.ContainsFunc(c.filter.Kinds, kind.Unlisted) || strings.HasPrefix(c.filter.Prefix, kind.EachCommand)
 	r.Only, pr.Offset = c.filter.Only(), r.Offset()
 	opts := pr.Options(c.App)
 	opts.NUL = c.nul

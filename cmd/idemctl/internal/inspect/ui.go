@@ -31,9 +31,9 @@ func newUICommand(a *app.App) *cobra.Command {
 		Use:     "ui",
 		GroupID: app.GroupInspect,
 		Short:   "Inspect the store in a browser",
-		Long: `Serves a web UI with interrupted keys, all records and live events. It uses the
-admin socket of a running service, or else the file. If a service without a
-socket holds the file, the UI can only read.
+		Long: `Serves a web UI with interrupted keys, batches, all records and live events. It
+uses the admin socket of a running service, or else the file. If a service
+without a socket holds the file, the UI can only read.
 
 The printed URL is local to this machine and contains a secret, which the
 browser keeps until it is closed. For remote access, forward the port:

@@ -59,6 +59,12 @@ func (s pageStore) Summarize(ctx context.Context, sum *summary.Summary) error {
 	})
 }
 
+// Turn keeps the file open for several calls, and then lets other processes have it.
+func (s pageStore) Turn(ctx context.Context, calls func(idem.Store) error) error {
+	defer app.Sleep(ctx, app.YieldTime)
+	return s.Use(ctx, func(now app.Store) error { return calls(now) })
+}
+
 // Discard removes a record that cannot be read.
 func (s pageStore) Discard(ctx context.Context, key idem.Key) error {
 	return s.Use(ctx, func(now app.Store) error { return now.Discard(ctx, key) })

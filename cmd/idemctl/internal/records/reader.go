@@ -34,7 +34,9 @@ type Reader struct {
 	// one. They are no keys and are yielded only if ShowParts is set.
 	parts     int64
 	ShowParts bool
-	kinds     map[string]bool // of the records read so far
+	// changes is set for commands that go on to write. They see every key, including those that lists omit.
+	changes bool
+	kinds   map[string]bool // of the records read so far
 	// Most is how many records are kept at a time.
 	Most int
 	// Only is what keep selects at least. A service does not send the rest.
@@ -63,7 +65,7 @@ func newReader(ctx context.Context, a *app.App, access app.Access) (*Reader, err
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{app: a, store: store, Most: largePage, kinds: make(map[string]bool)}
+	r := &Reader{app: a, store: store, Most: largePage, kinds: make(map[string]bool), changes: access&app.Locked != 0}
 	err = r.With(ctx, func(s app.Store) (err error) {
 		r.Held = app.IsHeld(s)
 		r.Info, err = s.Info(ctx)
@@ -125,6 +127,10 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 	}
 }
 
+func (r *Reader) omits(builtinKind string) bool {
+	return kind.Unlisted(builtinKind) && !r.ShowParts && (!r.changes || !kind.IsKey(builtinKind))
+}
+
 // pageOfFile appends records to page until one of the bounds is reached. Then it returns the last key that it has read.
 func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size int, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
 	judge, began, held := NewJudge(s, r.Info), time.Now(), 0
@@ -136,7 +142,7 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 		e = Entry{Found: judge.Look(ctx, rec, err), Offset: r.Offset()}
 		r.sumUp(&e, judge.Now())
 		r.kinds[e.Kind] = true
-		if kind.Unlisted(e.BuiltinKind()) && !r.ShowParts {
+		if r.omits(e.BuiltinKind()) {
 			r.parts++
 		} else if keep(&e) {
 			page, held = append(page, e), held+len(e.Value)
@@ -164,12 +170,15 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep
 	for _, n := range part.Seen {
 		unlisted -= n
 	}
+	if r.changes {
+		unlisted = max(0, unlisted-part.Kinds[kind.EachCommand])
+	}
 	if !r.ShowParts {
 		r.parts += int64(unlisted)
 	}
 	for _, found := range part.Found {
 		e = Entry{Found: found, Offset: r.Offset()}
-		if r.sumUp(&e, s.Now()); (r.ShowParts || !kind.Unlisted(found.BuiltinKind())) && keep(&e) {
+		if r.sumUp(&e, s.Now()); !r.omits(found.BuiltinKind()) && keep(&e) {
 			page = append(page, e)
 		}
 	}

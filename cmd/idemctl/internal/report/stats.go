@@ -19,6 +19,7 @@ import (
 
 func newStatsCommand(a *app.App) *cobra.Command {
 	var top int
+	var scope string
 	cmd := &cobra.Command{
 		Use:     "stats",
 		GroupID: app.GroupInspect,
@@ -27,12 +28,22 @@ func newStatsCommand(a *app.App) *cobra.Command {
 and failures by scope for the last 14 days, and the largest, most replayed and
 most mismatched keys.
 
+For each batch of commands it shows how many items are done, failed, interrupted
+and running, with the errors grouped. --scope shows this for any one scope.
+
 It reads the file once and keeps only counts, whatever the size of the file.`,
-		Example: "  idemctl stats\n  idemctl stats --top 3 -o json",
+		Example: "  idemctl stats\n  idemctl stats --scope thumbnails\n  idemctl stats --top 3 -o json",
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return stats(cmd.Context(), a, top) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if scope != "" {
+				return scopeStats(cmd.Context(), a, scope)
+			}
+			return stats(cmd.Context(), a, top)
+		},
 	}
 	cmd.Flags().Var(app.NewCountFlag("top", &top, 10), "top", "list `N` keys of each kind; 0 lists none")
+	cmd.Flags().Var(app.NewTextFlag("scope", &scope), "scope", "show only the items and errors of this `SCOPE`")
+	cmd.MarkFlagsMutuallyExclusive("scope", "top")
 	return cmd
 }
 
@@ -75,6 +86,7 @@ func (p *page) stats(s *statistics, top int) {
 	p.Line("%s   %s%s", render.Escape(records.StoreName(&info)), file, app.Plural(int(s.Records), "record"))
 	p.states(s)
 	p.created(s)
+	p.batches(s, top)
 	p.activity(s)
 	p.callScopes(s.callScopes(top))
 	if top > 0 {

@@ -19,6 +19,7 @@ type statsJSON struct {
 	HoldMS         *records.PercentilesJSON `json:"hold_ms"`
 	Activity       records.ActivityJSON     `json:"activity"`
 	Scopes         []scopeJSON              `json:"scopes"`
+	Batches        []batchJSON              `json:"batches"`
 	Suspects       []figureJSON             `json:"suspects"`
 	Largest        []figureJSON             `json:"largest"`
 	MostReplayed   []figureJSON             `json:"most_replayed"`
@@ -52,7 +53,7 @@ func newStatsJSON(s *statistics, top int) statsJSON {
 		File: records.NewFileJSON(s.info, s.holder), Records: s.Records, Damaged: s.Damaged, States: make(map[string]stateJSON),
 		OwnerGone: s.OwnerGone, LeaseOver: s.LeaseOver, CreatedPerHour: s.CreatedPerHour[:],
 		Replays: s.Replays, Mismatches: s.Mismatches, HoldMS: records.NewPercentilesJSON(s.Hold),
-		Activity: records.NewActivityJSON(s.calls().Sum), Scopes: []scopeJSON{},
+		Activity: records.NewActivityJSON(s.calls().Sum), Scopes: []scopeJSON{}, Batches: []batchJSON{},
 		Suspects: figures(&s.Suspects, top), Largest: figures(&s.Largest, top), MostReplayed: figures(&s.Replayed, top),
 	}
 	for _, name := range records.StateNames() {
@@ -64,6 +65,9 @@ func newStatsJSON(s *statistics, top int) statsJSON {
 	}
 	for _, scope := range s.callScopes(top) {
 		j.Scopes = append(j.Scopes, scopeJSON{scope.Name, records.NewActivityJSON(scope.Sum)})
+	}
+	for _, b := range s.batches(top) {
+		j.Batches = append(j.Batches, newBatchJSON(b, s.offset()))
 	}
 	return j
 }

@@ -1,0 +1,147 @@
+package report
+
+import (
+	"context"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/htmlreport"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/inspect/walltime"
+)
+
+// errorsPerBatch is how many groups of errors a list of batches shows for each.
+const errorsPerBatch = 3
+
+// scopeStats prints the keys of one scope as a batch.
+func scopeStats(ctx context.Context, a *app.App, scope string) error {
+	if err := (idem.Key{Scope: scope, ID: "id"}).Validate(); err != nil {
+		return app.Fail(app.ExitUsage, "idemctl help keys", "--scope %q: %w", scope, err)
+	}
+	pr, err := a.NewPrinter("stats")
+	if err != nil {
+		return err
+	}
+	r, err := records.NewReader(ctx, a)
+	if err != nil {
+		return err
+	}
+	b, damaged := &summary.Batch{Scope: scope}, 0
+	for e, err := range r.Entries(ctx, idem.Query{Prefix: scope + "/", OmitValues: true}, func(*records.Entry) bool { return true }) {
+		if err != nil {
+			return err
+		}
+		if b.Add(&e.Record, e.State, e.OwnerAlive); e.Damage != nil {
+			damaged++
+		}
+	}
+	b.Finish()
+	if pr.Offset = r.Offset(); pr.IsJSON() {
+		err = pr.WriteJSON(a.Out, newBatchJSON(b, pr.Offset))
+	} else {
+		p := page{app.NewPage(a, pr)}
+		p.batch(b, r.Now())
+		err = p.Err
+	}
+	if err != nil {
+		return err
+	}
+	if b.Total() == 0 && damaged == 0 {
+		a.Note("The scope has no keys. %s lists the batches.", a.Hint("stats"))
+	}
+	return a.Unreadable(damaged)
+}
+
+func (p *page) batch(b *summary.Batch, now time.Time) {
+	p.batchTables([]*summary.Batch{b}, len(b.Errors), now)
+	if b.Failed+b.Interrupted == 0 {
+		return
+	}
+	p.Line("")
+	if b.Retryable > 0 {
+		p.Line("The next call retries %s.", app.Plural(int(b.Retryable), "key"))
+	}
+	p.Line("List them: %s", p.App.Hint("ls --state failed,retryable,interrupted -- "+render.ShellQuote(b.Scope+"/")))
+}
+
+func (p *page) batches(s *statistics, top int) {
+	listed := s.batches(top)
+	if len(listed) == 0 {
+		return
+	}
+	p.Heading("Batches of commands, unfinished first")
+	p.batchTables(listed, errorsPerBatch, s.now())
+	if more := s.Batches.Count - int64(len(listed)); more > 0 {
+		p.Line("%s not listed: %s", app.WereAre(more, "more scope"), p.App.Hint("stats --scope SCOPE"))
+	}
+}
+
+func (s *statistics) batches(top int) []*summary.Batch {
+	return s.Batches.First[:min(top, len(s.Batches.First))]
+}
+
+// batchTables prints the counts of batches, and up to most groups of errors for each.
+func (p *page) batchTables(batches []*summary.Batch, most int, now time.Time) {
+	right := func(name string) render.Column { return render.Column{Name: name, Right: true} }
+	counts := render.Table{Columns: []render.Column{
+		{Name: "scope", Flex: true}, right("done"), right("failed"), right("interrupted"), right("running"), {Name: "updated"},
+	}}
+	causes := render.Table{Columns: []render.Column{right("count"), {Name: "state"}, {Name: "error", Flex: true}, {Name: "example", Flex: true}}}
+	troubled := false
+	for _, b := range batches {
+		counts.AddRow(render.Text(b.Scope), render.CountCell(b.Done), render.CountCell(b.Failed), render.CountCell(b.Interrupted),
+			render.CountCell(b.Running), p.Printer.TimeCell(b.UpdatedAt, now))
+		other := b.Failed + b.Interrupted
+		troubled = troubled || other > 0
+		for _, g := range b.Errors[:min(most, len(b.Errors))] {
+			causes.AddRow(render.CountCell(g.Count), records.StateStyle(g.State).Text(g.State), render.Text(g.Error), render.Text(g.Example))
+			other -= g.Count
+		}
+		if other > 0 {
+			causes.AddRow(render.CountCell(other), render.NoCell(), render.Text("other errors in "+b.Scope), render.NoCell())
+		}
+	}
+	if p.Table(&counts); troubled {
+		p.Line("")
+		p.Table(&causes)
+	}
+}
+
+// batchSections are the batches in the HTML report.
+func batchSections(s *statistics) []htmlreport.Section {
+	if len(s.Batches.First) == 0 {
+		return nil
+	}
+	number := func(name htmlreport.Text) htmlreport.Column { return htmlreport.Column{Name: name, Number: true} }
+	text := func(s string) htmlreport.Text { return htmlreport.Text(render.Escape(s)) }
+	count := func(n int64) htmlreport.Text { return text(render.Count(n)) }
+	counts := htmlreport.Table{Title: "Items", Columns: []htmlreport.Column{
+		{Name: "scope"}, number("done"), number("failed"), number("interrupted"), number("running"),
+	}}
+	causes := htmlreport.Table{Title: "Most frequent errors", Columns: []htmlreport.Column{{Name: "scope"}, {Name: "state"}, {Name: "error"}, number("count")}}
+	for _, b := range s.Batches.First {
+		counts.Rows = append(counts.Rows, []htmlreport.Text{text(b.Scope), count(b.Done), count(b.Failed), count(b.Interrupted), count(b.Running)})
+		for _, g := range b.Errors[:min(errorsPerBatch, len(b.Errors))] {
+			causes.Rows = append(causes.Rows, []htmlreport.Text{text(b.Scope), text(g.State), text(g.Error), count(g.Count)})
+		}
+	}
+	section := htmlreport.Section{Title: "Batches of commands", Tables: []htmlreport.Table{counts}}
+	if len(causes.Rows) > 0 {
+		section.Tables = append(section.Tables, causes)
+	}
+	return []htmlreport.Section{section}
+}
+
+// batchJSON is a batch in JSON; docs/cli.md describes it.
+type batchJSON struct {
+	*summary.Batch
+	UpdatedAt *string `json:"updated_at"`
+}
+
+func newBatchJSON(b *summary.Batch, o walltime.Offset) batchJSON {
+	return batchJSON{b, admin.Time(o.Wall(b.UpdatedAt))}
+}
