@@ -33,6 +33,10 @@ func (t *tally) Live(state string) int {
 		return int(t.Damaged)
 	case admin.StateExpired:
 		return 0
+	case idem.Failed.String(): // see shownState
+		return int(t.Count(state) + t.RetryableFailures)
+	case admin.StateRetryable:
+		return int(t.Count(state) - t.RetryableFailures)
 	}
 	return int(t.Count(state))
 }

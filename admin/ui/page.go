@@ -42,7 +42,7 @@ func parsePages() map[string]*template.Template {
 	layout := template.Must(template.New("layout.html").Funcs(functions()).ParseFS(files, "pages/layout.html"))
 	template.Must(layout.New("charts").Parse(chart.Templates))
 	pages := make(map[string]*template.Template)
-	for _, name := range []string{"overview", "records", "record", "events", "outbox", "event", "tokens", "settle", "confirm", "error"} {
+	for _, name := range []string{"overview", "records", "record", "events", "outbox", "event", "tokens", "settle", "confirm", "error", "batch", "bulk", "preview", "applied"} {
 		pages[name] = template.Must(template.Must(layout.Clone()).ParseFS(files, "pages/"+name+".html"))
 	}
 	return pages

@@ -15,7 +15,9 @@ import (
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // shownBytes is how much of a value a page shows.
@@ -28,9 +30,11 @@ type detail struct {
 	Events    []moment
 	Released  string // why an operator last released the key
 	CanSettle bool
-	CanShow   bool          // its value
-	Detail    *kinds.Detail // what its value says, unless values are hidden
-	Value     *value        // if it was asked for
+	CanShow   bool             // its value
+	Detail    *kinds.Detail    // what its value says, unless values are hidden
+	Value     *value           // if it was asked for
+	Command   *runvalue.Result // nil for other kinds, and if values are hidden
+	Output    *output          // of the command, instead of Value
 }
 
 // moment is a line of the timeline.
@@ -87,12 +91,22 @@ func (h *Handler) record(r *http.Request) (answer, error) {
 	}
 	d.Released = released.Reason(r.Context(), h.guard.Store(), found.Key)
 	d.Events, d.CanSettle = timeline(&found), canSettle(&found)
-	if d.CanShow && r.FormValue("value") != "" {
+	if res, ok := runvalue.Of(&found.Record); ok && d.CanShow {
+		d.Command = &res
+	}
+	switch {
+	case !d.CanShow || r.FormValue("value") == "":
+	case d.Command != nil:
+		d.Output, err = h.readOutput(r.Context(), found.Key, d.Command)
+	default:
 		v := readValue(&found.Record)
 		d.Value = &v
 	}
-	return answer{page: "record", title: visible(found.Key.String()), body: d}, nil
+	return answer{page: "record", title: visible(found.Key.String()), body: d}, err
 }
+
+// IsCommand reports whether idemctl run or each wrote the record.
+func (d detail) IsCommand() bool { return d.BuiltinKind() == kind.Run }
 
 func canSettle(f *admin.Found) bool {
 	_, settled := f.Settled()
@@ -120,27 +134,16 @@ func timeline(f *admin.Found) []moment {
 		if f.Resume { // stored as interrupted, but the outcome is known
 			end = idem.Failed
 		}
-		all = append(all, moment{What: "Attempt " + end.String(), At: f.UpdatedAt, Note: "after " + age(f.UpdatedAt.Sub(f.StartedAt)), Kind: f.State})
+		all = append(all, moment{What: "Attempt " + end.String(), At: f.UpdatedAt, Note: "after " + age(f.UpdatedAt.Sub(f.StartedAt)), Kind: shownState(f)})
 	case f.NextCall() == "":
 		all = append(all, moment{What: "Running, last heartbeat", At: f.UpdatedAt, Kind: f.State})
 	default:
-		all = append(all, moment{What: "Last heartbeat", At: f.UpdatedAt, Note: known(f.Error, f.OwnerAlive), Kind: f.State})
+		all = append(all, moment{What: "Last heartbeat", At: f.UpdatedAt, Note: summary.Why(f.Error, f.OwnerAlive), Kind: f.State})
 	}
 	if f.Replays > 0 {
 		all = append(all, moment{What: "Answered " + quantity.Count(f.Replays) + " replays, the last", At: f.LastReplayAt})
 	}
 	return append(all, moment{What: "Record expires", At: f.ExpiresAt})
-}
-
-// known is what there is to say about an interruption.
-func known(failure string, ownerAlive *bool) string {
-	switch {
-	case failure != "":
-		return failure
-	case ownerAlive != nil && !*ownerAlive:
-		return "the owner process exited"
-	}
-	return "the owner's lease expired"
 }
 
 // readValue makes a value readable: a response by its parts, everything else as readText does.

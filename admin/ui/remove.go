@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/resolve"
 )
 
 // removable returns the record that a request is about, if it may be removed.
@@ -38,7 +39,7 @@ func (h *Handler) removeForm(r *http.Request) (answer, error) {
 	if !kind.IsKey(found.BuiltinKind()) {
 		c.Says = []string{"This record is data of kind " + visible(found.Kind) + ", not an idempotency key. Removing it is permanent."}
 	}
-	if found.LeftOpen() {
+	if found.LeftOpen() && shownState(&found) != idem.Failed.String() {
 		c.Says = append(c.Says, "It may have been done already. If you know, resolve the key instead.")
 	}
 	return answer{page: "confirm", title: "Remove " + visible(c.About) + "?", body: c}, nil
@@ -52,10 +53,14 @@ func (h *Handler) remove(r *http.Request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	removed := true
 	if found.Damage != nil {
 		err = h.discard(r.Context(), found.Key)
 	} else {
-		err = h.guard.Store().Delete(r.Context(), found.Key, found.Version)
+		removed, err = resolve.Remove(r.Context(), h.guard.Store(), resolve.Target{Key: found.Key, Version: found.Version})
+	}
+	if err == nil && !removed {
+		err = idem.ErrConflict
 	}
 	h.tell(r, "remove", found.Key, err)
 	if err != nil {

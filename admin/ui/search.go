@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -32,6 +33,29 @@ func (h *Handler) search(ctx context.Context, q idem.Query, f admin.Filter, limi
 			return part.Next, nil
 		}
 		q.After = part.Next
+	}
+}
+
+// walkPage is how many records walk holds at a time.
+const walkPage = 1000
+
+// walk calls see for the records that match f, without their values, until see returns false or about limit has passed.
+// It returns where to continue, or "" if there are no more.
+func (h *Handler) walk(ctx context.Context, f filter, limit time.Duration, see func(*admin.Found) bool) (next string, err error) {
+	now, stoppedAt := idem.StoreNow(h.guard.Store()), ""
+	for end := time.Now().Add(limit); ; f.After = next {
+		next, err = h.search(ctx, f.query(), f.only(), walkPage, func(part *admin.Part) bool {
+			for i := range part.Found {
+				if found := &part.Found[i]; f.selects(found, now) && !see(found) {
+					stoppedAt = found.Key.String()
+					return false
+				}
+			}
+			return true
+		})
+		if err != nil || stoppedAt != "" || next == "" || time.Now().After(end) {
+			return cmp.Or(stoppedAt, next), err
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/resolve"
 )
 
 // unchanged returns an error if the record is not the one that the person has looked at.
@@ -19,7 +20,10 @@ func unchanged(r *http.Request, found *admin.Found) error {
 
 // meanwhile explains a conflict.
 func meanwhile(err error, key idem.Key) error {
-	if !errors.Is(err, idem.ErrConflict) && !errors.Is(err, idem.ErrNotFound) && !errors.Is(err, idem.ErrNotInterrupted) {
+	if errors.Is(err, idem.ErrNotInterrupted) {
+		return &problem{status: http.StatusConflict, title: "Still running", look: recordLink(key.String()), text: "Nothing was done: " + visible(err.Error()) + "."}
+	}
+	if !resolve.Changed(err) {
 		return err
 	}
 	return &problem{

@@ -35,6 +35,8 @@ type finding struct {
 // mistake is what a person has to mend in a form, as a sentence.
 type mistake string
 
+const errNoReason mistake = "Enter a reason: it is stored in the record."
+
 func (m mistake) Error() string { return string(m) }
 
 // HTTP reports whether repeats may get a response.
@@ -103,7 +105,7 @@ func (h *Handler) settle(r *http.Request) (answer, error) {
 		err = mistake("The result must be JSON, as the function returns it. For bytes use idemctl resolve --raw.")
 	}
 	if err == nil && f.Reason == "" {
-		err = mistake("Enter a reason: it is stored in the record.")
+		err = errNoReason
 	}
 	if err != nil {
 		f.Problem = err.Error()

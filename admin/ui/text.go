@@ -11,13 +11,15 @@ import (
 
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 // functions are what templates can call beside those of package template.
 func functions() template.FuncMap {
 	return template.FuncMap{
 		"visible": visible, "count": quantity.Count[int], "total": quantity.Count[uint64], "size": quantity.Bytes[int], "bytes": quantity.Bytes[int64], "age": age, "ago": ago, "exact": exact, "machine": machine,
-		"recordLink": recordLink, "known": known,
+		"recordLink": recordLink, "known": summary.Why, "batchLink": batchLink, "itemsLink": itemsLink, "shownState": shownState, "cause": cause, "pick": pick,
+		"briefly": briefly, "number": quantity.Count[int64], "plural": plural, "int64": func(n int) int64 { return int64(n) },
 		"outboxLink": func(bucket string, parked bool) string { return eventLink{Bucket: bucket}.List(parked) },
 	}
 }
@@ -51,6 +53,13 @@ func visible(s string) string {
 		}
 	}
 	return out.String()
+}
+
+func plural(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return quantity.Count(n) + " " + noun
 }
 
 // age writes a duration in its largest unit, as people say it.

@@ -1,7 +1,7 @@
 // Package resolve records an operator's resolution of interrupted keys, for idemctl, the admin API and the web UI.
 //
 // A Resolution does not name a key, so one applies to any number of them. To preview a selection, collect the Target of each
-// record and call Verdict; after confirmation, call ApplyTo for each target, which skips records that have changed.
+// record and call Verdict; after confirmation, call ApplyTo or Remove for each target. Both skip records that have changed.
 package resolve
 
 import (
@@ -14,6 +14,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // Outcome is what became of the work. The values are those of the admin API.
@@ -42,11 +44,15 @@ type Resolution struct {
 	Reason string
 	// Retention is counted from now and never shortens a record's life. Zero means the library's default.
 	Retention time.Duration
-	// Encode, if set, replaces the encoding of the record's kind. It receives Value if done, and otherwise Message.
-	Encode func(ctx context.Context, rec *idem.Record, done bool, text string) ([]byte, error)
+	// Encode, if set, replaces the encoding of every record. Otherwise Encoders replace it by kind.
+	Encode   Encoder
+	Encoders map[string]Encoder
 	// Warn receives the error if a key was released but its reason could not be stored. Apply requires it.
 	Warn func(key idem.Key, err error)
 }
+
+// Encoder returns the value to store. It receives Resolution.Value if done, and otherwise Resolution.Message.
+type Encoder = func(ctx context.Context, rec *idem.Record, done bool, text string) ([]byte, error)
 
 // Verdict returns what Apply would record, or why the resolution does not fit rec. It writes nothing, unless Encode does.
 func (r *Resolution) Verdict(ctx context.Context, rec *idem.Record) (idem.Verdict, error) {
@@ -71,18 +77,25 @@ func (r *Resolution) Apply(ctx context.Context, s idem.Store, rec *idem.Record) 
 	if err != nil {
 		return idem.Record{}, err
 	}
-	g, err := idem.New(pinned{s, rec}, idem.WithSecret([]byte(rand.Text()))) // it compares no input
-	if err != nil {
-		return idem.Record{}, err
+	resolved, err := r.settle(ctx, s, rec, verdict)
+	if err == nil {
+		sweep(ctx, s, rec)
 	}
-	policy := idem.Policy{Retention: cmp.Or(r.Retention, g.Policy().Retention), Lease: idem.MinLease}
-	resolved, err := g.Settle(ctx, rec.Key, verdict, r.Reason, idem.WithPolicy(policy))
 	if err == nil && r.Outcome == Released {
 		if err := released.Keep(ctx, s, rec.Key, r.Reason); err != nil {
 			r.Warn(rec.Key, err)
 		}
 	}
 	return resolved, err
+}
+
+func (r *Resolution) settle(ctx context.Context, s idem.Store, rec *idem.Record, verdict idem.Verdict) (idem.Record, error) {
+	g, err := idem.New(pinned{s, rec}, idem.WithSecret([]byte(rand.Text()))) // it compares no input
+	if err != nil {
+		return idem.Record{}, err
+	}
+	policy := idem.Policy{Retention: cmp.Or(r.Retention, g.Policy().Retention), Lease: idem.MinLease}
+	return g.Settle(ctx, rec.Key, verdict, r.Reason, idem.WithPolicy(policy))
 }
 
 // Target is a record in the version that an operator saw.
@@ -106,10 +119,43 @@ func (r *Resolution) ApplyTo(ctx context.Context, s idem.Store, t Target) (bool,
 	if err == nil {
 		_, err = r.Apply(ctx, s, &rec)
 	}
-	if errors.Is(err, idem.ErrConflict) || errors.Is(err, idem.ErrNotFound) {
+	return applied(err)
+}
+
+// Remove deletes a previewed record, and reports what ApplyTo does. Deleting an interrupted command releases its key, so that
+// fails with idem.ErrNotInterrupted while one of its processes is running.
+func Remove(ctx context.Context, s idem.Store, t Target) (bool, error) {
+	rec, err := t.Load(ctx, s)
+	switch {
+	case err != nil:
+	case rec.BuiltinKind() == kind.Run && (rec.State == idem.Interrupted || rec.State == idem.Processing) && len(rec.Steps) == 0:
+		_, err = (&Resolution{Reason: "removed"}).settle(ctx, s, &rec, idem.NotDone())
+	default:
+		err = s.Delete(ctx, t.Key, t.Version)
+	}
+	if err == nil {
+		sweep(ctx, s, &rec)
+	}
+	return applied(err)
+}
+
+// Changed reports whether err means that the store no longer holds a target.
+func Changed(err error) bool {
+	return errors.Is(err, idem.ErrConflict) || errors.Is(err, idem.ErrNotFound)
+}
+
+func applied(err error) (bool, error) {
+	if Changed(err) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// sweep removes the large output of a command whose record was replaced or deleted.
+func sweep(ctx context.Context, s idem.Store, old *idem.Record) {
+	if _, large := runvalue.RefersToOutput(*old); large {
+		_ = runvalue.SweepOutput(ctx, s, old.Key) // what remains expires, or goes with the next purge
+	}
 }
 
 // pinned shows a guard the record that the operator saw, so that a verdict cannot apply to a later attempt.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // MisfitError is why a resolution does not fit a record. It matches idem.ErrInvalidInput.
@@ -42,6 +42,8 @@ func (r *Resolution) stored(ctx context.Context, rec *idem.Record) ([]byte, erro
 		return nil, nil
 	case r.Encode != nil:
 		return r.Encode(ctx, rec, done, string(text))
+	case r.Encoders[rec.Kind] != nil:
+		return r.Encoders[rec.Kind](ctx, rec, done, string(text))
 	case r.Raw && !response:
 		return r.Value, nil
 	case builtin == kind.Run:
@@ -87,21 +89,12 @@ func contentType(body []byte) string {
 // runResult returns what idemctl run stores for a command that printed text: to standard output if done, and otherwise to
 // standard error before it exited with 1.
 func runResult(rec *idem.Record, done bool, text []byte) ([]byte, error) {
-	type chunk struct {
-		FD   int    `json:"fd"`
-		Data []byte `json:"data"`
-	}
-	result := struct {
-		ExitCode  int           `json:"exit_code"`
-		Chunks    []chunk       `json:"chunks,omitempty"`
-		StartedAt time.Time     `json:"started_at"`
-		Duration  time.Duration `json:"duration_ns"` // unknown
-	}{StartedAt: rec.StartedAt}
+	result := runvalue.Result{StartedAt: rec.StartedAt}
 	switch {
 	case !done:
-		result.ExitCode, result.Chunks = 1, []chunk{{2, append(text, '\n')}}
+		result.ExitCode, result.Chunks = 1, []runvalue.Chunk{{Stream: runvalue.Stderr, Data: append(text, '\n')}}
 	case len(text) > 0:
-		result.Chunks = []chunk{{1, text}}
+		result.Chunks = []runvalue.Chunk{{Stream: runvalue.Stdout, Data: text}}
 	}
 	value, err := json.Marshal(result)
 	if len(value) > idem.MaxValueBytes {

@@ -62,9 +62,10 @@ var layout = map[string]string{
 
 	// The patterns, idemhttp and admin use the exported API.
 	"admin":    "capability dump idem keyid kind outbox procid resolve scratch spelling summary transfer walltime",
-	"ui":       "admin capability chart idem idemhttp kind kinds outbox quantity released resolve spelling summary token traffic walltime",
+	"ui":       "admin capability chart idem idemhttp kind kinds outbox quantity released resolve runvalue spelling summary token traffic walltime",
 	"fields":   "canonjson",
-	"resolve":  "idem idemhttp kind released",
+	"resolve":  "idem idemhttp kind released runvalue",
+	"runvalue": "chunks idem kind",
 	"released": "idem kind",
 	"walltime": "capability clock idem spelling",
 	"payload":  "fields",

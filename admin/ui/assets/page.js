@@ -17,6 +17,29 @@ document.addEventListener("keydown", (event) => {
   }
 });
 
+const selection = document.getElementById("selection");
+if (selection) select();
+
+// select counts the checked records, and adds a checkbox for all of them.
+function select() {
+  const all = document.getElementById("pick-all");
+  const boxes = [...selection.querySelectorAll("input[name=pick]")];
+  const update = (event) => {
+    if (event?.target === all) for (const box of boxes) box.checked = all.checked;
+    const checked = boxes.filter((box) => box.checked).length;
+    all.checked = checked > 0 && checked === boxes.length;
+    all.indeterminate = checked > 0 && checked < boxes.length;
+    document.getElementById("picked").textContent = `${checked} selected`;
+    for (const button of selection.querySelectorAll("button")) button.disabled = checked === 0;
+  };
+  all.hidden = boxes.length === 0;
+  selection.addEventListener("change", update);
+  addEventListener("pageshow", update); // the browser restores the checkboxes on the way back
+}
+
+// The end of a long output is where its error is.
+for (const end of document.querySelectorAll("pre.end")) end.scrollTop = end.scrollHeight;
+
 const live = document.getElementById("live");
 if (live) follow();
 

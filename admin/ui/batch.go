@@ -1,0 +1,58 @@
+package ui
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/summary"
+)
+
+// batch is the page of one scope.
+type batch struct {
+	*summary.Batch
+	Now    time.Time
+	Partly bool // the counts are lower bounds
+}
+
+func (h *Handler) batch(r *http.Request) (answer, error) {
+	b := batch{Batch: &summary.Batch{Scope: r.FormValue("scope")}, Now: idem.StoreNow(h.guard.Store())}
+	if err := (idem.Key{Scope: b.Scope, ID: "id"}).Validate(); err != nil {
+		return answer{}, err
+	}
+	next, err := h.walk(r.Context(), filter{Prefix: b.Scope + "/"}, countTime, func(f *admin.Found) bool {
+		b.Add(&f.Record, f.State, f.OwnerAlive)
+		return true
+	})
+	b.Finish()
+	b.Partly = next != ""
+	return answer{page: "batch", title: visible(b.Scope), body: b}, err
+}
+
+// batchLink is the address of a scope's page.
+func batchLink(scope string) string { return "batch?" + url.Values{"scope": {scope}}.Encode() }
+
+// itemsLink is the address of the records that a batch counts under a state and an error. Either may be "".
+func itemsLink(scope, state, cause string) string {
+	if state == idem.Interrupted.String() {
+		state += "," + admin.StateRetryable
+	}
+	return filter{Prefix: scope + "/", State: state}.With("error", cause)
+}
+
+// shownState is the state of a record in the web UI, where a failed command is failed although the next call retries it.
+func shownState(f *admin.Found) string {
+	if summary.RetryableFailure(&f.Record, f.State) {
+		return idem.Failed.String()
+	}
+	return f.State
+}
+
+// briefly shortens an error for a narrow column, where a command's would lose its exit code.
+func briefly(cause string) string { return strings.TrimPrefix(cause, "the command ") }
+
+// cause is the error by which a batch groups a record, or "".
+func cause(f *admin.Found) string { return summary.Cause(&f.Record, f.State, f.OwnerAlive) }

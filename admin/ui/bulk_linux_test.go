@@ -1,0 +1,50 @@
+package ui_test
+
+import (
+	"fmt"
+	"net/http"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/admin/ui"
+	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/testkit/needs"
+)
+
+// TestSurvivorKeepsItsKey tries every way to free the key of a command that has left a process running.
+func TestSurvivorKeepsItsKey(t *testing.T) {
+	needs.Programs(t, "sleep")
+	t.Parallel()
+	for _, way := range []string{"release", "remove", "remove one"} {
+		t.Run(way, func(t *testing.T) {
+			t.Parallel()
+			s, id := newSite(t, ui.Config{AllowWrites: true}), t.TempDir() // unique on the machine
+			s.item(t, id, "interrupted", "killed", nil)
+			s.item(t, "dead", "interrupted", "killed", nil)
+			worker, mark := exec.CommandContext(t.Context(), "sleep", "600"), procid.Mark("", key(id).String())
+			worker.Env = []string{mark}
+			require.NoError(t, worker.Start())
+			t.Cleanup(func() { _ = worker.Wait() })
+			require.Eventually(t, func() bool { return procid.Marked(mark) != nil }, time.Minute, time.Millisecond)
+
+			var page string
+			switch way {
+			case "release":
+				page = s.post(t, "bulk-apply", fields(s.previewResolution(t, "state=interrupted", "retry")))
+				require.Contains(t, page, "Resolved 1 record<")
+			case "remove":
+				page = s.post(t, "bulk-apply", fields(s.page(t, "bulk?do=remove&all=yes&state=interrupted")))
+				require.Contains(t, page, "Removed 1 record<")
+			default:
+				var status int
+				status, page = s.send(t, http.MethodPost, "remove", fields(s.page(t, "remove?key="+key(id).String())))
+				require.Equal(t, http.StatusConflict, status)
+			}
+			require.Contains(t, page, fmt.Sprintf("process %d ", worker.Process.Pid))
+			require.Contains(t, s.stored(t), id)
+		})
+	}
+}

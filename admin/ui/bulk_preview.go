@@ -1,0 +1,146 @@
+package ui
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/spelling"
+)
+
+const (
+	// previewTime is how long a preview searches.
+	previewTime = 10 * time.Second
+	// previewBytes bounds the keys and versions of one preview, so that they fit into a form.
+	previewBytes = 4 << 20
+	// versionBytes is the most that a version and its separators add to a key.
+	versionBytes = 22
+)
+
+// preview is what a bulk request would change.
+type preview struct {
+	*bulk
+	Targets []resolve.Target
+	First   []admin.Found  // of the targets
+	States  map[string]int // of the targets
+	Unknown int            // targets whose outcome is unknown
+	Skipped map[string]int // the other records, by reason
+	Next    string         // where the search stopped, or ""
+
+	resolution *resolve.Resolution // nil for a removal
+	size       int
+}
+
+// Confirmation returns the fields that apply the preview: its targets, whatever the filter matches by then.
+func (p *preview) Confirmation() [][2]string {
+	confirmed := *p.bulk
+	confirmed.Picked = p.Targets
+	return append(confirmed.Fields(), [2]string{"next", p.Next})
+}
+
+// Rest returns the request for the records that the search has not reached.
+func (p *preview) Rest() [][2]string { return p.from(p.Next) }
+
+// from returns the fields of the same request for the records that match the filter after a key.
+func (b *bulk) from(key string) [][2]string {
+	rest := *b
+	rest.Picked, rest.Filter.After = nil, key
+	return rest.Fields()
+}
+
+func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
+	p.States, p.Skipped = make(map[string]int), make(map[string]int)
+	if len(p.Picked) == 0 {
+		f := p.Filter
+		f.olderThan = h.offset(ctx).SparingCutoff(f.olderThan)
+		p.Next, err = h.walk(ctx, f, previewTime, func(found *admin.Found) bool {
+			p.add(ctx, h.guard.Store(), found)
+			return p.size < previewBytes
+		})
+		return err
+	}
+	judge := h.judge(ctx)
+	for _, t := range p.Picked {
+		rec, err := t.Load(ctx, h.guard.Store())
+		if resolve.Changed(err) {
+			p.Skipped[skipChanged]++
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		found := judge.Look(ctx, rec, nil)
+		p.add(ctx, h.guard.Store(), &found)
+	}
+	return nil
+}
+
+const skipChanged = "changed since the list was loaded, or running"
+
+func (p *preview) add(ctx context.Context, s idem.Store, f *admin.Found) {
+	t := resolve.Target{Key: f.Key, Version: f.Version}
+	why := p.exclusion(f)
+	if why == "" && !p.Remove {
+		why = p.misfit(ctx, s, t, f.Record)
+	}
+	if why != "" {
+		p.Skipped[why]++
+		return
+	}
+	p.Targets, p.size = append(p.Targets, t), p.size+len(f.Key.String())+versionBytes
+	if p.States[shownState(f)]++; f.Unresolved() {
+		p.Unknown++
+	}
+	if len(p.First) < pageRecords {
+		p.First = append(p.First, *f)
+	}
+}
+
+// exclusion returns why the request leaves a record alone, or "". The rules for a filter are those of idemctl purge and resolve.
+func (p *preview) exclusion(f *admin.Found) string {
+	filtered := len(p.Picked) == 0
+	switch {
+	case f.State == idem.Processing.String():
+		return "running"
+	case f.State == admin.StateDamaged:
+		return "damaged: remove each on its page"
+	case f.State == admin.StateExpired:
+		return "expired already"
+	case f.IsPart():
+		return "part of another record's value"
+	case filtered && !kind.IsKey(f.BuiltinKind()) && !slices.Contains(spelling.List(p.Filter.Kind), f.Kind):
+		return "not an idempotency key: filter by its kind to include it"
+	case p.Remove:
+	case !canSettle(f):
+		return "nothing to resolve"
+	case filtered && p.Filter.State == "" && f.State != idem.Interrupted.String():
+		return "not interrupted: filter by its state to include it"
+	}
+	return ""
+}
+
+// misfit returns why the resolution does not fit a record, or "".
+func (p *preview) misfit(ctx context.Context, s idem.Store, t resolve.Target, rec idem.Record) string {
+	var err error
+	if p.resolution.Encoders[rec.Kind] != nil { // it may read the values, which a search omits
+		rec, err = t.Load(ctx, s)
+	}
+	if err == nil {
+		_, err = p.resolution.Verdict(ctx, &rec)
+	}
+	var misfit resolve.MisfitError
+	switch {
+	case err == nil:
+		return ""
+	case resolve.Changed(err):
+		return skipChanged
+	case errors.As(err, &misfit):
+		return misfit.Error()
+	}
+	return "no result could be built: resolve each on its page"
+}

@@ -1,0 +1,79 @@
+// Package runvalue is the stored form of a command's result, which idemctl run and idemctl each write.
+package runvalue
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/kind"
+)
+
+// Stream is one of a command's outputs, by its file descriptor.
+type Stream uint8
+
+// The two outputs.
+const (
+	Stdout Stream = 1
+	Stderr Stream = 2
+)
+
+// Result is how a command ended and what it printed. Its JSON is a stored format.
+type Result struct {
+	ExitCode int `json:"exit_code"`
+	// Chunks is the recorded output in the order it was read, unless Stored is set.
+	Chunks []Chunk `json:"chunks,omitempty"`
+	Stored *Stored `json:"stored,omitempty"`
+	// NotKept is the number of bytes printed after what was recorded.
+	NotKept   int64         `json:"not_kept,omitempty"`
+	StartedAt time.Time     `json:"started_at"`
+	Duration  time.Duration `json:"duration_ns"` // 0 if an operator resolved the key
+	// Merged means that standard error was recorded as part of standard output.
+	Merged bool `json:"merged,omitempty"`
+}
+
+// Chunk is a piece of output.
+type Chunk struct {
+	Stream Stream `json:"fd"`
+	Data   []byte `json:"data"`
+}
+
+// Stored refers to output in separate records.
+type Stored struct {
+	Version uint64 `json:"version"` // of the attempt that wrote them
+	Records int    `json:"records"`
+	Bytes   int64  `json:"bytes"` // of output
+}
+
+// Of returns the result in a command's record, in any state. It reports false if the record holds none.
+func Of(rec *idem.Record) (res Result, ok bool) {
+	ok = rec.BuiltinKind() == kind.Run && json.Unmarshal(rec.Value, &res) == nil
+	return res, ok
+}
+
+// OutputBytes is how much recorded output the result has or refers to.
+func (r *Result) OutputBytes() (n int64) {
+	if r.Stored != nil {
+		return r.Stored.Bytes
+	}
+	for _, c := range r.Chunks {
+		n += int64(len(c.Data))
+	}
+	return n
+}
+
+// RefersToOutput returns the version of the separately stored output that a record refers to.
+func RefersToOutput(rec idem.Record) (version uint64, ok bool) {
+	var res Result
+	if rec.Kind != kind.Run || json.Unmarshal(rec.Value, &res) != nil || res.Stored == nil {
+		return 0, false
+	}
+	return res.Stored.Version, true
+}
+
+// SweepOutput removes the output of a key that its record no longer refers to.
+func SweepOutput(ctx context.Context, s idem.Store, key idem.Key) error {
+	return chunks.SweepKey(ctx, s, kind.RunChunk, key, RefersToOutput)
+}
