@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"math"
-	"runtime/debug"
 	"strings"
 	"time"
 
@@ -82,7 +81,6 @@ func (k *keyFlags) check() (err error) {
 func (c *importCommand) readKeys(ctx context.Context, name string) (*importSource, error) {
 	var keys *keylist.File
 	f, err := c.openRereadable(ctx, name, func(r io.Reader) (err error) {
-		defer debug.SetGCPercent(debug.SetGCPercent(15)) // by default, garbage would grow to the size of the index of keys
 		shown := app.NewProgress(c.App, "checked", 0, render.Count)
 		keys, err = keylist.Check(r, c.keys.Options, func(rows int) error {
 			shown.Step(int64(rows))
@@ -100,7 +98,6 @@ func (c *importCommand) readKeys(ctx context.Context, name string) (*importSourc
 	if err != nil {
 		return nil, err
 	}
-	debug.FreeOSMemory()
 	c.Note("Read %s.", render.Printable(keys.Layout))
 	return &importSource{total: keys.Keys, close: f.Close, records: func(each func(idem.Record) error) error {
 		return keys.Records(io.NewSectionReader(f, 0, math.MaxInt64), each)

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"runtime/debug"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -152,7 +151,6 @@ func (l *loader) pass(ctx context.Context, verb string, count *tally, roles role
 	size, read, width := 0, 0, writesAtOnce
 	if l.keys.given() {
 		width = sharedAtOnce
-		defer debug.SetGCPercent(debug.SetGCPercent(50)) // leaves room for the mapped file
 	}
 	apply := func(s idem.Store) error {
 		fates, err := atOnce(ctx, window, func(rec idem.Record) (fate, error) {
