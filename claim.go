@@ -113,6 +113,8 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 	switch {
 	case superseded && ended(rec):
 		return takeOver, nil
+	case rec.State == Completed && c.rules.SilentReplay:
+		return answer, nil
 	case rec.State == Completed:
 		g.emitAnswer(ctx, rec, c.event(EventReplayed, rec, nil))
 		return answer, nil

@@ -29,6 +29,8 @@ type Call[Parts, Record any] struct {
 	// Admit is called before the claim is written and again after it, so that of two calls that look for each
 	// other's claim at least one finds it. An error withdraws the claim and ends the call.
 	Admit func(context.Context) error
+	// SilentReplay means that a completed record answers the call without an event, so that no replay is counted.
+	SilentReplay bool
 	// Note is stored in the attempt's record.
 	Note string
 	// Decider takes over between the claim and the end of an attempt of idem.Do.

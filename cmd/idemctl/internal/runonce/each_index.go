@@ -1,9 +1,11 @@
 package runonce
 
 import (
+	"cmp"
 	"context"
-	"encoding/binary"
-	"runtime/debug"
+	"hash/maphash"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -14,69 +16,72 @@ const (
 	indexAfter = 1000
 	// indexLife bounds how long a purge can go unnoticed.
 	indexLife = time.Minute
-	// An index has one of two sizes, and is at most four fifths full. The larger holds a million records in 20 MiB.
-	smallIndex, largeIndex = 5 << 15, 5 << 18
+	// maxIndexed bounds the memory of an index. Further items are read one by one.
+	maxIndexed = 1 << 20
 )
 
-// doneIndex is a hash table of a scope's completed items. It may be incomplete, so a miss means nothing.
+// doneIndex lists records of a scope that skip their items and need no write. It may be incomplete, so a miss means nothing.
 type doneIndex struct {
-	slots []doneSlot
-	made  time.Time
-	now   time.Time // of the store, when made
+	entries []doneEntry     // sorted; a map would take twice the memory
+	seeds   [2]maphash.Seed // random, so that no list can be made to collide
+	made    time.Time
+	now     time.Time // of the store, when made
 }
 
-type doneSlot struct {
-	hash    itemHash
-	seconds uint32 // from doneIndex.now to the expiry; 0 in a free slot
+// doneEntry stands for a record by a 96-bit hash of its id and of the fingerprint that an item must have.
+type doneEntry struct {
+	high    uint64
+	low     uint32
+	seconds uint32 // from doneIndex.now to the expiry
 }
 
-func scanDone(ctx context.Context, store idem.Store, scope string) *doneIndex {
-	x := &doneIndex{slots: make([]doneSlot, smallIndex), made: time.Now(), now: idem.StoreNow(store).Truncate(time.Second)}
-	used := 0
-	for rec, err := range store.Scan(ctx, idem.Query{Prefix: scope + "/", OmitValues: true}) {
-		if err != nil { // reading the affected items reports it
-			return nil
-		}
-		if left := rec.ExpiresAt.Sub(x.now); rec.State == idem.Completed && answersCommands(&rec) && left > 2*indexLife {
-			hash := hashItem(rec.Key.ID)
-			*x.find(hash) = doneSlot{hash, uint32(min(left/time.Second, 1<<32-1))}
-			if used++; used == len(x.slots)/5*4 && !x.grow() {
-				break
-			}
-		}
+func (x *doneIndex) entry(id string, fp idem.Fingerprint) doneEntry {
+	if !fp.IsZero() {
+		id += "\x00" + fp.String()
 	}
+	return doneEntry{high: maphash.String(x.seeds[0], id), low: uint32(maphash.String(x.seeds[1], id))}
+}
+
+func compareEntries(a, b doneEntry) int {
+	if a.high != b.high {
+		return cmp.Compare(a.high, b.high)
+	}
+	return cmp.Compare(a.low, b.low)
+}
+
+// scanDone indexes a scope. A record is listed with its fingerprint if rows are compared with it, and otherwise with the zero one.
+func scanDone(ctx context.Context, store idem.Store, f *runFlags, rows bool) *doneIndex {
+	x := &doneIndex{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, made: time.Now(), now: idem.StoreNow(store).Truncate(time.Second)}
+	x.entries = make([]doneEntry, 0, maxIndexed) // 16 MiB; growing it would need several times as much
+	for rec, err := range store.Scan(ctx, idem.Query{Prefix: f.scope + "/", OmitValues: true}) {
+		if err != nil || len(x.entries) == maxIndexed { // reading the affected items reports the error
+			break
+		}
+		left := rec.ExpiresAt.Sub(x.now)
+		if rec.State != idem.Completed || !answersCommands(&rec) || left <= 2*indexLife || f.expiryOf(&rec).After(rec.ExpiresAt) {
+			continue
+		}
+		if !rows || rec.Imported() {
+			rec.Fingerprint = idem.Fingerprint{}
+		} else if rec.Fingerprint.IsZero() { // it has yet to get its row's
+			continue
+		}
+		e := x.entry(rec.Key.ID, rec.Fingerprint)
+		e.seconds = uint32(min(left/time.Second, math.MaxUint32))
+		x.entries = append(x.entries, e)
+	}
+	slices.SortFunc(x.entries, compareEntries)
 	return x
 }
 
-// grow reports whether it could make room.
-func (x *doneIndex) grow() bool {
-	old := x.slots
-	if len(old) == largeIndex {
-		return false
-	}
-	debug.SetGCPercent(15) // by default, garbage would grow to the size of the table
-	x.slots = make([]doneSlot, largeIndex)
-	for _, slot := range old {
-		*x.find(slot.hash) = slot
-	}
-	return true
-}
+// usable reports whether x is an index that is still recent.
+func (x *doneIndex) usable() bool { return x != nil && time.Since(x.made) <= indexLife }
 
-// find returns the slot of a hash, or the free one where it belongs.
-func (x *doneIndex) find(hash itemHash) *doneSlot {
-	size := uint32(len(x.slots))
-	for i := binary.BigEndian.Uint32(hash[:]) % size; ; i = (i + 1) % size {
-		if slot := &x.slots[i]; slot.seconds == 0 || slot.hash == hash {
-			return slot
-		}
-	}
-}
-
-// expiry returns when the record of a completed item expires, to the second. A nil index is empty.
-func (x *doneIndex) expiry(id string) (time.Time, bool) {
-	if x == nil || time.Since(x.made) > indexLife {
+// expiry returns when a listed record expires, to the second.
+func (x *doneIndex) expiry(id string, fp idem.Fingerprint) (time.Time, bool) {
+	i, ok := slices.BinarySearchFunc(x.entries, x.entry(id, fp), compareEntries)
+	if !ok {
 		return time.Time{}, false
 	}
-	slot := x.find(hashItem(id))
-	return x.now.Add(time.Duration(slot.seconds) * time.Second), slot.seconds != 0
+	return x.now.Add(time.Duration(x.entries[i].seconds) * time.Second), true
 }

@@ -2,8 +2,11 @@ package runonce
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,7 +24,9 @@ type skipFlags struct{ acceptCommand bool }
 func (f *eachFlags) registerSkip(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.acceptCommand, "accept-command", false, "continue the scope with a changed command; completed items stay completed")
-	flags.Var(app.NewDurationFlag(&f.retention, defaultEachRetention), "retention", "how long to remember an item after it ran")
+	flags.StringArrayVar(&f.inputs, "input", nil, "a `FILE` or directory, such as {}, whose content is part of the item; may be repeated")
+	app.AddChoice(cmd, "on-change", &f.onChange, failChange, "`WHAT` to do about a completed item whose --input or row has changed: fail or rerun", failChange, rerunChange)
+	flags.Var(app.NewDurationFlag(&f.retention, defaultEachRetention), "retention", "how long to remember an item after it ran; also extends completed items")
 	flags.Lookup("retention").DefValue = "30d"
 }
 
@@ -29,6 +34,7 @@ func (f *eachFlags) registerSkip(cmd *cobra.Command) {
 type finder struct {
 	skipped int // by reading their records
 	done    *doneIndex
+	common  commonInputs
 
 	rememberCommand func() error // nil unless admitCommand has postponed that
 }
@@ -42,36 +48,61 @@ type itemClaim struct {
 
 // claimOf returns the claim of an item. An error makes the item fail.
 func (b *batch) claimOf(it item) (itemClaim, error) {
-	return itemClaim{input: argvInput(b.list.command.expand(it, 0)), rules: private.Rules{
+	c, err := b.contentOf(it)
+	if err != nil {
+		return itemClaim{}, err
+	}
+	claim := itemClaim{input: c.parts, rerun: b.flags.onChange == rerunChange && b.hasContent(it), rules: private.Rules{
 		// checkCommand has accepted the command, so it may continue what another one left unfinished.
-		Supersedes: func(rec idem.Record, _ bool) bool {
-			return rec.State == idem.Processing || rec.State == idem.Interrupted
-		},
-		Admit: b.admitItem,
-	}}, nil
+		Supersedes:   func(rec idem.Record, _ bool) bool { return !finished(&rec) },
+		Uncompared:   c.uncompared,
+		Admit:        b.admitItem,
+		SilentReplay: true,
+	}}
+	if c.vanished != nil {
+		// The item cannot run. But an attempt may have removed the input, and then its record decides.
+		if rec, err := b.store.Get(b.starting, b.key(it)); err != nil || rec.Resume {
+			return itemClaim{}, c.vanished
+		}
+		claim.rules.Admit = func(context.Context) error { return c.vanished }
+	}
+	return claim, nil
 }
 
 // refused is the outcome of an item whose claim the guard refused with err and the given record.
 func (b *batch) refused(_ item, rec *idem.Record, err error) itemOutcome {
-	if errors.Is(err, idem.ErrInProgress) {
+	var mismatch *idem.MismatchError
+	var missing *missingInputError
+	switch {
+	case errors.Is(err, idem.ErrInProgress):
 		return itemOutcome{status: itemElsewhere}
+	case errors.As(err, &missing):
+		return itemOutcome{status: itemFailed, reason: missing.Error()}
+	case !answersCommands(rec) || rec.Resume:
+		b.stop(err)
+		return itemOutcome{}
+	case errors.As(err, &mismatch) && finished(rec):
+		return changed(mismatch.Parts)
 	}
-	if answersCommands(rec) && !rec.Resume {
-		return b.found(rec)
+	o, err := b.retain(*rec, false)
+	if err != nil {
+		b.stop(err)
+	} else if o.status == itemPending { // another process has just released the key
+		o.status = itemElsewhere
 	}
-	b.stop(err)
-	return itemOutcome{}
+	return o
 }
 
-// lookUp reads an item's record without the guard, so that skipping it decodes no result and writes nothing.
+// lookUp decides without the guard what it can about an item, so that skipping it decodes no result and takes none of the --jobs.
+// An item that it returns as pending may still turn out to be done.
 func (b *batch) lookUp(it item) (itemOutcome, error) {
-	key := b.key(it)
 	if b.store == nil {
 		return itemOutcome{}, nil
 	}
-	if expires, ok := b.done.expiry(key.ID); ok {
+	if expires, ok := b.indexed(it); ok {
 		return itemOutcome{status: itemSkipped, expires: expires}, nil
 	}
+	key := b.key(it)
 	rec, err := b.store.Get(b.starting, key)
 	switch {
 	case errors.Is(err, idem.ErrNotFound):
@@ -83,16 +114,78 @@ func (b *batch) lookUp(it item) (itemOutcome, error) {
 	case !answersCommands(&rec):
 		return itemOutcome{}, app.Fail(app.ExitRunFailure, "another --scope", "%s is not the record of a command", key)
 	}
-	o := b.found(&rec)
-	if o.status == itemSkipped {
+	o, err := b.compare(it, rec)
+	if o.status == itemSkipped && len(b.flags.inputs) == 0 {
 		if b.skipped++; b.skipped == indexAfter {
-			b.done = scanDone(b.starting, b.store, b.flags.scope)
+			b.done = scanDone(b.starting, b.store, &b.flags.runFlags, len(it.columns) > 0)
 		}
 	}
 	if o.status == itemInterrupted && (!b.flags.dryRun || b.flags.onInterrupted == rerunInterrupted) {
 		return itemOutcome{}, nil // the guard decides: the owner may have finished since the read
 	}
-	return o, nil
+	return o, err
+}
+
+// indexed returns the expiry of an item's record if the index shows that the item is done.
+func (b *batch) indexed(it item) (time.Time, bool) {
+	if !b.done.usable() {
+		return time.Time{}, false
+	}
+	if len(it.columns) > 0 {
+		fp, err := idem.NewFingerprint(b.store.Secret(), it.columns)
+		if expires, ok := b.done.expiry(it.id, fp); ok || err != nil {
+			return expires, err == nil
+		}
+	}
+	return b.done.expiry(it.id, idem.Fingerprint{})
+}
+
+// compare is the outcome of an item that has a record, given what the item is made of now.
+func (b *batch) compare(it item, rec idem.Record) (itemOutcome, error) {
+	if !finished(&rec) || rec.Imported() || !b.hasContent(it) {
+		return b.retain(rec, false)
+	}
+	if !b.flags.dryRun && b.slowToCompare(it, &rec) {
+		return itemOutcome{}, nil
+	}
+	c, err := b.contentOf(it)
+	if err != nil {
+		return itemOutcome{status: itemFailed, reason: err.Error()}, nil //nolint:nilerr // only this item is affected
+	}
+	fp, err := idem.NewFingerprint(b.store.Secret(), c.parts)
+	if err != nil {
+		return itemOutcome{}, err
+	}
+	changes := slices.DeleteFunc(rec.Fingerprint.Diff(fp), func(part string) bool { return c.uncompared(rec, part) })
+	switch {
+	case len(changes) > 0 && b.flags.onChange == rerunChange:
+		return itemOutcome{}, nil
+	case len(changes) > 0:
+		return changed(changes), nil
+	case c.unknownTo(&rec): // from now on, a change is noticed
+		rec.Fingerprint = fp
+		return b.retain(rec, true)
+	}
+	return b.retain(rec, false)
+}
+
+// changed is the outcome of an item that differs from its finished record in the given parts.
+func changed(parts []string) itemOutcome {
+	return itemOutcome{status: itemFailed, reason: strings.Join(parts, ", ") + " changed since it ran: pass --on-change rerun to run it again"}
+}
+
+// retain is found, but first stores a finished record if the caller has edited it or a longer --retention applies.
+func (b *batch) retain(rec idem.Record, edited bool) (itemOutcome, error) {
+	for finished(&rec) && !b.flags.dryRun && (edited || b.flags.expiryOf(&rec).After(rec.ExpiresAt)) {
+		var err error
+		if rec, err = amend(b.starting, b.store, rec, b.flags.expiryOf(&rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
+			return itemOutcome{}, fmt.Errorf("update the record of a completed item: %w", err)
+		}
+		if edited = false; rec.Version == 0 { // it has expired or was removed meanwhile
+			return itemOutcome{}, nil
+		}
+	}
+	return b.found(&rec), nil
 }
 
 // found is what an existing record means for its item.

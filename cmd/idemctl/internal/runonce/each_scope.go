@@ -3,6 +3,7 @@ package runonce
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,6 +15,8 @@ import (
 const (
 	// commandKind is the kind and the scope of the records that hold the fingerprint of a scope's command.
 	commandKind = "each.command"
+	// keyPart names the part of that fingerprint which holds the template of the keys.
+	keyPart = "key"
 	// commandMargin is how much longer than the retention such a record is kept at least, to outlive the items of a long batch.
 	commandMargin = 30 * 24 * time.Hour
 )
@@ -39,7 +42,11 @@ func (b *batch) admitItem(context.Context) error {
 // checkCommand compares the command with the scope's previous one, and remembers it. The items' own fingerprints would show a change
 // only after the new items before them had run.
 func (b *batch) checkCommand(ctx context.Context) error {
-	fp, err := idem.NewFingerprint(b.store.Secret(), argvInput(b.list.command.args))
+	command := argvInput(b.list.command.args)
+	if identity := b.list.identity(); identity != "" {
+		command = append(command, idem.Part{Name: keyPart, Data: []byte(identity)})
+	}
+	fp, err := idem.NewFingerprint(b.store.Secret(), command)
 	if err != nil {
 		return err
 	}
@@ -47,8 +54,8 @@ func (b *batch) checkCommand(ctx context.Context) error {
 	old, err := b.store.Get(ctx, key)
 	for err == nil || errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrConflict) {
 		same := old.Fingerprint.Equal(fp)
-		if old.Version != 0 && !same && !b.flags.acceptCommand {
-			if err := b.requireUnusedScope(ctx); err != nil {
+		if old.Version != 0 && !same {
+			if err := b.admitChange(ctx, slices.Contains(old.Fingerprint.Diff(fp), keyPart)); err != nil {
 				return err
 			}
 		}
@@ -76,19 +83,30 @@ func (b *batch) checkCommand(ctx context.Context) error {
 	return err
 }
 
-// requireUnusedScope rejects a changed command unless the previous one achieved nothing, as after a typing error.
-func (b *batch) requireUnusedScope(ctx context.Context) error {
-	for rec, err := range b.store.Scan(ctx, idem.Query{Prefix: b.flags.scope + "/", OmitValues: true}) {
-		if err != nil {
-			return err
-		}
-		if !rec.Resume && !rec.Imported() {
-			return app.Fail(app.ExitRunFailure, "--accept-command to run the remaining items with it, or another --scope to run all items again",
-				"the command of scope %s has changed; nothing ran", b.flags.scope)
-		}
+// admitChange rejects a changed command unless the user accepts it or the previous one achieved nothing, as after a typing error.
+func (b *batch) admitChange(ctx context.Context, otherKeys bool) error {
+	if b.flags.acceptCommand {
+		return nil
 	}
-	return nil
+	used, err := b.scopeIsUsed(ctx)
+	switch {
+	case err != nil || !used:
+		return err
+	case otherKeys:
+		return app.Fail(app.ExitRunFailure, "the previous --key, or --accept-command --dry-run to see which items would run under their new keys",
+			"the keys of scope %s are derived differently now, so completed items could run again; nothing ran", b.flags.scope)
+	default:
+		return app.Fail(app.ExitRunFailure, "--accept-command to run the remaining items with it, or another --scope to run all items again",
+			"the command of scope %s has changed; nothing ran", b.flags.scope)
+	}
 }
 
-// argvInput is what run fingerprints when it has only a command.
-func argvInput(argv []string) idem.Parts { return idem.Parts{{Name: "argv", Data: joinArgs(argv)}} }
+// scopeIsUsed reports whether a command has done work in the scope, or may have.
+func (b *batch) scopeIsUsed(ctx context.Context) (bool, error) {
+	for rec, err := range b.store.Scan(ctx, idem.Query{Prefix: b.flags.scope + "/", OmitValues: true}) {
+		if err != nil || !rec.Resume && !rec.Imported() {
+			return true, err
+		}
+	}
+	return false, nil
+}

@@ -13,23 +13,27 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 )
 
-// maxPartName is the longest name of a part of a fingerprint.
-const maxPartName = 64
+const (
+	// maxPartName is the longest name of a part of a fingerprint.
+	maxPartName = 64
+	// argvPart names the part that holds the arguments.
+	argvPart = "argv"
+)
 
 // input is what must be the same in repeats: the arguments, the content of the
 // files, the values of the variables. The parts' names are what a mismatch
 // names.
 func (r *onceRun) input() (idem.Parts, error) {
-	parts := idem.Parts{{Name: "argv", Data: joinArgs(r.argv)}}
+	parts := argvInput(r.argv)
 	for _, path := range sortedSet(r.flags.inputs) {
 		if err := rejectNamedPipe(path, r.argv); err != nil {
 			return nil, err
 		}
-		sum, err := r.inputSum(path)
+		part, err := inputPart(r.app, path)
 		if err != nil {
-			return nil, fmt.Errorf("input: %w", err)
+			return nil, err
 		}
-		parts = append(parts, idem.Part{Name: partName("input ", path), Data: sum})
+		parts = append(parts, part)
 	}
 	for _, name := range sortedSet(r.flags.envs) {
 		if name == "" || strings.ContainsAny(name, "=\x00") {
@@ -39,6 +43,20 @@ func (r *onceRun) input() (idem.Parts, error) {
 	}
 	return parts, nil
 }
+
+// argvInput is the input of a command that has only arguments.
+func argvInput(argv []string) idem.Parts { return idem.Parts{{Name: argvPart, Data: joinArgs(argv)}} }
+
+// inputPart hashes one --input.
+func inputPart(a *app.App, path string) (idem.Part, error) {
+	sum, err := inputSum(a, path)
+	if err != nil {
+		return idem.Part{}, fmt.Errorf("input: %w", err)
+	}
+	return idem.Part{Name: inputName(path), Data: sum}, nil
+}
+
+func inputName(path string) string { return partName("input ", path) }
 
 func sortedSet(names []string) []string {
 	names = slices.Clone(names)

@@ -10,11 +10,11 @@ import (
 )
 
 // inputSum hashes an --input, which is a file or a directory.
-func (r *onceRun) inputSum(path string) ([]byte, error) {
+func inputSum(a *app.App, path string) ([]byte, error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return fileSum(path)
 	}
-	store, err := r.app.WritePath(app.ExitRunFailure)
+	store, err := a.WritePath(app.ExitRunFailure)
 	if err != nil {
 		return nil, err
 	}

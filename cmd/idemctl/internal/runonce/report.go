@@ -167,6 +167,7 @@ func (r *onceRun) unwritten(err error) string {
 // replay prints what an earlier run has printed.
 func (r *onceRun) replay(res runner.Result, rec *idem.Record) runOutcome {
 	defer res.Input.Replay(r.signals.Context(), r.app.In)
+	r.extendRetention(r.signals.Context(), *rec)
 	if r.flags.silentReplay || r.flags.markDone {
 		return runOutcome{Outcome: outcomeReplayed, ExitCode: res.ExitCode}
 	}

@@ -1,0 +1,47 @@
+package runonce
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+)
+
+// finished reports whether rec holds the result of a run.
+func finished(rec *idem.Record) bool { return rec.State == idem.Completed || rec.State == idem.Failed }
+
+// expiryOf returns when a finished record should expire: later than it does if the user has passed a longer --retention. That counts
+// from the end of the run, so repeating a call extends nothing.
+func (f *runFlags) expiryOf(rec *idem.Record) time.Time {
+	if wanted := rec.UpdatedAt.Add(f.retention).Truncate(time.Microsecond); f.retentionSet && wanted.After(rec.ExpiresAt) {
+		return wanted
+	}
+	return rec.ExpiresAt
+}
+
+// amend replaces a finished record by a copy that may expire later. Its large output is extended first, so that no record outlives
+// its output. The errors are those of Swap.
+func amend(ctx context.Context, store idem.Store, rec idem.Record, expires time.Time) (idem.Record, error) {
+	if version, large := runlog.RefersToOutput(rec); large && expires.After(rec.ExpiresAt) {
+		if err := runlog.OutputOf(rec.Key, version).Extend(ctx, store, expires.Add(runlog.StoringTime)); err != nil {
+			return idem.Record{}, err
+		}
+	}
+	rec.ExpiresAt = expires
+	return store.Swap(ctx, rec.Version, rec)
+}
+
+// extendRetention applies a longer --retention to the record that run replays. The replay does not depend on it.
+func (r *onceRun) extendRetention(ctx context.Context, rec idem.Record) {
+	var err error
+	for finished(&rec) && r.flags.expiryOf(&rec).After(rec.ExpiresAt) {
+		if rec, err = amend(ctx, r.store, rec, r.flags.expiryOf(&rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
+			r.app.Warn("%s", render.Printable(fmt.Sprintf("the longer --retention was not applied to %s: %v", r.key, err)))
+			return
+		}
+	}
+}
