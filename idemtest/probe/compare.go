@@ -11,13 +11,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // described are the headers that belong to a result: a client that lost the first answer needs them from the repeat.
 var described = []string{"Content-Type", "Content-Language", "Content-Location", "Etag", "Link", "Location"}
 
 // volatile are, without case, dashes and underscores, names of JSON members that tell of one answer, not of the work.
-var volatile = regexp.MustCompile(`^(x?(request|trace|span|correlation)ids?|traceparent|nonce|now|date|time|timestamp|servertime|servedat|elapsed|took|duration|latency)(ms|us|ns)?$`)
+var volatile = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(x?(request|trace|span|correlation)ids?|traceparent|nonce|now|date|time|timestamp|servertime|servedat|elapsed|took|duration|latency)(ms|us|ns)?$`)
+})
 
 // changes is how an answer differs from another one to the same request.
 type changes struct {
@@ -134,11 +137,13 @@ func union(x, y map[string]any) map[string]any {
 	return all
 }
 
-var identifier = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,63}$`)
+var identifier = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,63}$`)
+})
 
 // shown is the name of a member if it can be told from content, such as an address that something is listed under.
 func shown(name string) string {
-	if identifier.MatchString(name) {
+	if identifier().MatchString(name) {
 		return name
 	}
 	return "…"
@@ -147,7 +152,7 @@ func shown(name string) string {
 // ignored reports whether a header or a member may differ.
 func (p *prober) ignored(name string) bool {
 	folded := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name))
-	return volatile.MatchString(folded) || slices.ContainsFunc(p.config.Ignore, func(own string) bool { return strings.EqualFold(own, name) })
+	return volatile().MatchString(folded) || slices.ContainsFunc(p.config.Ignore, func(own string) bool { return strings.EqualFold(own, name) })
 }
 
 // mostNames is how many are listed.

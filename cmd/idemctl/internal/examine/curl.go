@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/spf13/pflag"
 
@@ -186,12 +187,14 @@ func addHeaders(header http.Header, text string, in io.Reader) error {
 	return nil
 }
 
-var headerName = regexp.MustCompile("^[-!#$%&'*+.^`|~\\w]+$")
+var headerName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile("^[-!#$%&'*+.^`|~\\w]+$")
+})
 
 func addHeader(header http.Header, line string) error {
 	name, value, found := strings.Cut(line, ":")
 	name = http.CanonicalHeaderKey(strings.TrimSpace(name))
-	if !found || !headerName.MatchString(name) {
+	if !found || !headerName().MatchString(name) {
 		return errors.New("a header is written 'Name: value'")
 	}
 	if name == "Content-Type" || name == "Accept" {
