@@ -34,7 +34,9 @@ func (b *batch) hasContent(it item) bool { return len(it.columns) > 0 || len(b.f
 
 // contentOf reads the inputs of an item. A line has the fingerprint that run gives the same command, so that run replays it.
 func (b *batch) contentOf(it item) (c content, err error) {
-	if c.parts = slices.Clip(it.columns); len(c.parts) == 0 {
+	if len(it.columns) > 0 {
+		c.parts = rowInput(it)
+	} else {
 		c.parts = argvInput(b.list.command.expand(it, 0))
 	}
 	for _, path := range sortedSet(b.list.inputs(it)) {
@@ -49,6 +51,10 @@ func (b *batch) contentOf(it item) (c content, err error) {
 	}
 	return c, nil
 }
+
+// rowInput is the input of a row. Its arguments are left empty, so that it depends on neither the command nor the row's position;
+// the part still identifies the record as that of a command.
+func rowInput(it item) idem.Parts { return append(argvInput(nil), it.columns...) }
 
 func (b *batch) inputPart(path string) (idem.Part, error) {
 	read := func(path string) (idem.Part, error) {

@@ -132,7 +132,7 @@ func (b *batch) indexed(it item) (time.Time, bool) {
 		return time.Time{}, false
 	}
 	if len(it.columns) > 0 {
-		fp, err := idem.NewFingerprint(b.store.Secret(), it.columns)
+		fp, err := idem.NewFingerprint(b.store.Secret(), rowInput(it))
 		if expires, ok := b.done.expiry(it.id, fp); ok || err != nil {
 			return expires, err == nil
 		}
