@@ -120,8 +120,8 @@ func attemptEnv(at *idem.Attempt) []string {
 	}
 }
 
-// tidy writes the counts of this call and removes some of what has expired, if
-// the file is free: nobody else does that where only commands use it.
+// tidy writes the counts of this call and removes the output that killed runs have left, if the file is free. The store's own
+// writes remove expired records.
 func (r *onceRun) tidy() {
 	if r.store == nil || r.store.IsBusy() {
 		return
@@ -138,10 +138,9 @@ func (r *onceRun) tidy() {
 	var apart time.Duration
 	_ = r.store.Use(opening, func(s app.Store) error { // the next run does what this one could not
 		apart = time.Since(s.Now()).Abs()
-		_, err := s.Expire(unasked, expiredPerRun) // few, so that every run gets on
 		ctx, cancel := within()
 		defer cancel()
-		return errors.Join(err, sweepStored(ctx, s))
+		return sweepStored(ctx, s)
 	})
 	r.store.WarnUnresolved()
 	if apart > time.Minute {

@@ -57,9 +57,6 @@ const (
 	runLockTimeout   = 5 * time.Second
 	commandChildName = "command"
 	longestTidying   = 50 * time.Millisecond
-	// expiredPerRun is small because each may be a part of a large output, which takes
-	// memory to remove.
-	expiredPerRun = 16
 	// afterPeriod is how much longer than the period of --once-per a record is
 	// kept.
 	afterPeriod = 24 * time.Hour
