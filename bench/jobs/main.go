@@ -36,6 +36,7 @@ var rows = map[string]struct {
 	"each-large": {(*bench).eachLarge, []int{1_000_000}},
 	"run-io":     {(*bench).runIO, []int{20}},
 	"run-large":  {(*bench).runLarge, []int{1_000_000}},
+	"run-start":  {(*bench).runStart, []int{50}},
 	"service":    {(*bench).service, []int{500}},
 }
 
@@ -50,7 +51,7 @@ func run() (err error) {
 	if task := os.Getenv(sharerEnv); task != "" {
 		return share(task)
 	}
-	const all = "shared,each-new,each-done,each-large,run-io,run-large,service"
+	const all = "shared,each-new,each-done,each-large,run-io,run-large,run-start,service"
 	var b bench
 	only := flag.String("only", all, "`rows` to measure")
 	flag.IntVar(&b.size, "n", 0, "override each row's `size`: keys per process or caller, items, runs or records")
