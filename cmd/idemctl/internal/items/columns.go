@@ -128,8 +128,11 @@ func packParts(parts idem.Parts) idem.Parts {
 		return parts
 	}
 	var rest []byte
+	name := otherColumns // another set of columns is another part, not a changed one
 	for _, part := range parts[maxColumnParts-1:] {
 		rest = append(binary.AppendUvarint(rest, uint64(len(part.Data))), part.Data...)
+		name += "\x00" + part.Name
 	}
-	return append(parts[:maxColumnParts-1], idem.Part{Name: otherColumns, Data: rest})
+	sum := sha256.Sum256([]byte(name))
+	return append(parts[:maxColumnParts-1], idem.Part{Name: fmt.Sprintf("%s#%x", otherColumns, sum[:8]), Data: rest})
 }

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"iter"
 	"slices"
 	"sync"
@@ -45,17 +43,6 @@ type job struct {
 	out *itemOutput // nil until the item is taken
 	// started, unless nil, receives true when the command starts, or false when the item has finished without that.
 	started chan bool
-}
-
-// itemHash stands for an item in memory. The seeds are random, so no list can be made to collide.
-type itemHash [12]byte
-
-var itemSeeds = [...]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
-
-func hashItem(item string) (hash itemHash) {
-	binary.BigEndian.PutUint64(hash[:], maphash.String(itemSeeds[0], item))
-	binary.BigEndian.PutUint32(hash[8:], uint32(maphash.String(itemSeeds[1], item)))
-	return hash
 }
 
 // process works through the list. The end of ctx stops the running items.

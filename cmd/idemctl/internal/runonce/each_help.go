@@ -18,14 +18,17 @@ Placeholders are those of GNU parallel. If there is none, {} is appended.
 Several --file lists give every combination, with {1}, {2}, {2.} and so on. With
 --format csv or jsonl, {name} is a column and --key identifies a row.
 
-each uses no shell and never splits a value. Nothing is replaced in the script of
-sh -c: write sh -c 'COMMAND "$1"' sh {}. Programs such as ssh, su -c and flock -c
-run their arguments as code, so give them only trusted items.
+each uses no shell and never splits a value. Nothing is replaced in the script
+of sh -c: write sh -c 'COMMAND "$1"' sh {}. Programs such as ssh, su -c and
+flock -c run their arguments as code, so give them only trusted items.
+
+A completed item whose --input or row has changed is reported as failed, or runs
+again with --on-change rerun. A longer --retention extends completed items.
 
 An item's output is printed when the item ends, and stored for idemctl get.
 Standard output carries only its last attempt. --replay-output also prints the
-output of skipped items, so that a resumed "> results" is complete. With -o json,
-the output goes to standard error and the summary to standard output.
+output of skipped items, so that a resumed "> results" is complete. With -o
+json, the output goes to standard error and the summary to standard output.
 
 The first Ctrl-C or SIGTERM lets the running items finish and starts no more.
 The second stops them, which leaves them interrupted. So does a signal to the
