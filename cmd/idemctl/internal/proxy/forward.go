@@ -13,7 +13,10 @@ import (
 
 // protected marks the handlers of routes, so that those that a ServeMux makes by
 // itself, to redirect or refuse, are told from them.
-type protected struct{ http.Handler }
+type protected struct {
+	http.Handler
+	wildcards []wildcard
+}
 
 // forwarder sends each request to the middleware of its route, or past all of
 // them. It uses its mux only to find the route: what is forwarded is the request
@@ -26,9 +29,14 @@ type forwarder struct {
 	keyHeaders []string // of all routes
 }
 
+// add sends the requests of a route to h.
+func (f *forwarder) add(r Route, h http.Handler) error {
+	return register(f.mux, r.Pattern, protected{h, wildcards(r.Pattern)})
+}
+
 func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if h, ok := f.match(r); ok && !(f.every && isGRPC(r)) {
-		h.ServeHTTP(w, r)
+	if h, path, ok := f.match(r); ok && !(f.every && isGRPC(r)) {
+		h.ServeHTTP(w, withPathValues(r, path, h.wildcards))
 		return
 	}
 	reqheader.CountUnrouted(f.guard, r, f.keyHeaders...)
@@ -43,24 +51,24 @@ func isGRPC(r *http.Request) bool {
 	return r.ProtoMajor == 2 && (name == "application/grpc" || strings.HasPrefix(name, "application/grpc+"))
 }
 
-// match finds the route of a request. Services differ in what they make of dots,
+// match finds the route of a request, and the spelling of its path that matched. Services differ in what they make of dots,
 // doubled slashes, one at the end and parameters of a segment (/charges;v=1), so none of
 // these leads past a route, and neither does the spelling of the host.
-func (f *forwarder) match(r *http.Request) (protected, bool) {
+func (f *forwarder) match(r *http.Request) (protected, string, bool) {
 	clean := cleanPath(r.URL.EscapedPath())
 	bare := cleanPath(withoutParameters(clean))
 	for _, p := range []string{clean, toggleSlash(clean), bare, toggleSlash(bare)} {
 		decoded, err := url.PathUnescape(p)
 		if err != nil {
-			return protected{}, false
+			return protected{}, "", false
 		}
 		probe := &http.Request{Method: r.Method, Host: plainHost(r.Host), URL: &url.URL{Path: decoded, RawPath: p}}
 		h, _ := f.mux.Handler(probe)
 		if route, ok := h.(protected); ok {
-			return route, true
+			return route, p, true
 		}
 	}
-	return protected{}, false
+	return protected{}, "", false
 }
 
 // plainHost writes a host as routes do: in lower case, without a port or a dot at the end.

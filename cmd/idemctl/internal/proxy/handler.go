@@ -52,7 +52,7 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 		if r.compareAll {
 			h = withAllWasField(h)
 		}
-		if err := register(f.mux, r.Pattern, protected{h}); err != nil {
+		if err := f.add(r, h); err != nil {
 			return nil, fmt.Errorf("route %s: %w", r.Pattern, err)
 		}
 	}
