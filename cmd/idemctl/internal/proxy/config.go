@@ -69,6 +69,9 @@ type Route struct {
 	Policy  string // a name; "" means Config.Policy
 	Scope   string // in place of Config.Scope, if it is not ""
 
+	scopeHeader string   // replaces Config.ScopeHeader if it is not ""; noScopeHeader turns that off
+	credentials []string // replace Config.Credentials if they are not nil
+
 	options    []idemhttp.Option
 	keyHeader  string // "" means the default
 	compareAll bool   // compare-fields is written as "all"

@@ -90,7 +90,7 @@ func TestAddRoute(t *testing.T) {
 	require.EqualError(t, c.AddRoute("--route", "POST /c wait=1s wait=2s rerun", ""), "--route: route POST /c: wait is given twice\n"+
 		`--route: route POST /c: unknown setting "rerun": there are `+strings.Join([]string{
 		"policy", "key", "timeout", "wait", "max-body", "max-response", "store-body", "store-headers", "free-on", "key-header", "scope",
-		"key-fields", "compare-fields", "ignore-fields", "webhook", "success-body", "success-field",
+		"scope-header", "credentials", "key-fields", "compare-fields", "ignore-fields", "webhook", "success-body", "success-field",
 	}, ", "))
 	require.NoError(t, c.AddRoute("--route", "POST /charges", ""))
 	require.ErrorContains(t, c.Validate(), "--route: route POST /charges: it is already defined: --route")

@@ -44,7 +44,7 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 			f.keyHeaders = append(f.keyHeaders, r.keyHeader)
 		}
 		options := append(c.options(r), idemhttp.Logger(log), idemhttp.WithProblem(writeProblem), idemhttp.ParseSlots(slots))
-		protect, err := idemhttp.New(g, scopeFunc(cmp.Or(r.Scope, c.Scope), c.ScopeHeader), options...)
+		protect, err := idemhttp.New(g, scopeFunc(cmp.Or(r.Scope, c.Scope), c.ScopeHeaderOf(r)), options...)
 		if err != nil {
 			return nil, fmt.Errorf("route %s: %w", r.Pattern, err)
 		}
@@ -85,7 +85,7 @@ func (c *Config) options(r Route) []idemhttp.Option {
 	}
 	opts := append([]idemhttp.Option{
 		idemhttp.Policy(c.Policies[c.policyName(cmp.Or(r.Policy, c.Policy))]), idemhttp.HandlerTimeout(c.Timeout), idemhttp.MissingKey(missing), idemhttp.FailOpen(c.FailOpen),
-		idemhttp.Credentials(c.credentials()...),
+		idemhttp.Credentials(c.credentials(r)...),
 		// A pattern that is edited must not make other requests of repeats: host and
 		// path say where they go.
 		idemhttp.Route(func(*http.Request) string { return r.Pattern }), idemhttp.CompareRoute(false),

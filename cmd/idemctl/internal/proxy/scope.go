@@ -86,10 +86,18 @@ func checkScopeHeader(name string) error {
 
 // checkScope checks the two together.
 func (c *Config) checkScope() error {
-	if c.Scope == "" && c.ScopeHeader == "" && slices.ContainsFunc(c.routes(), func(r Route) bool { return r.Scope == "" }) {
+	if c.Scope == "" && slices.ContainsFunc(c.routes(), func(r Route) bool { return r.Scope == "" && r.scopeHeader == "" && c.ScopeHeader == "" }) {
 		return errors.New("no scope specified: give --scope shop for a service with one kind of client, or --scope-header X-Tenant")
 	}
-	return c.checkScopeLength(c.Scope)
+	if err := c.checkScopeLength(c.Scope); err != nil {
+		return err
+	}
+	for _, r := range c.Routes {
+		if err := c.checkRouteScope(r); err != nil {
+			return r.wrong(err)
+		}
+	}
+	return nil
 }
 
 // checkScopeLength sees to it that a tenant fits behind the scope.
@@ -104,8 +112,11 @@ func (c *Config) checkScopeLength(scope string) error {
 // credentials returns the request headers that repeats are compared by, so that nobody
 // who only knows a key gets what belongs to another client. Where a header names the
 // tenant, keys are apart already.
-func (c *Config) credentials() []string {
-	if c.Credentials != nil || c.ScopeHeader != "" {
+func (c *Config) credentials(r Route) []string {
+	if r.credentials != nil {
+		return r.credentials
+	}
+	if c.Credentials != nil || c.ScopeHeaderOf(r) != "" {
 		return c.Credentials
 	}
 	return usualCredentials()

@@ -106,6 +106,8 @@ func routeSettings() []setting[Route] {
 			return r.use(idemhttp.KeyHeader(v))
 		}},
 		{"scope", func(r *Route, v string) error { r.Scope = v; return checkScopeName(v) }},
+		{"scope-header", func(r *Route, v string) error { r.scopeHeader = v; return checkScopeHeader(v) }},
+		{"credentials", func(r *Route, v string) (err error) { r.credentials, err = parseCredentials(v); return err }},
 	}, webhookSettings()...)
 }
 

@@ -26,6 +26,8 @@ must set the header: a client that controls it can read other clients'
 responses. Values that are invalid in a scope, and values of credential-like
 headers, are hashed. Without a scope header, duplicates must also have the same
 --credentials, so a key alone cannot retrieve another client's response.
+A route can set its own scope, scope-header and credentials; none turns either
+of the last two off.
 
 If the service is unreachable, the proxy returns 502 and releases the key. If
 the connection breaks after the request was sent, or --timeout expires, the

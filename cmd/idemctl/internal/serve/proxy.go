@@ -106,8 +106,8 @@ func announce(a *app.App, c *proxy.Config, address net.Addr) {
 	if proxy.Loopback(address.String()) {
 		return
 	}
-	if c.ScopeHeader != "" {
-		a.Note("idemctl: other machines can reach it, and any client can set %s: restrict access to the gateway", c.ScopeHeader)
+	if headers := c.ScopeHeaders(); len(headers) > 0 {
+		a.Note("idemctl: other machines can reach it, and any client can set %s: restrict access to the gateway", strings.Join(headers, ", "))
 		return
 	}
 	a.Note("idemctl: other machines can reach it")
@@ -124,7 +124,7 @@ func describe(a *app.App, c *proxy.Config) {
 			what = append(what, fmt.Sprintf("%d more", len(c.Routes)-i))
 			break
 		}
-		what = append(what, render.Printable(r.Pattern))
+		what = append(what, render.Printable(r.Pattern)+tenantNote(c, r))
 	}
 	scope := "scope " + c.Scope
 	switch {
@@ -140,5 +140,17 @@ func describe(a *app.App, c *proxy.Config) {
 		if host := r.Host(); host != "" && host != "localhost" && !strings.ContainsAny(host, ".:") {
 			a.Warn("route %s matches only the host %q; if that is part of the path, write /%[2]s/", render.Printable(r.Pattern), host)
 		}
+	}
+}
+
+// tenantNote marks a route whose scope header differs from the global one.
+func tenantNote(c *proxy.Config, r proxy.Route) string {
+	switch header := c.ScopeHeaderOf(r); header {
+	case c.ScopeHeader:
+		return ""
+	case "":
+		return " (no tenant)"
+	default:
+		return " (tenant in " + header + ")"
 	}
 }
