@@ -22,7 +22,7 @@ func (r *Result) ReadOutput(ctx context.Context, s idem.Store, key idem.Key, wri
 	if r.Stored == nil {
 		return nil
 	}
-	var f frames
+	frames := NewDecoder(write)
 	read := 0
 	for part, err := range (chunks.Value{Kind: kind.RunChunk, Key: key, Version: r.Stored.Version}).Read(ctx, s) {
 		switch {
@@ -30,41 +30,51 @@ func (r *Result) ReadOutput(ctx context.Context, s idem.Store, key idem.Key, wri
 			return fmt.Errorf("%w: %w", ErrIncomplete, err)
 		case err != nil:
 			return err
-		case !f.decode(part, write):
-			return fmt.Errorf("%w: a frame is not readable", ErrIncomplete)
+		}
+		if err := frames.Decode(part); err != nil {
+			return fmt.Errorf("%w: %w", ErrIncomplete, err)
 		}
 		read++
 	}
-	if read != r.Stored.Records || f.left > 0 || len(f.header) > 0 {
+	if read != r.Stored.Records || !frames.whole() {
 		return ErrIncomplete
 	}
 	return nil
 }
 
-// frames decodes separately stored output. A frame is a uvarint and then its data. The number's lowest bit is set for standard
+var errFrame = errors.New("recorded output is not readable")
+
+// Decoder decodes separately stored output. A frame is a uvarint and then its data. The number's lowest bit is set for standard
 // error, and the others are the length. A record may end anywhere in a frame.
-type frames struct {
+type Decoder struct {
+	write  func(Chunk)
 	header []byte // as far as it was read
 	stream Stream
 	left   uint64 // of the frame's data
 }
 
-// decode reports false for an invalid header.
-func (f *frames) decode(data []byte, write func(Chunk)) bool {
+// NewDecoder returns a decoder that passes the output to write, which must not keep the data.
+func NewDecoder(write func(Chunk)) *Decoder { return &Decoder{write: write} }
+
+// whole reports whether the data so far ends with a complete frame.
+func (d *Decoder) whole() bool { return d.left == 0 && len(d.header) == 0 }
+
+// Decode continues with the next data. It fails for an invalid header.
+func (d *Decoder) Decode(data []byte) error {
 	for len(data) > 0 {
-		if f.left > 0 {
-			n := min(uint64(len(data)), f.left)
-			write(Chunk{f.stream, data[:n]})
-			data, f.left = data[n:], f.left-n
+		if d.left > 0 {
+			n := min(uint64(len(data)), d.left)
+			d.write(Chunk{d.stream, data[:n]})
+			data, d.left = data[n:], d.left-n
 			continue
 		}
-		f.header, data = append(f.header, data[0]), data[1:]
-		switch number, size := binary.Uvarint(f.header); {
+		d.header, data = append(d.header, data[0]), data[1:]
+		switch number, size := binary.Uvarint(d.header); {
 		case size < 0:
-			return false
+			return errFrame
 		case size > 0:
-			f.header, f.stream, f.left = f.header[:0], Stdout+Stream(number&1), number>>1
+			d.header, d.stream, d.left = d.header[:0], Stdout+Stream(number&1), number>>1
 		}
 	}
-	return true
+	return nil
 }

@@ -1,7 +1,6 @@
 package runvalue
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -15,11 +14,23 @@ func TestFramesCutAnywhere(t *testing.T) {
 	long := strings.Repeat("e", 300) // its header has two bytes
 	stored := slices.Concat([]byte{2 << 1, 'o', 'k', 0}, binary.AppendUvarint(nil, 300<<1|1), []byte(long), []byte{1 << 1, '!'})
 	for cut := range stored {
-		var f frames
 		got := make(map[Stream]string)
-		write := func(c Chunk) { got[c.Stream] += string(c.Data) }
-		require.True(t, f.decode(stored[:cut], write) && f.decode(stored[cut:], write))
+		d := NewDecoder(func(c Chunk) { got[c.Stream] += string(c.Data) })
+		require.NoError(t, d.Decode(stored[:cut]))
+		require.NoError(t, d.Decode(stored[cut:]))
+		require.True(t, d.whole())
 		require.Equal(t, map[Stream]string{Stdout: "ok!", Stderr: long}, got)
 	}
-	require.False(t, new(frames).decode(bytes.Repeat([]byte{0xff}, 11), nil))
+}
+
+func TestDecoderRejectsWhatIsNoOutput(t *testing.T) {
+	t.Parallel()
+	for _, data := range []string{strings.Repeat("\x80", 20), "\x02a" + strings.Repeat("\xff", 11)} {
+		require.ErrorIs(t, NewDecoder(func(Chunk) {}).Decode([]byte(data)), errFrame)
+	}
+	for _, cut := range []string{"\x80", "\x04", "\x04a", "\x02a\x03"} {
+		d := NewDecoder(func(Chunk) {})
+		require.NoError(t, d.Decode([]byte(cut)))
+		require.False(t, d.whole(), "%q", cut)
+	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 type getCommand struct {
@@ -154,12 +155,12 @@ func (c *getCommand) printRunOutput(ctx context.Context, e *records.Entry) error
 		return err
 	}
 	to := runner.NewPrinter(c.Out, c.Err)
-	err = runlog.PrintOutput(ctx, s, e.Key, &run, to)
+	err = run.ReadOutput(ctx, s, e.Key, to.Print)
 	records.WarnMerged(c.App, &run)
 	switch {
 	case to.Err() != nil:
 		return to.Err()
-	case errors.Is(err, runlog.ErrIncomplete):
+	case errors.Is(err, runvalue.ErrIncomplete):
 		return app.Fail(app.ExitPartial, "", "%w", err)
 	case err == nil && run.NotKept > 0:
 		return app.Fail(app.ExitPartial, "", "the last %s of the output were not kept", render.Bytes(run.NotKept))

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // promptKeys is how many keys are listed before the prompt.
@@ -121,8 +122,8 @@ func (c *resolveCommand) apply(ctx context.Context, plan []resolve.Target) error
 		some := rest[:min(len(rest), writesAtOnce)]
 		rest = rest[len(some):]
 		results, err := atOnce(ctx, some, func(p resolve.Target) (bool, error) {
-			defer sweepOutput(ctx, s, p.Key)
 			ok, err := r.ApplyTo(ctx, s, p)
+			_ = runvalue.SweepOutput(ctx, s, p.Key) // a later sweep makes up for a failure
 			if errors.Is(err, idem.ErrNotInterrupted) {
 				mu.Lock()
 				defer mu.Unlock()

@@ -14,10 +14,10 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
-	"github.com/idembolt/idem/internal/chunks"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/runvalue"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -86,11 +86,6 @@ func (c *resolveCommand) resolutionOf(s idem.Store, rec *idem.Record, value []by
 	return r, nil
 }
 
-// sweepOutput removes the chunks of output that a key's record no longer refers to. A later sweep makes up for a failure.
-func sweepOutput(ctx context.Context, s idem.Store, key idem.Key) {
-	_ = chunks.SweepKey(ctx, s, runlog.OutputKind, key, runlog.RefersToOutput)
-}
-
 // settle resolves one key and reports what follows.
 func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Record, value []byte) error {
 	r, err := c.resolutionOf(s, rec, value)
@@ -98,7 +93,7 @@ func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Reco
 		return err
 	}
 	settled, err := r.Apply(ctx, s, rec)
-	sweepOutput(ctx, s, rec.Key)
+	_ = runvalue.SweepOutput(ctx, s, rec.Key) // a later sweep makes up for a failure
 	name := render.Printable(rec.Key.String())
 	until := func() string { return walltime.OfStore(ctx, s).Format(settled.ExpiresAt) }
 	switch {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // Describe returns what the record of a run, or of a part of its output, says. It returns nil for others, and for a run that
@@ -22,7 +22,7 @@ func Describe(f *admin.Found) *kinds.Detail {
 	case f.Kind != Kind || f.Value == nil:
 		return nil
 	}
-	var r runner.Result
+	var r runvalue.Result
 	if err := json.Unmarshal(f.Value, &r); err != nil || r.StartedAt.IsZero() {
 		if f.Resume { // the command could not be started
 			return nil

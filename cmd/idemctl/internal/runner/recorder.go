@@ -1,6 +1,10 @@
 package runner
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/idembolt/idem/internal/runvalue"
+)
 
 const (
 	// MaxChunks is how much output a Result holds by itself, in bytes. It is part of a
@@ -17,28 +21,28 @@ type recorder struct {
 	mu       sync.Mutex
 	room     int64
 	kept     int64
-	head     []Chunk
+	head     []runvalue.Chunk
 	headSize int64
 	large    *Spool // nil as long as head has everything
 	notKept  int64
-	lost     error             // why large could not be written
-	failed   [Stderr + 1]error // what ended the handing on of each stream
+	lost     error                      // why large could not be written
+	failed   [runvalue.Stderr + 1]error // what ended the handing on of each stream
 	taken    bool
 }
 
-func (r *recorder) unwritable(s Stream) bool {
+func (r *recorder) unwritable(s runvalue.Stream) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.failed[s] != nil
 }
 
-func (r *recorder) giveUp(s Stream, err error) {
+func (r *recorder) giveUp(s runvalue.Stream, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.failed[s] = err
 }
 
-func (r *recorder) add(s Stream, data []byte) {
+func (r *recorder) add(s runvalue.Stream, data []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.taken {
@@ -61,24 +65,26 @@ func (r *recorder) add(s Stream, data []byte) {
 	}
 }
 
-func (r *recorder) joins(s Stream) bool { return len(r.head) > 0 && r.head[len(r.head)-1].Stream == s }
+func (r *recorder) joins(s runvalue.Stream) bool {
+	return len(r.head) > 0 && r.head[len(r.head)-1].Stream == s
+}
 
-func (r *recorder) fits(s Stream, n int64) bool {
+func (r *recorder) fits(s runvalue.Stream, n int64) bool {
 	return r.headSize+n <= MaxChunks && (r.joins(s) || len(r.head) < maxChanges)
 }
 
-func (r *recorder) addHead(s Stream, data []byte) {
+func (r *recorder) addHead(s runvalue.Stream, data []byte) {
 	r.headSize += int64(len(data))
 	if r.joins(s) {
 		last := &r.head[len(r.head)-1]
 		last.Data = append(last.Data, data...)
 		return
 	}
-	r.head = append(r.head, Chunk{Stream: s, Data: append([]byte(nil), data...)})
+	r.head = append(r.head, runvalue.Chunk{Stream: s, Data: append([]byte(nil), data...)})
 }
 
 // spill writes output to the file, which begins with what the head has.
-func (r *recorder) spill(s Stream, data []byte) (err error) {
+func (r *recorder) spill(s runvalue.Stream, data []byte) (err error) {
 	if r.large == nil {
 		if r.large, err = NewSpool(); err != nil {
 			return err
@@ -114,9 +120,9 @@ func (r *recorder) fill(res *Result) {
 }
 
 // worst returns the error of a stream. That its reader has gone is the least of them.
-func worst(failed [Stderr + 1]error) error {
-	if out := failed[Stdout]; out != nil && !IsBrokenPipe(out) || failed[Stderr] == nil {
+func worst(failed [runvalue.Stderr + 1]error) error {
+	if out := failed[runvalue.Stdout]; out != nil && !IsBrokenPipe(out) || failed[runvalue.Stderr] == nil {
 		return out
 	}
-	return failed[Stderr]
+	return failed[runvalue.Stderr]
 }

@@ -2,16 +2,21 @@ package runner
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 func TestRecorder(t *testing.T) {
@@ -36,7 +41,7 @@ func TestRecorder(t *testing.T) {
 			t.Parallel()
 			r := &recorder{room: tt.room}
 			for _, w := range tt.write {
-				r.add(Stream(w[0]-'0'), []byte(w[1:]))
+				r.add(runvalue.Stream(w[0]-'0'), []byte(w[1:]))
 			}
 			var res Result
 			r.fill(&res)
@@ -47,26 +52,26 @@ func TestRecorder(t *testing.T) {
 			require.Equal(t, tt.want, got)
 			require.Equal(t, tt.notKept, res.NotKept)
 			require.Nil(t, res.Large)
-			r.add(Stdout, []byte("late"))
+			r.add(runvalue.Stdout, []byte("late"))
 			require.Equal(t, len(tt.want), len(r.head), "recorded after the end")
 		})
 	}
 }
 
 // printed remembers what was printed, with the borders between the streams only.
-type printed struct{ chunks []Chunk }
+type printed struct{ chunks []runvalue.Chunk }
 
-func (p *printed) add(s Stream, data []byte) {
+func (p *printed) add(s runvalue.Stream, data []byte) {
 	if last := len(p.chunks) - 1; last >= 0 && p.chunks[last].Stream == s {
 		p.chunks[last].Data = append(p.chunks[last].Data, data...)
 		return
 	}
-	p.chunks = append(p.chunks, Chunk{s, bytes.Clone(data)})
+	p.chunks = append(p.chunks, runvalue.Chunk{Stream: s, Data: bytes.Clone(data)})
 }
 
 type printedTo struct {
 	*printed
-	stream Stream
+	stream runvalue.Stream
 }
 
 func (p printedTo) Write(data []byte) (int, error) {
@@ -82,7 +87,7 @@ func TestLargeOutputIsReplayedAsItWas(t *testing.T) {
 		r := &recorder{room: 1 << 40}
 		var want printed
 		for i, size := range rapid.SliceOfN(rapid.SampledFrom([]int{1, 2, 63, 64, 8191, 8192, 32 << 10, MaxChunks}), 3, 40).Draw(t, "sizes") {
-			stream := rapid.SampledFrom([]Stream{Stdout, Stderr}).Draw(t, "stream")
+			stream := rapid.SampledFrom([]runvalue.Stream{runvalue.Stdout, runvalue.Stderr}).Draw(t, "stream")
 			data := bytes.Repeat([]byte{byte(i)}, size)
 			r.add(stream, data)
 			want.add(stream, data)
@@ -92,17 +97,20 @@ func TestLargeOutputIsReplayedAsItWas(t *testing.T) {
 		defer res.Large.Close()
 		require.Zero(t, res.NotKept)
 		var got printed
-		p := NewPrinter(printedTo{&got, Stdout}, printedTo{&got, Stderr})
+		p := NewPrinter(printedTo{&got, runvalue.Stdout}, printedTo{&got, runvalue.Stderr})
 		if res.Large == nil {
-			p.Print(res.Chunks...)
+			require.NoError(t, res.ReadOutput(t.Context(), nil, idem.Key{}, p.Print))
 		} else {
 			from, err := res.Large.Reader()
 			require.NoError(t, err)
-			buf := make([]byte, rapid.SampledFrom([]int{1, 7, 4096, 256 << 10}).Draw(t, "parts"))
-			_, err = io.CopyBuffer(p, struct{ io.Reader }{from}, buf)
+			stored, err := io.ReadAll(from)
+			require.NoError(t, err)
+			frames := runvalue.NewDecoder(p.Print)
+			for part := range slices.Chunk(stored, rapid.SampledFrom([]int{1, 7, 4096, 256 << 10}).Draw(t, "parts")) {
+				err = cmp.Or(err, frames.Decode(part))
+			}
 			require.NoError(t, err)
 		}
-		require.True(t, p.Whole())
 		require.NoError(t, p.Err())
 		require.Equal(t, want, got)
 	})
@@ -113,10 +121,10 @@ func TestResultIsSmall(t *testing.T) {
 	t.Parallel()
 	r := &recorder{room: 64 << 20}
 	for range 1 << 16 {
-		r.add(Stdout, []byte("a"))
-		r.add(Stderr, []byte("b"))
+		r.add(runvalue.Stdout, []byte("a"))
+		r.add(runvalue.Stderr, []byte("b"))
 	}
-	r.add(Stdout, bytes.Repeat([]byte("x"), 8<<20))
+	r.add(runvalue.Stdout, bytes.Repeat([]byte("x"), 8<<20))
 	var res Result
 	r.fill(&res)
 	defer res.Large.Close()
@@ -132,15 +140,15 @@ func TestRecorderWithoutFile(t *testing.T) {
 	t.Parallel()
 	for _, before := range []int{0, 100 << 10} { // in the file when it fails
 		r := &recorder{room: 1 << 40}
-		r.add(Stdout, make([]byte, MaxChunks))
+		r.add(runvalue.Stdout, make([]byte, MaxChunks))
 		if before == 0 {
 			r.large = closedSpool(t)
 		} else {
-			r.add(Stderr, make([]byte, before))
+			r.add(runvalue.Stderr, make([]byte, before))
 			require.NoError(t, r.large.file.Close())
 		}
-		r.add(Stdout, make([]byte, 1<<20))
-		r.add(Stdout, []byte("more"))
+		r.add(runvalue.Stdout, make([]byte, 1<<20))
+		r.add(runvalue.Stdout, []byte("more"))
 		var res Result
 		r.fill(&res)
 		require.Nil(t, res.Large)
@@ -163,7 +171,7 @@ func TestSpoolLeavesNothing(t *testing.T) {
 	t.Setenv("TMP", dir)
 	s, err := NewSpool()
 	require.NoError(t, err)
-	require.NoError(t, s.Add(Stdout, []byte("secret")))
+	require.NoError(t, s.Add(runvalue.Stdout, []byte("secret")))
 	s.Close()
 	left, err := os.ReadDir(dir)
 	require.NoError(t, err)
@@ -175,9 +183,22 @@ func TestSpoolLeavesNothing(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
+func TestStoredJSON(t *testing.T) {
+	t.Parallel()
+	const stored = `{"exit_code":3,"chunks":[{"fd":2,"data":"YQ=="}],"stored":{"version":7,"records":2,"bytes":9},"not_kept":4,` +
+		`"started_at":"2200-01-02T03:04:05Z","duration_ns":6,"merged":true,"stdin":"consumed"}`
+	var res Result
+	require.NoError(t, json.Unmarshal([]byte(stored), &res))
+	enc, err := json.Marshal(res)
+	require.NoError(t, err)
+	require.Equal(t, []byte(stored), enc)
+}
+
 func TestPrinter(t *testing.T) {
 	t.Parallel()
-	res := Result{Chunks: []Chunk{{Stdout, []byte("a")}, {Stderr, []byte("\xff\x00")}, {Stdout, []byte("c")}}}
+	res := Result{Result: runvalue.Result{Chunks: []runvalue.Chunk{
+		{Stream: runvalue.Stdout, Data: []byte("a")}, {Stream: runvalue.Stderr, Data: []byte("\xff\x00")}, {Stream: runvalue.Stdout, Data: []byte("c")},
+	}}}
 	enc, err := json.Marshal(res)
 	require.NoError(t, err)
 	var again Result
@@ -186,7 +207,7 @@ func TestPrinter(t *testing.T) {
 
 	var out, errOut strings.Builder
 	p := NewPrinter(&out, &errOut)
-	p.Print(again.Chunks...)
+	require.NoError(t, again.ReadOutput(t.Context(), nil, idem.Key{}, p.Print))
 	require.NoError(t, p.Err())
 	require.Equal(t, "ac", out.String())
 	require.Equal(t, "\xff\x00", errOut.String())
@@ -194,7 +215,7 @@ func TestPrinter(t *testing.T) {
 	broken := errors.New("broken")
 	errOut.Reset()
 	p = NewPrinter(failingWriter{broken}, &errOut)
-	p.Print(again.Chunks...)
+	require.NoError(t, again.ReadOutput(t.Context(), nil, idem.Key{}, p.Print))
 	require.ErrorIs(t, p.Err(), broken)
 	require.Equal(t, "\xff\x00", errOut.String(), "one broken stream must not silence the other")
 }
@@ -204,25 +225,11 @@ func TestPrinterTellsTheWorstError(t *testing.T) {
 	t.Parallel()
 	full := errors.New("full")
 	for _, streams := range [][2]error{{errGone, full}, {full, errGone}, {full, nil}, {nil, full}, {full, full}} {
-		require.Equal(t, full, worst([3]error{Stdout: streams[0], Stderr: streams[1]}), streams)
+		require.Equal(t, full, worst([3]error{runvalue.Stdout: streams[0], runvalue.Stderr: streams[1]}), streams)
 	}
-	require.Equal(t, errGone, worst([3]error{Stdout: errGone}))
-	require.Equal(t, errGone, worst([3]error{Stderr: errGone}))
+	require.Equal(t, errGone, worst([3]error{runvalue.Stdout: errGone}))
+	require.Equal(t, errGone, worst([3]error{runvalue.Stderr: errGone}))
 	require.NoError(t, worst([3]error{}))
-}
-
-func TestPrinterRefusesWhatIsNoOutput(t *testing.T) {
-	t.Parallel()
-	for _, data := range []string{strings.Repeat("\x80", 20), "\x02a" + strings.Repeat("\xff", 11)} {
-		_, err := NewPrinter(io.Discard, io.Discard).Write([]byte(data))
-		require.ErrorIs(t, err, errFrame)
-	}
-	for _, cut := range []string{"\x80", "\x04", "\x04a", "\x02a\x03"} {
-		p := NewPrinter(io.Discard, io.Discard)
-		_, err := p.Write([]byte(cut))
-		require.NoError(t, err)
-		require.False(t, p.Whole(), "%q", cut)
-	}
 }
 
 type failingWriter struct{ err error }

@@ -9,7 +9,7 @@
 //	defer res.Large.Close()
 //	…
 //	again := runner.NewPrinter(os.Stdout, os.Stderr)
-//	again.Print(res.Chunks...)
+//	err = res.ReadOutput(ctx, store, key, again.Print)
 //
 // # Output
 //
@@ -74,6 +74,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // Exit codes that say why a command has none of its own, as the shell and
@@ -209,14 +211,14 @@ func (v *Supervisor) Run(ctx context.Context, c Command) (Result, error) {
 		return Result{}, context.Cause(ctx)
 	}
 	rec := &recorder{room: c.Keep}
-	out, err := newStream(Stdout, c.Stdout, rec)
+	out, err := newStream(runvalue.Stdout, c.Stdout, rec)
 	if err != nil {
 		return Result{}, err
 	}
 	defer out.close()
 	errs, streams := out, []*stream{out}
 	if !c.Merge {
-		if errs, err = newStream(Stderr, c.Stderr, rec); err != nil {
+		if errs, err = newStream(runvalue.Stderr, c.Stderr, rec); err != nil {
 			return Result{}, err
 		}
 		defer errs.close()
@@ -241,7 +243,7 @@ func (v *Supervisor) Run(ctx context.Context, c Command) (Result, error) {
 	waitErr := p.wait()
 	v.reaper.forget(p)
 	stopWatch()
-	res := Result{StartedAt: began.UTC().Round(0), Duration: time.Since(began), Merged: c.Merge}
+	res := Result{Result: runvalue.Result{StartedAt: began.UTC().Round(0), Duration: time.Since(began), Merged: c.Merge}}
 	v.signals.flush()
 	res.ExitCode, err = p.ending(&c, context.Cause(ctx))
 	v.signals.detach(res.ExitCode)

@@ -21,6 +21,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/runvalue"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -61,7 +63,7 @@ func TestRunOutputAndCode(t *testing.T) {
 	require.WithinDuration(t, time.Now(), res.StartedAt, time.Minute)
 
 	var again, againErr bytes.Buffer
-	NewPrinter(&again, &againErr).Print(res.Chunks...)
+	require.NoError(t, res.ReadOutput(t.Context(), nil, idem.Key{}, NewPrinter(&again, &againErr).Print))
 	require.Equal(t, out, again.String())
 	require.Equal(t, errOut, againErr.String())
 }
@@ -214,7 +216,7 @@ func TestRunLeftover(t *testing.T) {
 // What the command printed last is there although idemctl stood still for longer than it waits for others.
 func TestRunStoodStill(t *testing.T) {
 	// Not parallel: another test's child would hold the pipe open between fork and exec, which delays the EOF.
-	s, err := newStream(Stdout, nil, nil)
+	s, err := newStream(runvalue.Stdout, nil, nil)
 	require.NoError(t, err)
 	defer s.close()
 	_, err = s.writeEnd.WriteString("last words")
@@ -271,8 +273,9 @@ func TestRunReaderGone(t *testing.T) {
 	from, err := res.Large.Reader()
 	require.NoError(t, err)
 	var out, errOut bytes.Buffer
-	_, err = io.Copy(NewPrinter(&out, &errOut), from)
+	stored, err := io.ReadAll(from)
 	require.NoError(t, err)
+	require.NoError(t, runvalue.NewDecoder(NewPrinter(&out, &errOut).Print).Decode(stored))
 	require.Equal(t, 200000, out.Len())
 	require.Equal(t, "end\n", errOut.String())
 }

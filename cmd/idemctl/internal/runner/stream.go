@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // What ends the reading of a pipe that somebody else keeps open after the
@@ -40,7 +42,7 @@ func SameOutput(stdout, stderr io.Writer) bool {
 
 // stream carries one output of the command to a writer and the recorder.
 type stream struct {
-	id       Stream
+	id       runvalue.Stream
 	to       io.Writer
 	rec      *recorder
 	readEnd  *os.File
@@ -51,7 +53,7 @@ type stream struct {
 	held  bool // the reading ended, but not the writing; to be read after done
 }
 
-func newStream(id Stream, to io.Writer, rec *recorder) (*stream, error) {
+func newStream(id runvalue.Stream, to io.Writer, rec *recorder) (*stream, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 const (
@@ -35,11 +36,11 @@ type block struct {
 func (h *heldOutput) empty() bool { return len(h.blocks) == 0 && len(h.tail) == 0 }
 
 // add appends output. Like take and spill, it loses nothing on an error, but then no longer bounds its memory.
-func (h *heldOutput) add(stream runner.Stream, data []byte) error {
+func (h *heldOutput) add(stream runvalue.Stream, data []byte) error {
 	if len(data) == 0 {
 		return nil
 	}
-	h.tail = binary.AppendUvarint(h.tail, uint64(len(data))<<1|uint64(stream-runner.Stdout))
+	h.tail = binary.AppendUvarint(h.tail, uint64(len(data))<<1|uint64(stream-runvalue.Stdout))
 	if h.tail = append(h.tail, data...); len(h.tail) > maxTail {
 		return h.spill()
 	}
@@ -88,6 +89,7 @@ func (h *heldOutput) spill() error {
 func (h *heldOutput) release(stdout, stderr io.Writer) error {
 	defer h.discard()
 	to := runner.NewPrinter(stdout, stderr)
+	frames := runvalue.NewDecoder(to.Print)
 	var buf []byte
 	for _, b := range h.blocks {
 		buf = slices.Grow(buf, blockSize)
@@ -95,11 +97,11 @@ func (h *heldOutput) release(stdout, stderr io.Writer) error {
 		if err != nil {
 			return fmt.Errorf("temporary file: %w", err)
 		}
-		if _, err := to.Write(data); err != nil {
+		if err := frames.Decode(data); err != nil {
 			return err
 		}
 	}
-	_, err := to.Write(h.tail)
+	err := frames.Decode(h.tail)
 	return cmp.Or(err, to.Err())
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // outputFlags specify how the output of the items is printed.
@@ -152,10 +153,10 @@ func (o *itemOutput) preview() {
 func (o *itemOutput) beginCapture() *capture {
 	shared := &o.batch.output
 	c := &capture{both: heldOutput{file: &shared.spill}}
-	stream := func(id runner.Stream, terminal bool) captureStream {
+	stream := func(id runvalue.Stream, terminal bool) captureStream {
 		return captureStream{of: c, id: id, held: &c.both, tag: o.tag(terminal), terminal: terminal, last: '\n'}
 	}
-	c.stdout, c.stderr = stream(runner.Stdout, shared.outTerminal), stream(runner.Stderr, shared.errTerminal)
+	c.stdout, c.stderr = stream(runvalue.Stdout, shared.outTerminal), stream(runvalue.Stderr, shared.errTerminal)
 	o.current = c
 	return c
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // replays reports whether the batch prints the stored output of items that do not run.
@@ -27,7 +27,7 @@ func (o *itemOutput) replay(ctx context.Context, status itemStatus) {
 	case err == nil:
 		err = o.printStored(ctx, &rec)
 	}
-	if errors.As(err, new(incompleteError)) || errors.Is(err, runlog.ErrIncomplete) || errors.Is(err, idem.ErrCorrupt) {
+	if errors.As(err, new(incompleteError)) || errors.Is(err, runvalue.ErrIncomplete) || errors.Is(err, idem.ErrCorrupt) {
 		b.report.incomplete(key, err)
 	} else if err != nil {
 		b.stop(fmt.Errorf("read the output of %s: %w", key, err))
@@ -46,7 +46,7 @@ func (o *itemOutput) printStored(ctx context.Context, rec *idem.Record) error {
 	}
 	c := o.beginCapture()
 	to := runner.NewPrinter(&c.stdout, &c.stderr)
-	err = runlog.PrintOutput(ctx, b.store, rec.Key, &res, to)
+	err = res.ReadOutput(ctx, b.store, rec.Key, to.Print)
 	o.endCapture()
 	b.checkWritten(to.Err())
 	if res.Merged && res.OutputBytes() > 0 && !b.output.merge && !b.report.json {

@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // heldTime is how long storing an output waits for a file that others hold, as the end of an attempt does.
@@ -31,7 +31,7 @@ func (r *onceRun) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *r
 		defer store.Close()
 	}
 	err := r.announce(ctx, store, at)
-	var stored *runner.Stored
+	var stored *runvalue.Stored
 	if err == nil {
 		stored, err = runlog.StoreOutput(ctx, store, runlog.OutputOf(at.Key(), at.Version()), r.flags.retention, res.Large)
 	}
@@ -80,7 +80,7 @@ func sweepStored(ctx context.Context, s app.Store) error {
 		if rec, err := s.Get(ctx, key); err == nil && idem.Running(s, rec) {
 			continue
 		}
-		if err := chunks.SweepKey(ctx, s, runlog.OutputKind, key, runlog.RefersToOutput); err != nil {
+		if err := runvalue.SweepOutput(ctx, s, key); err != nil {
 			return err
 		}
 		if err := s.Delete(ctx, mark.Key, mark.Version); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // largeResult is that of a command that has printed n bytes.
@@ -24,8 +25,10 @@ func largeResult(t *testing.T, n int) runner.Result {
 	large, err := runner.NewSpool()
 	require.NoError(t, err)
 	data := bytes.Repeat([]byte("0123456789"), n/10)
-	require.NoError(t, large.Add(runner.Stdout, data))
-	return runner.Result{StartedAt: time.Now(), Large: large, Chunks: []runner.Chunk{{Stream: runner.Stdout, Data: data[:1000]}}}
+	require.NoError(t, large.Add(runvalue.Stdout, data))
+	return runner.Result{Large: large, Result: runvalue.Result{
+		StartedAt: time.Now(), Chunks: []runvalue.Chunk{{Stream: runvalue.Stdout, Data: data[:1000]}},
+	}}
 }
 
 // storing runs fn in the place of a command, with a store in a file of its own.

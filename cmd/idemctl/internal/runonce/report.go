@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // What a call of run came to, as --result-file names it.
@@ -172,9 +173,9 @@ func (r *onceRun) replay(res runner.Result, rec *idem.Record) runOutcome {
 		return runOutcome{Outcome: outcomeReplayed, ExitCode: res.ExitCode}
 	}
 	to := runner.NewPrinter(r.app.Out, r.app.Err)
-	err := runlog.PrintOutput(r.signals.Context(), r.store, r.key, &res, to)
+	err := res.ReadOutput(r.signals.Context(), r.store, r.key, to.Print)
 	switch caught := r.signals.Caught(); {
-	case err == nil || errors.Is(err, runlog.ErrIncomplete):
+	case err == nil || errors.Is(err, runvalue.ErrIncomplete):
 	case caught != nil:
 		return r.refuse(outcomeError, caught.ExitCode(), caught, "")
 	case errors.Is(err, idem.ErrLocked):

@@ -5,10 +5,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
-	"github.com/idembolt/idem/internal/chunks"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // The values of --on-change.
@@ -34,7 +33,7 @@ func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wai
 	work := r.execute
 	if r.flags.markDone {
 		work = func(context.Context, *idem.Attempt) (runner.Result, error) {
-			return runner.Result{StartedAt: time.Now()}, nil
+			return runner.Result{Result: runvalue.Result{StartedAt: time.Now()}}, nil
 		}
 	}
 	return r.attempt(ctx, g, parts, rules, work, opts...)
@@ -46,7 +45,7 @@ func (r *onceRun) attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, 
 ) (idem.Result[runner.Result], error) {
 	staleOutput := false
 	rules.KeepUnknown = true
-	rules.Replacing = func(rec idem.Record) { _, staleOutput = runlog.RefersToOutput(rec) }
+	rules.Replacing = func(rec idem.Record) { _, staleOutput = runvalue.RefersToOutput(rec) }
 	res, err := idem.Do(ctx, g, r.key, parts, func(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
 		if staleOutput {
 			_ = r.announce(ctx, r.store, at) // for tidy, if this process is killed; after an error, the output stays until it expires
@@ -54,7 +53,7 @@ func (r *onceRun) attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, 
 		return work(ctx, at)
 	}, append(opts, private.With(rules))...)
 	if staleOutput {
-		_ = chunks.SweepKey(ctx, r.store, runlog.OutputKind, r.key, runlog.RefersToOutput) // tidy makes up for a failure
+		_ = runvalue.SweepOutput(ctx, r.store, r.key) // tidy makes up for a failure
 	}
 	return res, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // finished reports whether rec holds the result of a run.
@@ -26,7 +27,7 @@ func (f *runFlags) expiryOf(rec *idem.Record) time.Time {
 // amend replaces a finished record by a copy that may expire later. Its large output is extended first, so that no record outlives
 // its output. The errors are those of Swap.
 func amend(ctx context.Context, store idem.Store, rec idem.Record, expires time.Time) (idem.Record, error) {
-	if version, large := runlog.RefersToOutput(rec); large && expires.After(rec.ExpiresAt) {
+	if version, large := runvalue.RefersToOutput(rec); large && expires.After(rec.ExpiresAt) {
 		if err := runlog.OutputOf(rec.Key, version).Extend(ctx, store, expires.Add(runlog.StoringTime)); err != nil {
 			return idem.Record{}, err
 		}
