@@ -128,7 +128,7 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 		return reread, nil
 	case foreignSteps:
 		return answer, g.mismatch(ctx, c, rec, fp)
-	case rec.Resume && (rec.Kind == c.kind || !c.isLock()), c.policy.OnInterrupted.rerun && survivors(ctx, rec) == nil:
+	case rec.Resume && (rec.Kind == c.kind || !c.isLock()), c.policy.OnInterrupted.rerun && checkSurvivors(ctx, rec) == nil:
 		return takeOver, nil
 	case c.commit != nil && rec.State == Processing && rec.OnInterrupted == RecoveryRerun:
 		return takeOver, nil // its transaction has died with it

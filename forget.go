@@ -11,7 +11,8 @@ import (
 // The chunks of a large HTTP response are left to the janitor, and those of a command's output until they expire.
 // A key of idemsql.DoTx also has a marker, which only idemsql.Forget removes.
 //
-// Errors: *InProgressError while an attempt runs; *InterruptedError for any other unfinished attempt, see Guard.Settle;
+// Errors: *InProgressError while an attempt runs, or while an interrupted command of idemctl has processes left on this machine;
+// *InterruptedError for any other unfinished attempt, see Guard.Settle;
 // ErrInvalidInput for a record that stands for no work, such as a lock or the row of a table; *KeyError; the store's error.
 func (g *Guard) Forget(ctx context.Context, key Key) error {
 	if err := key.Validate(); err != nil {
@@ -40,9 +41,13 @@ func (g *Guard) forget(ctx context.Context, key Key) error {
 			return &InProgressError{Record: rec, RetryAfter: g.retryAfter(&rec)}
 		case rec.State == Processing && rec.Version != reread: // the owner is gone, but may have finished since the read
 			reread = rec.Version
-		case rec.Unresolved() || len(rec.Steps) > 0:
-			return &InterruptedError{Record: rec}
 		default:
+			if err := checkSurvivors(ctx, &rec); err != nil {
+				return fmt.Errorf("%w: %w", &InProgressError{Record: rec, RetryAfter: g.retryAfter(&rec)}, err)
+			}
+			if rec.Unresolved() || len(rec.Steps) > 0 {
+				return &InterruptedError{Record: rec}
+			}
 			if err := g.store.Delete(ctx, key, rec.Version); !errors.Is(err, ErrConflict) {
 				return err
 			}

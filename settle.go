@@ -139,8 +139,8 @@ func (v *Verdict) refuse(ctx context.Context, s Store, rec *Record, reason strin
 	case v.end != 0 && !StandsForWork(rec.BuiltinKind()):
 		return fmt.Errorf("%w: it is of kind %q, which has no outcome: it can only be released", ErrInvalidInput, rec.Kind)
 	case v.end == 0:
-		if left := survivors(ctx, rec); left != nil {
-			return fmt.Errorf("%w: its command is still running as %s; stop that first", ErrNotInterrupted, left)
+		if err := checkSurvivors(ctx, rec); err != nil {
+			return fmt.Errorf("%w: %w", ErrNotInterrupted, err)
 		}
 	}
 	return nil

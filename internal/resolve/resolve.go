@@ -9,13 +9,14 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/inspect/released"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/survivors"
 )
 
 // Outcome is what became of the work. The values are those of the admin API.
@@ -126,17 +127,25 @@ func (r *Resolution) ApplyTo(ctx context.Context, s idem.Store, t Target) (bool,
 // fails with idem.ErrNotInterrupted while one of its processes is running.
 func Remove(ctx context.Context, s idem.Store, t Target) (bool, error) {
 	rec, err := t.Load(ctx, s)
-	switch {
-	case err != nil:
-	case rec.BuiltinKind() == kind.Run && (rec.State == idem.Interrupted || rec.State == idem.Processing) && len(rec.Steps) == 0:
-		_, err = (&Resolution{Reason: "removed"}).settle(ctx, s, &rec, idem.NotDone())
-	default:
-		err = s.Delete(ctx, t.Key, t.Version)
+	if err != nil {
+		return applied(err)
 	}
-	if err == nil {
+	if err := CheckSurvivors(ctx, &rec); err != nil {
+		return false, fmt.Errorf("remove %q: %w: %w", t.Key.String(), idem.ErrNotInterrupted, err)
+	}
+	if err = s.Delete(ctx, t.Key, t.Version); err == nil {
 		sweep(ctx, s, &rec)
 	}
 	return applied(err)
+}
+
+// CheckSurvivors applies survivors.Check to a record that is about to be deleted without a guard.
+func CheckSurvivors(ctx context.Context, rec *idem.Record) error {
+	_, settled := rec.Settled()
+	return survivors.Check(ctx, survivors.Record{
+		BuiltinKind: rec.BuiltinKind(), Owner: rec.Owner, Key: rec.Key.String(),
+		Finished: rec.State == idem.Completed || rec.State == idem.Failed, Settled: settled, Resume: rec.Resume,
+	})
 }
 
 // Changed reports whether err means that the store no longer holds a target.

@@ -14,6 +14,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/survivors"
 )
 
 type purgeCommand struct {
@@ -44,7 +46,7 @@ kind. --expired deletes expired records of every kind.
 
 Records written after the summary are skipped; changed ones give exit code 5.
 Running attempts are skipped unless you pass --include-processing and confirm
-the file's name.
+the file's name. So are interrupted commands that still have a running process.
 
 The file does not shrink: the space is used for new records.`,
 		SuggestFor: []string{"rm", "delete", "remove"},
@@ -162,8 +164,10 @@ func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
 	}
 	plan := &purgePlan{
 		name: records.StoreName(&r.Info), byKey: len(c.keys) > 0, now: r.Now(), version: r.Info.Version, DryRun: c.dryRun,
-		Missing: []string{}, Kinds: kindCounts{}, Spared: kindCounts{},
+		Missing: []string{}, Kinds: kindCounts{}, Spared: kindCounts{}, running: map[idem.Key]bool{},
 	}
+	grace, cancel := context.WithTimeout(ctx, survivors.Grace) // one wait for all records
+	defer cancel()
 	newest := plan.version
 	count := func(e *records.Entry) bool {
 		switch {
@@ -172,11 +176,14 @@ func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
 		case !plan.byKey && e.Version > plan.version:
 			return false
 		}
-		c.count(plan, e)
+		c.count(grace, plan, e)
 		return false
 	}
 	for _, err := range c.selected(ctx, r, plan, count) {
 		return nil, err
+	}
+	for _, text := range plan.survivors {
+		c.Warn("%s", render.Printable(text))
 	}
 	r.WarnKinds(c.filter.Kinds)
 	r.WarnSparing(&c.filter)
@@ -188,7 +195,7 @@ func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
 	return plan, nil
 }
 
-func (c *purgeCommand) count(plan *purgePlan, e *records.Entry) {
+func (c *purgeCommand) count(grace context.Context, plan *purgePlan, e *records.Entry) {
 	switch {
 	case errors.Is(e.Damage, idem.ErrNotFound):
 		plan.Missing = append(plan.Missing, e.Key.String())
@@ -196,8 +203,9 @@ func (c *purgeCommand) count(plan *purgePlan, e *records.Entry) {
 		plan.Damaged++
 	case c.spares(e):
 		plan.Spared[e.Kind]++
-	case !c.deletes(e):
+	case !c.deletes(e), c.survives(grace, plan, e):
 		plan.InUse++
+		plan.running[e.Key] = true
 	default:
 		plan.Matched++
 		plan.Kinds[e.Kind]++
@@ -216,6 +224,18 @@ func (c *purgeCommand) spares(e *records.Entry) bool {
 // deletes protects records of attempts that are running.
 func (c *purgeCommand) deletes(e *records.Entry) bool {
 	return e.State != idem.Processing.String() || c.includeProcessing
+}
+
+// survives protects an interrupted command like a running attempt while one of its processes is left, and notes which.
+func (c *purgeCommand) survives(grace context.Context, plan *purgePlan, e *records.Entry) bool {
+	if c.includeProcessing || e.State == admin.StateExpired { // an expired key is free already
+		return false
+	}
+	err := resolve.CheckSurvivors(grace, &e.Record)
+	if err != nil {
+		plan.survivors = append(plan.survivors, fmt.Sprintf("%q: %v", e.Key.String(), err))
+	}
+	return err != nil
 }
 
 // consent gets the agreement of a person, or of the flags.

@@ -114,7 +114,7 @@ func (c *purgeCommand) choose(e *records.Entry, plan *purgePlan) bool {
 		return false
 	}
 	if e.Version <= plan.version {
-		return c.deletes(e)
+		return c.deletes(e) && !plan.running[e.Key]
 	}
 	if !e.CreatedAt.After(plan.now) {
 		plan.Changed++ // else it was made since then and never shown

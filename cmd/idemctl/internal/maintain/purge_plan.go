@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
@@ -22,6 +23,9 @@ type purgePlan struct {
 	byKey   bool   // the user named each record
 	now     time.Time
 	version uint64 // the store's at the preview: newer records are left alone
+
+	running   map[idem.Key]bool // in use at the preview, so left alone even if their processes have ended since
+	survivors []string          // names each of them that is an interrupted command, and its processes
 
 	DryRun      bool     `json:"dry_run"`
 	Total       int64    `json:"records"`
