@@ -241,8 +241,7 @@ func (b *batch) finish(ctx context.Context, j job, o itemOutcome) {
 // failsFast reports whether an outcome triggers --fail-fast. Resolving an item as failed lets a batch pass it, unless failures are
 // replayed: the record then stands for the failure that stopped the earlier call.
 func (b *batch) failsFast(o itemOutcome) bool {
-	recorded := !o.ran && !o.expires.IsZero()
-	return o.status == itemInterrupted || o.status == itemFailed && (!recorded || b.flags.onFailure == replayFailure)
+	return o.status == itemInterrupted || o.status == itemFailed && (!o.recorded || b.flags.onFailure == replayFailure)
 }
 
 // awaitOthers follows the items that other processes were running, so that success means that the whole list is done.

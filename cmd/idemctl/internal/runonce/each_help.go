@@ -23,7 +23,7 @@ of sh -c: write sh -c 'COMMAND "$1"' sh {}. Programs such as ssh, su -c and
 flock -c run their arguments as code, so give them only trusted items.
 
 A completed item whose --input or row has changed is reported as failed, or runs
-again with --on-change rerun. A longer --retention extends completed items.
+again with --on-change rerun. A longer --retention extends existing records.
 
 An item's output is printed when the item ends, and stored for idemctl get.
 Standard output carries only its last attempt. --replay-output also prints the

@@ -54,6 +54,8 @@ type itemOutcome struct {
 	reason  string    // of a failure or an interruption
 	expires time.Time // of a record that keeps the item from running
 	ran     bool
+
+	recorded bool // the failure is the permanent one of an earlier call
 }
 
 // runItem attempts an item, up to --retries more times.
@@ -85,6 +87,10 @@ func (b *batch) attempt(ctx context.Context, it item, slot int, out *itemOutput,
 	var opts []idem.CallOption
 	if claim.rerun {
 		opts = append(opts, idem.WithRerunOnChange())
+	}
+	if claim.rerun || b.flags.onInterrupted == rerunInterrupted {
+		r.flags.retention = b.rerunRetention(r.key)
+		opts = append(opts, idem.WithRetention(r.flags.retention))
 	}
 	res, err := r.attempt(ctx, b.guard, claim.input, claim.rules, func(holding context.Context, at *idem.Attempt) (runner.Result, error) {
 		c := r.command(at)
@@ -119,7 +125,7 @@ func (b *batch) ended(r *onceRun, rec *idem.Record, err error) itemOutcome {
 		o.status, o.reason = itemInterrupted, fmt.Sprintf("the command ran (exit %d), but that was not recorded", r.ran.ExitCode)
 		b.stop(app.Fail(app.ExitRunFailure, "", "%w", err))
 	case errors.As(err, &permanent):
-		o.reason, o.expires = rec.Error, rec.ExpiresAt
+		o.reason, o.expires = b.permanentFailure(rec), rec.ExpiresAt
 	case errors.Is(err, idem.ErrInterrupted):
 		o.status, o.reason, o.expires = itemInterrupted, cmp.Or(rec.Error, o.reason), rec.ExpiresAt
 	case errors.As(err, &start) && b.list.command.fixedProgram() && !errors.Is(err, syscall.E2BIG):

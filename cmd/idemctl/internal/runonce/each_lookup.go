@@ -26,7 +26,7 @@ func (f *eachFlags) registerSkip(cmd *cobra.Command) {
 	flags.BoolVar(&f.acceptCommand, "accept-command", false, "continue the scope with a changed command; completed items stay completed")
 	flags.StringArrayVar(&f.inputs, "input", nil, "a `FILE` or directory, such as {}, whose content is part of the item; may be repeated")
 	app.AddChoice(cmd, "on-change", &f.onChange, failChange, "`WHAT` to do about a completed item whose --input or row has changed: fail or rerun", failChange, rerunChange)
-	flags.Var(app.NewDurationFlag(&f.retention, defaultEachRetention), "retention", "how long to remember an item after it ran; also extends completed items")
+	flags.Var(app.NewDurationFlag(&f.retention, defaultEachRetention), "retention", "how long to remember an item after it ran; also extends existing records")
 	flags.Lookup("retention").DefValue = "30d"
 }
 
@@ -82,12 +82,14 @@ func (b *batch) refused(_ item, rec *idem.Record, err error) itemOutcome {
 		b.stop(err)
 		return itemOutcome{}
 	case errors.As(err, &mismatch) && finished(rec):
-		return changed(mismatch.Parts)
+		return changed(rec, mismatch.Parts)
 	}
-	o, err := b.retain(*rec, false)
-	if err != nil {
+	if err := b.retain(rec, false); err != nil {
 		b.stop(err)
-	} else if o.status == itemPending { // another process has just released the key
+		return itemOutcome{}
+	}
+	o := b.found(rec)
+	if o.status == itemPending { // another process has just released the key
 		o.status = itemElsewhere
 	}
 	return o
@@ -113,6 +115,9 @@ func (b *batch) lookUp(it item) (itemOutcome, error) {
 		return itemOutcome{}, err
 	case !answersCommands(&rec):
 		return itemOutcome{}, app.Fail(app.ExitRunFailure, "another --scope", "%s is not the record of a command", key)
+	}
+	if err := b.retain(&rec, false); err != nil {
+		return itemOutcome{}, err
 	}
 	o, err := b.compare(it, rec)
 	if o.status == itemSkipped && len(b.flags.inputs) == 0 {
@@ -143,14 +148,14 @@ func (b *batch) indexed(it item) (time.Time, bool) {
 // compare is the outcome of an item that has a record, given what the item is made of now.
 func (b *batch) compare(it item, rec idem.Record) (itemOutcome, error) {
 	if !finished(&rec) || rec.Imported() || !b.hasContent(it) {
-		return b.retain(rec, false)
+		return b.found(&rec), nil
 	}
 	if !b.flags.dryRun && b.slowToCompare(it, &rec) {
 		return itemOutcome{}, nil
 	}
 	c, err := b.contentOf(it)
 	if err != nil {
-		return itemOutcome{status: itemFailed, reason: err.Error()}, nil //nolint:nilerr // only this item is affected
+		return itemOutcome{status: itemFailed, reason: err.Error(), expires: rec.ExpiresAt}, nil //nolint:nilerr // only this item is affected
 	}
 	fp, err := idem.NewFingerprint(b.store.Secret(), c.parts)
 	if err != nil {
@@ -161,42 +166,59 @@ func (b *batch) compare(it item, rec idem.Record) (itemOutcome, error) {
 	case len(changes) > 0 && b.flags.onChange == rerunChange:
 		return itemOutcome{}, nil
 	case len(changes) > 0:
-		return changed(changes), nil
+		return changed(&rec, changes), nil
 	case c.unknownTo(&rec): // from now on, a change is noticed
 		rec.Fingerprint = fp
-		return b.retain(rec, true)
+		err = b.retain(&rec, true)
 	}
-	return b.retain(rec, false)
+	return b.found(&rec), err
 }
 
 // changed is the outcome of an item that differs from its finished record in the given parts.
-func changed(parts []string) itemOutcome {
-	return itemOutcome{status: itemFailed, reason: strings.Join(parts, ", ") + " changed since it ran: pass --on-change rerun to run it again"}
+func changed(rec *idem.Record, parts []string) itemOutcome {
+	return itemOutcome{
+		status: itemFailed, expires: rec.ExpiresAt,
+		reason: strings.Join(parts, ", ") + " changed since it ran: pass --on-change rerun to run it again",
+	}
 }
 
-// retain is found, but first stores a finished record if the caller has edited it or a longer --retention applies.
-func (b *batch) retain(rec idem.Record, edited bool) (itemOutcome, error) {
-	for finished(&rec) && !b.flags.dryRun && (edited || b.flags.expiryOf(&rec).After(rec.ExpiresAt)) {
-		var err error
-		if rec, err = amend(b.starting, b.store, rec, b.flags.expiryOf(&rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
-			return itemOutcome{}, fmt.Errorf("update the record of a completed item: %w", err)
+// retain stores a record that keeps its item from running, if the caller has edited it or a longer --retention applies. It leaves
+// the current record in rec, with version 0 if that has expired or was removed meanwhile.
+func (b *batch) retain(rec *idem.Record, edited bool) (err error) {
+	for ; rec.Version != 0 && !b.flags.dryRun && (edited || b.flags.expiryOf(rec).After(rec.ExpiresAt)); edited = false {
+		if rec.Resume || idem.Running(b.store, *rec) {
+			break
 		}
-		if edited = false; rec.Version == 0 { // it has expired or was removed meanwhile
-			return itemOutcome{}, nil
+		if *rec, err = amend(b.starting, b.store, *rec, b.flags.expiryOf(rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
+			return fmt.Errorf("update the record of an item: %w", err)
 		}
 	}
-	return b.found(&rec), nil
+	return nil
 }
 
-// found is what an existing record means for its item.
+// rerunRetention returns the retention with which a new record of the key expires no earlier than the one that it replaces.
+func (b *batch) rerunRetention(key idem.Key) time.Duration {
+	rec, err := b.store.Get(b.starting, key)
+	if err != nil { // the claim reports a failure of the store
+		return b.flags.retention
+	}
+	return max(b.flags.retention, min(rec.ExpiresAt.Sub(idem.StoreNow(b.store)), idem.MaxRetention))
+}
+
+// permanentFailure describes a failed record.
+func (b *batch) permanentFailure(rec *idem.Record) string {
+	return rec.Error + " (recorded as permanent); to retry it: " + b.app.KeyHint("purge", rec.Key, "")
+}
+
+// found is what a record means for its item.
 func (b *batch) found(rec *idem.Record) itemOutcome {
 	switch {
+	case rec.Version == 0, rec.Resume:
+		return itemOutcome{status: itemPending}
 	case rec.State == idem.Completed:
 		return itemOutcome{status: itemSkipped, expires: rec.ExpiresAt}
 	case rec.State == idem.Failed:
-		return itemOutcome{status: itemFailed, reason: rec.Error + " (recorded as permanent)", expires: rec.ExpiresAt}
-	case rec.Resume:
-		return itemOutcome{status: itemPending}
+		return itemOutcome{status: itemFailed, reason: b.permanentFailure(rec), expires: rec.ExpiresAt, recorded: true}
 	case idem.Running(b.store, *rec):
 		return itemOutcome{status: itemElsewhere}
 	}

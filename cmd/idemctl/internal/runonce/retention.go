@@ -15,7 +15,7 @@ import (
 // finished reports whether rec holds the result of a run.
 func finished(rec *idem.Record) bool { return rec.State == idem.Completed || rec.State == idem.Failed }
 
-// expiryOf returns when a finished record should expire: later than it does if the user has passed a longer --retention. That counts
+// expiryOf returns when a record should expire: later than it does if the user has passed a longer --retention. That counts
 // from the end of the run, so repeating a call extends nothing.
 func (f *runFlags) expiryOf(rec *idem.Record) time.Time {
 	if wanted := rec.UpdatedAt.Add(f.retention).Truncate(time.Microsecond); f.retentionSet && wanted.After(rec.ExpiresAt) {
@@ -24,7 +24,7 @@ func (f *runFlags) expiryOf(rec *idem.Record) time.Time {
 	return rec.ExpiresAt
 }
 
-// amend replaces a finished record by a copy that may expire later. Its large output is extended first, so that no record outlives
+// amend replaces a record by a copy that may expire later. Its large output is extended first, so that no record outlives
 // its output. The errors are those of Swap.
 func amend(ctx context.Context, store idem.Store, rec idem.Record, expires time.Time) (idem.Record, error) {
 	if version, large := runvalue.RefersToOutput(rec); large && expires.After(rec.ExpiresAt) {
