@@ -63,6 +63,9 @@ func (p *Parser) Key(text string) (Template, error) {
 		}
 		w, done = append(w, piece{text: text[done:at[0]]}, p.add(Column{Name: name, Use: InKey})), at[1]
 	}
+	if strings.Contains(text[done:], "{") {
+		return nil, mistake("--key '{first name}'", "%q lacks a closing brace: if the name has spaces, quote it", text)
+	}
 	if w == nil {
 		return nil, mistake("--key '{"+strings.Trim(text, "{}")+"}'", "%q is the same for every row: put the name of a column in braces", text)
 	}

@@ -1,6 +1,7 @@
 package placeholder
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -33,6 +34,11 @@ type Parser struct {
 
 // Command parses a command. It returns the arguments with {} appended if a list's command has no placeholder.
 func (p *Parser) Command(args []string) ([]string, Template, error) {
+	if p.Lists == 0 {
+		if err := checkSplitNames(args); err != nil {
+			return nil, nil, err
+		}
+	}
 	roles, program := rolesOf(args)
 	t, used, pastedInto := make(Template, len(args)), false, false
 	for i, arg := range args {
@@ -58,7 +64,7 @@ func (p *Parser) Command(args []string) ([]string, Template, error) {
 	default:
 		return p.Command(append(slices.Clip(args), "{}"))
 	}
-	return args, t, p.checkParameters(args, t)
+	return args, t, cmp.Or(p.checkParameters(args, t), p.checkOperators(args, roles, t))
 }
 
 // Paths parses file names, which must not depend on the order of the items.

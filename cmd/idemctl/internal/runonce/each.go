@@ -59,10 +59,12 @@ func newEachCommand(a *app.App) *cobra.Command {
 				a.Flags.LockTimeout = heldTime
 			}
 			f.waitSet, f.retentionSet = cmd.Flags().Changed("wait"), cmd.Flags().Changed("retention")
+			warnMisplaced(a, cmd, args)
 			return each(cmd.Context(), a, f, args)
 		},
 	}
 	f.register(a, cmd)
+	cmd.SetFlagErrorFunc(wrongEachFlag)
 	return cmd
 }
 
@@ -131,6 +133,9 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	owner.tidy()
 	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
 		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught))))
+	}
+	if err := b.list.command.inlineList; err != nil && b.report.sum.Items == 0 && len(f.files) == 0 {
+		b.stop(templateError("", err))
 	}
 	return b.conclude(pr, context.Cause(b.starting))
 }

@@ -3,6 +3,7 @@ package runonce
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +18,8 @@ import (
 type template struct {
 	args  []string // as given, with {} appended if there is no placeholder
 	words placeholder.Template
+
+	inlineList error // the command ends like "::: a b", which is a mistake if standard input has no items
 }
 
 // expand returns the command of an item that runs in the given one of the --jobs slots, from 1. Slot 0 is for fingerprints: it
@@ -37,6 +40,9 @@ func (l *list) parseTemplates(a *app.App, f *eachFlags, argv []string) (err erro
 	if l.command.args, l.command.words, err = p.Command(argv); err != nil {
 		return templateError("", err)
 	}
+	if l.command.inlineList = placeholder.InlineList(argv); l.command.inlineList != nil {
+		p.Warnings = append(p.Warnings, "GNU parallel's ::: and :::: are passed to the command, with the arguments after them")
+	}
 	if l.paths, err = p.Paths(f.inputs); err != nil {
 		return templateError("--input: ", err)
 	}
@@ -50,6 +56,10 @@ func (l *list) parseTemplates(a *app.App, f *eachFlags, argv []string) (err erro
 		l.keyTemplate = fmt.Sprint(p.Lists, " lists")
 	} else if len(f.files) == 1 && slices.Contains([]string{".csv", ".tsv", ".jsonl"}, strings.ToLower(filepath.Ext(f.files[0]))) {
 		if name := placeholder.LoneName(argv); name != "" {
+			if appended := len(l.command.args) > len(argv); appended && hasColumn(f.files[0], name) {
+				return app.Fail(app.ExitUsage, "--format csv or jsonl with --key, or {} in the command to pass whole lines",
+					"%s is a column of %s, which is read as a list of lines", name, f.files[0])
+			}
 			p.Warnings = append(p.Warnings, name+" is passed as it is: it names a column only with --format csv or jsonl")
 		}
 	}
@@ -57,6 +67,25 @@ func (l *list) parseTemplates(a *app.App, f *eachFlags, argv []string) (err erro
 		a.Note("idemctl: %s", render.Printable(warning))
 	}
 	return nil
+}
+
+// hasColumn reports whether a regular file is a table with the column that the placeholder names.
+func hasColumn(path, name string) bool {
+	var p placeholder.Parser
+	key, err := p.Key(name)
+	if info, statErr := os.Stat(path); err != nil || statErr != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()
+	table := items.Table{JSON: strings.EqualFold(filepath.Ext(path), ".jsonl"), Key: key, Columns: p.Columns}
+	for _, err := range table.Rows(file) {
+		return err == nil
+	}
+	return false
 }
 
 func templateError(prefix string, err error) error {
