@@ -32,6 +32,9 @@ func (f *finding) confirm() answer {
 		c.Says = []string{"Nothing happened. The record is removed and the next call does the work."}
 	case f.Value == "" && f.Status == "" && !f.Inbox() && !f.Run():
 		c.Says = []string{"The work was done.", "Duplicates get an error reporting that the work completed without a stored result."}
+		if f.HTTP() || f.Imported() {
+			c.Says = append(c.Says, "A webhook route answers with an empty 200 instead.")
+		}
 	default:
 		c.Says = []string{"The work was done.", "Duplicates get the result that you gave."}
 	}

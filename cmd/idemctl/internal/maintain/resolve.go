@@ -56,7 +56,7 @@ the outcome first, then specify it:
                      a function that returns []byte. For an HTTP request it is
                      the body, with --status and --header. Without the flags
                      duplicates learn that the work was done but its result was
-                     not kept.
+                     not kept; a webhook route answers with an empty 200.
   --failed MESSAGE   the work failed permanently: duplicates get the message.
                      idemctl run exits with 1; HTTP returns 409 without the
                      message. No finished step is undone.

@@ -119,6 +119,9 @@ func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Reco
 		c.Note("released %s: the next call runs", name)
 	case settled.Resume:
 		c.Note("released %s: the next call continues after step %s", name, render.Printable(settled.Steps[len(settled.Steps)-1].Name))
+	case settled.ValueOmitted > 0 && (rec.BuiltinKind() == kind.HTTP || rec.Imported()):
+		c.Note("resolved %s: %s until %s; duplicates get an error, because no result was given, but a webhook route answers with an empty 200",
+			name, settled.State, until())
 	case settled.ValueOmitted > 0:
 		c.Note("resolved %s: %s until %s; duplicates get an error, because no result was given", name, settled.State, until())
 	default:
