@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/idembolt/idem/internal/routecount"
 )
 
 // EventKind says what happened to a call. The zero value is not valid.
@@ -122,7 +124,13 @@ type Observer func(Event)
 
 // RecordEvent counts, logs and hands on what happened to a guard that works on the same store from elsewhere, as if it had
 // happened to this one. See package admin.
-func (g *Guard) RecordEvent(e Event) { g.emit(e) }
+func (g *Guard) RecordEvent(e Event) {
+	if e.Key.Scope == routecount.Scope {
+		g.countRoute(e)
+		return
+	}
+	g.emit(e)
+}
 
 // emit counts, stores, logs and hands on one event.
 func (g *Guard) emit(e Event) {

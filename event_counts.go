@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/routecount"
 )
 
 const (
@@ -40,6 +41,10 @@ type keyCounts struct {
 func (c *eventCounts) record(e Event, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if e.Key.Scope == routecount.Scope {
+		c.hourOf(now).recordRoute(&e)
+		return
+	}
 	c.hourOf(now).record(&e)
 	if e.Kind != EventReplayed && e.Kind != EventMismatch {
 		return

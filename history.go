@@ -30,6 +30,9 @@ type HourCounts struct {
 	CallCounts
 	// Scopes has the same by scope. Those with few calls are summed up as OtherScopes where there are many.
 	Scopes map[string]CallCounts `json:"scopes"`
+	// Routes has the HTTP routes with an optional key, and the webhooks. If there are more than about 40, those
+	// with the lowest counts are omitted.
+	Routes []RouteCounts `json:"routes,omitempty"`
 
 	// Events and Rejected are the same maps as in CallCounts. They are declared here so that struct literals that name them
 	// compile. To build a value, call Add, which sets both.
@@ -160,7 +163,7 @@ func (s *BoltStore) history(ctx context.Context, pending *eventCounts) ([]HourCo
 		if err != nil {
 			return hours, fmt.Errorf("history of hour %d: %w", hour, err)
 		}
-		h := HourCounts{Hour: time.Unix(hour*3600, 0).UTC(), CallCounts: newCallCounts(), Scopes: scopes}
+		h := HourCounts{Hour: time.Unix(hour*3600, 0).UTC(), CallCounts: newCallCounts(), Scopes: scopes, Routes: scopes.takeRoutes()}
 		for _, c := range scopes {
 			h.Add(c)
 		}

@@ -28,7 +28,7 @@ const (
 	countedScopes = 4 * hourScopes
 )
 
-// hourCounts are the counts of one hour by scope.
+// hourCounts are the counts of one hour by scope, and by route: see routePrefix.
 type hourCounts map[string]CallCounts
 
 // of returns the counts of a scope, to add to.
@@ -100,7 +100,7 @@ const hourFormat = 1
 func (h hourCounts) encode() []byte {
 	rest := newCallCounts()
 	rest.Add(h[OtherScopes])
-	b, kept := []byte{hourFormat}, 0
+	b, kept := h.appendRoutes([]byte{hourFormat}), 0
 	for _, scope := range h.byWeight() {
 		enc := h[scope].append(appendText(nil, scope))
 		if kept == hourScopes || len(b)+len(enc) > hourBytes {
@@ -121,7 +121,7 @@ func (h hourCounts) byWeight() []string {
 	weights := make(map[string]uint64, len(h))
 	for scope, c := range h {
 		switch {
-		case scope == OtherScopes:
+		case scope == OtherScopes, isRoute(scope):
 		case isDiagnostic(scope):
 			weights[scope] = math.MaxUint64
 		default:
@@ -180,8 +180,12 @@ func decodeHour(enc []byte) (hourCounts, error) {
 	}
 	d := decoder{rest: enc[1:]}
 	for len(d.rest) > 0 {
-		counts := h.of(string(d.bytes(d.uvarint())))
-		decodeCounts(&d, counts.Events, func() EventKind { return EventKind(d.byte()) })
+		name := string(d.bytes(d.uvarint()))
+		counts, mark := h.of(name), EventKind(0)
+		if isRoute(name) {
+			mark = routeKindBit
+		}
+		decodeCounts(&d, counts.Events, func() EventKind { return EventKind(d.byte()) ^ mark })
 		decodeCounts(&d, counts.Rejected, func() RejectReason { return RejectReason(d.bytes(d.uvarint())) })
 		decodeCounts(&d, counts.Failures, func() string { return string(d.bytes(d.uvarint())) })
 		decodeCounts(&d, counts.Ran, func() time.Duration { return durationBound(min(int(d.byte()), durationBuckets-1)) })

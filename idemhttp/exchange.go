@@ -160,6 +160,9 @@ func (x *exchange) answer(ctx context.Context, res idem.Result[[]byte], err erro
 	case err == nil, errors.Is(err, idem.ErrFailed), errors.Is(err, idem.ErrValueNotKept):
 		return x.replay(ctx, res.Record)
 	}
+	if x.m.webhook && errors.Is(err, idem.ErrMismatch) {
+		x.m.countMismatch(x.route)
+	}
 	why := refusal.Of(err, x.m.pace, x.route, x.m.failsClosed)
 	if why.Code != refusal.Unavailable {
 		return x.problem(problemOf(why), Status(why.Code.KeyStatus()))
@@ -168,7 +171,7 @@ func (x *exchange) answer(ctx context.Context, res idem.Result[[]byte], err erro
 	if x.m.failOpen && !gone && refusal.MayFailOpen(err) {
 		r := x.r.WithContext(x.r.Context())
 		r.Body = x.body.reader()
-		x.m.unprotected(x.w, r, x.next, err)
+		x.m.bypass(x.w, r, x.next, err)
 		return StatusIgnored
 	}
 	return x.m.problem(x.w, x.r, refused{key: x.key, route: x.route, problem: problemOf(why), cause: err}, StatusIgnored)

@@ -92,7 +92,8 @@
 // # Webhooks
 //
 // KeyFields takes the key from the body or the query, CompareFields and IgnoreFields
-// choose what is compared, and Webhook records only success.
+// choose what is compared, and Webhook records only success. Requests that pass without
+// a key, and a webhook's mismatches, are logged and counted per route: see idem.RouteCounts.
 //
 // # Clients that hang up
 //
@@ -107,7 +108,6 @@
 package idemhttp
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -174,6 +174,7 @@ type middleware struct {
 	retention time.Duration
 	// failsClosed: a 5xx of the handler is stored like any other response.
 	failsClosed bool
+	tallies     routeTallies
 }
 
 // serve lets through what is not protected and refuses what cannot be.
@@ -231,8 +232,14 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	m.protect(w, r, next, idem.Key{Scope: scope, ID: id}, body)
 }
 
-// unprotected runs the handler as if there were no middleware.
+// unprotected passes a request that lacks its optional key.
 func (m *middleware) unprotected(w http.ResponseWriter, r *http.Request, next http.Handler, reason error) {
+	m.countKeyless(r)
+	m.bypass(w, r, next, reason)
+}
+
+// bypass runs the handler as if there were no middleware.
+func (m *middleware) bypass(w http.ResponseWriter, r *http.Request, next http.Handler, reason error) {
 	m.guard.Unprotected(kind, reason)
 	w.Header().Set(HeaderStatus, string(StatusIgnored))
 	next.ServeHTTP(w, r)
@@ -242,8 +249,7 @@ func (m *middleware) refuseKey(w http.ResponseWriter, r *http.Request, err error
 	bad := &idem.KeyError{Reason: idem.RejectFormat, Detail: err.Error()}
 	_ = errors.As(err, &bad)
 	m.guard.Reject(kind, bad)
-	source := cmp.Or(strings.Join(m.keyFields, ", "), m.keyHeader)
-	m.refuse(w, r, idem.Key{}, problemOf(refusal.OfKey(source, bad)), nil)
+	m.refuse(w, r, idem.Key{}, problemOf(refusal.OfKey(m.keySource(), bad)), nil)
 }
 
 // refuse answers a request of whose key nothing was asked.
@@ -254,6 +260,9 @@ func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, key idem.Key
 // protect runs the request under its key and answers it.
 func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.Handler, key idem.Key, body *spooled) {
 	x := &exchange{m: m, w: w, r: r, key: key, next: next, body: body, route: m.route(r)}
+	if m.missing == Allow || m.webhook {
+		m.countKeyed(x.route)
+	}
 	if body.consumed && !m.bodyChoice.None() {
 		m.countConsumed(r)
 		logConsumed(m.logger, r, x.route, key)

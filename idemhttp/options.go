@@ -153,5 +153,7 @@ func OnAnswer(f func(*http.Request, Status)) Option { return func(c *config) { c
 // Logger writes a line, at level Warn, for each request that the middleware has
 // refused or whose body was consumed before it, and for each response that broke off:
 // method, route, status, reason, and the key with its id hashed as in the lines of
-// idem.WithLogger. The default is none.
+// idem.WithLogger. Requests that pass without a key get a line with their route's counts
+// at the 1st, 10th, 100th and so on, or after an hour; for HeaderKey at level Info.
+// The default is none.
 func Logger(l *slog.Logger) Option { return func(c *config) { c.logger = l } }

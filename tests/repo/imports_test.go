@@ -86,7 +86,7 @@ var layout = map[string]string{
 	"table":     "canonjson idem jsontype sleep",
 	"tiered":    "idem passthrough",
 	"token":     "idem idemhttp",
-	"idemhttp":  "canonjson chunks fields housekeeping idem imported payload private refusal reqheader revised",
+	"idemhttp":  "canonjson chunks fields housekeeping idem imported payload private refusal reqheader revised routecount",
 	"private":   "idem rules",
 	"chunks":    "idem procid retry",
 	"traffic":   "chart idem quantity",
@@ -115,7 +115,7 @@ var layout = map[string]string{
 	"jsclient":    "idem js needs",
 
 	// The root says what a record means, the engine stores bytes.
-	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid kind live moving position procid readcache recovery retry rules sleep storage survivors transfer txn watch",
+	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid kind live moving position procid readcache recovery retry routecount rules sleep storage survivors transfer txn watch",
 	"retry":    "storage",
 	"engine":   "backup batch bbolt boltfile clock durable fileid format groupcommit housekeeping item live merge pagewalk recovery storage transfer txn view wal writer",
 	"format":   "bbolt boltfile checked clock item pagewalk run sealed storage",

@@ -53,6 +53,7 @@ func diagnose(a *app.App, s *statistics) []finding {
 	diagnoseAttempts(a, &f, s)
 	diagnoseUnresolved(&f, s)
 	diagnoseClients(a, &f, s)
+	diagnoseRoutes(a, &f, s)
 	diagnoseOutboxes(a, &f, s)
 	diagnoseServer(&f, s)
 	diagnoseLost(a, &f, s)

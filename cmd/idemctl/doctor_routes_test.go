@@ -1,0 +1,82 @@
+//go:build unix
+
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// routeFindings returns the severity and the text of each of doctor's findings about routes.
+func routeFindings(t *testing.T, s *shop) (found []string) {
+	t.Helper()
+	code, out, said := s.run("doctor", "--json")
+	require.Zero(t, code, said)
+	var report struct {
+		Findings []struct{ Name, Severity, Seen string }
+	}
+	require.NoError(t, json.Unmarshal([]byte(out), &report))
+	for _, f := range report.Findings {
+		if f.Name == "keyless-route" || f.Name == "webhook-mismatches" {
+			found = append(found, f.Severity+": "+f.Seen)
+		}
+	}
+	return found
+}
+
+func deliver(t *testing.T, url, body string, times int) {
+	t.Helper()
+	for range times {
+		r := request(t, http.MethodPost, url, "", body)
+		r.Header.Del("Idempotency-Key")
+		r.Header.Set("Content-Type", "application/json")
+		_, err := send(r)
+		require.NoError(t, err)
+	}
+}
+
+func TestDoctorReportsRoutesThatDoNotProtect(t *testing.T) {
+	t.Parallel()
+	s, service := newShop(t), httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(service.Close)
+	flags := []string{"--scope", "hooks", "--route", "/api key=optional"}
+	for _, path := range []string{"/typo", "/tried", "/new", "/mixed", "/reused", "/once"} {
+		flags = append(flags, "--route", path+" webhook=true key=optional key-fields=id")
+	}
+	f := s.proxy(service.URL, flags...)
+	const keyless = `{"event":"private"}`
+	for path, times := range map[string]int{"/api": 20, "/typo": 30, "/tried": 4, "/new": 1, "/mixed": 20} {
+		deliver(t, f.url+path, keyless, times)
+	}
+	deliver(t, f.url+"/mixed", `{"id":"mixed"}`, 2)
+	for path, times := range map[string]int{"/reused": 5, "/once": 1} {
+		deliver(t, f.url+path, fmt.Sprintf(`{"id":%q,"state":"open"}`, path), 1)
+		deliver(t, f.url+path, fmt.Sprintf(`{"id":%q,"state":"private"}`, path), times)
+	}
+	typo := "warning: Route /typo never found its key in 14 days: 30 requests passed without id"
+	want := []string{
+		"note: Route /api never found its key in 14 days: 20 requests passed without Idempotency-Key",
+		"note: Route /once rejected 1 webhook request in 14 days: the same id arrived with other content",
+		"warning: Route /reused rejected 5 webhook requests in 14 days: the same id arrived with other content",
+		"note: Route /tried never found its key in 14 days: 4 requests passed without id",
+		typo,
+	}
+	require.ElementsMatch(t, want, routeFindings(t, s), "running")
+
+	require.NoError(t, f.Process.Signal(syscall.SIGTERM))
+	_, log := f.end(t)
+	require.Equal(t, 2, strings.Count(log, `without a key" route=/typo`), log)
+	require.NotContains(t, log, "private")
+	require.ElementsMatch(t, want, routeFindings(t, s), "stopped")
+
+	f = s.proxy(service.URL, "--scope", "hooks", "--route", "/typo webhook=true key-fields=event")
+	deliver(t, f.url+"/typo", keyless, 1)
+	require.NotContains(t, routeFindings(t, s), typo, "corrected")
+}

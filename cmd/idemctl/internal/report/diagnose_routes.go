@@ -1,0 +1,68 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/traffic"
+)
+
+// persistentRequests is the count from which a route's finding is a warning. Fewer also occur on a working route, from
+// verification requests or manual tests, and must not fail doctor --strict.
+const persistentRequests = 5
+
+// standardKeyHeader cannot be mistyped, and clients of a route with an optional key are free to omit it.
+const standardKeyHeader = "Idempotency-Key"
+
+// diagnoseRoutes looks for HTTP routes that do not protect their requests.
+func diagnoseRoutes(a *app.App, f *findings, s *statistics) {
+	routes := traffic.ByRoute(s.datedHistory(), traffic.Fortnight(s.historyEnd()))
+	for _, r := range routes {
+		if r.Keyless > 1 && r.NeverKeyed(routes) { // one may be the sender's verification of a new route
+			reportKeyless(f, r)
+		}
+		if r.Mismatches > 0 {
+			reportMismatches(a, f, r)
+		}
+	}
+}
+
+func reportKeyless(f *findings, r traffic.Route) {
+	level, fix := severityOfCount(r.Keyless), "Compare key-fields or key-header (idemhttp.KeyFields, KeyHeader) with a real request. "+
+		"The finding ends when a request has the key."
+	if strings.EqualFold(r.KeySource, standardKeyHeader) {
+		level, fix = severityNote, "Have clients send the header. For a webhook, set key-fields or key-header (idemhttp.KeyFields, KeyHeader)."
+	}
+	f.add(level, "keyless-route",
+		fmt.Sprintf("%s never found its key in 14 days: %s passed without %s",
+			routeTitle(r), app.Plural(int(r.Keyless), "request"), render.Printable(r.KeySource)),
+		advice{why: "The key is optional, so these requests ran unprotected, and every duplicate ran again.", fix: fix})
+}
+
+func reportMismatches(a *app.App, f *findings, r traffic.Route) {
+	f.add(severityOfCount(r.Mismatches), "webhook-mismatches",
+		fmt.Sprintf("%s rejected %s in 14 days: the same %s arrived with other content",
+			routeTitle(r), app.Plural(int(r.Mismatches), "webhook request"), render.Printable(r.KeySource)),
+		advice{
+			why: "If the sender uses one id for different events, the later ones were not handled. If it changes redeliveries, it keeps retrying.",
+			fix: "The log names the differing parts. Add those that distinguish events to key-fields, and those that change in redeliveries " +
+				"to ignore-fields (idemhttp.KeyFields, IgnoreFields). Then have the sender redeliver the rejected events.",
+			commands: []string{a.Hint("stats")},
+		})
+}
+
+func severityOfCount(requests uint64) severity {
+	if requests < persistentRequests {
+		return severityNote
+	}
+	return severityWarning
+}
+
+func routeTitle(r traffic.Route) string {
+	if r.Route == "" {
+		return "A route of idemhttp"
+	}
+	return "Route " + render.Printable(r.Route)
+}

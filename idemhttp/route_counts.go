@@ -1,0 +1,118 @@
+package idemhttp
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/routecount"
+)
+
+const (
+	// maxRoutes bounds the routes that a middleware counts separately: the function of Route may return anything.
+	maxRoutes = 100
+	// otherRoutes names the routes beyond maxRoutes.
+	otherRoutes = "*"
+	// foundInterval is how often the store learns that a route has found its key. A remote store needs a round trip for it.
+	foundInterval = time.Minute
+	// logInterval is the longest time for which requests without a key are not logged.
+	logInterval = time.Hour
+)
+
+// routeTallies count the requests of each route since the middleware was made. The zero value is ready for use.
+type routeTallies struct {
+	mu      sync.Mutex
+	byRoute map[string]*tally
+}
+
+type tally struct {
+	route             string
+	keyed, keyless    uint64
+	foundAt, loggedAt time.Time
+	loggedKeyless     uint64 // the value of keyless at loggedAt
+}
+
+// update changes the tally of a route, and returns a copy of it and the result of change.
+func (t *routeTallies) update(route string, change func(*tally) bool) (tally, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.byRoute[route] == nil && len(t.byRoute) >= maxRoutes {
+		route = otherRoutes
+	}
+	n := t.byRoute[route]
+	if n == nil {
+		if t.byRoute == nil {
+			t.byRoute = make(map[string]*tally)
+		}
+		n = &tally{route: strings.Clone(route)}
+		t.byRoute[n.route] = n
+	}
+	due := change(n)
+	return *n, due
+}
+
+// addKeyed reports whether the store is due to learn of it.
+func (n *tally) addKeyed() bool {
+	n.keyed++
+	if time.Since(n.foundAt) < foundInterval {
+		return false
+	}
+	n.foundAt = time.Now()
+	return true
+}
+
+// addKeyless reports whether a log line is due: for the first request, and after ten times as many or logInterval.
+func (n *tally) addKeyless() bool {
+	n.keyless++
+	if n.keyless < 10*n.loggedKeyless && time.Since(n.loggedAt) < logInterval {
+		return false
+	}
+	n.loggedKeyless, n.loggedAt = n.keyless, time.Now()
+	return true
+}
+
+// keySource names the fields or the header that hold the key.
+func (c *config) keySource() string { return cmp.Or(strings.Join(c.keyFields, ", "), c.keyHeader) }
+
+// countKeyed counts a request that has its key.
+func (m *middleware) countKeyed(route string) {
+	if n, due := m.tallies.update(route, (*tally).addKeyed); due {
+		m.countRoute(n.route, idem.EventExecuted, nil)
+	}
+}
+
+// countKeyless counts a request that passes without a key.
+func (m *middleware) countKeyless(r *http.Request) {
+	n, due := m.tallies.update(m.route(r), (*tally).addKeyless)
+	var warning error
+	if due {
+		source, level := m.keySource(), slog.LevelInfo // clients may omit the standard header, and it cannot be mistyped
+		if !strings.EqualFold(source, HeaderKey) {
+			level = slog.LevelWarn
+			warning = fmt.Errorf("route %q passes requests that have no %s without protection: %d of %d so far",
+				n.route, source, n.keyless, n.keyless+n.keyed)
+		}
+		if m.logger != nil {
+			m.logger.LogAttrs(context.WithoutCancel(r.Context()), level, "request passed without a key",
+				slog.String("route", n.route), slog.String("key_source", source), slog.Uint64("keyless", n.keyless), slog.Uint64("keyed", n.keyed))
+		}
+	}
+	m.countRoute(n.route, idem.EventUnprotected, warning)
+}
+
+// countMismatch counts a webhook delivery whose key was used with other content. It is logged like every rejection.
+func (m *middleware) countMismatch(route string) {
+	n, _ := m.tallies.update(route, func(*tally) bool { return false })
+	m.countRoute(n.route, idem.EventMismatch, nil)
+}
+
+func (m *middleware) countRoute(route string, event idem.EventKind, warning error) {
+	key := idem.Key{Scope: routecount.Scope, ID: routecount.ID(route, m.keySource())}
+	m.guard.RecordEvent(idem.Event{Kind: event, RecordKind: kind, Key: key, Err: warning})
+}

@@ -1,0 +1,39 @@
+// Package routecount defines the events by which idemhttp adds to the counts of a route. They go to the store's history only:
+// each describes a request that has its own event. The form of their ID is a stored format (docs/format.md).
+package routecount
+
+import (
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// Scope is the scope of the events' keys. Their kind is EventExecuted if the key was found, EventUnprotected if it was
+// not, and EventMismatch for a webhook's mismatch.
+const Scope = "idem.route"
+
+// maxPart is the most bytes of either part of an ID.
+const maxPart = 120
+
+// ID returns a valid key ID for a route and the header or fields that hold its key. Long names are truncated.
+func ID(route, keySource string) string { return quote(route) + quote(keySource) }
+
+func quote(name string) string {
+	name = name[:min(len(name), maxPart)]
+	for len(strconv.QuoteToASCII(name)) > maxPart {
+		_, size := utf8.DecodeLastRuneInString(name)
+		name = name[:len(name)-size]
+	}
+	return strconv.QuoteToASCII(name)
+}
+
+// Split is the inverse of ID. It reports false for any other text.
+func Split(id string) (route, keySource string, ok bool) {
+	first, err := strconv.QuotedPrefix(id)
+	if err != nil || len(id) > 2*maxPart {
+		return "", "", false
+	}
+	route, _ = strconv.Unquote(first) //nolint:errcheck // QuotedPrefix has checked it
+	keySource, err = strconv.Unquote(strings.TrimPrefix(id, first))
+	return route, keySource, err == nil
+}
