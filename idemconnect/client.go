@@ -38,7 +38,7 @@ func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		}
 		outermost := ctx.Value(sending{}) != request
 		_, given := reqheader.KeyOf(ctx)
-		if outermost && isMade(request.Header()[idemhttp.HeaderKey]) && (given || !isRetry(request)) {
+		if key := addedKeyOf(request.Header()); outermost && key != nil && (given || !key.isRetry(request)) {
 			delete(request.Header(), idemhttp.HeaderKey) // of an earlier call
 		}
 		ctx = context.WithValue(ctx, sending{}, request)
@@ -50,21 +50,17 @@ func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 			reply, err = next(ctx, request)
 			return reply, withSingleMeta(err)
 		}
-		for name, values := range header {
-			request.Header()[name] = made(values[0])
-		}
-		if outermost {
-			note := newFailureNote(request)
-			defer func() {
-				if err != nil {
-					*note = digest(request)
-				}
-			}()
+		maps.Copy(request.Header(), header)
+		if len(header) > 0 {
+			registerKey(request.Header())
 		}
 		err = c.rpc.Try(ctx, func() error {
 			reply, err = next(ctx, request)
 			return withSingleMeta(err)
 		})
+		if key := addedKeyOf(request.Header()); key != nil {
+			key.finish(request, err)
+		}
 		return reply, err
 	}
 }
@@ -72,16 +68,6 @@ func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 // sending is the key of a context for the request of the call: where a client has this interceptor twice, the inner one must not
 // give another key to each try of the outer one.
 type sending struct{}
-
-// madeHere stands behind the end of a list of values that this package has put into the header of a request. The header
-// outlives the call, and cannot be cleaned when that is over: net/http may still read it.
-const madeHere = "made by idemconnect"
-
-func made(value string) []string { return []string{value, madeHere}[:1] }
-
-func isMade(values []string) bool {
-	return len(values) == 1 && cap(values) == 2 && values[:2][1] == madeHere
-}
 
 // WrapStreamingClient puts the key of the context on a stream and does not try again.
 func (c *Client) WrapStreamingClient(next connect.StreamingClientFunc) connect.StreamingClientFunc {

@@ -32,8 +32,10 @@ func NewClient(c ClientConfig) *Client {
 func WithKey(ctx context.Context, key string) context.Context { return idemrpc.WithKey(ctx, key) }
 
 // Unary is a grpc.UnaryClientInterceptor. Place it before any retry interceptor. In the other order, only the sequential
-// retries of a failed call from a generated stub share a key.
+// retries of a failed call share a key; they are recognized by an equal request and the same reply message. A program that
+// calls Invoke itself should therefore allocate a reply for each call, as generated stubs do.
 func (c *Client) Unary(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	previous, retry := c.failed.take(method, request, reply) // any other use of the reply ends the failed call
 	header, err := c.header(ctx, method, false)
 	if err != nil {
 		return err
@@ -43,14 +45,12 @@ func (c *Client) Unary(ctx context.Context, method string, request, reply any, c
 	}
 	_, given := reqheader.KeyOf(ctx)
 	random := !given && len(header) > 0
-	if random {
-		if previous, ok := c.failed.take(method, request, reply); ok {
-			header = previous
-		}
+	if random && retry {
+		header = previous
 	}
 	ctx = withHeader(ctx, header)
 	err = c.rpc.Try(ctx, func() error { return invoke(ctx, method, request, reply, conn, opts...) })
-	if random && err != nil {
+	if random && err != nil && keepsKey(err, opts) {
 		c.failed.add(method, request, reply, header)
 	}
 	return err

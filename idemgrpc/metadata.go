@@ -19,25 +19,14 @@ type sentMetadata struct {
 	header, trailer http.Header
 }
 
-// recordMetadata returns the context for a handler, and the metadata sent through it.
-func recordMetadata(ctx context.Context) (context.Context, *sentMetadata) {
+// recordMetadata returns the context for a handler, and the metadata sent through it. If no metadata is stored, the context
+// keeps gRPC's own stream.
+func (s *Server) recordMetadata(ctx context.Context) (context.Context, *sentMetadata) {
 	sent := &sentMetadata{ServerTransportStream: grpc.ServerTransportStreamFromContext(ctx)}
-	return &recordingContext{grpc.NewContextWithServerTransportStream(ctx, sent)}, sent
-}
-
-// recordingContext hides sentMetadata from the gRPC functions that accept only gRPC's own stream type. That stream cannot
-// replace sentMetadata: once the client disconnects, it discards the metadata that the retry needs.
-type recordingContext struct{ context.Context }
-
-func (c *recordingContext) Value(key any) any {
-	value := c.Context.Value(key)
-	if sent, ok := value.(*sentMetadata); ok {
-		switch calledFrom("grpc.ServerTransportStreamFromContext").Function {
-		case "google.golang.org/grpc.SetSendCompressor", "google.golang.org/grpc.ClientSupportedCompressors":
-			return sent.ServerTransportStream
-		}
+	if !s.storesMetadata {
+		return ctx, sent
 	}
-	return value
+	return &compressorContext{grpc.NewContextWithServerTransportStream(ctx, sent)}, sent
 }
 
 func (s *sentMetadata) SetHeader(md metadata.MD) error {

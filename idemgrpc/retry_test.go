@@ -58,17 +58,6 @@ func TestRetryInterceptorOutside(t *testing.T) {
 	}
 }
 
-func TestReusedReplyIsAnotherCall(t *testing.T) {
-	t.Parallel()
-	p, request, reply := failing(errors.New("lost")), order("17", 1), new(paymentspb.ChargeReply)
-	address := start(t, p, grpc.UnaryInterceptor(protect(t, boltGuard(t), idemgrpc.Config{}).Unary))
-	conn := dial(t, address, grpc.WithUnaryInterceptor(idemgrpc.NewClient(idemgrpc.ClientConfig{}).Unary))
-	for range 2 {
-		require.Error(t, conn.Invoke(t.Context(), paymentspb.Payments_Charge_FullMethodName, request, reply, grpc.StaticMethod()))
-	}
-	require.EqualValues(t, 2, p.runs.Load())
-}
-
 func TestServiceConfigRetries(t *testing.T) {
 	t.Parallel()
 	p, n := failing(status.Error(codes.Aborted, "conflict")), new(network)

@@ -22,7 +22,10 @@ import (
 type Config = idemrpc.Config
 
 // Server has the interceptors of a server. It is safe for concurrent use.
-type Server struct{ rpc *idemrpc.Server }
+type Server struct {
+	rpc            *idemrpc.Server
+	storesMetadata bool
+}
 
 // NewServer returns interceptors that work on g. The error names the field of the configuration that is not allowed.
 func NewServer(g *idem.Guard, c Config) (*Server, error) {
@@ -30,7 +33,7 @@ func NewServer(g *idem.Guard, c Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("idemgrpc: %w", err)
 	}
-	return &Server{rpc}, nil
+	return &Server{rpc: rpc, storesMetadata: len(c.StoreHeaders) > 0}, nil
 }
 
 // Unary is a grpc.UnaryServerInterceptor.
@@ -40,7 +43,7 @@ func (s *Server) Unary(ctx context.Context, request any, info *grpc.UnaryServerI
 		return handler(ctx, request)
 	}
 	answer := s.rpc.Unary(ctx, call, request, func(ctx context.Context) (*idemrpc.Reply, error) {
-		ctx, sent := recordMetadata(ctx)
+		ctx, sent := s.recordMetadata(ctx)
 		reply, err = handler(ctx, request)
 		if err != nil {
 			reply = nil

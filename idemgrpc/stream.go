@@ -17,7 +17,7 @@ func (s *Server) Stream(server any, stream grpc.ServerStream, info *grpc.StreamS
 		return handler(server, stream)
 	}
 	answer := s.rpc.Stream(ctx, call, messages{stream}, func(ctx context.Context, guarded idemrpc.Stream) (*idemrpc.Reply, error) {
-		ctx, sent := recordMetadata(ctx)
+		ctx, sent := s.recordMetadata(ctx)
 		err = handler(server, &guardedStream{ServerStream: stream, ctx: ctx, messages: guarded, sent: sent})
 		header, trailer := sent.snapshot()
 		return idemrpc.ReplyOf(nil, header, trailer), err
