@@ -12,8 +12,27 @@ import (
 	"github.com/idembolt/idem/internal/protocol/payload"
 )
 
-// withDocument calls f with the decompressed body and its fields.
-func (m *middleware) withDocument(ctx context.Context, h http.Header, body *spooled, f func([]byte, *fields.Field) error) error {
+// loadedBody is a request body in memory.
+type loadedBody struct {
+	raw, plain []byte // before and after decompression
+	// undecoded means that Content-Encoding could not be undone, and plain is raw. Outer middleware may have
+	// decompressed the body and left the header.
+	undecoded bool
+}
+
+// withDocument calls f with the fields of the body.
+func (m *middleware) withDocument(ctx context.Context, h http.Header, body *spooled, f func(*fields.Field) error) error {
+	return m.withLoaded(ctx, h, body, func(loaded loadedBody) error {
+		doc, err := payload.Parse(loaded.plain, contentOf(h).boundary)
+		if err != nil {
+			return err
+		}
+		return f(doc)
+	})
+}
+
+// withLoaded calls f with the body in memory.
+func (m *middleware) withLoaded(ctx context.Context, h http.Header, body *spooled, f func(loadedBody) error) error {
 	codings := codingsOf(h)
 	if body.file != nil || len(codings) > 0 {
 		select {
@@ -27,17 +46,14 @@ func (m *middleware) withDocument(ctx context.Context, h http.Header, body *spoo
 	if err != nil {
 		return err
 	}
-	// After any other error the body is parsed as it is: outer middleware may have decompressed it and left the header.
-	if plain, err := decompress(data, codings, m.maxBody); err == nil {
-		data = plain
-	} else if errors.Is(err, errBodyTooLarge) {
+	plain, err := decompress(data, codings, m.maxBody)
+	if errors.Is(err, errBodyTooLarge) {
 		return err
 	}
-	doc, err := payload.Parse(data, contentOf(h).boundary)
 	if err != nil {
-		return err
+		plain = data
 	}
-	return f(data, doc)
+	return f(loadedBody{raw: data, plain: plain, undecoded: err != nil})
 }
 
 // load returns the whole body.

@@ -17,7 +17,9 @@ import (
 
 // config is all that Options can set.
 type config struct {
-	choice
+	choice                 // as written
+	compared       choice  // with every spelling of its paths
+	key            keySpec // parsed from keyFields
 	methods        []string
 	keyHeader      string
 	keyFields      []string
@@ -60,7 +62,8 @@ func newConfig(opts []Option) (config, error) {
 	for _, o := range opts {
 		o(&c)
 	}
-	return c, c.validate()
+	err := c.validate() // it completes c
+	return c, err
 }
 
 const maxResponseLimit = idem.MaxValueBytes - 64<<10
@@ -69,7 +72,7 @@ func (c *config) validate() error {
 	if err := c.validateLists(); err != nil {
 		return err
 	}
-	if err := c.validateFields(); err != nil {
+	if err := c.parseFields(); err != nil {
 		return err
 	}
 	switch {

@@ -36,7 +36,7 @@ func (m *middleware) appendChosen(ctx context.Context, parts idem.Parts, h http.
 	}
 	if !c.All() {
 		held := make(map[string][]byte)
-		err := m.withDocument(ctx, h, body, func(_ []byte, doc *fields.Field) error {
+		err := m.withDocument(ctx, h, body, func(doc *fields.Field) error {
 			members, err := c.Select(doc)
 			for _, member := range members {
 				held[member.Name] = member.Value

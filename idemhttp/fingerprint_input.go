@@ -19,12 +19,15 @@ const (
 	consumedPart = "consumed body"
 	// allFieldsPart marks a route with "compare-fields: all". The records of 92833ef lack this part: see allAsField.
 	allFieldsPart = "all fields"
+	// spelledPart marks a route whose compared fields include a path such as a[0].b. Release 92833ef read that only as
+	// the name of a field; its records lack this part: see asWritten.
+	spelledPart = "field paths"
 )
 
 // input is the request under the current rules and under those of earlier records. Its functions parse the body again
 // rather than keep the parts, which can be much larger than a compressed body, for as long as the call lasts.
 func (x *exchange) input(ctx context.Context) (idem.Parts, private.Rules, error) {
-	parts, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), x.m.choice)
+	parts, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), x.m.compared)
 	if err != nil {
 		return nil, private.Rules{}, err
 	}
@@ -42,6 +45,10 @@ func (x *exchange) input(ctx context.Context) (idem.Parts, private.Rules, error)
 			}
 			return whole(rec)
 		}
+	}
+	if written, spelled := x.m.bodyChoice, x.m.compared.bodyChoice; len(written.Only)+len(written.Ignore) < len(spelled.Only)+len(spelled.Ignore) {
+		parts = append(parts, idem.Part{Name: spelledPart})
+		in.Others = append(in.Others, func(rec idem.Record) idem.Parts { return x.asWritten(ctx, rec) })
 	}
 	if revised.AllWasField(ctx) {
 		parts = append(parts, idem.Part{Name: allFieldsPart})
@@ -101,12 +108,24 @@ func (x *exchange) allAsField(ctx context.Context, rec idem.Record) idem.Parts {
 	return parts
 }
 
+// asWritten splits the request as 92833ef did, which knew only dotted paths. It returns nil for a later record.
+func (x *exchange) asWritten(ctx context.Context, rec idem.Record) idem.Parts {
+	if hasPart(rec, spelledPart) {
+		return nil
+	}
+	parts, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), x.m.choice)
+	if err != nil {
+		return nil
+	}
+	return parts
+}
+
 // uncompared reports whether a part is left out of the comparison with rec. Bodies are, if either was consumed.
 func (x *exchange) uncompared(rec idem.Record, part string) bool {
 	switch part {
 	case "method", "route", "host", refusal.Credentials, "path", "query":
 		return false
-	case allFieldsPart:
+	case allFieldsPart, spelledPart:
 		return true
 	}
 	return x.body.consumed || hasPart(rec, consumedPart)

@@ -1,29 +1,24 @@
 package idemhttp
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/payload"
+	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
 
 // protectByFields is protect for a key that KeyFields names.
 func (m *middleware) protectByFields(w http.ResponseWriter, r *http.Request, next http.Handler, scope string, body *spooled) {
-	id, err := m.fieldKey(r, body)
+	id, err := m.fieldKey(r, scope, body)
 	switch {
 	case err == nil:
 		m.protect(w, r, next, idem.Key{Scope: scope, ID: id}, body)
 	case errors.Is(err, errSpool), errors.Is(err, errBodyTooLarge), errors.Is(err, errBodyConsumed):
 		m.refuse(w, r, idem.Key{Scope: scope}, bodyProblem(err), err)
-	case m.missing == Allow && isMissing(err):
+	case m.missing == Allow:
 		restored := r.WithContext(r.Context())
 		restored.Body = body.reader()
 		defer removeUploads(restored)
@@ -39,87 +34,66 @@ func isMissing(err error) bool {
 	return errors.As(err, &bad) && bad.Reason == idem.RejectMissing
 }
 
-// fieldKey returns errBodyConsumed if other code may have read the key: under Allow, every duplicate would run.
-func (m *middleware) fieldKey(r *http.Request, body *spooled) (id string, err error) {
-	inBody := func(name string) bool { return !strings.HasPrefix(name, inQuery) && !strings.HasPrefix(name, inHeader) }
-	if !slices.ContainsFunc(m.keyFields, inBody) {
-		return m.keyIn(r, nil)
-	}
-	if body.consumed {
-		m.countConsumed(r)
-		return "", errBodyConsumed
-	}
+// fieldKey returns the id under which the request is protected.
+func (m *middleware) fieldKey(r *http.Request, scope string, body *spooled) (string, error) {
 	ctx := r.Context()
 	if m.webhook {
 		ctx = context.WithoutCancel(ctx)
 	}
-	err = m.withDocument(ctx, r.Header, body.compared(), func(data []byte, doc *fields.Field) (err error) {
-		id, err = m.keyIn(r, doc)
-		if strings.Contains(strings.ToLower(contentOf(r.Header).raw), "urlencoded") && m.formDisagrees(data, doc) {
-			return errors.New("the body is labeled as a form but has no unambiguous key when read as one")
+	id, possible, err := m.readKey(ctx, r, body)
+	if err == nil || m.missing != Allow || len(possible) == 0 && !isAmbiguous(err) {
+		return id, err
+	}
+	for _, id := range possible {
+		if _, err := m.guard.Store().Get(ctx, idem.Key{Scope: scope, ID: id}); err == nil {
+			return id, nil // a relabeled copy of a signed event must not run again
 		}
+	}
+	return m.key.ambiguousID(r, body.compared()), nil // it is deduplicated, and cannot occupy an event's id
+}
+
+// readKey is keyReader.read. It returns errBodyConsumed if other code may have read the key: under Allow, every
+// duplicate would run.
+func (m *middleware) readKey(ctx context.Context, r *http.Request, body *spooled) (id string, possible []string, err error) {
+	k := keyReader{spec: &m.key, r: r, slack: m.webhook && m.key.has(isSlackField)}
+	if !m.key.needsBody(r) {
+		id, err = k.id()
+		return id, nil, err
+	}
+	if body.consumed {
+		m.countConsumed(r)
+		return "", nil, errBodyConsumed
+	}
+	err = m.withLoaded(ctx, r.Header, body.compared(), func(loaded loadedBody) (err error) {
+		k.body = loaded
+		id, possible, err = k.read()
 		return err
 	})
-	if isMissing(err) && mayBeRemainder(r, body) {
-		return "", errBodyConsumed
+	cut := k.docErr != nil && body.parsed == nil && body.size < r.ContentLength
+	if cut && err != nil && m.missing == Allow || (isMissing(err) || m.key.has(isBodyHash)) && mayBeRemainder(r, body) {
+		return "", nil, errBodyConsumed
 	}
-	return id, err
+	return id, possible, err
 }
 
-// formDisagrees detects a signed form that is wrapped in JSON or XML with another id.
-func (m *middleware) formDisagrees(data []byte, doc *fields.Field) bool {
-	form, err := payload.Form(string(bytes.TrimRight(data, " \t\r\n")))
-	return err != nil || slices.ContainsFunc(m.keyFields, func(name string) bool {
-		inDoc, docErr := doc.Text(name) // keyIn reports this error
-		inForm, err := form.Text(name)
-		return docErr == nil && (err != nil || inForm != "" && inForm != inDoc)
+func isBodyHash(from source) bool { return from.origin == bodyHash }
+
+func (s *keySpec) needsBody(r *http.Request) bool {
+	return s.format != "" || s.has(func(from source) bool {
+		return from.origin == inBody || from.origin == bodyHash || from.origin == inPath && r.PathValue(from.name) == ""
 	})
 }
 
-func (m *middleware) keyIn(r *http.Request, doc *fields.Field) (string, error) {
-	values := make([]string, len(m.keyFields))
-	for i, name := range m.keyFields {
-		var err error
-		if values[i], err = fieldValue(r, doc, name); err != nil {
-			return "", err
-		}
+// headerKey reads KeyHeader. A webhook's sender cannot correct an id, so an optional one is never rejected: a
+// malformed one is used as it is written, and an empty one is missing.
+func (m *middleware) headerKey(h http.Header) (id string, absent bool, err error) {
+	lines := h.Values(m.keyHeader)
+	id, err = reqheader.Key(h, m.keyHeader, m.requireUUID)
+	if err == nil || !m.webhook || m.missing != Allow || m.requireUUID {
+		return id, len(lines) == 0, err
 	}
-	if i := slices.Index(values, ""); i >= 0 {
-		return "", &idem.KeyError{Reason: idem.RejectMissing, Detail: "the request has no value for " + m.keyFields[i]}
+	if strings.Trim(strings.Join(lines, ""), "\" \t") == "" {
+		return "", true, err
 	}
-	return joinKey(values), nil
-}
-
-func fieldValue(r *http.Request, doc *fields.Field, name string) (string, error) {
-	if header, ok := strings.CutPrefix(name, inHeader); ok {
-		if len(r.Header.Values(header)) > 1 {
-			return "", errors.New("the header is given more than once")
-		}
-		return strings.Clone(r.Header.Get(header)), nil // as reqheader.Key does
-	}
-	if param, ok := strings.CutPrefix(name, inQuery); ok {
-		query, err := payload.Form(r.URL.RawQuery)
-		if err != nil {
-			return "", err
-		}
-		return query.Text(param)
-	}
-	return doc.Text(name)
-}
-
-// joinKey derives an id that no other list of as many values has. The derivation is a stored format.
-func joinKey(values []string) string {
-	const hashed = "sha256:"
-	id := values[0]
-	if len(values) > 1 {
-		escaped := make([]string, len(values))
-		for i, v := range values {
-			escaped[i] = strings.ReplaceAll(strings.ReplaceAll(v, "%", "%25"), ":", "%3A")
-		}
-		id = strings.Join(escaped, ":")
-	}
-	if strings.HasPrefix(id, hashed) || (idem.Key{Scope: kind, ID: id}).Validate() != nil {
-		return fmt.Sprintf("%s%x", hashed, sha256.Sum256([]byte(id)))
-	}
-	return id
+	return ambiguousID(lines), false, nil
 }

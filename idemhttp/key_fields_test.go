@@ -81,7 +81,7 @@ func TestKeyFields(t *testing.T) {
 	}
 }
 
-func TestOptionalKeyFieldMustBeReadable(t *testing.T) {
+func TestMissingAndUnreadableKeyFields(t *testing.T) {
 	t.Parallel()
 	required := protect(t, newGuard(t), echoEvent, idemhttp.KeyFields("id"))
 	optional := protect(t, newGuard(t), echoEvent, idemhttp.KeyFields("id"), idemhttp.MissingKey(idemhttp.Allow), idemhttp.MaxBody(1<<20))
@@ -97,11 +97,12 @@ func TestOptionalKeyFieldMustBeReadable(t *testing.T) {
 		strings.Repeat("<a>", 129) + strings.Repeat("</a>", 129), strings.Repeat("a=&", 100_001),
 		"[" + strings.Repeat("0,", 100_000) + "0]", "<x>" + strings.Repeat("<a/>", 100_000) + "</x>",
 	} {
-		assert.Equal(t, idemhttp.ProblemKeyInvalid, deliver(optional, "/", body).problem(t).Type, i)
+		assert.Equal(t, idemhttp.ProblemKeyInvalid, deliver(required, "/", body).problem(t).Type, i)
+		assert.Equal(t, body, deliver(optional, "/", body).body, i)
 	}
 	for _, media := range []string{"application/x-www-form-urlencoded", "multipart/form-data; boundary=b"} {
 		for _, body := range []string{`{"id":"a","t":"=&id=b&"}`, `{"t":"=&id=b&"}`} {
-			assert.Equal(t, idemhttp.ProblemKeyInvalid, deliver(optional, "/", body, "Content-Type", media).problem(t).Type)
+			assert.Equal(t, idemhttp.ProblemKeyInvalid, deliver(required, "/", body, "Content-Type", media).problem(t).Type)
 		}
 	}
 	got := deliver(optional, "/", gzipEvent("id="+strings.Repeat("a", 1<<20)), "Content-Encoding", "gzip")
@@ -141,7 +142,7 @@ func TestChosenFields(t *testing.T) {
 
 func TestInvalidFieldNames(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"", "a..b", "$.id", "/id", "a,b", "a.*", "query:", "header:a b"} {
+	for _, name := range []string{"", "a..b", "$.", "/", "a,b", "a.*", "query:", "header:a b"} {
 		for _, option := range []func(...string) idemhttp.Option{idemhttp.KeyFields, idemhttp.CompareFields, idemhttp.IgnoreFields} {
 			_, err := idemhttp.New(newGuard(t), testScope, option(name))
 			require.ErrorContains(t, err, "Fields: ", name)

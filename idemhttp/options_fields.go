@@ -7,12 +7,6 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
-)
-
-const (
-	inQuery  = "query:"
-	inHeader = "header:"
 )
 
 // KeyFields takes the key from fields of the request instead of KeyHeader, and lets Methods include GET. A name is
@@ -20,15 +14,25 @@ const (
 //	"data.object.id"  a path in a JSON, XML or form body; in XML it starts below the root element
 //	"query:order"     a query parameter
 //	"header:X-Topic"  a header
+//	"path:bot"        a path parameter, from Request.PathValue
+//	"body:sha256"     the hash of the decompressed body, for batches: one id cannot protect several events
+//	"a.id|b.id"       the first of these that has a value
+//	"MsgId?"          a part that may be absent
+//	"format:json"     no value: the body and its Content-Type must be JSON, or likewise "format:xml" or "format:form",
+//	                  and the query must not contradict the body
 //
-// Several values are joined by colons. If any is absent, null or empty, the key is missing: see MissingKey. A body that
-// cannot be parsed, or a field that is ambiguous, always gets 400. The handler receives the body unchanged.
+// A path may also be written events[0].id, $.a.b, a["b"] or /a/b. A field with exactly that name takes precedence.
+//
+// Several values are joined by colons. If a required one is absent, null or empty, the key is missing. A key that is
+// missing, unreadable or ambiguous gets 400, except under MissingKey(Allow). There, an ambiguous request is deduplicated
+// by its bytes and cannot claim an id, and the others pass unprotected. The handler receives the body unchanged.
 func KeyFields(names ...string) Option {
 	return func(c *config) { c.keyFields = slices.Clone(names) }
 }
 
-// CompareFields compares only the named body fields and query parameters, written as for KeyFields. Without names,
-// neither body nor query is compared. Method, host, route, path and credentials are unaffected.
+// CompareFields compares only the named body fields and query parameters, written as for KeyFields; items[*].price and
+// items.price mean every element. Without names, neither body nor query is compared.
+// Method, host, route, path and credentials are unaffected.
 func CompareFields(names ...string) Option {
 	return func(c *config) {
 		c.bodyChoice.Limited, c.queryChoice.Limited = true, true
@@ -53,29 +57,30 @@ func splitFields(names []string) (body, query []string) {
 	return body, query
 }
 
-func (c *config) validateFields() error {
+// parseFields checks the names of fields and derives c.key and c.compared from them.
+func (c *config) parseFields() (err error) {
 	if len(c.keyFields) > 0 && c.requireUUID {
 		return errors.New("KeyFields: cannot be combined with RequireUUID, which applies to KeyHeader")
 	}
-	for _, name := range c.keyFields {
-		if header, ok := strings.CutPrefix(name, inHeader); ok && !reqheader.IsToken(header) {
-			return fmt.Errorf("KeyFields: %q is not the name of a header", header)
-		}
-		if err := fields.CheckPath(strings.TrimPrefix(name, inQuery)); err != nil {
-			return fmt.Errorf("KeyFields: %w", err)
-		}
+	if c.key, err = parseKeySpec(c.keyFields); err != nil {
+		return fmt.Errorf("KeyFields: %w", err)
 	}
+	c.compared = choice{c.bodyChoice.Spelled(), c.queryChoice}
 	return errors.Join(
-		checkCompared("CompareFields", slices.Concat(c.bodyChoice.Only, c.queryChoice.Only)),
-		checkCompared("IgnoreFields", slices.Concat(c.bodyChoice.Ignore, c.queryChoice.Ignore)))
+		checkCompared("CompareFields", c.bodyChoice.Only, c.queryChoice.Only),
+		checkCompared("IgnoreFields", c.bodyChoice.Ignore, c.queryChoice.Ignore))
 }
 
-func checkCompared(option string, paths []string) error {
-	for _, path := range paths {
+func checkCompared(option string, body, query []string) error {
+	for i, path := range slices.Concat(body, query) {
 		if strings.HasPrefix(path, inHeader) {
 			return fmt.Errorf("%s: %q: headers are not compared; name a body field or a query parameter", option, path)
 		}
-		if err := fields.CheckPath(path); err != nil {
+		err := fields.CheckPath(path)
+		if i < len(body) {
+			_, err = fields.SpellEach(path)
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", option, err)
 		}
 	}

@@ -23,6 +23,13 @@ const (
 // ErrTooMany is returned for a document that exceeds MaxFields.
 var ErrTooMany = fmt.Errorf("there are more than %d fields", MaxFields)
 
+var (
+	// ErrAmbiguous is matched by the error for a value that is present, and that readers would not agree on.
+	ErrAmbiguous = errors.New("the key is ambiguous")
+	// ErrCase is returned for a name that is present only in another case.
+	ErrCase = errors.New("the name appears in a different case")
+)
+
 // Field is a document or a part of one. It is not safe for concurrent use.
 type Field struct {
 	Name   string
@@ -119,32 +126,58 @@ func below(path, name string) (rest string, ok, exact bool) {
 }
 
 // Text returns the value at path, or "" if it is absent or null. A number is returned as written. Readers disagree
-// about a name that is repeated or differs in case, so both are errors.
-func (f *Field) Text(path string) (string, error) {
+// about a name that is repeated or differs in case, so both are errors, unless another case only repeats the value.
+func (f *Field) Text(path string) (_ string, err error) {
 	for path != "" {
-		if err := f.expand(); err != nil {
+		if f, path, err = f.child(path); f == nil {
 			return "", err
 		}
-		var next *Field
-		var nextPath string
-		for i := range f.Fields {
-			switch rest, ok, exact := below(path, f.Fields[i].Name); {
-			case !ok:
-			case rest != "" && f.read == nil && f.Fields[i].Fields == nil: // a form may have both "order" and "order.id"
-			case !exact:
-				return "", errors.New("the name appears in a different case")
-			case next != nil:
-				return "", errors.New("the field appears more than once")
-			default:
-				next, nextPath = &f.Fields[i], rest
-			}
-		}
-		if next == nil {
-			return "", nil
-		}
-		f, path = next, nextPath
 	}
 	return f.text()
+}
+
+// child returns the field that path starts with, or nil, and the rest of the path.
+func (f *Field) child(path string) (next *Field, nextPath string, err error) {
+	if err := f.expand(); err != nil {
+		return nil, "", err
+	}
+	var otherCase []*Field
+	for i := range f.Fields {
+		switch rest, ok, exact := below(path, f.Fields[i].Name); {
+		case !ok:
+		case rest != "" && f.read == nil && f.Fields[i].Fields == nil: // a form may have both "order" and "order.id"
+		case !exact:
+			otherCase = append(otherCase, &f.Fields[i])
+		case next != nil:
+			return nil, "", fmt.Errorf("%w: the field appears more than once", ErrAmbiguous)
+		default:
+			next, nextPath = &f.Fields[i], rest
+		}
+	}
+	for _, other := range otherCase {
+		if next == nil {
+			return nil, "", ErrCase
+		}
+		if nextPath != "" || other.Fields != nil || !bytes.Equal(other.Value, next.Value) {
+			return nil, "", fmt.Errorf("%w: the name also appears in a different case", ErrAmbiguous)
+		}
+	}
+	return next, nextPath, nil
+}
+
+// Values returns every single value directly below f that has the name in any case.
+func (f *Field) Values(name string) (values []string) {
+	if f.expand() != nil {
+		return nil
+	}
+	for i := range f.Fields {
+		if strings.EqualFold(f.Fields[i].Name, name) {
+			if value, err := f.Fields[i].text(); err == nil {
+				values = append(values, value)
+			}
+		}
+	}
+	return values
 }
 
 func (f *Field) text() (string, error) {
@@ -162,7 +195,7 @@ func (f *Field) text() (string, error) {
 	}
 	var s string
 	if err := json.Unmarshal(f.Value, &s); err != nil || strings.ContainsRune(s, utf8.RuneError) {
-		return "", errors.New("the value is not valid Unicode") // different values would decode alike
+		return "", fmt.Errorf("%w: the value is not valid Unicode", ErrAmbiguous) // different values would decode alike
 	}
 	return s, nil
 }

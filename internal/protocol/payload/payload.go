@@ -19,19 +19,19 @@ const space = " \t\r\n"
 // Parse recognizes the format by content. Signatures do not cover Content-Type, so trusting it would let a relabeled
 // copy of a signed event yield another key. The boundary is that of a multipart body, otherwise "".
 func Parse(data []byte, boundary string) (*fields.Field, error) {
-	data = bytes.Trim(bytes.TrimPrefix(data, []byte("\ufeff")), space)
-	switch {
+	format := FormatOf(data, boundary)
+	switch data = trim(data); {
 	case len(data) == 0:
 		return &fields.Field{}, nil
 	case boundary != "" && bytes.HasPrefix(data, []byte("--"+boundary)):
 		return parseMultipart(data, boundary)
 	case boundary != "": // a preamble could be a document with another id
 		return nil, errMultipart
-	case data[0] == '{', data[0] == '[':
+	case format == AsJSON:
 		return fields.JSON(data)
-	case data[0] == '<':
+	case format == AsXML:
 		return parseXML(data)
-	case bytes.ContainsRune(data, '=') && !bytes.ContainsFunc(data, func(r rune) bool { return r < ' ' }):
+	case format == AsForm:
 		return Form(string(data))
 	}
 	return nil, errors.New("the body is not JSON, XML or a form")

@@ -14,15 +14,16 @@ import (
 // webhook is how a route recognizes that the service has handled an event.
 type webhook struct {
 	on           bool
-	body         string // "" means any
-	field, value string // of the response body; "" means none
+	body         string   // "" means any
+	field, value string   // of the response body; "" means none
+	keyNames     []string // of key-fields
 }
 
 func webhookSettings() []setting[Route] {
 	return []setting[Route]{
 		{"key-fields", func(r *Route, v string) error {
-			r.keyFields = true
-			return r.use(idemhttp.KeyFields(spelling.List(v)...))
+			r.keyFields, r.webhook.keyNames = true, spelling.List(v)
+			return r.use(idemhttp.KeyFields(r.webhook.keyNames...))
 		}},
 		{"compare-fields", func(r *Route, v string) error {
 			switch word, _ := spelling.Word(v, "all", "true", "yes", "on", "none"); word {
@@ -47,7 +48,8 @@ func (w *webhook) setField(text string) error {
 	if w.field == "" || w.value == "" || strings.Contains(text, ",") {
 		return fmt.Errorf("%q is not one field with its value: write return_code=SUCCESS", text)
 	}
-	return fields.CheckPath(w.field)
+	_, err := fields.Spell(w.field)
+	return err
 }
 
 func (w *webhook) option() idemhttp.Option {
@@ -68,7 +70,8 @@ func (w *webhook) succeeded(status int, body []byte) bool {
 	if err != nil {
 		return false
 	}
-	value, err := document.Text(w.field)
+	paths, _ := fields.Spell(w.field) // setField has checked it
+	value, err := paths.Text(document)
 	return err == nil && sameText(value, w.value)
 }
 
@@ -88,7 +91,7 @@ func (r *Route) checkSettings() error {
 		return errors.New("a webhook releases the key after every rejection: remove free-on")
 	case w.body != "" && w.field != "":
 		return errors.New("success-body and success-field are alternatives: remove one")
-	case !w.on && w != webhook{}:
+	case !w.on && w.body+w.field != "":
 		return errors.New("success-body and success-field apply only to webhooks: set webhook to true")
 	}
 	return nil

@@ -238,7 +238,7 @@ func TestWebhookSettingErrors(t *testing.T) {
 		"/a webhook=true success-field=a=1,b=2":             "not one field",
 		"/a webhook=true success-field=a=1 success-body=ok": "remove one",
 		"/a: {webhook: true, success-body: [ok, done]}":     "not a list",
-		"/a webhook=true success-field=$.code=0":            "is not a field",
+		"/a webhook=true success-field=a..code=0":           "is not a field",
 		"GET /a webhook=true":                               "set key-fields",
 		"GET/a key-fields=query:id":                         "is not a host",
 	} {

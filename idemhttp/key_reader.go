@@ -1,0 +1,168 @@
+package idemhttp
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/fields"
+	"github.com/idembolt/idem/internal/protocol/payload"
+	"github.com/idembolt/idem/internal/protocol/reqheader"
+)
+
+// hashedID starts every id that is a hash. The derivations in this file are stored formats: see docs/format.md.
+const hashedID = "sha256:"
+
+// keyReader derives the id of one request.
+type keyReader struct {
+	spec  *keySpec
+	r     *http.Request
+	body  loadedBody // empty if the key does not need it
+	slack bool       // the request may be one of Slack's probes
+
+	doc    *fields.Field // see document
+	docErr error
+	// notMultipart is the error for a body that is labeled as multipart and is another document.
+	notMultipart error
+}
+
+// document parses the body on first use.
+func (k *keyReader) document() (*fields.Field, error) {
+	if k.doc == nil && k.docErr == nil {
+		boundary := contentOf(k.r.Header).boundary
+		k.doc, k.docErr = payload.Parse(k.body.plain, boundary)
+		if k.docErr != nil && boundary != "" && payload.FormatOf(k.body.plain, "") != "" {
+			k.notMultipart = k.docErr
+			k.doc, k.docErr = payload.Parse(k.body.plain, "")
+		}
+	}
+	return k.doc, k.docErr
+}
+
+func (k *keyReader) id() (string, error) {
+	if k.spec.literal != nil {
+		if id, err := k.join(k.spec.literal); err == nil {
+			return id, nil
+		}
+	}
+	return k.join(k.spec.parts)
+}
+
+// join derives an id that no other values of the same parts have.
+func (k *keyReader) join(parts []keyPart) (string, error) {
+	values, absent := make([]string, len(parts)), ""
+	for i, part := range parts {
+		value, n, err := k.first(part)
+		switch {
+		case err != nil:
+			return "", err
+		case value == "" && !part.optional:
+			absent = cmp.Or(absent, part.written)
+		case len(parts) > 1 || len(part.alternatives) > 1:
+			value = strings.ReplaceAll(strings.ReplaceAll(value, "%", "%25"), ":", "%3A")
+		}
+		if n > 0 { // different fields may hold equal values
+			value = fmt.Sprintf("%s%%#%d", value, n+1)
+		}
+		values[i] = value
+	}
+	if absent != "" || slices.Max(values) == "" {
+		return "", &idem.KeyError{Reason: idem.RejectMissing, Detail: "the request has no value for " + cmp.Or(absent, parts[0].written)}
+	}
+	return validID(strings.Join(values, ":")), nil
+}
+
+// first returns the first value among the alternatives, and its index.
+func (k *keyReader) first(part keyPart) (value string, n int, unreadable error) {
+	for n, from := range part.alternatives {
+		switch value, err := k.value(from); {
+		case isAmbiguous(err):
+			return "", 0, err
+		case errors.Is(err, fields.ErrCase) && part.optional:
+		case err != nil:
+			unreadable = cmp.Or(unreadable, err)
+		case value != "":
+			return value, n, nil
+		}
+	}
+	return "", 0, unreadable
+}
+
+// isAmbiguous reports whether err means that the service may find an id where the middleware cannot choose one.
+func isAmbiguous(err error) bool {
+	return errors.Is(err, fields.ErrAmbiguous) || errors.Is(err, fields.ErrTooMany)
+}
+
+func (k *keyReader) value(from source) (string, error) {
+	switch from.origin {
+	case inHeader:
+		if len(k.r.Header.Values(from.name)) > 1 {
+			return "", fmt.Errorf("%w: the header is given more than once", fields.ErrAmbiguous)
+		}
+		return strings.Clone(k.r.Header.Get(from.name)), nil // as reqheader.Key does
+	case inQuery:
+		return k.inQuery(from)
+	case inPath:
+		if value := k.r.PathValue(from.name); value != "" {
+			return strings.Clone(value), nil
+		}
+		value, _ := k.inBody(from) // a field whose name starts with "path:", as in 92833ef
+		return value, nil
+	case bodyHash:
+		if len(bytes.TrimSpace(k.body.plain)) == 0 {
+			return "", nil
+		}
+		return fmt.Sprintf("%x", sha256.Sum256(k.body.plain)), nil
+	}
+	return k.inBody(from)
+}
+
+func (k *keyReader) inQuery(from source) (string, error) {
+	query, err := payload.Form(k.r.URL.RawQuery)
+	if err != nil {
+		return "", err
+	}
+	return from.paths.Text(query)
+}
+
+func (k *keyReader) inBody(from source) (string, error) {
+	doc, err := k.document()
+	if err != nil {
+		return "", err
+	}
+	return from.paths.Text(doc)
+}
+
+// validID replaces text that cannot be an id, or could pass for a hashed one, by its hash.
+func validID(text string) string {
+	if strings.HasPrefix(text, hashedID) || (idem.Key{Scope: kind, ID: text}).Validate() != nil {
+		return fmt.Sprintf("%s%x", hashedID, sha256.Sum256([]byte(text)))
+	}
+	return text
+}
+
+// ambiguousID is shared only by requests with the same bytes wherever the key could be. It never equals a validID.
+func (s *keySpec) ambiguousID(r *http.Request, body *spooled) string {
+	texts := []string{string(body.digest())}
+	for from := range s.sources() {
+		switch from.origin {
+		case inHeader:
+			texts = append(texts, strings.Join(r.Header.Values(from.name), "\n"))
+		case inQuery:
+			texts = append(texts, r.URL.RawQuery)
+		case inPath:
+			texts = append(texts, r.PathValue(from.name))
+		}
+	}
+	return ambiguousID(texts)
+}
+
+func ambiguousID(texts []string) string {
+	return fmt.Sprintf("%sambiguous:%x", hashedID, sha256.Sum256(reqheader.Pack(texts)))
+}

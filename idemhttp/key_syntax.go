@@ -1,0 +1,146 @@
+package idemhttp
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/idembolt/idem/internal/fields"
+	"github.com/idembolt/idem/internal/protocol/payload"
+	"github.com/idembolt/idem/internal/protocol/reqheader"
+)
+
+// The origins of a value in KeyFields, as they are written.
+const (
+	inBody   = ""
+	inQuery  = "query:"
+	inHeader = "header:"
+	inPath   = "path:"
+	bodyHash = "body:sha256"
+)
+
+// keySpec is the parsed argument of KeyFields.
+type keySpec struct {
+	parts []keyPart
+	// literal is how 92833ef read the names, with "|" and "?" as ordinary characters. It is nil if that makes no difference.
+	literal []keyPart
+	format  payload.Format // "" means any
+}
+
+// keyPart is one name in KeyFields.
+type keyPart struct {
+	written      string
+	alternatives []source
+	optional     bool
+}
+
+// source is where one value comes from.
+type source struct {
+	origin string
+	name   string           // without the origin
+	paths  fields.Spellings // in the body or the query
+}
+
+func parseKeySpec(names []string) (keySpec, error) {
+	var spec keySpec
+	var literal []keyPart
+	hasOperators := false
+	for _, name := range names {
+		if format, ok := strings.CutPrefix(name, "format:"); ok && payload.Format(format).Known() {
+			if spec.format != "" {
+				return keySpec{}, errors.New("a sender has one format: remove " + name)
+			}
+			spec.format = payload.Format(format)
+			continue
+		}
+		whole, wholeErr := parseSource(name)
+		plain := keyPart{written: name, alternatives: []source{whole}}
+		part, err := parseKeyPart(name)
+		switch {
+		case err != nil && wholeErr != nil:
+			return keySpec{}, err
+		case err != nil:
+			part = plain
+		case wholeErr != nil:
+			plain = part
+		}
+		hasOperators = hasOperators || part.optional || len(part.alternatives) > 1
+		spec.parts, literal = append(spec.parts, part), append(literal, plain)
+	}
+	if spec.format != "" && len(spec.parts) == 0 {
+		return keySpec{}, fmt.Errorf("format:%s is not a key: add the field that holds the id", spec.format)
+	}
+	if hasOperators {
+		spec.literal = literal
+	}
+	return spec, nil
+}
+
+func parseKeyPart(written string) (keyPart, error) {
+	rest, optional := strings.CutSuffix(written, "?")
+	part, names := keyPart{written: written, optional: optional}, splitAlternatives(rest)
+	for _, name := range names {
+		if len(names) > 1 {
+			name = strings.TrimSpace(name)
+		}
+		s, err := parseSource(name)
+		if err != nil {
+			return keyPart{}, err
+		}
+		part.alternatives = append(part.alternatives, s)
+	}
+	return part, nil
+}
+
+// splitAlternatives splits text at each "|" outside brackets.
+func splitAlternatives(text string) (names []string) {
+	start, bracketed := 0, false
+	for i, c := range text {
+		switch {
+		case c == '[', c == ']':
+			bracketed = c == '['
+		case c == '|' && !bracketed:
+			names, start = append(names, text[start:i]), i+1
+		}
+	}
+	return append(names, text[start:])
+}
+
+func parseSource(written string) (source, error) {
+	if written == bodyHash {
+		return source{origin: bodyHash}, nil
+	}
+	if name, ok := strings.CutPrefix(written, inHeader); ok {
+		if !reqheader.IsToken(name) {
+			return source{}, fmt.Errorf("%q is not the name of a header", name)
+		}
+		return source{origin: inHeader, name: name}, nil
+	}
+	if name, ok := strings.CutPrefix(written, inQuery); ok {
+		return source{origin: inQuery, name: name, paths: fields.Spellings{name}}, fields.CheckPath(name)
+	}
+	paths, err := fields.Spell(written)
+	if err != nil && strings.Contains(written, "*") {
+		err = fmt.Errorf("%w; the key of a batch is %s", err, bodyHash)
+	}
+	if name, ok := strings.CutPrefix(written, inPath); ok {
+		return source{origin: inPath, name: name, paths: paths}, err
+	}
+	return source{origin: inBody, name: written, paths: paths}, err
+}
+
+func (s *keySpec) sources() iter.Seq[source] {
+	return func(yield func(source) bool) {
+		for _, part := range s.parts {
+			if slices.ContainsFunc(part.alternatives, func(from source) bool { return !yield(from) }) {
+				return
+			}
+		}
+	}
+}
+
+func (s *keySpec) has(match func(source) bool) bool {
+	return slices.ContainsFunc(s.parts, func(p keyPart) bool { return slices.ContainsFunc(p.alternatives, match) })
+}
