@@ -192,11 +192,12 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		return
 	}
 	var id string
+	var absent bool
 	var err error
 	if len(m.keyFields) == 0 {
-		id, err = reqheader.Key(r.Header, m.keyHeader, m.requireUUID)
+		id, absent, err = m.headerKey(r.Header)
 	}
-	if err != nil && m.missing == Allow && len(r.Header.Values(m.keyHeader)) == 0 {
+	if absent && m.missing == Allow {
 		m.unprotected(w, r, next, err)
 		m.onAnswer(r, StatusIgnored)
 		return
