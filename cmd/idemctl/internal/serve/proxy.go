@@ -140,6 +140,9 @@ func describe(a *app.App, c *proxy.Config) {
 		if host := r.Host(); host != "" && host != "localhost" && !strings.ContainsAny(host, ".:") {
 			a.Warn("route %s matches only the host %q; if that is part of the path, write /%[2]s/", render.Printable(r.Pattern), host)
 		}
+		for _, warning := range r.KeyWarnings() {
+			a.Warn("route %s: %s", render.Printable(r.Pattern), render.Printable(warning))
+		}
 	}
 }
 
