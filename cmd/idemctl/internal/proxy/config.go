@@ -72,6 +72,9 @@ type Route struct {
 	scopeHeader string   // replaces Config.ScopeHeader if it is not ""; noScopeHeader turns that off
 	credentials []string // replace Config.Credentials if they are not nil
 
+	verification verification
+	maxBody      *int64 // nil means the default
+
 	options    []idemhttp.Option
 	keyHeader  string // "" means the default
 	compareAll bool   // compare-fields is written as "all"
@@ -126,7 +129,7 @@ func Errors(err error) []error {
 	return []error{err}
 }
 
-// Validate returns all that is wrong with the configuration as a whole, or nil.
+// Validate returns all that is wrong with the configuration as a whole, or nil. It reads the routes' secret files.
 func (c *Config) Validate() error {
 	var errs []error
 	if c.To == nil {
@@ -143,5 +146,5 @@ func (c *Config) Validate() error {
 	if err := c.checkScope(); err != nil {
 		errs = append(errs, err)
 	}
-	return errors.Join(append(errs, c.checkRoutes()...)...)
+	return errors.Join(slices.Concat(errs, c.checkRoutes(), c.loadVerification())...)
 }

@@ -91,6 +91,7 @@ func TestAddRoute(t *testing.T) {
 		`--route: route POST /c: unknown setting "rerun": there are `+strings.Join([]string{
 		"policy", "key", "timeout", "wait", "max-body", "max-response", "store-body", "store-headers", "free-on", "key-header", "scope",
 		"scope-header", "credentials", "key-fields", "compare-fields", "ignore-fields", "webhook", "success-body", "success-field",
+		"signature", "secret-file",
 	}, ", "))
 	require.NoError(t, c.AddRoute("--route", "POST /charges", ""))
 	require.ErrorContains(t, c.Validate(), "--route: route POST /charges: it is already defined: --route")

@@ -15,7 +15,11 @@ import (
 // itself, to redirect or refuse, are told from them.
 type protected struct {
 	http.Handler
+	detours   http.Handler // serves the requests that are not direct; nil if Handler does
+	rejecter  *rejecter    // nil unless the route verifies signatures
 	wildcards []wildcard
+	shape     shape
+	postOnly  bool // a webhook whose pattern has no method: senders do not use PATCH
 }
 
 // forwarder sends each request to the middleware of its route, or past all of
@@ -23,24 +27,47 @@ type protected struct {
 // as it came.
 type forwarder struct {
 	mux        *http.ServeMux
+	verified   []*protected
 	upstream   http.Handler
 	every      bool // no route is named
 	guard      *idem.Guard
 	keyHeaders []string // of all routes
 }
 
-// add sends the requests of a route to h.
-func (f *forwarder) add(r Route, h http.Handler) error {
-	return register(f.mux, r.Pattern, protected{h, wildcards(r.Pattern)})
+// add sends the requests of a route to the handlers in p.
+func (f *forwarder) add(r Route, p *protected) error {
+	p.wildcards, p.shape, p.postOnly = wildcards(r.Pattern), shapeOf(r.Pattern), r.webhook.on && method(r.Pattern) == ""
+	if r.verified() {
+		f.verified = append(f.verified, p)
+	}
+	return register(f.mux, r.Pattern, p)
 }
 
 func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if h, path, ok := f.match(r); ok && !(f.every && isGRPC(r)) {
-		h.ServeHTTP(w, withPathValues(r, path, h.wildcards))
-		return
+	m := f.match(r)
+	switch v := f.bypassed(r, m); {
+	case v != nil:
+		v.rejecter.reject(w, r, misaddressed)
+	case m.route == nil, f.every && isGRPC(r):
+		reqheader.CountUnrouted(f.guard, r, f.keyHeaders...)
+		f.upstream.ServeHTTP(w, r)
+	case m.route.detours != nil && !m.direct(r):
+		m.route.detours.ServeHTTP(w, withPathValues(r, m.path, m.route.wildcards))
+	default:
+		m.route.ServeHTTP(w, withPathValues(r, m.path, m.route.wildcards))
 	}
-	reqheader.CountUnrouted(f.guard, r, f.keyHeaders...)
-	f.upstream.ServeHTTP(w, r)
+}
+
+// match is the route of a request, or nil, and the spelling of the escaped path that matched.
+type match struct {
+	route *protected
+	path  string
+}
+
+// direct reports whether every router would send the request to the route that it matched.
+func (m match) direct(r *http.Request) bool {
+	return m.path == r.URL.EscapedPath() && m.route.shape.escapedAlike(m.path) && overridesOf(r).none() &&
+		(!m.route.postOnly || r.Method != http.MethodPatch)
 }
 
 // isGRPC reports whether a request is a call of gRPC: a POST whose answer is in its
@@ -51,24 +78,24 @@ func isGRPC(r *http.Request) bool {
 	return r.ProtoMajor == 2 && (name == "application/grpc" || strings.HasPrefix(name, "application/grpc+"))
 }
 
-// match finds the route of a request, and the spelling of its path that matched. Services differ in what they make of dots,
+// match finds the route of a request. Services differ in what they make of dots,
 // doubled slashes, one at the end and parameters of a segment (/charges;v=1), so none of
 // these leads past a route, and neither does the spelling of the host.
-func (f *forwarder) match(r *http.Request) (protected, string, bool) {
+func (f *forwarder) match(r *http.Request) match {
 	clean := cleanPath(r.URL.EscapedPath())
 	bare := cleanPath(withoutParameters(clean))
 	for _, p := range []string{clean, toggleSlash(clean), bare, toggleSlash(bare)} {
 		decoded, err := url.PathUnescape(p)
 		if err != nil {
-			return protected{}, "", false
+			return match{}
 		}
 		probe := &http.Request{Method: r.Method, Host: plainHost(r.Host), URL: &url.URL{Path: decoded, RawPath: p}}
 		h, _ := f.mux.Handler(probe)
-		if route, ok := h.(protected); ok {
-			return route, p, true
+		if route, ok := h.(*protected); ok {
+			return match{route, p}
 		}
 	}
-	return protected{}, "", false
+	return match{}
 }
 
 // plainHost writes a host as routes do: in lower case, without a port or a dot at the end.

@@ -44,15 +44,11 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 			f.keyHeaders = append(f.keyHeaders, r.keyHeader)
 		}
 		options := append(c.options(r), idemhttp.Logger(log), idemhttp.WithProblem(writeProblem), idemhttp.ParseSlots(slots))
-		protect, err := idemhttp.New(g, scopeFunc(cmp.Or(r.Scope, c.Scope), c.ScopeHeaderOf(r)), options...)
+		p, err := c.protect(r, f, options, log)
+		if err == nil {
+			err = f.add(r, p)
+		}
 		if err != nil {
-			return nil, fmt.Errorf("route %s: %w", r.Pattern, err)
-		}
-		h := protect(f.upstream)
-		if r.compareAll {
-			h = withAllWasField(h)
-		}
-		if err := f.add(r, h); err != nil {
 			return nil, fmt.Errorf("route %s: %w", r.Pattern, err)
 		}
 	}
@@ -60,6 +56,42 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 		return pages.handler(f), nil
 	}
 	return f, nil
+}
+
+// protect returns the handlers of a route.
+func (c *Config) protect(r Route, f *forwarder, options []idemhttp.Option, log *slog.Logger) (*protected, error) {
+	scope := scopeFunc(cmp.Or(r.Scope, c.Scope), c.ScopeHeaderOf(r))
+	protect, err := idemhttp.New(f.guard, scope, options...)
+	if err != nil {
+		return nil, err
+	}
+	p := new(protected)
+	if r.verified() {
+		p.rejecter = c.newRejecter(r, log)
+	}
+	if !r.takesEvents() {
+		p.Handler = p.before(r, protect(f.upstream))
+		return p, nil
+	}
+	protectDetour, err := idemhttp.New(f.guard, detourScope(scope), options...)
+	if err != nil {
+		return nil, err
+	}
+	upstream := asCompared(r, f.upstream)
+	p.Handler = p.before(r, protect(upstream))
+	p.detours = p.before(r, &detour{protect: protect, recorded: protectDetour(upstream), upstream: upstream})
+	return p, nil
+}
+
+// before adds what precedes the middleware of a route.
+func (p *protected) before(r Route, h http.Handler) http.Handler {
+	if r.compareAll {
+		h = withAllWasField(h)
+	}
+	if r.verified() {
+		h = newVerifier(r, p.rejecter, h)
+	}
+	return h
 }
 
 // withAllWasField keeps the records replaying that 92833ef stored under "compare-fields: all".

@@ -83,7 +83,11 @@ func routeSettings() []setting[Route] {
 		{"key", option(idemhttp.MissingKey, oneOf(map[string]idemhttp.Missing{"required": idemhttp.Require, "optional": idemhttp.Allow}))},
 		{"timeout", option(idemhttp.HandlerTimeout, duration)},
 		{"wait", option(idemhttp.MaxWait, duration)},
-		{"max-body", option(idemhttp.MaxBody, spelling.Size)},
+		{"max-body", func(r *Route, v string) error {
+			n, err := spelling.Size(v)
+			r.maxBody = &n
+			return cmp.Or(err, r.use(idemhttp.MaxBody(n)))
+		}},
 		{"max-response", func(r *Route, v string) error {
 			n, err := spelling.Size(v)
 			if n > maxResponse {
@@ -108,7 +112,7 @@ func routeSettings() []setting[Route] {
 		{"scope", func(r *Route, v string) error { r.Scope = v; return checkScopeName(v) }},
 		{"scope-header", func(r *Route, v string) error { r.scopeHeader = v; return checkScopeHeader(v) }},
 		{"credentials", func(r *Route, v string) (err error) { r.credentials, err = parseCredentials(v); return err }},
-	}, webhookSettings()...)
+	}, slices.Concat(webhookSettings(), verificationSettings())...)
 }
 
 // option sets what the middleware has as an option.

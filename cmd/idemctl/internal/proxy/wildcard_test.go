@@ -25,7 +25,7 @@ func TestWildcardsArePathValues(t *testing.T) {
 		got := "not matched"
 		f := &forwarder{mux: http.NewServeMux()}
 		h := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = r.PathValue("id") })
-		require.NoError(t, f.add(Route{Pattern: tt.pattern}, h))
+		require.NoError(t, f.add(Route{Pattern: tt.pattern}, &protected{Handler: h}))
 		f.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, tt.target, nil))
 		require.Equal(t, tt.want, got, tt.pattern)
 	}

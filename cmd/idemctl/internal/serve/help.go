@@ -53,6 +53,10 @@ The file is YAML and uses the flags' names. Route settings work in both:
 A webhook route records only success. key-fields takes the key from the body or
 the query. docs/webhooks.md has routes for Stripe, Slack and other senders.
 
+With signature (stripe, slack, github, shopify or standard-webhooks) and
+secret-file, a route rejects unsigned, wrongly signed and stale requests before
+it uses the store. The file holds one secret, or two lines during rotation.
+
 Rejected requests and upstream failures are logged to standard error, with the
 key's id hashed. gRPC calls are forwarded unprotected unless a route matches.
 

@@ -1,0 +1,151 @@
+package proxy
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// tolerance is how far a signed timestamp may be from the clock, as in the senders' SDKs.
+const tolerance = 5 * time.Minute
+
+// scheme describes how a sender signs the raw body with HMAC-SHA256.
+type scheme struct {
+	header    string // holds the signatures
+	separator string // between the header's items; "" if it has only one
+	label     string // begins an item that is a signature
+	decode    func(signature string) ([]byte, error)
+	key       func(secret string) ([]byte, error)
+
+	timeHeader string // holds a timestamp in Unix seconds; "" if the sender signs none
+	timeLabel  string // begins the item that is the timestamp
+	idHeader   string // holds an id that is signed
+	// preamble returns what is signed before the body. It is nil if the sender signs no timestamp.
+	preamble func(id, timestamp string) string
+}
+
+func schemes() map[string]scheme {
+	fromHex, fromBase64 := hex.DecodeString, base64.StdEncoding.DecodeString
+	return map[string]scheme{
+		"github":  {header: "X-Hub-Signature-256", label: "sha256=", decode: fromHex, key: plainKey},
+		"shopify": {header: "X-Shopify-Hmac-Sha256", decode: fromBase64, key: plainKey},
+		"slack": {
+			header: "X-Slack-Signature", label: "v0=", decode: fromHex, key: plainKey,
+			timeHeader: "X-Slack-Request-Timestamp", preamble: func(_, t string) string { return "v0:" + t + ":" },
+		},
+		"standard-webhooks": {
+			header: "Webhook-Signature", separator: " ", label: "v1,", decode: fromBase64, key: base64Key,
+			timeHeader: "Webhook-Timestamp", idHeader: "Webhook-Id", preamble: func(id, t string) string { return id + "." + t + "." },
+		},
+		"stripe": {
+			header: "Stripe-Signature", separator: ",", label: "v1=", decode: fromHex, key: stripeKey,
+			timeHeader: "Stripe-Signature", timeLabel: "t=", preamble: func(_, t string) string { return t + "." },
+		},
+	}
+}
+
+const secretPrefix = "whsec_"
+
+func plainKey(secret string) ([]byte, error) { return []byte(secret), nil }
+
+func stripeKey(secret string) ([]byte, error) {
+	if !strings.HasPrefix(secret, secretPrefix) || secret == secretPrefix {
+		return nil, errors.New("is not a signing secret: copy the endpoint's secret, which begins with whsec_")
+	}
+	return []byte(secret), nil
+}
+
+func base64Key(secret string) ([]byte, error) {
+	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.TrimPrefix(secret, secretPrefix), "="))
+	if err != nil || len(key) == 0 {
+		return nil, errors.New("is not a signing secret: want base64, with or without whsec_ before it")
+	}
+	return key, nil
+}
+
+// items returns the items of a header that begin with label, without it. A repeated header has none, because the service
+// might read another line than the one that was verified.
+func (s *scheme) items(h http.Header, name, label string) []string {
+	items := h[name]
+	if len(items) != 1 {
+		return nil
+	}
+	if s.separator != "" && name == s.header {
+		items = strings.Split(items[0], s.separator)
+	}
+	var found []string
+	for _, item := range items {
+		if value, ok := strings.CutPrefix(item, label); ok && value != "" {
+			found = append(found, value)
+		}
+	}
+	return found
+}
+
+// signed is what the headers of a request assert about its body.
+type signed struct {
+	preamble   string
+	signatures [][]byte
+}
+
+// read returns a rejection if no body could make the headers valid.
+func (s *scheme) read(h http.Header, now time.Time) (signed, *rejection) {
+	items := s.items(h, s.header, s.label)
+	if len(items) == 0 {
+		return signed{}, unsigned
+	}
+	preamble, why := s.readPreamble(h, now)
+	c := signed{preamble: preamble}
+	for _, item := range items {
+		if signature, err := s.decode(item); err == nil && len(signature) == sha256.Size {
+			c.signatures = append(c.signatures, signature)
+		}
+	}
+	return c, why
+}
+
+func (s *scheme) readPreamble(h http.Header, now time.Time) (string, *rejection) {
+	if s.preamble == nil {
+		return "", nil
+	}
+	times, ids := s.items(h, s.timeHeader, s.timeLabel), []string{""}
+	if s.idHeader != "" {
+		ids = s.items(h, s.idHeader, "")
+	}
+	if len(times) != 1 || len(ids) != 1 {
+		return "", unsigned
+	}
+	seconds, err := strconv.ParseInt(times[0], 10, 64)
+	if err != nil {
+		return "", unsigned
+	}
+	if seconds < now.Add(-tolerance).Unix() || seconds > now.Add(tolerance).Unix() {
+		return "", stale
+	}
+	return s.preamble(ids[0], times[0]), nil
+}
+
+// check returns nil if any signature was made with any key. Each comparison takes constant time.
+func (c signed) check(keys [][]byte, body *heldBody) *rejection {
+	for _, key := range keys {
+		mac := hmac.New(sha256.New, key)
+		mac.Write([]byte(c.preamble))
+		if _, err := io.Copy(mac, body.reader()); err != nil {
+			return noSpace
+		}
+		want := mac.Sum(nil)
+		for _, got := range c.signatures {
+			if hmac.Equal(got, want) {
+				return nil
+			}
+		}
+	}
+	return wronglySigned
+}
