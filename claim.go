@@ -108,6 +108,9 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 	if changed && !superseded {
 		return answer, g.mismatch(ctx, c, rec, fp)
 	}
+	if !superseded {
+		rec.exposeImportedFailure()
+	}
 	mayBeStale := rec.State == Processing && rec.Version != c.reread
 	foreignSteps := changed && len(rec.Steps) > 0 // their results belong to the other input
 	switch {

@@ -119,6 +119,15 @@ func (r *Record) Imported() bool {
 	return r.Kind == imported.Kind && r.Owner == "" // an application may use the same kind, but its attempts have owners
 }
 
+// exposeImportedFailure makes the caller's copy of an imported response with an error status, such as 402, a failure.
+func (r *Record) exposeImportedFailure() {
+	if r.State == Completed && r.Imported() {
+		if failure := imported.Failure(r.Note); failure != "" {
+			r.State, r.Error = Failed, failure
+		}
+	}
+}
+
 // released reports whether the record only keeps the last failure: see WithKeepFailure.
 func (r *Record) released() bool { return r.Resume && len(r.Steps) == 0 }
 

@@ -32,3 +32,12 @@ func Status(note string) int {
 
 // ValidStatus reports whether status is that of a final HTTP response.
 func ValidStatus(status int) bool { return status >= 200 && status <= 599 }
+
+// Failure returns the error of a completed record whose HTTP status reports one, or "". HTTP replays such a response like any
+// other, but for every other caller it is a failure.
+func Failure(note string) string {
+	if status := Status(note); status >= 400 {
+		return "it failed with HTTP status " + strconv.Itoa(status) + " before it was imported"
+	}
+	return ""
+}
