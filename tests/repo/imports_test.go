@@ -35,10 +35,10 @@ var layout = map[string]string{
 	// The families of commands share what is below them, and never each other.
 	"examine":  "app probe render spelling",
 	"inspect":  "admin app idem kind procid proxy records render runlog runner runvalue spell spelling summary ui walltime",
-	"maintain": "admin app archive backup chunks dump engine fileid format idem imported keylist kind outfile pagewalk procid proxy records recovery render resolve runlog runner runvalue scratch spelling survivors table transfer walltime",
+	"maintain": "admin app archive backup chunks dump engine fileid format idem imported keylist kind outfile pagewalk procid proxy records recovery render resolve runlog runner runvalue scratch sheet spelling survivors table transfer walltime",
 	"patterns": "admin app fsm idem outbox records render spelling token walltime",
 	"report":   "admin app chart htmlreport idem outbox quantity records render summary traffic walltime",
-	"runonce":  "app housekeeping idem items outfile placeholder private procid records render runlog runner runvalue spelling walltime",
+	"runonce":  "app housekeeping idem imported items outfile placeholder private procid records render runlog runner runvalue sheet spelling walltime",
 	"serve":    "admin app idem proxy render",
 	"records":  "admin app flockinfo idem keyid kind kinds procid released render runlog runner spell spelling summary traffic walltime",
 	"runner":   "runvalue",

@@ -22,6 +22,10 @@ type Table struct {
 	JSON    bool
 	Key     placeholder.Template
 	Columns []placeholder.Column // of the key and of all other templates
+
+	Encoding string // for sheet.NewReader
+	// Checking means that no row runs before all are read, so later lines may still show what the encoding is.
+	Checking bool
 }
 
 // Row is an item of a table.
@@ -30,21 +34,29 @@ type Row struct {
 	Values []string   // one for each of Table.Columns
 	Used   idem.Parts // the cells that templates other than the key use, sorted by name
 	Line   int
+
+	Decoration string // what a spreadsheet or statement has probably added to a cell of the key, or ""
 }
 
 // Rows yields the rows as they arrive. An error ends the sequence.
 func (t *Table) Rows(from io.Reader) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		in := &source{Reader: from}
-		r := &rowReader{Table: t, lines: sheet.NewReader(in)}
+		r := &rowReader{Table: t, lines: sheet.NewReader(in, t.Encoding)}
 		r.lines.Trim = true
 		for {
 			row, err := r.next()
+			var misread error
+			if err != nil || !t.Checking {
+				misread = r.lines.CheckEncoding()
+			}
 			switch {
 			case in.err != nil: // the row may be incomplete
 				err = fmt.Errorf("read the list: %w", in.err)
 			case r.lines.Err() != nil:
 				err = fmt.Errorf("%w: %w", ErrInvalid, r.lines.Err())
+			case misread != nil && (err == nil || errors.Is(err, io.EOF)):
+				err = fmt.Errorf("%w: %w", ErrInvalid, misread)
 			case errors.Is(err, io.EOF):
 				return
 			case err != nil:
@@ -178,6 +190,8 @@ func (r *rowReader) row(cells []string) (Row, error) {
 		}
 		if r.Columns[i].Use != placeholder.InKey {
 			row.Used = append(row.Used, idem.Part{Name: b.part, Data: []byte(value)})
+		} else if row.Decoration == "" {
+			_, row.Decoration = sheet.Undecorate(value)
 		}
 		row.Values[i] = placeholder.Modify(value, b.modifier)
 	}
@@ -198,7 +212,7 @@ func (r *rowReader) value(cell string, inKey bool) (string, error) {
 	if !r.JSON {
 		cell = strings.ReplaceAll(cell, "\r\n", "\n")
 	}
-	err := sheet.CheckText(cell)
+	err := r.lines.Use(cell)
 	if inKey && !r.JSON {
 		cell = strings.TrimSpace(cell)
 		err = cmp.Or(err, sheet.CheckDigits(cell))

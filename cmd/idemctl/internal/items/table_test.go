@@ -87,7 +87,7 @@ func TestColumns(t *testing.T) {
 
 func TestBadTables(t *testing.T) {
 	for text, problem := range map[string]string{
-		"Title\nid,names\n1,a\n":                 `line 2: there is no column "name"; did you mean "names"?`,
+		"Title\nid,names\n1,a\n":                `line 2: there is no column "name"; did you mean "names"?`,
 		"1,a\n2,b\n":                            `line 1: there is no column "name" among ["1" "a"]`,
 		"id,name,name\n1,a,b\n":                 "line 1: both",
 		"id,name\n1,\"a\nb\"\n\n ,c\n":          `line 5: column "id": the key is empty`,

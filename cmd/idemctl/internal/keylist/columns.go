@@ -49,7 +49,7 @@ func (p *parser) rank(f int, name string) int {
 	return aliases[f][name]
 }
 
-// match returns the index of each field's column, or -1.
+// match returns the index of each field's column, or -1, and notes which columns the rows have.
 func (p *parser) match(names []string) (columns [fieldCount]int, err error) {
 	normal := make([]string, len(names))
 	for i, name := range names {
@@ -70,6 +70,17 @@ func (p *parser) match(names []string) (columns [fieldCount]int, err error) {
 		}
 	}
 	p.hasOutcome = columns[fieldStatus] >= 0 || columns[fieldCode] >= 0
+	p.sources, p.clues = values{}, p.clues[:0]
+	for i, name := range names {
+		if f := slices.Index(columns[:], i); f >= 0 {
+			p.sources[f] = strings.TrimSpace(name)
+			continue
+		}
+		if role := roleOf(normal[i]); role != 0 {
+			p.clues = append(p.clues, clue{index: i, name: strings.TrimSpace(name), role: role})
+		}
+	}
+	p.guess.hasColumns = p.guess.hasColumns || len(names) > 1
 	return columns, nil
 }
 

@@ -1,6 +1,7 @@
 package keylist
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,7 +32,7 @@ func (p *parser) csvRows(h sheet.Header) (rowReader, error) {
 	columns, err := p.match(h.Names)
 	for f, name := range p.named {
 		if err == nil && name != "" && columns[f] < 0 {
-			err = fmt.Errorf("there is no column %q", p.Columns[fieldNames[f]])
+			err = cmp.Or(sheet.CheckText(strings.Join(h.Names, ",")), fmt.Errorf("there is no column %q", p.Columns[fieldNames[f]]))
 		}
 	}
 	if err != nil {
@@ -47,6 +48,11 @@ func (p *parser) csvRows(h sheet.Header) (rowReader, error) {
 		for f, i := range columns {
 			if i >= 0 && !sheet.IsNull(cells[i]) {
 				v[f] = cells[i]
+			}
+		}
+		for i, c := range p.clues {
+			if p.clues[i].text = plain(cells[c.index]); sheet.IsNull(cells[c.index]) {
+				p.clues[i].text = ""
 			}
 		}
 		if key := strings.TrimSpace(v[fieldKey]); key != v[fieldKey] {

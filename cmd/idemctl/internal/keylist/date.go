@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -20,9 +21,9 @@ var (
 	// Dates are clamped to a range that every store accepts.
 	earliest, latest = time.Unix(1, 0), time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
 
-	unixTime    = regexp.MustCompile(`^(\d{10})(?:\.(\d{1,9})|((?:\d{3}){0,3}))$`)
-	timeOfDay   = regexp.MustCompile(`^(.+?)(?:T|,? )(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)? ?([AP]M)? ?(Z|UTC|GMT)?(?:([+-]\d\d):?(\d\d)?(?: [A-Z]+)?)?$`)
-	numericDate = regexp.MustCompile(`^(\d\d?)([-/.])(\d\d?)[-/.](\d\d|\d{4})$`)
+	unixTime    = lazyRegexp(`^(\d{10})(?:\.(\d{1,9})|((?:\d{3}){0,3}))$`)
+	timeOfDay   = lazyRegexp(`^(.+?)(?:T|,? )(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)? ?([AP]M)? ?(Z|UTC|GMT)?(?:([+-]\d\d):?(\d\d)?(?: [A-Z]+)?)?$`)
+	numericDate = lazyRegexp(`^(\d\d?)([-/.])(\d\d?)[-/.](\d\d|\d{4})$`)
 	dayLayouts  = []string{
 		"2006-1-2", "2006/1/2", "2006.1.2", "20060102", "2006年1月2日", "2 Jan 2006", "2 January 2006", "2-Jan-2006", "2-Jan-06",
 		"Jan 2 2006", "January 2 2006", "Mon 2 Jan 2006", "Monday January 2 2006",
@@ -30,6 +31,11 @@ var (
 
 	errDate = errors.New("is not recognized: write it as 2026-01-31 15:04:05+00")
 )
+
+// lazyRegexp compiles on first use, so that other commands do not pay for it when they start.
+func lazyRegexp(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
+}
 
 // date parses a cell, or returns the default for an empty one.
 func (p *parser) date(text string, ifEmpty time.Time) (time.Time, error) {
@@ -60,13 +66,13 @@ func (p *parser) parseDate(text string) (time.Time, error) {
 	case "-INFINITY":
 		return earliest, nil
 	}
-	if m := unixTime.FindStringSubmatch(text); m != nil {
+	if m := unixTime().FindStringSubmatch(text); m != nil {
 		seconds, _ := strconv.ParseInt(m[1], 10, 64)
 		nanos, _ := strconv.ParseInt((m[2] + m[3] + "000000000")[:9], 10, 64)
 		return time.Unix(seconds, nanos), nil
 	}
 	clock, layout, zoned := "", "", false
-	if m := timeOfDay.FindStringSubmatch(text); m != nil {
+	if m := timeOfDay().FindStringSubmatch(text); m != nil {
 		text, clock, layout = m[1], m[2]+cmp.Or(m[3], ":00")+m[4], "15:04:05"
 		if m[4] != "" {
 			layout = "3:04:05PM"
@@ -92,7 +98,7 @@ func (p *parser) parseDate(text string) (time.Time, error) {
 
 // layoutsFor returns the layouts that a date without its time may have.
 func (p *parser) layoutsFor(day string) ([]string, error) {
-	m := numericDate.FindStringSubmatch(day)
+	m := numericDate().FindStringSubmatch(day)
 	if m == nil {
 		return dayLayouts, nil
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/items"
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
@@ -43,11 +44,25 @@ func (p *parser) detect() (rowReader, error) {
 			return p.csvRows(h)
 		}
 		if p.Format == CSV || len(p.Columns) > 0 {
+			if err := p.checkHeaderText(); err != nil {
+				return nil, err
+			}
 			return nil, fmt.Errorf("no header with a key column in the first %d lines: name it with --column key=NAME", sheet.HeaderLines)
 		}
 	}
 	p.layout = "a list of completed ids"
 	return p.listRow, nil
+}
+
+// checkHeaderText returns an error if the encoding may be why no header was found.
+func (p *parser) checkHeaderText() error {
+	for i := range sheet.HeaderLines {
+		line, _ := p.lines.Peek(i)
+		if err := sheet.CheckText(line); err != nil {
+			return fmt.Errorf("line %d: %w", p.lines.Line()+i+1, err)
+		}
+	}
+	return nil
 }
 
 // listRow rejects what may be part of a table, unless the format was specified: a misread key would run again.
@@ -59,6 +74,9 @@ func (p *parser) listRow(line string) (*values, error) {
 			return nil, err
 		}
 		return nil, fmt.Errorf("%.60q is not a plain id: pass --format list to take lines verbatim, as idemctl each does, or --column key=NAME for a table with a header", item)
+	}
+	if !utf8.ValidString(item) {
+		p.warn("the line is not UTF-8, so only idemctl each finds its key: pass --encoding gb18030 for other callers")
 	}
 	return &values{fieldKey: id}, nil
 }
@@ -94,6 +112,10 @@ func (p *parser) jsonRow(line string) (*values, error) {
 		if v[f], nested = sheet.Text(object[names[i]]); nested && f != fieldBody {
 			return nil, fmt.Errorf("%.40q must be a string or a number", names[i])
 		}
+	}
+	for i, c := range p.clues {
+		text, _ := sheet.Text(object[names[c.index]])
+		p.clues[i].text = plain(text)
 	}
 	return &v, nil
 }

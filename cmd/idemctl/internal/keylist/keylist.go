@@ -21,12 +21,18 @@ const maxListed = 20
 // maxBad ends the check of input that is probably something else.
 const maxBad = 1000
 
+// maxWarnings bounds the distinct warnings, some of which name a column.
+const maxWarnings = 100
+
 // Options specify how rows become records.
 type Options struct {
 	Scope       string
 	TenantScope func(tenant string) string // replaces Scope, if set
 	Format      string
 	Columns     map[string]string // by field; an empty name disables the field
+	Statuses    map[string]string // what the values of the status column mean
+	Encoding    string            // for sheet.NewReader
+	CleanKeys   bool
 	DateOrder   string
 	Zone        *time.Location // of dates without one; nil is UTC, with a warning
 	LowerUUIDs  bool
@@ -36,7 +42,7 @@ type Options struct {
 	Extend      bool          // Retention is also the minimum for other rows
 }
 
-// Validate checks Columns.
+// Validate checks Columns and Statuses.
 func (o *Options) Validate() error {
 	for field := range o.Columns {
 		if !slices.Contains(fieldNames[:], field) {
@@ -46,7 +52,8 @@ func (o *Options) Validate() error {
 	if o.Columns["tenant"] != "" && o.TenantScope == nil {
 		return errors.New("--column tenant requires --scope-header")
 	}
-	return nil
+	_, err := foldStatuses(o.Statuses)
+	return err
 }
 
 // File is a checked file of keys.
@@ -82,9 +89,14 @@ func Check(from io.Reader, o Options, progress func(rows int) error) (*File, err
 		}
 		return progress(rows)
 	})
+	doubts, wrong := p.doubts()
+	if wrong != nil && (err == nil || bad == maxBad) { // it may be why rows are bad
+		return f, wrong
+	}
 	if err != nil {
 		return f, err
 	}
+	f.Messages = append(f.Messages, doubts...)
 	f.duplicates = index.duplicates()
 	for _, d := range f.duplicates {
 		if d.differs {
@@ -99,6 +111,8 @@ func Check(from io.Reader, o Options, progress func(rows int) error) (*File, err
 	switch {
 	case bad > 0:
 		return f, fmt.Errorf("bad rows: %d of %d", bad, rows)
+	case rows == 0 && p.skipped > 0:
+		return f, errors.New("--map-status skips every row")
 	case rows == 0:
 		return f, errors.New("the file contains no keys")
 	}
@@ -110,7 +124,24 @@ func Check(from io.Reader, o Options, progress func(rows int) error) (*File, err
 		f.Messages = append(f.Messages, where+": "+w.text)
 	}
 	f.Layout, f.Keys = p.layout, rows-repeated
+	if p.skipped > 0 {
+		f.Layout += fmt.Sprintf("; --map-status skips %d of %d rows", p.skipped, rows+p.skipped)
+	}
 	return f, nil
+}
+
+// doubts returns what the whole file shows about its encoding and its key column: an error if either was misjudged.
+func (p *parser) doubts() (warnings []string, err error) {
+	if err := p.lines.CheckEncoding(); errors.Is(err, sheet.ErrMaybeGB18030) {
+		warnings = append(warnings, err.Error())
+	} else if err != nil {
+		return nil, err
+	}
+	warning, err := p.guess.verdict()
+	if warning != "" {
+		warnings = append(warnings, warning)
+	}
+	return warnings, err
 }
 
 // Records reads the file again and calls each once per key, including expired ones.
@@ -142,6 +173,10 @@ type parser struct {
 	hasOutcome bool   // the row has a column for its status or HTTP status
 	sawOutcome bool   // some row had one
 	sawNone    bool   // some row had none
+	sources    values // the names of the row's columns, by field
+	clues      []clue // of the row
+	guess      keyGuess
+	skipped    int // rows, by Statuses
 	layout     string
 	warnings   []warning
 }
@@ -154,6 +189,9 @@ type warning struct {
 // warn notes an assumption about the current row.
 func (p *parser) warn(text string) {
 	i := slices.IndexFunc(p.warnings, func(w warning) bool { return w.text == text })
+	if i < 0 && len(p.warnings) == maxWarnings {
+		return
+	}
 	if i < 0 {
 		p.warnings = append(p.warnings, warning{text: text, first: p.line, last: p.line})
 	} else if w := &p.warnings[i]; w.last != p.line {
@@ -167,7 +205,11 @@ func (p *parser) read(from io.Reader, each func(idem.Record, error) error) (uint
 		p.named[f] = sheet.Normalize(p.Columns[field])
 	}
 	sum := crc32.NewIEEE()
-	p.lines = sheet.NewReader(io.TeeReader(from, sum))
+	p.lines = sheet.NewReader(io.TeeReader(from, sum), p.Encoding)
+	var err error
+	if p.Statuses, err = foldStatuses(p.Statuses); err != nil {
+		return 0, err
+	}
 	readRow, err := p.detect()
 	for err == nil {
 		line, ok := p.lines.Next()
@@ -180,7 +222,11 @@ func (p *parser) read(from io.Reader, each func(idem.Record, error) error) (uint
 		if v, problem := readRow(line); problem != nil {
 			err = each(idem.Record{}, problem)
 		} else if v != nil {
-			err = each(p.record(v))
+			if rec, problem := p.record(v); errors.Is(problem, errSkipped) {
+				p.skipped++
+			} else {
+				err = each(rec, problem)
+			}
 		}
 	}
 	return sum.Sum32(), cmp.Or(p.lines.Err(), err)

@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"regexp"
+	"net/http"
 	"strconv"
 	"strings"
 
@@ -14,20 +14,49 @@ import (
 	"github.com/idembolt/idem/internal/imported"
 )
 
-var uuid = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+var uuid = lazyRegexp(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
 func (p *parser) record(v *values) (rec idem.Record, err error) {
 	for f, text := range v {
-		if err := sheet.CheckText(text); err != nil {
+		if err := p.lines.Use(text); err != nil {
 			return rec, err
 		}
-		if f != fieldKey && f != fieldBody {
+		switch f {
+		case fieldKey, fieldBody:
+		case fieldTenant:
 			v[f] = strings.TrimSpace(text)
+		default:
+			v[f] = plain(text)
 		}
 	}
+	if p.Columns["key"] == "" {
+		p.guess.observe(p, plain(v[fieldKey]))
+	}
+	if err := p.mapStatus(v); err != nil {
+		return rec, err
+	}
+	v[fieldKey], v[fieldTenant] = p.undecorate(v, fieldKey), p.undecorate(v, fieldTenant)
 	rec = idem.Record{Kind: imported.Kind, Attempt: 1}
 	err = cmp.Or(p.setKey(&rec, v), p.setOutcome(&rec, v), p.setTimes(&rec, v))
 	return rec, err
+}
+
+// plain returns a value that is interpreted rather than stored.
+func plain(text string) string {
+	text, _ = sheet.Undecorate(strings.TrimSpace(text))
+	return text
+}
+
+// undecorate returns a field that becomes part of the key. It changes it only on request, since callers may send it that way.
+func (p *parser) undecorate(v *values, f int) string {
+	text, decoration := sheet.Undecorate(v[f])
+	if p.CleanKeys {
+		return text
+	}
+	if decoration != "" {
+		p.warn("the " + fieldNames[f] + " has " + decoration + ", so the plain id would run again: pass --clean-keys unless callers send it that way")
+	}
+	return v[f]
 }
 
 func (p *parser) setKey(rec *idem.Record, v *values) error {
@@ -41,7 +70,7 @@ func (p *parser) setKey(rec *idem.Record, v *values) error {
 			return err
 		}
 	}
-	if lower := strings.ToLower(id); lower != id && uuid.MatchString(id) {
+	if lower := strings.ToLower(id); lower != id && uuid().MatchString(id) {
 		if p.LowerUUIDs {
 			id = lower
 		} else {
@@ -84,17 +113,22 @@ func (p *parser) setOutcome(rec *idem.Record, v *values) error {
 			status = "completed"
 		}
 	}
-	switch sheet.Normalize(status) {
-	case "completed", "complete", "success", "successful", "succeeded", "done", "finished", "processed", "ok":
+	switch stateOf(status) {
+	case idem.Completed:
+		p.doubtCompleted(v)
 		rec.State, rec.Note = idem.Completed, imported.Note(cmp.Or(code, p.HTTPStatus))
-	case "failed", "failure", "fail", "error":
+	case idem.Failed:
 		rec.State, rec.Note, rec.Error = idem.Failed, imported.Note(code), "it failed before it was imported"
-	case "processing", "inprogress", "pending", "started", "running", "interrupted":
+	case idem.Interrupted:
 		rec.State, rec.Note, rec.Error = idem.Interrupted, imported.Note(0), "it was unfinished when it was imported"
 		return nil
 	default:
-		return fmt.Errorf("unknown status %.40q: use completed, failed or processing", status)
+		return fmt.Errorf("unknown status %.40q: pass --map-status VALUE=completed, failed, processing or skip", status)
 	}
+	if code == http.StatusTooManyRequests || code == http.StatusServiceUnavailable {
+		p.warn("the HTTP status asks for a retry, but only a webhook route runs the key again: remove the row to let other callers retry")
+	}
+	p.doubtBody(v)
 	switch data, binary := bytea(v[fieldBody]); {
 	case binary:
 		rec.Value = data
@@ -133,7 +167,7 @@ func (p *parser) setTimes(rec *idem.Record, v *values) error {
 		expires = retained
 	}
 	if !expires.After(p.Now) {
-		p.warn("the key has expired, so it is skipped and would run again: pass --retention to keep it")
+		p.warn("the key has expired, so it is skipped and would run again: pass --retention to keep it, or --column expires= if the date is not that of the key")
 	}
 	rec.CreatedAt, rec.StartedAt, rec.UpdatedAt, rec.ExpiresAt = created, created, created, expires
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/keylist"
 	"github.com/idembolt/idem/cmd/idemctl/internal/proxy"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/spelling"
 )
@@ -34,6 +35,10 @@ func (k *keyFlags) add(cmd *cobra.Command) {
 	app.AddChoice(cmd, "format", &k.Format, keylist.Auto, "`FORMAT` of the keys: auto, list, jsonl or csv", keylist.Auto, keylist.List, keylist.JSONL, keylist.CSV)
 	k.set.StringToStringVar(&k.Columns, "column", nil, "`FIELD=NAME` chooses the column for key, body, status, code, created, expires or tenant")
 	k.set.Lookup("column").DefValue = ""
+	k.set.StringToStringVar(&k.Statuses, "map-status", nil, "`VALUE=STATUS` reads a status as completed, failed, processing or skip; * is any other value")
+	k.set.Lookup("map-status").DefValue = ""
+	app.AddChoice(cmd, "encoding", &k.Encoding, "", "`ENCODING` of keys without a byte order mark: utf-8 or gb18030", sheet.EncodingUTF8, sheet.EncodingGB18030)
+	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `remove what spreadsheets and statements add to keys, as in ="007", '007 and 7.0`)
 	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "`ORDER` of dates such as 01/02/2026: dmy or mdy", keylist.DayFirst, keylist.MonthFirst)
 	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "time `ZONE` of dates without one (default UTC)")
 	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "keep every key at least this long from now; without it, keys that have no expiry are kept for 30d")
@@ -45,8 +50,11 @@ func (k *keyFlags) given() bool { return k.Scope != "" || k.scopeHeader != "" }
 
 // check validates the flags and completes the options.
 func (k *keyFlags) check() (err error) {
-	isDefault := map[string]bool{"format": k.Format == keylist.Auto, "tz": strings.EqualFold(k.zone, "UTC"), "lower-uuids": !k.LowerUUIDs}
-	for _, name := range []string{"format", "column", "date-order", "tz", "retention", "status", "lower-uuids"} {
+	isDefault := map[string]bool{
+		"format": k.Format == keylist.Auto, "tz": strings.EqualFold(k.zone, "UTC"), "lower-uuids": !k.LowerUUIDs,
+		"encoding": k.Encoding == sheet.EncodingUTF8, "clean-keys": !k.CleanKeys,
+	}
+	for _, name := range []string{"format", "column", "date-order", "tz", "retention", "status", "lower-uuids", "map-status", "encoding", "clean-keys"} {
 		if k.set.Changed(name) && !isDefault[name] && !k.given() {
 			return app.Usage("--%s requires --scope", name)
 		}

@@ -107,7 +107,7 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 		return err
 	}
 	b := &batch{app: a, flags: f, report: newEachReport(a, f.scope, pr.IsJSON())}
-	if b.list, err = openList(a, &f, argv); err != nil {
+	if b.list, err = openList(a, &f, argv, b.report.warn); err != nil {
 		return err
 	}
 	defer b.list.close()

@@ -175,7 +175,7 @@ func (b *batch) mayFailFast(it item) bool {
 		return false
 	}
 	rec, err := b.store.Get(b.starting, b.key(it))
-	return err == nil && !rec.Resume && rec.State != idem.Completed
+	return err == nil && !rec.Resume && stateOf(&rec) != idem.Completed
 }
 
 // work runs a job in a slot.

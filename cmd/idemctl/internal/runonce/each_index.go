@@ -58,7 +58,7 @@ func scanDone(ctx context.Context, store idem.Store, f *runFlags, rows bool) *do
 			break
 		}
 		left := rec.ExpiresAt.Sub(x.now)
-		if rec.State != idem.Completed || !answersCommands(&rec) || left <= 2*indexLife || f.expiryOf(&rec).After(rec.ExpiresAt) {
+		if stateOf(&rec) != idem.Completed || !answersCommands(&rec) || left <= 2*indexLife || f.expiryOf(&rec).After(rec.ExpiresAt) {
 			continue
 		}
 		if !rows || rec.Imported() {

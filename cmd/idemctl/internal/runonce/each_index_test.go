@@ -22,6 +22,7 @@ func TestDoneIndexHoldsOnlyCompletedItems(t *testing.T) {
 		all := []idem.Record{
 			{Key: key("done"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later, Fingerprint: row},
 			{Key: key("imported"), State: idem.Completed, Kind: imported.Kind, UpdatedAt: now, ExpiresAt: later},
+			{Key: key("declined"), State: idem.Completed, Kind: imported.Kind, Note: imported.Note(402), UpdatedAt: now, ExpiresAt: later},
 			{Key: key("short"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later.Add(-time.Minute)},
 			{Key: key("killed"), State: idem.Interrupted, Kind: runlog.Kind, ExpiresAt: later},
 			{Key: key("expiring"), State: idem.Completed, Kind: runlog.Kind, ExpiresAt: now.Add(time.Second)},

@@ -1,6 +1,8 @@
 package runonce
 
 import (
+	"cmp"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -13,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/items"
 	"github.com/idembolt/idem/cmd/idemctl/internal/placeholder"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
 // The values of --format.
@@ -27,6 +30,7 @@ type listFlags struct {
 	files          fileFlag
 	null           bool
 	format, rowKey string
+	encoding       string
 }
 
 // fileFlag collects the values of --file.
@@ -54,6 +58,7 @@ func (f *eachFlags) registerList(cmd *cobra.Command) {
 	app.AddChoice(cmd, "format", &f.format, listFormat, "`FORMAT` of the items: list, or csv or jsonl for rows, in which {name} is a column",
 		listFormat, csvFormat, jsonlFormat)
 	flags.Var(app.NewTextFlag("key", &f.rowKey), "key", "`TEMPLATE` that identifies a row, such as '{id}' (required for rows)")
+	app.AddChoice(cmd, "encoding", &f.encoding, "", "`ENCODING` of rows without a byte order mark: utf-8 or gb18030", sheet.EncodingUTF8, sheet.EncodingGB18030)
 }
 
 func (f *listFlags) validateList() error {
@@ -63,6 +68,8 @@ func (f *listFlags) validateList() error {
 		return app.Usage("only one --file can be standard input")
 	case !rows && f.rowKey != "":
 		return app.Usage("--key requires --format csv or jsonl: the key of a line is the line itself")
+	case !rows && f.encoding == sheet.EncodingGB18030:
+		return app.Usage("--encoding requires --format csv or jsonl: lines are passed byte for byte, so convert a list with iconv")
 	case rows && f.rowKey == "":
 		return app.Usage("--format %s requires --key: name the columns that identify a row, as in --key '{id}'", f.format)
 	case rows && f.null:
@@ -101,10 +108,13 @@ type list struct {
 	others [][]string   // the lists after the first
 	table  *items.Table // nil for lines
 	rows   int64        // of a table that has been checked
+
+	warn   func(text string)
+	warned bool // of a decorated key
 }
 
-func openList(a *app.App, f *eachFlags, argv []string) (*list, error) {
-	l := &list{null: f.null}
+func openList(a *app.App, f *eachFlags, argv []string, warn func(string)) (*list, error) {
+	l := &list{null: f.null, warn: warn}
 	if err := f.validateList(); err != nil {
 		return nil, err
 	}
@@ -192,16 +202,28 @@ func (l *list) checkRows() error {
 	if file == nil {
 		return nil
 	}
-	for _, err := range items.Distinct(l.table.Rows(file)) {
+	checking := *l.table
+	checking.Checking = true
+	for row, err := range items.Distinct(checking.Rows(file)) {
 		if err != nil {
 			return app.Usage("%w", err)
 		}
+		l.checkKey(row)
 		l.rows++
 	}
 	if l.rows > 0 {
-		l.from = io.LimitReader(l.from, file.Size())
+		l.from, l.table.Encoding = io.LimitReader(l.from, file.Size()), cmp.Or(l.table.Encoding, sheet.EncodingUTF8)
 	}
 	return nil
+}
+
+// checkKey warns of the first decorated key.
+func (l *list) checkKey(row items.Row) {
+	if row.Decoration != "" && !l.warned {
+		l.warned = true
+		l.warn(fmt.Sprintf("line %d: the key %.60q has %s, so it differs from the plain id and both would run: save the column as plain text",
+			row.Line, row.Key, row.Decoration))
+	}
 }
 
 // items yields the items as they arrive. An error ends the sequence.
@@ -240,6 +262,7 @@ func (l *list) tableRows(yield func(item, error) bool) {
 		rows = items.Distinct(rows)
 	}
 	for row, err := range rows {
+		l.checkKey(row)
 		if !yield(item{id: items.ID(row.Key), text: row.Key, values: row.Values, columns: row.Used}, err) {
 			return
 		}

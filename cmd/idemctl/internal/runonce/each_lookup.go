@@ -207,7 +207,8 @@ func (b *batch) rerunRetention(key idem.Key) time.Duration {
 
 // permanentFailure describes a failed record.
 func (b *batch) permanentFailure(rec *idem.Record) string {
-	return rec.Error + " (recorded as permanent); to retry it: " + b.app.KeyHint("purge", rec.Key, "")
+	_, reason := answerOf(rec)
+	return reason + " (recorded as permanent); to retry it: " + b.app.KeyHint("purge", rec.Key, "")
 }
 
 // found is what a record means for its item.
@@ -215,9 +216,9 @@ func (b *batch) found(rec *idem.Record) itemOutcome {
 	switch {
 	case rec.Version == 0, rec.Resume:
 		return itemOutcome{status: itemPending}
-	case rec.State == idem.Completed:
+	case stateOf(rec) == idem.Completed:
 		return itemOutcome{status: itemSkipped, expires: rec.ExpiresAt}
-	case rec.State == idem.Failed:
+	case stateOf(rec) == idem.Failed:
 		return itemOutcome{status: itemFailed, reason: b.permanentFailure(rec), expires: rec.ExpiresAt, recorded: true}
 	case idem.Running(b.store, *rec):
 		return itemOutcome{status: itemElsewhere}

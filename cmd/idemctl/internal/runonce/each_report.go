@@ -63,6 +63,10 @@ func (r *eachReport) note(text string) {
 	r.print(func(a *app.App) { a.Note("idemctl: %s", render.Printable(text)) })
 }
 
+func (r *eachReport) warn(text string) {
+	r.print(func(a *app.App) { a.Warn("%s", render.Printable(text)) })
+}
+
 // incomplete reports an item whose stored output is not all that it printed.
 func (r *eachReport) incomplete(key idem.Key, why error) {
 	r.print(func(a *app.App) {

@@ -51,7 +51,7 @@ func (l *list) parseTemplates(a *app.App, f *eachFlags, argv []string) (err erro
 		if err != nil {
 			return templateError("--key: ", err)
 		}
-		l.table, l.keyTemplate = &items.Table{JSON: f.format == jsonlFormat, Key: key, Columns: p.Columns}, f.rowKey
+		l.table, l.keyTemplate = &items.Table{JSON: f.format == jsonlFormat, Key: key, Columns: p.Columns, Encoding: f.encoding}, f.rowKey
 	} else if p.Lists > 1 {
 		l.keyTemplate = fmt.Sprint(p.Lists, " lists")
 	} else if len(f.files) == 1 && slices.Contains([]string{".csv", ".tsv", ".jsonl"}, strings.ToLower(filepath.Ext(f.files[0]))) {

@@ -7,10 +7,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 )
 
-var scientific = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`)
+var scientific = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`) })
 
 // Normalize drops case, spacing and punctuation from the name of a column.
 func Normalize(name string) string {
@@ -27,7 +28,7 @@ func IsNull(cell string) bool { return cell == "NULL" || cell == `\N` }
 
 // CheckDigits rejects a key that has lost digits, such as 1.23E+17.
 func CheckDigits(key string) error {
-	if strings.Contains(key, "+") && scientific.MatchString(key) {
+	if strings.Contains(key, "+") && scientific().MatchString(key) {
 		return fmt.Errorf("the key %.60q was rounded by a spreadsheet: export the column as text", key)
 	}
 	return nil

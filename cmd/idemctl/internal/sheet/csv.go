@@ -59,13 +59,16 @@ func (l *Reader) Skip(h Header) {
 	}
 }
 
-// Cells returns the row that begins with line, with a cell for every named column. It returns nil for an empty row and for
-// a repetition of the header.
+// Cells returns the row that begins with line, with a cell for every named column. It returns nil for an empty row, a
+// repetition of the header, and the summary of a payment statement.
 func (l *Reader) Cells(h Header, line string) ([]string, error) {
 	filled := func(cell string) bool { return !IsBlank(cell) }
 	cells, err := l.splitRow(line, h.separator, l.Next)
 	if err != nil || !slices.ContainsFunc(cells, filled) || slices.Equal(cells, h.Names) && len(h.Names) > 1 {
 		return nil, err
+	}
+	if len(h.Names) > 1 && l.footer.skips(strings.TrimSpace(cells[0])) {
+		return nil, nil
 	}
 	if n := min(len(cells), len(h.Names)); slices.ContainsFunc(cells[n:], filled) || slices.ContainsFunc(h.Names[n:], filled) {
 		return nil, fmt.Errorf("expected %d columns, found %d", len(h.Names), len(cells))

@@ -14,7 +14,7 @@ func FuzzSplitRow(f *testing.F) {
 		want := []string{"k", a, b}
 		var written bytes.Buffer
 		require.NoError(t, csv.NewWriter(&written).WriteAll([][]string{want}))
-		in := NewReader(&written)
+		in := NewReader(&written, "")
 		first, _ := in.Next()
 		got, err := in.splitRow(first, ",", in.Next)
 		require.NoError(t, err)

@@ -4,6 +4,7 @@ package sheet
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -21,13 +22,19 @@ const (
 	bom      = "\uFEFF"
 )
 
-var errLongRow = errors.New("the row is longer than 16 MiB, or lacks a closing quote")
+var (
+	errLongRow = errors.New("the row is longer than 16 MiB, or lacks a closing quote")
+	errNotUTF8 = errors.New("not UTF-8, or UTF-16 with a byte order mark: save the file as uncompressed UTF-8 text, or pass --encoding gb18030")
+)
 
-// Reader reads UTF-8 or UTF-16 text by line, with line endings.
+// Reader reads UTF-8, UTF-16 or GB18030 text by line, with line endings.
 type Reader struct {
 	Trim bool // the white space around cells without quotes
 
 	scanner *bufio.Scanner
+	charset charset
+	footer  footer
+	err     error // from decoding a line
 	ahead   []string
 	number  int // of the line that Next returned last
 }
@@ -46,9 +53,9 @@ func UTF8(r io.Reader) io.Reader {
 	return r
 }
 
-// NewReader returns a reader at the first line of r.
-func NewReader(r io.Reader) *Reader {
-	l := &Reader{scanner: bufio.NewScanner(UTF8(r))}
+// NewReader returns a reader at the first line of r. A byte order mark overrides the encoding, which may be empty.
+func NewReader(r io.Reader, encoding string) *Reader {
+	l := &Reader{scanner: bufio.NewScanner(UTF8(r)), charset: charset{encoding: encoding}}
 	l.scanner.Buffer(nil, maxRow)
 	l.scanner.Split(splitLine)
 	return l
@@ -70,10 +77,13 @@ func splitLine(data []byte, atEOF bool) (int, []byte, error) {
 // Peek returns the line that follows the next i lines.
 func (l *Reader) Peek(i int) (string, bool) {
 	for len(l.ahead) <= i {
-		if l.number > maxLines || l.scanner.Err() != nil || !l.scanner.Scan() {
+		if l.number > maxLines || l.err != nil || l.scanner.Err() != nil || !l.scanner.Scan() {
 			return "", false
 		}
-		l.ahead = append(l.ahead, l.scanner.Text())
+		var line string
+		if line, l.err = l.charset.decode(l.scanner.Text(), l.number+len(l.ahead)+1); l.err == nil {
+			l.ahead = append(l.ahead, line)
+		}
 	}
 	return l.ahead[i], true
 }
@@ -92,7 +102,7 @@ func (l *Reader) Next() (string, bool) {
 
 // Err returns why the lines ended early.
 func (l *Reader) Err() error {
-	err := l.scanner.Err()
+	err := cmp.Or(l.err, l.scanner.Err())
 	switch {
 	case l.number > maxLines:
 		return errors.New("the file has more than 50,000,000 lines: split it")
@@ -113,7 +123,7 @@ func IsBlank(text string) bool { return strings.TrimSpace(text) == "" }
 // CheckText rejects text in another encoding, and binary data.
 func CheckText(text string) error {
 	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
-		return errors.New("not UTF-8, or UTF-16 with a byte order mark: save the file as uncompressed UTF-8 text")
+		return errNotUTF8
 	}
 	return nil
 }
