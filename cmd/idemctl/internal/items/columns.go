@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/placeholder"
@@ -32,7 +33,9 @@ func find(c placeholder.Column, names []string) (cells []int, modifier string) {
 		{true, "", func(name string) bool { return name == c.Name }},
 		{true, modifier, func(name string) bool { return name == base }},
 		{false, "", func(name string) bool { return strings.EqualFold(name, c.Name) }},
-		{false, modifier, func(name string) bool { return normal != "" && sheet.Normalize(name) == normal }},
+		{false, modifier, func(name string) bool {
+			return normal != "" && sheet.Normalize(name) == normal && (symbols(base) == "" || symbols(base) == symbols(name))
+		}},
 	} {
 		for i, name := range names {
 			if (try.exact || !c.Exact) && try.matches(strings.TrimSpace(name)) {
@@ -44,6 +47,16 @@ func find(c placeholder.Column, names []string) (cells []int, modifier string) {
 		}
 	}
 	return nil, ""
+}
+
+// symbols returns the characters of a name that may be its unit, such as € or %.
+func symbols(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsSymbol(r) || r == '%' {
+			return r
+		}
+		return -1
+	}, name)
 }
 
 func required(c placeholder.Column) bool {
@@ -98,6 +111,9 @@ func (r *rowReader) bind(names []string) error {
 
 func unknownColumn(name string, names []string) error {
 	const listed = 20
+	if base, _ := placeholder.CutModifier(name); sheet.IsDigits(base) {
+		return fmt.Errorf("columns are named, not numbered: replace {%s} with a name from the header, %.40q", name, names[:min(len(names), listed)])
+	}
 	if suggestion := spell.Suggest(name, names); suggestion != "" {
 		return fmt.Errorf("there is no column %q%s", name, suggestion)
 	}

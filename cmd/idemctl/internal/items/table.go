@@ -138,6 +138,7 @@ func (r *rowReader) readHeader(first string) error {
 		}
 	}
 	r.line += r.header.Above
+	rowAbove := r.lines.RowAbove(r.header)
 	r.lines.Skip(r.header)
 	if _, err := sheet.Object(first); err == nil && strings.Contains(first, "{") {
 		return errors.New("this is JSON Lines: pass --format jsonl")
@@ -145,6 +146,9 @@ func (r *rowReader) readHeader(first string) error {
 	err := r.bind(r.header.Names)
 	if err != nil {
 		return cmp.Or(sheet.CheckText(strings.Join(r.header.Names, "")), err)
+	}
+	if rowAbove > 0 {
+		return fmt.Errorf("the header is below line %d, which looks like a row: move the header to the top, or remove that line if it is a title", rowAbove)
 	}
 	return nil
 }

@@ -20,6 +20,10 @@ func (p *parser) findHeader() (sheet.Header, bool) {
 			}
 		}
 		if len(best.Names) > 1 || len(best.Names) == 1 && (best.Above == 0 || p.Format == CSV) { // a list may contain the id "key"
+			if line := p.lines.RowAbove(best); line > 0 {
+				p.line = line
+				p.warn("the lines above the header were skipped, but this one looks like a row: move the header to the top")
+			}
 			p.lines.Skip(best)
 			return best, true
 		}

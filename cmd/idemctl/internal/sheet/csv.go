@@ -52,6 +52,40 @@ func (l *Reader) Headers() iter.Seq[[]Header] {
 	}
 }
 
+// RowAbove returns the number of the first line above an unread header that is a row rather than a title, or 0. A row has a value in
+// the header's last column, or in most of its columns; spreadsheets pad titles with empty cells.
+func (l *Reader) RowAbove(h Header) int {
+	width, _ := extent(h.Names)
+	for i := 0; i < h.Above; i++ {
+		line, _ := l.Peek(i)
+		last := i
+		cells, err := l.splitRow(line, h.separator, func() (string, bool) {
+			if last++; last >= h.Above {
+				return "", false
+			}
+			return l.Peek(last)
+		})
+		if err != nil || strings.HasPrefix(Content(line), "sep=") {
+			continue
+		}
+		if reach, filled := extent(cells); filled > 0 && (reach >= width || 2*filled > width) {
+			return l.Line() + 1 + i
+		}
+		i = last
+	}
+	return 0
+}
+
+// extent returns the position of the last cell that is not blank, from 1, and the number of such cells.
+func extent(cells []string) (reach, filled int) {
+	for i, cell := range cells {
+		if !IsBlank(cell) {
+			reach, filled = i+1, filled+1
+		}
+	}
+	return reach, filled
+}
+
 // Skip consumes a header and the titles above it.
 func (l *Reader) Skip(h Header) {
 	for range h.Above + h.Lines {
