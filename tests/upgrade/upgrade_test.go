@@ -39,7 +39,7 @@ func TestLibrary(t *testing.T) {
 		g := stored.Open(t, db)
 		var found []string
 		if release := filepath.Base(dir); release == stored.FirstRelease || release == stored.SecondRelease {
-			found = append(found, "imported") // they could not write this kind
+			found = append(found, "imported", "each.command") // they could not write these kinds
 		}
 		for rec, err := range g.Store().Scan(t.Context(), idem.Query{}) {
 			require.NoError(t, err)
