@@ -144,7 +144,7 @@ func (c *Config) checkRoutes() []error {
 		if len(errs) > maxErrors || conflicts == maxConflicts {
 			break
 		}
-		found := []error{r.checkPattern(), r.checkSettings(), c.checkScopeLength(r.Scope)}
+		found := []error{r.checkPattern(), r.checkSettings(), (&Config{ScopeHeader: c.ScopeHeaderOf(r)}).checkScopeLength(r.Scope)}
 		if r.Policy != "" {
 			found = append(found, c.checkPolicyName(r.Policy))
 		}
