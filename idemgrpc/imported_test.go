@@ -25,10 +25,7 @@ func TestImportedErrorStatusIsAFailure(t *testing.T) {
 		})
 		require.NoError(t, err)
 		_, err = client.Charge(keyed(t, id), order("17", 1))
-		require.Error(t, err)
-		if body == nil {
-			requireReason(t, err, codes.FailedPrecondition, idemrpc.ReasonFailed)
-		}
+		requireReason(t, err, codes.FailedPrecondition, idemrpc.ReasonFailed)
 	}
 	require.Zero(t, p.runs.Load())
 }

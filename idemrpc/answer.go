@@ -49,7 +49,7 @@ func (s *Server) replay(ctx context.Context, call *Call, rec *idem.Record) Answe
 		return a
 	}
 	switch {
-	case len(rec.Value) == 0 && rec.State == idem.Failed:
+	case rec.State == idem.Failed && (len(rec.Value) == 0 || rec.Imported() && a.Reply.UnmarshalBinary(rec.Value) != nil):
 		return instead(refusal.OfFailed())
 	case len(rec.Value) == 0: // settled by hand
 		return instead(refusal.OfNotKept())
