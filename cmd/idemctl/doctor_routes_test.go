@@ -63,8 +63,8 @@ func TestDoctorReportsRoutesThatDoNotProtect(t *testing.T) {
 	typo := "warning: Route /typo never found its key in 14 days: 30 requests passed without id"
 	want := []string{
 		"note: Route /api never found its key in 14 days: 20 requests passed without Idempotency-Key",
-		"note: Route /once rejected 1 webhook request in 14 days: the same id arrived with other content",
-		"warning: Route /reused rejected 5 webhook requests in 14 days: the same id arrived with other content",
+		"note: Route /once rejected 1 webhook request in 14 days: an earlier, different request had the same key",
+		"warning: Route /reused rejected 5 webhook requests in 14 days: an earlier, different request had the same key",
 		"note: Route /tried never found its key in 14 days: 4 requests passed without id",
 		typo,
 	}

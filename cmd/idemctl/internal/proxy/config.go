@@ -75,13 +75,15 @@ type Route struct {
 	verification verification
 	maxBody      *int64 // nil means the default
 
-	options    []idemhttp.Option
-	keyHeader  string // "" means the default
-	compareAll bool   // compare-fields is written as "all"
-	keyFields  bool   // key-fields is set
-	freeOn     bool   // free-on differs from the default
-	webhook    webhook
-	at         place
+	options     []idemhttp.Option
+	keyHeader   string // "" means the default
+	compareAll  bool   // compare-fields is written as "all"
+	compareNone bool   // compare-fields is "none"
+	notWebhook  bool   // webhook is written as false
+	keyFields   bool   // key-fields is set
+	freeOn      bool   // free-on differs from the default
+	webhook     webhook
+	at          place
 }
 
 // NewConfig returns a configuration with the defaults, which lacks the service

@@ -4,9 +4,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
@@ -14,8 +17,8 @@ import (
 
 // A detour is a request that matches a route but that the service may send to another handler, because of the spelling
 // of its path or an override. That handler may answer 200 without checking a signature. A sender may also use such a
-// spelling for every delivery, so a detour is neither rejected nor rewritten: it is recorded in a separate scope, where
-// it cannot occupy the id of a direct delivery.
+// spelling for every delivery, so a detour is neither rejected nor rewritten. Unless its signature is verified, it is
+// recorded in a separate scope, where it cannot occupy the id of a direct delivery.
 
 const detourPrefix = "detour:"
 
@@ -33,6 +36,18 @@ func detourScope(direct idemhttp.ScopeFunc) idemhttp.ScopeFunc {
 		}
 		return detourPrefix + scope, err
 	}
+}
+
+// logDetours logs the 1st, 10th, 100th and so on of a route's detours. It omits the path, which may hold a token.
+func logDetours(route Route, log *slog.Logger, next http.Handler) http.Handler {
+	var count atomic.Int64
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if total := count.Add(1); strings.TrimRight(strconv.FormatInt(total, 10), "0") == "1" {
+			log.Warn("request took a detour, such as a trailing slash: if the sender always does, correct the route to match its URL",
+				"route", route.Pattern, "total", total)
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // detour serves the detours of a route. A record in the route's own scope still answers them: it may be imported, stored by

@@ -1,9 +1,7 @@
 package proxy
 
 import (
-	"bytes"
 	"io"
-	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -124,8 +122,5 @@ func TestWebhookInASharedScopeIsReported(t *testing.T) {
 	t.Parallel()
 	c, err := routesConfig(t, "/orders", "/shared webhook=true", "/apart webhook=true scope=apart")
 	require.NoError(t, err)
-	var log bytes.Buffer
-	c.warnSharedScope(slog.New(slog.NewTextHandler(&log, nil)))
-	require.Contains(t, log.String(), "route=/shared other=/orders\n")
-	require.Equal(t, 1, strings.Count(log.String(), "\n"))
+	require.Equal(t, []string{"route /shared: a request to route /orders can occupy the id of an event: give each a separate scope"}, c.Warnings())
 }

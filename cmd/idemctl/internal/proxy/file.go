@@ -42,7 +42,8 @@ func Parse(name string, r io.Reader) (*Config, error) {
 		return nil, fmt.Errorf("%s: the file is larger than 1 MiB", name)
 	}
 	p := &parser{name: name, config: NewConfig()}
-	p.file(spelling.Text(data))
+	data = spelling.Text(data)
+	p.file(data)
 	p.errs = append(p.errs, p.config.checkRoutes()...)
 	if len(p.errs) == 0 {
 		if db := p.config.DB; db != "" && !filepath.IsAbs(db) && !strings.Contains(db, "://") {
@@ -50,6 +51,7 @@ func Parse(name string, r io.Reader) (*Config, error) {
 		}
 		return p.config, nil
 	}
+	conceal(string(data), p.errs)
 	slices.SortStableFunc(p.errs, func(a, b error) int { return cmp.Compare(lineOf(a), lineOf(b)) })
 	if p.full() {
 		p.errs = p.errs[:maxErrors]
@@ -172,21 +174,34 @@ func (p *parser) refused(err error) {
 	named := regexp.MustCompile(`line (\d+): (.+)`).FindAllStringSubmatch(err.Error(), -1)
 	for _, match := range named {
 		line, _ := strconv.Atoi(match[1])
-		p.wrong(line, errors.New(match[2]))
+		p.wrong(line, errors.New(withQuotingHint(match[2])))
 	}
 	if named == nil {
 		text, line := strings.TrimPrefix(err.Error(), "yaml: "), 1
 		if strings.Contains(text, "anchor '") {
 			line = 0
 		}
-		p.wrong(line, errors.New(text))
+		p.wrong(line, errors.New(withQuotingHint(text)))
 	}
+}
+
+// withQuotingHint explains the library's error for a path such as events[0].id between brackets or braces.
+func withQuotingHint(text string) string {
+	if strings.HasPrefix(text, "did not find expected ',' or") {
+		return text + `: inside [ ] or { }, quote a value that has brackets or "?", as in ["events[0].id"]`
+	}
+	return text
 }
 
 // apply sets what a field of the file says. A list becomes what it is in flags: a text with
 // commas between its parts. What is wrong is reported after prefix.
 func apply[T any](p *parser, prefix string, f field, target *T, settings []setting[T]) {
 	if p.full() {
+		return
+	}
+	isPair := func(item *yaml.Node) bool { return item.Kind == yaml.MappingNode }
+	if n := resolved(f.value); n.Kind == yaml.SequenceNode && slices.ContainsFunc(n.Content, isPair) && hasSetting(settings, f.name) {
+		p.wrong(f.line, fmt.Errorf(`%s%s: an item is read as NAME: VALUE: quote it and omit the space, as in "format:json"`, prefix, f.name))
 		return
 	}
 	var value string

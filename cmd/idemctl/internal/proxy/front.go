@@ -55,7 +55,6 @@ func Open(c *Config, log *slog.Logger, open func(...idem.Option) (*idem.Guard, e
 	if err != nil {
 		return nil, err
 	}
-	c.warnSharedScope(log)
 	f.current.Store(first)
 	ctx, stop := context.WithCancel(context.Background())
 	f.stop = stop

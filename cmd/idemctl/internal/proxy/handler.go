@@ -73,13 +73,18 @@ func (c *Config) protect(r Route, f *forwarder, options []idemhttp.Option, log *
 		p.Handler = p.before(r, protect(f.upstream))
 		return p, nil
 	}
+	upstream := asCompared(r, f.upstream)
+	direct := protect(upstream)
+	p.Handler = p.before(r, direct)
+	if r.verified() { // the detour is authentic, so it may occupy its id
+		p.detours = p.before(r, logDetours(r, log, direct))
+		return p, nil
+	}
 	protectDetour, err := idemhttp.New(f.guard, detourScope(scope), options...)
 	if err != nil {
 		return nil, err
 	}
-	upstream := asCompared(r, f.upstream)
-	p.Handler = p.before(r, protect(upstream))
-	p.detours = p.before(r, &detour{protect: protect, recorded: protectDetour(upstream), upstream: upstream})
+	p.detours = p.before(r, logDetours(r, log, &detour{protect: protect, recorded: protectDetour(upstream), upstream: upstream}))
 	return p, nil
 }
 

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"log/slog"
 	"strings"
 )
 
@@ -22,7 +21,7 @@ func (c *Config) scopesOf(r *Route) []scopeRange {
 	if s.open && s.prefix != "" {
 		s.prefix += ":"
 	}
-	if r.takesEvents() {
+	if r.takesEvents() && !r.verified() {
 		return []scopeRange{s, {detourPrefix + s.prefix, s.open}}
 	}
 	return []scopeRange{s}
@@ -45,18 +44,4 @@ func (c *Config) unverifiedSharing(r *Route) *Route {
 		}
 	}
 	return nil
-}
-
-// warnSharedScope reports each webhook whose event ids a request to another, unverified route can occupy.
-func (c *Config) warnSharedScope(log *slog.Logger) {
-	for i := range c.Routes {
-		r := &c.Routes[i]
-		if !r.webhook.on {
-			continue
-		}
-		if other := c.unverifiedSharing(r); other != nil {
-			log.Warn("a request to another route can occupy the id of a webhook's event: give each a separate scope",
-				"route", r.Pattern, "other", other.Pattern)
-		}
-	}
 }

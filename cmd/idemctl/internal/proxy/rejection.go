@@ -18,8 +18,6 @@ func newRejection(status int, problemType, title, detail string) *rejection {
 }
 
 var (
-	unsigned = newRejection(http.StatusUnauthorized, "urn:idem:problem:signature-missing", "Signature missing",
-		"The signature headers are missing, repeated or malformed.")
 	stale = newRejection(http.StatusUnauthorized, "urn:idem:problem:signature-stale", "Signature too old or too new",
 		"The signature's timestamp is more than 5 minutes from the proxy's clock.")
 	wronglySigned = newRejection(http.StatusUnauthorized, "urn:idem:problem:signature-invalid", "Signature invalid",
@@ -46,7 +44,7 @@ type rejecter struct {
 	write func(http.ResponseWriter, *http.Request, *idemhttp.Problem)
 
 	mu      sync.Mutex
-	tallies map[*rejection]tally
+	tallies map[string]tally // by problem type
 }
 
 type tally struct {
@@ -55,7 +53,7 @@ type tally struct {
 }
 
 func (c *Config) newRejecter(r Route, log *slog.Logger) *rejecter {
-	return &rejecter{route: r.Pattern, log: log, write: c.writeProblem(), tallies: make(map[*rejection]tally)}
+	return &rejecter{route: r.Pattern, log: log, write: c.writeProblem(), tallies: make(map[string]tally)}
 }
 
 func (j *rejecter) reject(w http.ResponseWriter, r *http.Request, why *rejection) {
@@ -74,11 +72,11 @@ func (j *rejecter) reject(w http.ResponseWriter, r *http.Request, why *rejection
 func (j *rejecter) count(why *rejection) (total int64, due bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	t := j.tallies[why]
+	t := j.tallies[why.Type]
 	t.total++
 	if due = time.Since(t.logged) >= logInterval; due {
 		t.logged = time.Now()
 	}
-	j.tallies[why] = t
+	j.tallies[why.Type] = t
 	return t.total, due
 }

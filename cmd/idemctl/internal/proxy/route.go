@@ -42,6 +42,7 @@ func (c *Config) AddRoute(from, text, policy string) error {
 	}
 	r.Policy = cmp.Or(policy, r.Policy)
 	c.Routes = append(c.Routes, r)
+	conceal(text, errs)
 	return errors.Join(errs...)
 }
 
@@ -56,7 +57,7 @@ func parseRoute(at place, text string) (r Route, errs []error) {
 	seen := make(map[string]bool)
 	for _, word := range words[end:] {
 		name, value, _ := strings.Cut(word, "=")
-		if seen[name] {
+		if seen[name] && hasSetting(routeSettings(), name) {
 			errs = append(errs, r.wrong(fmt.Errorf("%s is given twice", name)))
 		}
 		seen[name] = true

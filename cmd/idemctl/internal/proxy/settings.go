@@ -43,6 +43,10 @@ func set[T any](target *T, settings []setting[T], name, text string) error {
 	return fmt.Errorf("unknown setting %q%s", name, didYouMean(name, names))
 }
 
+func hasSetting[T any](settings []setting[T], name string) bool {
+	return slices.ContainsFunc(settings, func(s setting[T]) bool { return s.name == name })
+}
+
 func configSettings() []setting[Config] {
 	return []setting[Config]{
 		{"listen", func(c *Config, v string) error { c.Listen = v; return checkListen(v) }},

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ type scheme struct {
 	header    string // holds the signatures
 	separator string // between the header's items; "" if it has only one
 	label     string // begins an item that is a signature
+	alias     string // may replace the first word of each header's name; "" if nothing may
 	decode    func(signature string) ([]byte, error)
 	key       func(secret string) ([]byte, error)
 
@@ -35,13 +37,13 @@ func schemes() map[string]scheme {
 	fromHex, fromBase64 := hex.DecodeString, base64.StdEncoding.DecodeString
 	return map[string]scheme{
 		"github":  {header: "X-Hub-Signature-256", label: "sha256=", decode: fromHex, key: plainKey},
-		"shopify": {header: "X-Shopify-Hmac-Sha256", decode: fromBase64, key: plainKey},
+		"shopify": {header: "X-Shopify-Hmac-Sha256", decode: fromBase64, key: tokenKey},
 		"slack": {
-			header: "X-Slack-Signature", label: "v0=", decode: fromHex, key: plainKey,
+			header: "X-Slack-Signature", label: "v0=", decode: fromHex, key: tokenKey,
 			timeHeader: "X-Slack-Request-Timestamp", preamble: func(_, t string) string { return "v0:" + t + ":" },
 		},
 		"standard-webhooks": {
-			header: "Webhook-Signature", separator: " ", label: "v1,", decode: fromBase64, key: base64Key,
+			header: "Webhook-Signature", separator: " ", label: "v1,", decode: fromBase64, key: base64Key, alias: "Svix",
 			timeHeader: "Webhook-Timestamp", idHeader: "Webhook-Id", preamble: func(id, t string) string { return id + "." + t + "." },
 		},
 		"stripe": {
@@ -55,25 +57,62 @@ const secretPrefix = "whsec_"
 
 func plainKey(secret string) ([]byte, error) { return []byte(secret), nil }
 
+var token = lazyRegexp(`^[\w+/=-]+$`)
+
+// tokenKey is plainKey for a secret that the sender generates.
+func tokenKey(secret string) ([]byte, error) {
+	if !token().MatchString(secret) || strings.Count(secret, secretPrefix) > 1 {
+		return nil, errors.New("is not a single secret: write each on a separate line, without commas or backslashes")
+	}
+	return []byte(secret), nil
+}
+
 func stripeKey(secret string) ([]byte, error) {
 	if !strings.HasPrefix(secret, secretPrefix) || secret == secretPrefix {
 		return nil, errors.New("is not a signing secret: copy the endpoint's secret, which begins with whsec_")
 	}
-	return []byte(secret), nil
+	return tokenKey(secret)
 }
 
 func base64Key(secret string) ([]byte, error) {
 	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.TrimPrefix(secret, secretPrefix), "="))
 	if err != nil || len(key) == 0 {
-		return nil, errors.New("is not a signing secret: want base64, with or without whsec_ before it")
+		return nil, errors.New("is not a signing secret: want one base64 secret per line, with or without whsec_ before it")
 	}
 	return key, nil
+}
+
+// lines returns a header under its name or its alias. It returns nil if the two differ, because the service or the
+// route's key might read the one that was not verified.
+func (s *scheme) lines(h http.Header, name string) []string {
+	if s.alias == "" {
+		return h[name]
+	}
+	_, rest, _ := strings.Cut(name, "-")
+	switch own, aliased := h[name], h[s.alias+"-"+rest]; {
+	case own == nil:
+		return aliased
+	case aliased == nil, slices.Equal(own, aliased):
+		return own
+	}
+	return nil
+}
+
+// unsigned is the rejection of a request whose headers cannot be read.
+func (s *scheme) unsigned() *rejection {
+	names := slices.DeleteFunc(slices.Compact([]string{s.header, s.timeHeader, s.idHeader}), func(name string) bool { return name == "" })
+	want := strings.Join(names, ", ")
+	if s.alias != "" {
+		want += ", or their " + s.alias + "- equivalents"
+	}
+	return newRejection(http.StatusUnauthorized, "urn:idem:problem:signature-missing", "Signature missing",
+		"A signature header is missing, repeated or malformed. The route requires "+want+".")
 }
 
 // items returns the items of a header that begin with label, without it. A repeated header has none, because the service
 // might read another line than the one that was verified.
 func (s *scheme) items(h http.Header, name, label string) []string {
-	items := h[name]
+	items := s.lines(h, name)
 	if len(items) != 1 {
 		return nil
 	}
@@ -99,7 +138,7 @@ type signed struct {
 func (s *scheme) read(h http.Header, now time.Time) (signed, *rejection) {
 	items := s.items(h, s.header, s.label)
 	if len(items) == 0 {
-		return signed{}, unsigned
+		return signed{}, s.unsigned()
 	}
 	preamble, why := s.readPreamble(h, now)
 	c := signed{preamble: preamble}
@@ -120,11 +159,11 @@ func (s *scheme) readPreamble(h http.Header, now time.Time) (string, *rejection)
 		ids = s.items(h, s.idHeader, "")
 	}
 	if len(times) != 1 || len(ids) != 1 {
-		return "", unsigned
+		return "", s.unsigned()
 	}
 	seconds, err := strconv.ParseInt(times[0], 10, 64)
 	if err != nil {
-		return "", unsigned
+		return "", s.unsigned()
 	}
 	if seconds < now.Add(-tolerance).Unix() || seconds > now.Add(tolerance).Unix() {
 		return "", stale

@@ -32,7 +32,7 @@ func verificationSettings() []setting[Route] {
 				return fmt.Errorf("the scheme is not known: use one of %s", strings.Join(names, ", "))
 			}
 			s := all[name]
-			r.verification.scheme = &s
+			r.verification.scheme, r.webhook.on = &s, true // otherwise a stored 500 would lose the event
 			return nil
 		}},
 		{"secret-file", func(r *Route, v string) error {

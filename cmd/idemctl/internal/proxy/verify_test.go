@@ -81,6 +81,7 @@ func routesConfig(tb testing.TB, routes ...string) (*Config, error) {
 type rig struct {
 	http.Handler
 	guard     *idem.Guard
+	upstream  string // the URL of the service
 	log       bytes.Buffer
 	events    atomic.Int64 // of the guard, which reports every claim, replay and count
 	forwarded atomic.Int64
@@ -100,6 +101,7 @@ func newRig(tb testing.TB, service http.HandlerFunc, routes ...string) *rig {
 		_, _ = w.Write(body)
 	}))
 	tb.Cleanup(upstream.Close)
+	p.upstream = upstream.URL
 	c, err := routesConfig(tb, routes...)
 	require.NoError(tb, err)
 	require.NoError(tb, c.Set("to", upstream.URL))
@@ -238,7 +240,7 @@ func TestRejectionsDoNotFloodTheLog(t *testing.T) {
 		var log bytes.Buffer
 		j := NewConfig().newRejecter(Route{Pattern: "POST /hook"}, slog.New(slog.NewTextHandler(&log, nil)))
 		for range 100 {
-			j.reject(httptest.NewRecorder(), new(http.Request), unsigned)
+			j.reject(httptest.NewRecorder(), new(http.Request), new(scheme).unsigned())
 			time.Sleep(time.Second)
 		}
 		j.reject(httptest.NewRecorder(), new(http.Request), stale)
@@ -294,7 +296,6 @@ func TestVerificationSettings(t *testing.T) {
 		hook + "scope=a|/b scope=a":                     shared,
 		hook + "scope=shop:a|/b scope-header=X-T":       shared,
 		hook + "scope-header=X-T|/b scope=shop:a":       shared,
-		hook + "webhook=true|/b scope=detour:shop":      shared,
 		hook + "scope=shops|/b scope-header=X-T":        "",
 		hook + "|/b signature=GitHub SECRETS":           "",
 	} {

@@ -31,12 +31,17 @@ func webhookSettings() []setting[Route] {
 				r.compareAll = true
 				return nil
 			case "none":
+				r.compareNone = true
 				return r.use(idemhttp.CompareFields())
 			}
 			return r.use(idemhttp.CompareFields(spelling.List(v)...))
 		}},
 		{"ignore-fields", func(r *Route, v string) error { return r.use(idemhttp.IgnoreFields(spelling.List(v)...)) }},
-		{"webhook", func(r *Route, v string) (err error) { r.webhook.on, err = boolean(v); return err }},
+		{"webhook", func(r *Route, v string) (err error) {
+			r.webhook.on, err = boolean(v)
+			r.notWebhook = err == nil && !r.webhook.on
+			return err
+		}},
 		{"success-body", func(r *Route, v string) error { r.webhook.body = v; return nil }},
 		{"success-field", func(r *Route, v string) error { return r.webhook.setField(v) }},
 	}
@@ -85,6 +90,8 @@ func sameText(a, b string) bool {
 // checkSettings rejects combinations in which a setting would have no effect.
 func (r *Route) checkSettings() error {
 	switch w := r.webhook; {
+	case r.verified() && r.notWebhook:
+		return errors.New("a route with signature is a webhook, so that a failed delivery can be retried: remove the setting webhook")
 	case r.keyFields && r.keyHeader != "":
 		return fmt.Errorf("key-fields replaces key-header: to use both, add header:%s to key-fields", r.keyHeader)
 	case w.on && r.freeOn:

@@ -29,7 +29,7 @@ routes:
     webhook: true
     scope: wechat
     key-fields: [FromUserName, CreateTime, "MsgId|MsgID?", "Event?", "EventKey?"]
-    compare-fields: none
+    compare-fields: [MsgType, MsgId, MsgID, Event, EventKey]
     key: optional
   POST /hooks/telegram/{bot}:
     webhook: true
@@ -95,8 +95,8 @@ func TestKeyWarnings(t *testing.T) {
 	} {
 		r, errs := parseRoute(place{}, route)
 		require.Empty(t, errs, route)
-		assert.Equal(t, want == "", len(r.KeyWarnings()) == 0, route)
-		assert.Contains(t, fmt.Sprint(r.KeyWarnings()), want, route)
+		assert.Equal(t, want == "", len(r.keyWarnings()) == 0, route)
+		assert.Contains(t, fmt.Sprint(r.keyWarnings()), want, route)
 	}
 }
 

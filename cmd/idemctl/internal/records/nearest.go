@@ -23,10 +23,16 @@ import (
 // found.
 const nearestCandidates = 200
 
+// detourPrefix precedes the scope in which the proxy records a request that took a detour.
+const detourPrefix = "detour:"
+
 // nearestKeys returns up to limit existing keys that are most like text, best
 // effort: of those that share its longest prefix, the ones with the fewest
 // letters that differ.
 func nearestKeys(ctx context.Context, s idem.Store, text string, limit int) []string {
+	if detour := detourPrefix + text; slices.Contains(firstKeys(ctx, s, detour, 1), detour) {
+		return []string{detour}
+	}
 	for prefix := text; prefix != ""; {
 		_, size := utf8.DecodeLastRuneInString(prefix)
 		prefix = prefix[:len(prefix)-size]

@@ -43,12 +43,14 @@ func reportKeyless(f *findings, r traffic.Route) {
 
 func reportMismatches(a *app.App, f *findings, r traffic.Route) {
 	f.add(severityOfCount(r.Mismatches), "webhook-mismatches",
-		fmt.Sprintf("%s rejected %s in 14 days: the same %s arrived with other content",
-			routeTitle(r), app.Plural(int(r.Mismatches), "webhook request"), render.Printable(r.KeySource)),
+		fmt.Sprintf("%s rejected %s in 14 days: an earlier, different request had the same key",
+			routeTitle(r), app.Plural(int(r.Mismatches), "webhook request")),
 		advice{
 			why: "If the sender uses one id for different events, the later ones were not handled. If it changes redeliveries, it keeps retrying.",
-			fix: "The log names the differing parts. Add those that distinguish events to key-fields, and those that change in redeliveries " +
-				"to ignore-fields (idemhttp.KeyFields, IgnoreFields). Then have the sender redeliver the rejected events.",
+			fix: "The log names the differing parts. Add fields that distinguish events to key-fields, and those that change in redeliveries " +
+				"to ignore-fields (idemhttp.KeyFields, IgnoreFields). Then have the sender redeliver the rejected events. " +
+				"If the path or host differs, the event arrived at two URLs: use one URL per endpoint, " +
+				"and give each endpoint a separate scope or add its path parameter to key-fields.",
 			commands: []string{a.Hint("stats")},
 		})
 }

@@ -113,7 +113,7 @@ func announce(a *app.App, c *proxy.Config, address net.Addr) {
 	a.Note("idemctl: other machines can reach it")
 }
 
-// describe says what is protected and whose keys they are.
+// describe says what is protected and whose keys they are, and prints the configuration's warnings.
 func describe(a *app.App, c *proxy.Config) {
 	what := []string{"POST and PATCH"}
 	if len(c.Routes) > 0 {
@@ -136,13 +136,8 @@ func describe(a *app.App, c *proxy.Config) {
 		scope += " and the tenant in " + c.ScopeHeader
 	}
 	a.Note("idemctl: protecting %s under %s", strings.Join(what, ", "), scope)
-	for _, r := range c.Routes {
-		if host := r.Host(); host != "" && host != "localhost" && !strings.ContainsAny(host, ".:") {
-			a.Warn("route %s matches only the host %q; if that is part of the path, write /%[2]s/", render.Printable(r.Pattern), host)
-		}
-		for _, warning := range r.KeyWarnings() {
-			a.Warn("route %s: %s", render.Printable(r.Pattern), render.Printable(warning))
-		}
+	for _, warning := range c.Warnings() {
+		a.Warn("%s", render.Printable(warning))
 	}
 }
 
