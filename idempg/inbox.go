@@ -1,6 +1,7 @@
 package idempg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/inbox"
+	"github.com/idembolt/idem/internal/imported"
 )
 
 // Inbox knows the messages of one source that were handled. The mark of a message commits with what its handler writes to the
@@ -46,7 +48,7 @@ func NewInbox(store *Store, source string, retention time.Duration) (*Inbox, err
 	return in, nil
 }
 
-// markStatement returns whether nobody else is at the message, and whether it was not handled before.
+// markStatement returns whether nobody else is at the message, whether it was not handled before, and otherwise its record.
 var markStatement = `WITH held AS MATERIALIZED (
 	SELECT ` + lockOf("pg_try_advisory_xact_lock", "$1::bytea") + ` AS free
 ), made AS (
@@ -57,7 +59,9 @@ var markStatement = `WITH held AS MATERIALIZED (
 	WHERE r.expires_at <= clock_timestamp()
 	RETURNING version
 )
-SELECT free, EXISTS (SELECT FROM made) FROM held`
+SELECT free, EXISTS (SELECT FROM made), (
+	SELECT data FROM idem.records WHERE key = $1::bytea AND expires_at > clock_timestamp() AND NOT EXISTS (SELECT FROM made)
+) FROM held`
 
 // Mark marks a message as handled in a transaction of the caller's, that of DoTx or any other in the same database. If first is
 // false it was handled before: the caller does nothing and acknowledges it. Else the mark stands when the transaction has committed,
@@ -65,10 +69,12 @@ SELECT free, EXISTS (SELECT FROM made) FROM held`
 //
 // While another transaction has marked the message and is still open the error is inbox.ErrBusy: the message is to be delivered again
 // later. The id follows the rules of an idem.Key's ID; see inbox.ID for those that do not.
+//
+// For a message that was imported or migrated as failed the error is an *idem.FailedError, as in package inbox.
 func (in *Inbox) Mark(ctx context.Context, tx pgx.Tx, messageID string) (first bool, err error) {
-	now := in.store.Now()
+	key, now := idem.Key{Scope: in.scope, ID: messageID}, in.store.Now()
 	r, err := rowOf(&idem.Record{
-		Key: idem.Key{Scope: in.scope, ID: messageID}, State: idem.Completed, Kind: "inbox", Owner: in.store.Owner(), Attempt: 1,
+		Key: key, State: idem.Completed, Kind: "inbox", Owner: in.store.Owner(), Attempt: 1,
 		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(in.retention), Value: []byte("{}"),
 	})
 	if err != nil {
@@ -78,18 +84,35 @@ func (in *Inbox) Mark(ctx context.Context, tx pgx.Tx, messageID string) (first b
 		return false, err
 	}
 	var free bool
-	err = tx.QueryRow(ctx, in.mark, r.key, r.expires, r.data).Scan(&free, &first)
+	var data []byte
+	err = tx.QueryRow(ctx, in.mark, r.key, r.expires, r.data).Scan(&free, &first, &data)
 	if err != nil {
 		return false, fmt.Errorf("mark message %q: %w", messageID, in.store.explain(err, true))
 	}
 	if !free {
 		return false, fmt.Errorf("%w: %q", inbox.ErrBusy, messageID)
 	}
-	return first, nil
+	return first, recordedFailure(key, data)
+}
+
+// recordedFailure returns the failure that a stored record holds. data is nil if there is no record.
+func recordedFailure(key idem.Key, data []byte) error {
+	if data == nil {
+		return nil
+	}
+	rec, err := idem.UnmarshalRecord(key, data)
+	if failure := imported.Failure(rec.Note); failure != "" && rec.Imported() {
+		rec.State, rec.Error = idem.Failed, cmp.Or(rec.Error, failure)
+	}
+	if err == nil && rec.State == idem.Failed {
+		return &idem.FailedError{Record: rec}
+	}
+	return err
 }
 
 // Handle runs fn for a message unless it was handled before, in a transaction that it begins and commits with the mark. Acknowledge
-// the message if the error is nil. After any error nothing was kept, or it is open whether it was: have the message delivered again.
+// the message if the error is nil. After any error nothing was kept, or it is open whether it was: have the message delivered again,
+// unless the error matches idem.ErrFailed: see Mark.
 // If PostgreSQL gives no connection it matches idem.ErrUnavailable. For failures that are to be remembered use DoTx.
 func (in *Inbox) Handle(ctx context.Context, messageID string, fn func(context.Context, pgx.Tx) error) (inbox.Outcome, error) {
 	if fn == nil {
