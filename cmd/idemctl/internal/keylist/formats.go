@@ -50,6 +50,7 @@ func (p *parser) detect() (rowReader, error) {
 			return nil, fmt.Errorf("no header with a key column in the first %d lines: name it with --column key=NAME", sheet.HeaderLines)
 		}
 	}
+	p.doubtFirstID(first)
 	p.layout = "a list of completed ids"
 	return p.listRow, nil
 }

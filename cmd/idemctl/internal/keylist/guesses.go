@@ -1,6 +1,7 @@
 package keylist
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ type role int
 
 const (
 	roleEventID   role = iota + 1 // an id that a sender chose
+	roleLikelyID                  // probably such an id: it causes warnings, but rejects no file
 	roleOtherID                   // any other id
 	roleDone                      // true or a time if the work is done
 	roleKilled                    // set if the work was killed, whatever its exit code
@@ -38,6 +40,8 @@ func roleOf(name string) role {
 	switch {
 	case endsIn("eventid", "messageid", "msgid", "deliveryid", "webhookid", "notificationid", "notifyid", "idempotencykey", "dedupkey", "dedupekey"):
 		return roleEventID
+	case endsIn("svixid", "deliveryguid", "deliveryuuid", "eventguid", "eventuuid", "githubdelivery"):
+		return roleLikelyID
 	case endsIn("id", "key", "orderno", "tradeno", "订单号", "交易号"):
 		return roleOtherID
 	case name == "signal":
@@ -106,12 +110,33 @@ func (p *parser) doubtBody(v *values) {
 	}
 }
 
+var (
+	idColumn  = lazyRegexp(`(?i)^([a-z_ ]+[_ ])?(id|key|guid|uuid)$|订单号$|交易号$`)
+	psqlFrame = lazyRegexp(`^(-{3,}|\(\d+ (rows?|行记录)\))$`)
+)
+
+// doubtFirstID warns if the first line of a list, which is still unread, resembles a header.
+func (p *parser) doubtFirstID(first string) {
+	if role := roleOf(sheet.Normalize(first)); role == roleEventID || role == roleLikelyID || idColumn().MatchString(first) {
+		p.line = p.lines.Line() + 1
+		p.warn(fmt.Sprintf("%.40q looks like a header, but is imported as a key: remove the line, or read the file as CSV with --column key=NAME", first))
+	}
+}
+
+// doubtFrame warns of the rule and the row count that psql prints around a result.
+func (p *parser) doubtFrame(key string) {
+	if (strings.HasPrefix(key, "-") || strings.HasPrefix(key, "(")) && psqlFrame().MatchString(key) {
+		p.warn("the line looks like psql's rule or row count, but is imported as a key: dump the table with psql --csv")
+	}
+}
+
 // keyGuess is the evidence about a key column that the operator did not choose.
 type keyGuess struct {
 	column     string
 	notSerial  bool   // some key is not a row number
 	hasColumns bool   // the table has other columns
 	eventID    string // the first column with roleEventID that holds text
+	likelyID   string // the first column with roleLikelyID that holds text
 	otherID    string // the first column with roleOtherID that holds text
 	stripeID   bool   // an ignored "id" holds Stripe's event ids
 }
@@ -127,8 +152,10 @@ func (g *keyGuess) observe(p *parser, key string) {
 		case c.text == "", sheet.IsDigits(c.text) && len(c.text) <= longestSerial: // a foreign key
 		case strings.HasPrefix(c.text, "evt_") && strings.EqualFold(c.name, "id"):
 			g.eventID, g.stripeID = c.name, true
-		case g.eventID == "" && (c.role == roleEventID || c.role == roleOtherID && strings.HasPrefix(c.text, "evt_")):
+		case g.eventID == "" && (c.role == roleEventID || (c.role == roleLikelyID || c.role == roleOtherID) && strings.HasPrefix(c.text, "evt_")):
 			g.eventID = c.name
+		case g.likelyID == "" && c.role == roleLikelyID:
+			g.likelyID = c.name
 		case g.otherID == "" && c.role == roleOtherID && !strings.HasSuffix(strings.ToLower(c.name), "valid"):
 			g.otherID = c.name
 		}
@@ -142,17 +169,17 @@ func (g *keyGuess) verdict() (warning string, err error) {
 	choose := func(other string) string {
 		return fmt.Sprintf("choose with --column key=%.40s or --column key=%.40s", other, g.column)
 	}
-	switch {
+	switch rival, other := cmp.Or(g.eventID, g.likelyID), cmp.Or(g.likelyID, g.otherID); {
 	case serial && g.eventID != "":
 		return "", fmt.Errorf("%q holds row numbers, and %.40q could be the key: %s", g.column, g.eventID, choose(g.eventID))
 	case g.stripeID: // its idempotency_key is that of the API request which caused the event
 		return "", fmt.Errorf("%q holds event ids, but %q could also be the key: %s", g.eventID, g.column, choose(g.eventID))
-	case serial && g.otherID != "":
-		return fmt.Sprintf("the keys from %q may be row numbers, which callers do not send: %s", g.column, choose(g.otherID)), nil
+	case serial && other != "":
+		return fmt.Sprintf("the keys from %q may be row numbers, which callers do not send: %s", g.column, choose(other)), nil
 	case serial:
 		return fmt.Sprintf("the keys from %q may be row numbers, which callers do not send: confirm with --column key=%[1]s", g.column), nil
-	case g.eventID != "" && name != "eventid":
-		return fmt.Sprintf("the keys are from %q, but %.40q could also be the key: %s", g.column, g.eventID, choose(g.eventID)), nil
+	case rival != "" && name != "eventid":
+		return fmt.Sprintf("the keys are from %q, but %.40q could also be the key: %s", g.column, rival, choose(rival)), nil
 	}
 	return "", nil
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/idembolt/idem/internal/imported"
 )
 
+const exitCodeHint = "for exit codes, replace --column code=NAME with --column status=NAME --map-status '0=completed,*=skip'"
+
 var uuid = lazyRegexp(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
 func (p *parser) record(v *values) (rec idem.Record, err error) {
@@ -61,6 +63,7 @@ func (p *parser) undecorate(v *values, f int) string {
 
 func (p *parser) setKey(rec *idem.Record, v *values) error {
 	id := v[fieldKey]
+	p.doubtFrame(id)
 	switch _, binary := bytea(id); {
 	case p.Format == List:
 	case binary:
@@ -100,12 +103,15 @@ func (p *parser) setOutcome(rec *idem.Record, v *values) error {
 	}
 	code, _ := strconv.Atoi(codeText)
 	if codeText != "" && codeText != "0" && !imported.ValidStatus(code) {
-		return fmt.Errorf("%.40q is not an HTTP status from 200 to 599", codeText)
+		return fmt.Errorf("%.40q is not an HTTP status from 200 to 599: %s", codeText, exitCodeHint)
 	}
 	if status == "" {
 		switch {
 		case code >= 500:
 			status = "failed"
+		case codeText == "0":
+			status = "processing"
+			p.warn("0 is not an HTTP status, so the key is imported as interrupted: " + exitCodeHint)
 		case code == 0 && p.hasOutcome:
 			status = "processing"
 			p.warn("the status is empty, so the key is imported as interrupted")
@@ -125,8 +131,12 @@ func (p *parser) setOutcome(rec *idem.Record, v *values) error {
 	default:
 		return fmt.Errorf("unknown status %.40q: pass --map-status VALUE=completed, failed, processing or skip", status)
 	}
-	if code == http.StatusTooManyRequests || code == http.StatusServiceUnavailable {
+	switch code {
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		p.warn("the HTTP status asks for a retry, but only a webhook route runs the key again: remove the row to let other callers retry")
+	case http.StatusRequestTimeout, http.StatusGatewayTimeout:
+		p.warn("the HTTP status is a timeout, so the outcome is unknown, but not even a webhook route runs the key again: " +
+			"remove the row to let it run, or empty its status and code to resolve it later; idemctl purge frees a key that is already imported")
 	}
 	p.doubtBody(v)
 	switch data, binary := bytea(v[fieldBody]); {

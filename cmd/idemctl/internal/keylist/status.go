@@ -33,10 +33,10 @@ func stateOf(status string) idem.State {
 // foldStatuses returns Options.Statuses in the form that mapStatus looks up.
 func foldStatuses(statuses map[string]string) (map[string]string, error) {
 	folded := make(map[string]string, len(statuses))
-	for value, status := range statuses {
-		value, status = strings.ToLower(strings.TrimSpace(value)), sheet.Normalize(status)
+	for value, typed := range statuses {
+		value, status := strings.ToLower(strings.TrimSpace(value)), sheet.Normalize(typed)
 		if !slices.Contains([]string{"completed", "failed", "processing", "interrupted", skipStatus}, status) {
-			return nil, fmt.Errorf("--map-status: %q is unknown: use VALUE=completed, failed, processing or skip", status)
+			return nil, fmt.Errorf("--map-status: %q is unknown: use VALUE=completed, failed, processing or skip", typed)
 		}
 		if other, found := folded[value]; found && other != status {
 			return nil, fmt.Errorf("--map-status: %q is mapped twice: case does not matter", value)

@@ -107,11 +107,12 @@ func (c *importCommand) run(ctx context.Context, name string) error {
 // prepare checks that the store has the right secret, or notes that there is no store.
 func (c *importCommand) prepare(ctx context.Context, src *importSource, plan *importPlan) error {
 	contents := src.contents
-	if _, err := c.WritePath(app.ExitFailure); err != nil {
+	var err error
+	if plan.store, err = c.WritePath(app.ExitFailure); err != nil {
 		return err
 	}
 	var secret string // SHA-256 of the store's; "" if it is unknown, or will be random
-	err := c.Use(ctx, app.Write, func(s app.Store) error { secret = secretSHA256(s); return nil })
+	err = c.Use(ctx, app.Write, func(s app.Store) error { secret = secretSHA256(s); return nil })
 	if plan.NewStore = errors.Is(err, app.ErrNoStore); plan.NewStore {
 		if contents.Secret != nil {
 			secret = archive.SecretSHA256(contents.Secret)

@@ -83,6 +83,8 @@ type importPlan struct {
 	tally
 	Buckets tally `json:"bucket_keys,omitzero"`
 	Lost    int   `json:"lost_ranges,omitzero"`
+
+	store string // its path or address
 }
 
 func (p *importPlan) describe() string {
@@ -93,6 +95,9 @@ func (p *importPlan) describe() string {
 	text := verb + p.tally.describe("record", "skipped, the key has another record")
 	if p.Buckets.Total > 0 {
 		text += " " + verb + p.Buckets.describe("bucket key", "skipped")
+	}
+	if text += "\nStore: " + render.Printable(p.store); p.NewStore {
+		text += " (new)"
 	}
 	return text
 }

@@ -1,0 +1,53 @@
+package keylist
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDoubtfulRows(t *testing.T) {
+	const id, exitCodes = "0a0a0a0a-0000-4000-8000-00000000000f", "--column status=NAME --map-status '0=completed,*=skip'"
+	for _, c := range []struct {
+		name, text, flags string
+		keys              string // "" if the file is rejected
+		told              string // a part of each message, separated by "|"
+	}{
+		{"Svix", "id,svix_id\n" + id + ",msg_A\n", "", id, "--column key=svix_id"},
+		{"GitHub", "id,user_id,delivery_guid\n" + id + ",u1,5f0c\n", "", id, "--column key=delivery_guid"},
+		{"Svix and row numbers", "id,user_id,svix_id\n1,u1,msg_A\n", "", "1", "--column key=svix_id"},
+		{"Svix, confirmed", "id,svix_id\na,msg_A\n", "column:key=id", "a", ""},
+
+		{"timeouts", "key,status,status_code\na,failed,504\nb,failed,408\nc,failed,500\n", "", "a:failed b:failed c:failed", "line 2 and 1 more: the HTTP status is a timeout"},
+		{"timeout as status", "key,status\na,408\n", "", "a", "idemctl purge"},
+		{"timeout, emptied", "key,status,status_code\na,,\n", "", "a:interrupted", "the status is empty"},
+
+		{"psql", " event_id\n----------\n a\n(1 row)\n", "", "---------- a (1 row)", "line 2 and 1 more: the line looks like psql's|white space"},
+		{"psql as a list", " event_id\n----------\n a\n(1 row)\n", "list", " event_id ----------  a (1 row)", "looks like a header|psql --csv"},
+		{"psql, unaligned", "order_id\na\nb\n(2 rows)\n", "", "order_id a b (2 rows)", "looks like a header|line 4: the line looks like psql's"},
+		{"unknown header", "\nstripe_event_id\nevt_A\n", "", "stripe_event_id evt_A", `line 2: "stripe_event_id" looks like a header`},
+		{"unknown header, chosen", "stripe_event_id\nevt_A\n", "column:key=stripe_event_id", "evt_A", ""},
+		{"ids that are no header", "evt_paid\norder_id\n-1\n(a)\n", "", "evt_paid order_id -1 (a)", ""},
+
+		{"exit code 0", "key,exit_code\na,0\n", "column:code=exit_code", "a:interrupted", exitCodes},
+		{"exit code 1", "key,exit_code\na,1\n", "column:code=exit_code", "", exitCodes + "|bad rows"},
+		{"exit codes, mapped", "key,exit_code\na,0\nb,1\n", "column:status=exit_code map:0=completed map:*=skip", "a", ""},
+
+		{"unknown mapping", "key,status\na,t\n", "map:t=Done；f=skip", "", `"Done；f=skip" is unknown`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			records, told := load(t, c.text, optionsOf(c.flags))
+			var keys []string
+			for _, rec := range records {
+				keys = append(keys, strings.TrimSuffix(fmt.Sprint(rec.Key.ID, ":", rec.State), ":completed"))
+			}
+			require.Equal(t, c.keys, strings.Join(keys, " "), told)
+			require.Equal(t, c.told == "", told == "", told)
+			for part := range strings.SplitSeq(c.told, "|") {
+				require.Contains(t, told, part)
+			}
+		})
+	}
+}
