@@ -45,7 +45,6 @@ func (k *keyFlags) add(cmd *cobra.Command) {
 	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "keep every key at least this long from now; without it, keys that have no expiry are kept for 30d")
 	k.set.IntVar(&k.HTTPStatus, "status", 0, "HTTP status `CODE` of completed keys that have none")
 	k.set.BoolVar(&k.LowerUUIDs, "lower-uuids", false, "convert UUIDs to lower case, as routes that require UUIDs do")
-	k.respell("encoding", `(?i)^\s*(gbk|gb2312)\s*$`, sheet.EncodingGB18030)
 	// A full-width comma separates pairs only before a field or after a status, because names and values may contain one.
 	k.respell("column", `，\s*([a-z]+=)`, ",$1")
 	k.respell("map-status", `(=\s*[A-Za-z]+\s*)，`, "$1,")
