@@ -44,7 +44,7 @@ func ExampleWebhook_verifySignature() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer guard.Close()
+	defer func() { _ = guard.Close() }()
 	handler := verify(protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { fmt.Println("handled") })))
 
 	const event = `{"action":"opened"}`
