@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261226142737-d46392174321
+	github.com/idembolt/idem v0.0.0-20261226171546-697ed5a1b385
 	github.com/idembolt/idem/idempg v0.0.0-20261226142903-67fbc2a84eb3
 	github.com/idembolt/idem/idemredis v0.0.0-20261226142903-7e83aa5bd03d
 	github.com/jackc/pgx/v5 v5.12.0
