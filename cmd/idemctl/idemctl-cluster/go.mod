@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/idembolt/idem v0.0.0-20261226171546-697ed5a1b385
 	github.com/idembolt/idem/idempg v0.0.0-20261226142903-67fbc2a84eb3
-	github.com/idembolt/idem/idemredis v0.0.0-20261226142903-7e83aa5bd03d
+	github.com/idembolt/idem/idemredis v0.0.0-20261226171550-ad2a2b0dc665
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
 	github.com/stretchr/testify v1.12.1
