@@ -202,6 +202,10 @@ func (s *survey) readRuns(tables directory) (run.Set, bool) {
 }
 
 func (s *survey) linkTables() {
+	exists := func(name string) bool { _, ok := s.current[name]; return ok }
+	if s.outdated == nil && !s.unlisted && !slices.ContainsFunc([]string{run.CatalogBucket, run.ItemsBucket, run.FiltersBucket}, exists) {
+		return // a page that seems to name a table is the application's, or that of a commit that has not happened
+	}
 	tables := make(directory)
 	damage := s.list(s.anyVersion(run.ItemsBucket), tables)
 	_, listed := s.current[run.ItemsBucket]
