@@ -32,6 +32,7 @@ func (n *session) probe(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	n.confirmed.Store(&sent)
+	n.store.results.TrustUntil(sent.Add(sessionTimeout))
 	return nil
 }
 

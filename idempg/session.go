@@ -212,13 +212,17 @@ func (n *session) claim(ctx context.Context, conn *pgx.Conn) error {
 // exchange sends what is to be signalled, and listens to others: for a moment after it has sent something, in which further
 // signals gather, else until there is something to send.
 func (n *session) exchange(ctx context.Context, conn *pgx.Conn) error {
-	due := n.confirmed.Load().Add(probeEvery)
+	var err error
 	switch {
 	case time.Since(n.beaten) >= heartbeat:
-		return n.beat(ctx, conn)
-	case !time.Now().Before(due):
-		return n.probe(ctx, conn)
+		err = n.beat(ctx, conn)
+	case time.Since(*n.confirmed.Load()) >= probeEvery:
+		err = n.probe(ctx, conn)
 	}
+	if err != nil {
+		return err
+	}
+	due := n.confirmed.Load().Add(probeEvery) // on a slow link it has passed, and listen only reads what has arrived
 	idle, cancel := context.WithDeadline(ctx, due)
 	defer cancel()
 	payload := n.signals.take(cancel)

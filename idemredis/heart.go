@@ -144,6 +144,9 @@ func (s *Store) beat(ctx context.Context, of *session, begin bool) error {
 		}
 	}
 	of.until = sent.Add(life - life/10)
+	for i := range s.parts {
+		s.parts[i].listener.results.TrustUntil(of.until)
+	}
 	return nil
 }
 

@@ -106,6 +106,7 @@ var layout = map[string]string{
 	"stored":      "debounce fsm idem idemhttp imported inbox lock outbox position saga table token",
 	"setclock":    "needs",
 	"dbserver":    "needs",
+	"forwarder":   "sleep",
 	"promise":     "idem ledger migrate passthrough",
 	"hook":        "engine idem merge readcache run writer",
 	"linear":      "idem",

@@ -14,6 +14,7 @@ package resultcache
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -39,6 +40,7 @@ type Cache[K comparable] struct {
 	results *readcache.Cache[K, result]
 	maxAge  time.Duration
 	now     func() time.Time
+	trusted atomic.Pointer[time.Time] // see TrustUntil
 }
 
 type result struct {
@@ -106,7 +108,14 @@ func (c *Cache[K]) Suspend() { c.results.Suspend() }
 // Resume is called when every change from now on will be signalled.
 func (c *Cache[K]) Resume() { c.results.Resume() }
 
+// TrustUntil is called when the server has answered. The cache is bypassed from the given time until the next call, because a
+// connection can stop carrying signals without breaking. Before the first call there is no such limit.
+func (c *Cache[K]) TrustUntil(t time.Time) { c.trusted.Store(&t) }
+
 func (c *Cache[K]) find(signal K, key idem.Key) (idem.Record, bool) {
+	if until := c.trusted.Load(); until != nil && time.Until(*until) <= 0 {
+		return idem.Record{}, false
+	}
 	found, ok := c.results.Get(signal)
 	if !ok || found.key != key || time.Since(found.asked) >= c.maxAge {
 		return idem.Record{}, false

@@ -1,0 +1,33 @@
+package idempg_test
+
+import (
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/idempg"
+	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/forwarder"
+)
+
+// openDistant returns a store whose session, but not its pool, has a round trip of 120 ms.
+func openDistant(t *testing.T, schema string) *idempg.Store {
+	t.Helper()
+	pool, dir := sharedPool(t), dbserver.TempDir(t)
+	const socket = dbserver.PostgresSocketName
+	forwarder.Start(t, filepath.Join(dir, socket), filepath.Join(shared.server.Dir, socket), 120*time.Millisecond)
+	session := pool.Config().ConnConfig
+	session.Host, session.Fallbacks = dir, nil
+	return open(t, pool, idempg.Config{Schema: schema, Session: session, Timeout: patient, MaxAge: time.Hour})
+}
+
+func TestPurgeOverSlowLink(t *testing.T) {
+	t.Parallel()
+	schema := newSchema(t, sharedPool(t))
+	g, purging := guardOn(t, openDistant(t, schema)), openDistant(t, schema)
+	require.Equal(t, "first", resultOf(t, g, "first"))
+	purge(t, purging)
+	require.Eventually(t, func() bool { return resultOf(t, g, "second") == "second" }, time.Minute, 10*time.Millisecond)
+}
