@@ -5,6 +5,7 @@ package app
 import (
 	"fmt"
 	"io"
+	"sync"
 	"time"
 )
 
@@ -30,6 +31,8 @@ type App struct {
 
 	handles []*Handle    // for Close
 	server  *serverStore // nil until openServer
+
+	nestedWarning sync.Once
 }
 
 // GlobalFlags are the flags that every command has.

@@ -98,6 +98,7 @@ func (a *App) Close() {
 }
 
 func (a *App) newHandle(ctx context.Context, access Access, adjust ...func(*idem.BoltConfig)) (_ *Handle, err error) {
+	a.warnNested()
 	h := &Handle{Config: a.BoltConfig(), app: a, access: access}
 	h.Config.ReadOnly, h.Config.Visitor, h.Config.KeepOpen = access.has(Read), access.has(Write), access.has(Shared)
 	for _, change := range adjust {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -88,7 +89,7 @@ func (r *onceRun) execute(ctx context.Context, at *idem.Attempt) (runner.Result,
 // command returns what an attempt runs, without its streams.
 func (r *onceRun) command(at *idem.Attempt) runner.Command {
 	return runner.Command{
-		Args: r.argv, Env: append(os.Environ(), attemptEnv(at)...), Mark: procid.Mark(r.store.Owner(), r.key.String()),
+		Args: r.argv, Env: slices.Concat(os.Environ(), attemptEnv(at), r.store.ChildEnv()), Mark: procid.Mark(r.store.Owner(), r.key.String()),
 		Keep: r.flags.maxOutput, Timeout: r.flags.timeout, Graceful: r.flags.outcomes.graceful,
 	}
 }

@@ -2,6 +2,7 @@
 package runonce
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -172,6 +173,10 @@ func idemKey(a *app.App, f *runFlags, now time.Time) (idem.Key, error) {
 		f.periodEnd = p.end(now, z)
 		if err := f.cover(p, f.periodEnd.Sub(now)); err != nil {
 			return key, err
+		}
+		if f.tz == "" && a.OnServer() {
+			a.Warn("--once-per without --tz uses this host's time zone, so a host in another zone runs the command again: "+
+				"pass the same zone on every host, such as --tz %s", render.Printable(cmp.Or(z.name, "UTC")))
 		}
 	}
 	if strings.HasPrefix(f.key, f.scope+"/") {

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestSeveralHosts(t *testing.T) {
+	for name, start := range map[string]func(*testing.T) string{"postgres": startPostgres, "redis": startRedis} {
+		t.Run(name, func(t *testing.T) {
+			db := start(t) + "hosts"
+			t.Run("nested", func(t *testing.T) { testNested(t, db) })
+			t.Run("zone", func(t *testing.T) { testZoneWarning(t, db) })
+		})
+	}
+}
+
+func testNested(t *testing.T, server string) {
+	const warning = "--db is not inherited"
+	dir := t.TempDir()
+	t.Setenv("XDG_STATE_HOME", dir)
+	t.Setenv("IDEM_DB", "")
+	own, other, list := filepath.Join(dir, "idem", "idem.db"), filepath.Join(dir, "other.db"), filepath.Join(dir, "list")
+	require.NoError(t, os.WriteFile(list, []byte("item\n"), 0o600))
+	for _, c := range []struct {
+		name, variable, outerDB, innerDB, recordedIn string
+		warnings                                     int
+	}{
+		{name: "default", outerDB: server, recordedIn: own, warnings: 1},
+		{name: "variable", variable: other, outerDB: server, recordedIn: other, warnings: 1},
+		{name: "chosen", outerDB: server, innerDB: other, recordedIn: other},
+		{name: "inherited", variable: server, outerDB: server, recordedIn: server},
+		{name: "local", outerDB: other, recordedIn: own},
+	} {
+		for _, outer := range [][]string{{"run", "--key", c.name}, {"each", "--scope", c.name, "--file", list}} {
+			t.Setenv("IDEM_DB", c.variable)
+			key := c.name + "-" + outer[0]
+			inner := []string{"--", os.Args[0], "run", "-q", "--key", key}
+			if c.innerDB != "" {
+				inner = append(inner, "--db", c.innerDB)
+			}
+			out := run(t, 0, c.outerDB, append(append(outer, inner...), "--", "true")...)
+			assert.Equal(t, c.warnings, strings.Count(out, warning), "%s: %s", key, out)
+			run(t, 0, c.recordedIn, "get", "run/"+key)
+		}
+	}
+	assert.Contains(t, run(t, 0, server, "run", "--key", "env", "--", "printenv", "IDEM_PARENT_DB"), "=hosts")
+}
+
+func testZoneWarning(t *testing.T, server string) {
+	t.Setenv("TZ", "Asia/Tokyo")
+	job := func(db string, flags ...string) string {
+		return run(t, 0, db, append(append([]string{"run", "-q", "--key", "job"}, flags...), "--", "true")...)
+	}
+	assert.Contains(t, job(server, "--once-per", "day"), "--tz Asia/Tokyo")
+	assert.Empty(t, job(server, "--once-per", "day", "--tz", "UTC"))
+	assert.Empty(t, job(server, "--once-per", "boot"))
+	assert.Empty(t, job(filepath.Join(t.TempDir(), "idem.db"), "--once-per", "day"))
+}
