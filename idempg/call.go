@@ -18,6 +18,9 @@ import (
 // cut it off would cost the connection, and leave open what it has done.
 const lateGrace = 250 * time.Millisecond
 
+// defaultTimeout is that of Config.Timeout.
+const defaultTimeout = 5 * time.Second
+
 // statement sends one statement on a connection and reads the answer.
 type statement func(context.Context, *pgxpool.Conn) error
 
@@ -48,6 +51,7 @@ func (s *Store) registerServer(ctx context.Context, conn *pgx.Conn) error {
 	_, err := conn.Exec(ctx, s.sql.newServer)
 	if err == nil {
 		known[mark] = true
+		s.primary.wrote.Store(true)
 	}
 	return err
 }
@@ -82,6 +86,7 @@ func (s *Store) repeat(ctx context.Context, try func(context.Context) (sent bool
 			return err
 		case ctx.Err() != nil:
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
+		case s.primary.leaveDemoted(err): // nothing was written
 		case sent && !undone(err), !passes(err):
 			return s.explain(err, sent)
 		}
@@ -101,7 +106,7 @@ func (s *Store) try(ctx context.Context, op statement) (sent bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
-	conn, err := s.pool.Acquire(ctx)
+	conn, err := s.primary.acquire(ctx)
 	if err != nil {
 		return false, err
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgconn/ctxwatch"
 )
 
 // connect opens a connection outside the pool, for the session or a relay. It calls onDismissal, from the goroutine that
@@ -16,17 +15,9 @@ import (
 func (s *Store) connect(ctx context.Context, onDismissal func()) (*pgx.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.config.Timeout)
 	defer cancel()
-	if s.config.Session != nil {
-		return pgx.ConnectConfig(ctx, dedicated(s.config.Session, onDismissal))
-	}
-	pool := s.pool.Config() // a copy
-	if pool.BeforeConnect != nil {
-		if err := pool.BeforeConnect(ctx, pool.ConnConfig); err != nil {
-			return nil, err
-		}
-	}
-	conn, err := pgx.ConnectConfig(ctx, dedicated(pool.ConnConfig, onDismissal))
-	if err != nil || pool.AfterConnect == nil {
+	conn, err := s.primary.session.connect(ctx, func(c *pgx.ConnConfig) *pgx.ConnConfig { return dedicated(c, onDismissal) })
+	pool := s.primary.app.Config()
+	if err != nil || s.config.Session != nil || pool.AfterConnect == nil {
 		return conn, err
 	}
 	if err := pool.AfterConnect(ctx, conn); err != nil {
@@ -39,9 +30,7 @@ func (s *Store) connect(ctx context.Context, onDismissal func()) (*pgx.Conn, err
 func dedicated(app *pgx.ConnConfig, onDismissal func()) *pgx.ConnConfig {
 	c := app.Copy()
 	c.OnNotification = nil // otherwise WaitForNotification returns nil
-	c.BuildContextWatcherHandler = func(conn *pgconn.PgConn) ctxwatch.Handler {
-		return &pgconn.DeadlineContextWatcherHandler{Conn: conn.Conn()} // other handlers delay timeouts
-	}
+	c.BuildContextWatcherHandler = watchByDeadline
 	c.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) { // crashes and immediate shutdowns arrive as warnings
 		if isDismissal(notice.Code) {
 			onDismissal()

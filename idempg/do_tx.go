@@ -101,7 +101,7 @@ func (w *transaction) run(ctx context.Context, fn func(pgx.Tx) error) (err error
 func (w *transaction) begin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, w.store.config.Timeout)
 	defer cancel()
-	conn, err := w.store.pool.Acquire(ctx)
+	conn, err := w.store.primary.acquire(ctx)
 	if err != nil {
 		return w.store.explain(err, false)
 	}

@@ -81,7 +81,11 @@ func (s *Store) explain(err error, sent bool) error {
 	case !sent && (code == "" || passes(err)):
 		return fmt.Errorf("%w: PostgreSQL has given no connection within %s, see Config.Timeout: %w", idem.ErrUnavailable, s.config.Timeout, err)
 	case code == codeReadOnly:
-		return fmt.Errorf("%w: the server is a standby, or default_transaction_read_only is on: %w", idem.ErrReadOnly, err)
+		err = fmt.Errorf("%w: the server is a standby, or default_transaction_read_only is on: %w", idem.ErrReadOnly, err)
+		if s.primary.leaveDemoted(err) {
+			return fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
+		}
+		return err
 	case code == codeNoPrivilege, code == codeNoTable:
 		return retry.Never(err)
 	case code == codeDiskFull:

@@ -137,7 +137,7 @@ func (in *Inbox) Handle(ctx context.Context, messageID string, fn func(context.C
 type explained struct{ *Store }
 
 func (s explained) Begin(ctx context.Context) (pgx.Tx, error) {
-	tx, err := s.pool.Begin(ctx)
+	tx, err := s.primary.begin(ctx, pgx.TxOptions{})
 	if err != nil {
 		return nil, s.explain(err, false)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/idembolt/idem"
 )
 
 //go:embed schema/*.sql
@@ -119,8 +121,16 @@ func Migrate(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 	if schema == "" {
 		schema = DefaultSchema
 	}
-	// A stricter isolation would hide what the previous holder of the lock has committed.
-	err := pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error { return migrate(ctx, tx, schema) })
+	server := findPrimary(ctx, pool, Config{Timeout: defaultTimeout})
+	defer server.close()
+	conn, err := server.acquire(ctx)
+	if err == nil {
+		defer conn.Release()
+		// A stricter isolation would hide what the previous holder of the lock has committed.
+		err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error { return migrate(ctx, tx, schema) })
+	} else if ctx.Err() == nil && (codeOf(err) == "" || passes(err)) {
+		err = fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
+	}
 	if err != nil {
 		return fmt.Errorf("idempg: migrate schema %q: %w", schema, withSetting(err))
 	}

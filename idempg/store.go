@@ -71,7 +71,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("Config.Secret must have %d bytes, it has %d", secretBytes, len(c.Secret))
 	}
 	if c.Timeout == 0 {
-		c.Timeout = 5 * time.Second
+		c.Timeout = defaultTimeout
 	}
 	if c.CacheBytes == 0 {
 		c.CacheBytes = resultcache.DefaultBytes
@@ -92,11 +92,11 @@ func (c Config) withDefaults() (Config, error) {
 // the same time share transactions: none of them fails, or waits for a lock, because of another one's record. What has
 // expired is decided by the server's clock.
 type Store struct {
-	pool   *pgxpool.Pool
-	config Config
-	sql    statements
-	clock  *servertime.Clock
-	secret []byte
+	primary *primary
+	config  Config
+	sql     statements
+	clock   *servertime.Clock
+	secret  []byte
 
 	queue   queue
 	orphans *orphans.List[orphan]
@@ -113,6 +113,9 @@ type Store struct {
 // schema must be there, see Migrate. It returns a *SchemaError if it is not, or does not fit
 // this program, and an error if the server does not write commits to disk before it
 // acknowledges them (synchronous_commit is off).
+//
+// If the pool lists several hosts, the store follows the primary among them. Unless that has always been the first host,
+// it uses a separate pool with the same configuration.
 func Open(ctx context.Context, pool *pgxpool.Pool, c Config) (*Store, error) {
 	if pool == nil {
 		return nil, errors.New("idempg: a store needs a pool")
@@ -121,11 +124,12 @@ func Open(ctx context.Context, pool *pgxpool.Pool, c Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("idempg: %w", err)
 	}
-	s := &Store{pool: pool, config: c, clock: servertime.NewClock(), sql: statementsFor(c.Schema), closed: make(chan struct{})}
+	s := &Store{primary: findPrimary(ctx, pool, c), config: c, clock: servertime.NewClock(), sql: statementsFor(c.Schema), closed: make(chan struct{})}
 	s.owners, _ = lru.New[uint64, *sighting](10_000) // fails only for a size below 1
 	s.orphans = orphans.New(s.removeOrphans)
 	s.results = resultcache.New[uint64](c.CacheBytes, c.MaxAge, s.Now)
 	if err := s.prepare(ctx); err != nil {
+		s.primary.close()
 		return nil, fmt.Errorf("idempg: open schema %q: %w", c.Schema, err)
 	}
 	s.watch.Store(new(watch.Keys[uint64]))
@@ -201,6 +205,7 @@ func (s *Store) Close() error {
 		s.queue.close()
 		s.session.close()
 		s.watch.Load().Close()
+		s.primary.close()
 	})
 	return nil
 }

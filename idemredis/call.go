@@ -38,6 +38,9 @@ func (s *Store) within(ctx context.Context, attempt func(context.Context) error)
 		refused := notExecuted(err)
 		// The client breaks a connection for the deadline of one call. It gives others the same error.
 		broke := connectionBroke(err) || errors.Is(err, context.DeadlineExceeded) && limited.Err() == nil
+		// It closes the connections to a primary that was replaced. With a single server, only the application closes them.
+		broke = broke || errors.Is(err, rueidis.ErrClosing) && s.client.Mode() != rueidis.ClientModeStandalone
+		s.leaveDemoted(limited, err)
 		if (refused || broke) && sleep.For(limited, retryPause) {
 			resent = resent || !refused
 			continue
@@ -46,12 +49,20 @@ func (s *Store) within(ctx context.Context, attempt func(context.Context) error)
 		case ctx.Err() != nil:
 			return resent, fmt.Errorf("%w: %v", ctx.Err(), err)
 		case refused:
-			return resent, fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
+			return resent, fmt.Errorf("%w: %w", idem.ErrUnavailable, s.withFailoverHint(err))
 		case limited.Err() != nil:
 			return resent, fmt.Errorf("%w: the limit is %s: %v", errSilent, s.config.Timeout, err)
 		}
 		return resent, err
 	}
+}
+
+// unanswered adds idem.ErrUnavailable to the error of a read that got no answer. A write without an answer has an unknown outcome instead.
+func unanswered(err error) error {
+	if errors.Is(err, errSilent) || errors.Is(err, rueidis.ErrClosing) {
+		return fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
+	}
+	return err
 }
 
 // reply is the answer to one command.
@@ -87,7 +98,7 @@ func (s *Store) askAll(ctx context.Context, commands func() []rueidis.Completed)
 		}
 		return nil
 	})
-	return answers, err
+	return answers, unanswered(err)
 }
 
 // read is a command that is not marked as one that only reads: the client might send that to a replica, which may not have

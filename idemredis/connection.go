@@ -47,7 +47,11 @@ func (s *Store) onNodeOf(ctx context.Context, key string, use func(connection) e
 			return err
 		}
 		defer release()
-		return use(connection{one, importing})
+		err = use(connection{one, importing})
+		if answerBegins(err, "READONLY") { // keep it out of the client's pool: see leaveDemoted
+			one.Close()
+		}
+		return err
 	}
 	err := on(s.client, false)
 	redirect, ok := rueidis.IsRedisErr(err)

@@ -35,7 +35,8 @@ func notExecuted(err error) bool {
 		return false
 	}
 	var dial *net.OpError
-	return errors.Is(err, errNotConnected) || errors.Is(err, errOvertaken) || errors.As(err, &dial) && dial.Op == "dial"
+	return errors.Is(err, errNotConnected) || errors.Is(err, errOvertaken) || errors.Is(err, rueidis.ErrNoSlot) ||
+		errors.As(err, &dial) && dial.Op == "dial"
 }
 
 // connectionBroke reports whether no answer came because of the connection: the server may have executed the command.

@@ -16,6 +16,7 @@ import (
 
 // Open returns the store that the client's Redis keeps under Config.Prefix, and begins it if there is none. The client
 // stays the caller's, who closes it after the store. It may be one for a single server, for Sentinel or for a Cluster.
+// Create it with NewClient, so that it follows a failover.
 //
 // Open returns ErrUnsafe for a server that evicts records, and ErrLost for one that has lost some.
 func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) {
@@ -52,5 +53,5 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 }
 
 func openError(c Config, err error) error {
-	return fmt.Errorf("open redis store %q: %w", c.Prefix, err)
+	return fmt.Errorf("open redis store %q: %w", c.Prefix, unanswered(err))
 }

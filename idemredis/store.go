@@ -43,6 +43,7 @@ type Store struct {
 	publish string // the command that tells of a change
 	clock   *servertime.Clock
 	closed  atomic.Bool
+	hungUp  atomic.Pointer[time.Time] // see leaveDemoted
 
 	joining sync.Mutex // held while the store is joined
 	joined  atomic.Pointer[membership]
@@ -171,7 +172,7 @@ func (s *Store) Get(ctx context.Context, key idem.Key) (idem.Record, error) {
 		return idem.Record{}, idem.ErrNotFound
 	}
 	if err != nil {
-		return idem.Record{}, err
+		return idem.Record{}, unanswered(err)
 	}
 	stored, err := answer.ToString()
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 func redisClient(dir string) (rueidis.Client, error) {
-	return rueidis.NewClient(rueidis.ClientOption{
+	return idemredis.NewClient(rueidis.ClientOption{
 		InitAddress: []string{dbserver.RedisSocket(dir)}, ForceSingleClient: true, DisableCache: true,
 		DialCtxFn: func(ctx context.Context, path string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
 			return dialer.DialContext(ctx, "unix", path)

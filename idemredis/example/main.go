@@ -14,7 +14,7 @@ import (
 
 func main() {
 	ctx := context.Background()
-	client, err := rueidis.NewClient(rueidis.MustParseURL(cmp.Or(os.Getenv("REDIS_URL"), "redis://127.0.0.1:6379")))
+	client, err := idemredis.NewClient(rueidis.MustParseURL(cmp.Or(os.Getenv("REDIS_URL"), "redis://127.0.0.1:6379")))
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"net/url"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -14,11 +16,17 @@ import (
 )
 
 func connectPostgres(ctx context.Context, u url.URL, c app.ServerConfig, log *slog.Logger) (app.Server, func(), error) {
-	pool, err := pgxpool.New(ctx, app.KeepParameters(u, func(name string) bool { return name != "schema" }))
+	options, err := pgxpool.ParseConfig(app.KeepParameters(u, func(name string) bool { return name != "schema" }))
 	if invalid := (*pgconn.ParseConfigError)(nil); errors.As(err, &invalid) {
 		invalid.ConnString = "--db" // pgx redacts only on a best-effort basis
 		return nil, nil, app.Usage("%w", invalid)
 	}
+	if err != nil {
+		return nil, nil, err
+	}
+	// A connection attempt to a silent host occupies the pool, by default for two minutes.
+	options.ConnConfig.ConnectTimeout = cmp.Or(options.ConnConfig.ConnectTimeout, 5*time.Second)
+	pool, err := pgxpool.NewWithConfig(ctx, options)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"net"
 	"net/url"
 	"os"
 	"slices"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/idemredis"
 )
@@ -42,9 +45,12 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, log *slog.
 	if options.Username == "" && options.Password != "" { // a Sentinel without a password accepts any for this user
 		options.Sentinel.Username, options.Sentinel.Password = "default", options.Password
 	}
-	client, err := rueidis.NewClient(options)
+	client, err := idemredis.NewClient(options)
 	if err != nil {
 		message, _, _ := strings.Cut(err.Error(), ", with args") // Redis quotes the arguments of a disabled AUTH
+		if errors.As(err, new(net.Error)) {
+			return nil, nil, fmt.Errorf("%w: %s", idem.ErrUnavailable, message)
+		}
 		return nil, nil, errors.New(message)
 	}
 	store, err := openRedis(ctx, client, idemredis.Config{

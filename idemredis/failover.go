@@ -1,0 +1,47 @@
+package idemredis
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redis/rueidis"
+)
+
+const (
+	askSentinelEvery = 2 * time.Second
+	askClusterEvery  = 5 * time.Second
+	// hangUpEvery limits how often a read-only server makes the client reconnect.
+	hangUpEvery = 250 * time.Millisecond
+)
+
+// NewClient is rueidis.NewClient with defaults that follow a failover. Unless the options specify otherwise, the client asks Sentinel
+// for the primary every 2 seconds (Sentinel.TopologyRefreshInterval) and a Cluster for its shards every 5 seconds
+// (ClusterOption.ShardsRefreshInterval). Without them, a client that misses Sentinel's one announcement stays with the old primary.
+func NewClient(options rueidis.ClientOption) (rueidis.Client, error) {
+	options.Sentinel.TopologyRefreshInterval = cmp.Or(options.Sentinel.TopologyRefreshInterval, askSentinelEvery)
+	options.ClusterOption.ShardsRefreshInterval = cmp.Or(options.ClusterOption.ShardsRefreshInterval, askClusterEvery)
+	return rueidis.NewClient(options)
+}
+
+// leaveDemoted closes one of the client's shared connections if err shows that its single server has become a replica. An address that has
+// moved to the new primary takes effect only for new connections.
+func (s *Store) leaveDemoted(ctx context.Context, err error) {
+	if !answerBegins(err, "READONLY") || s.client.Mode() != rueidis.ClientModeStandalone {
+		return
+	}
+	last, now := s.hungUp.Load(), time.Now()
+	if (last == nil || now.Sub(*last) >= hangUpEvery) && s.hungUp.CompareAndSwap(last, &now) {
+		// PING fails, so that the next write does not find the closed connection and end with an unknown outcome.
+		_ = s.client.DoMulti(ctx, s.client.B().Quit().Build(), s.client.B().Arbitrary("PING").Build())
+	}
+}
+
+// withFailoverHint names the remedy if a Sentinel client is still on a demoted primary.
+func (s *Store) withFailoverHint(err error) error {
+	if answerBegins(err, "READONLY") && s.client.Mode() == rueidis.ClientModeSentinel {
+		return fmt.Errorf("%w (if this outlasts the failover, create the client with idemredis.NewClient)", err)
+	}
+	return err
+}
