@@ -8,13 +8,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
+
+// brief is a session timeout that leaves a loaded machine over a second between the holder and its successor.
+const brief = 4 * time.Second
 
 // outage is a holder whose session cannot reconnect, and another process that can.
 type outage struct {
@@ -43,31 +48,20 @@ func newOutage(t *testing.T, s *server, pool *pgxpool.Pool) *outage {
 		refuse.Store(true)
 		return nil
 	}
-	o.holder = open(t, pool, idempg.Config{Schema: o.schema, Session: session, Timeout: patient})
+	o.holder = open(t, pool, idempg.Config{Schema: o.schema, Session: session, Timeout: patient, SessionTimeout: brief})
 	o.other = open(t, pool, idempg.Config{Schema: o.schema, Timeout: patient})
 	o.owner = o.holder.Owner()
 	settled(t, pool, o.schema)
 	return o
 }
 
-// check injects the fault. If the server announces it, the holder must also get time to reconnect.
-func (o *outage) check(t *testing.T, announced bool, fault func(*testing.T, *outage)) {
+// check injects the fault, and requires that the holder gives up before it is found dead.
+func (o *outage) check(t *testing.T, fault func(*testing.T, *outage)) {
 	t.Helper()
 	alive := o.holder.OwnerContext(o.owner)
-	began := time.Now()
 	fault(t, o)
-	require.Eventually(t, func() bool { return o.holder.Owner() != o.owner }, time.Minute, time.Millisecond)
-	_, err := o.other.Get(t.Context(), order)
-	require.ErrorIs(t, err, idem.ErrNotFound, "reads get past the pool's dead connections")
-	if !announced {
-		require.Eventually(t, func() bool { return !o.other.Alive(o.owner) }, time.Minute, time.Millisecond)
-		require.Error(t, alive.Err(), "two owners")
-		return
-	}
-	for end := time.Now().Add(600 * time.Millisecond); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		require.True(t, o.other.Alive(o.owner) || alive.Err() != nil, "two owners")
-	}
-	require.True(t, alive.Err() == nil || time.Since(began) > 3*time.Second, "the holder gave up early: %v", context.Cause(alive))
+	require.Eventually(t, func() bool { return !o.other.Alive(o.owner) }, time.Minute, time.Millisecond)
+	require.Error(t, alive.Err(), "two owners")
 }
 
 func (o *outage) cut(t *testing.T) {
@@ -84,56 +78,64 @@ func restartWith(signal syscall.Signal) func(*testing.T, *outage) {
 
 // TestHolderLearnsFirst ends a session in each way. Nobody may take the holder for dead before it has been told.
 func TestHolderLearnsFirst(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	s := ownServer(t)
-	for _, c := range []struct {
-		name      string
-		announced bool
-		fault     func(*testing.T, *outage)
-	}{
-		{"forwarder down", false, func(t *testing.T, o *outage) { o.cut(t) }},
-		{"fast shutdown", true, restartWith(syscall.SIGINT)},
-		{"immediate shutdown", true, restartWith(syscall.SIGQUIT)},
-		{"postmaster killed", true, func(t *testing.T, _ *outage) { s.restart(t) }},
-		{"backend crash", true, func(t *testing.T, o *outage) {
-			conn, err := o.pool.Acquire(t.Context())
-			require.NoError(t, err)
-			defer conn.Release()
-			require.NoError(t, syscall.Kill(int(conn.Conn().PgConn().PID()), syscall.SIGKILL))
-		}},
-		{"session terminated", true, func(t *testing.T, o *outage) {
+	for name, fault := range map[string]func(*testing.T, *outage){
+		"forwarder down":     func(t *testing.T, o *outage) { o.cut(t) },
+		"fast shutdown":      restartWith(syscall.SIGINT),
+		"immediate shutdown": restartWith(syscall.SIGQUIT),
+		"postmaster killed":  func(t *testing.T, _ *outage) { s.restart(t) },
+		"backend crash": func(t *testing.T, o *outage) {
+			require.NoError(t, syscall.Kill(int(o.session.PID()), syscall.SIGKILL))
+		},
+		"session terminated": func(t *testing.T, o *outage) {
 			_, err := o.pool.Exec(t.Context(), "SELECT pg_terminate_backend($1, 60000)", int(o.session.PID()))
 			require.NoError(t, err)
-		}},
-		{"smart shutdown", false, func(t *testing.T, o *outage) { // last: the server stays down
-			require.NoError(t, s.Signal(syscall.SIGTERM))
-			o.cut(t)
-		}},
+		},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			pool, err := s.connect("")
 			require.NoError(t, err)
 			t.Cleanup(pool.Close)
-			newOutage(t, s, pool).check(t, c.announced, c.fault)
+			newOutage(t, s, pool).check(t, fault)
 		})
 	}
 }
 
+// TestHolderLearnsFirstOfPromotion promotes a standby that lacks the holder's session.
 func TestHolderLearnsFirstOfPromotion(t *testing.T) {
 	t.Parallel()
 	primary, standby, pool := startPair(t)
 	o := newOutage(t, primary, pool)
 	require.Eventually(t, follower(t, pool, "replay_lsn >= pg_current_wal_lsn()"), time.Minute, 10*time.Millisecond)
-	o.check(t, true, func(t *testing.T, _ *outage) {
+	o.check(t, func(t *testing.T, o *outage) {
 		primary.crash(t)
-		standby.run(t, "SELECT pg_promote()")
+		standby.run(t, "SELECT pg_promote()", "DELETE FROM "+pgx.Identifier{o.schema, "settings"}.Sanitize()+" WHERE name = 'session "+o.owner+"'")
 	})
+}
 
-	require.NoError(t, o.holder.Close())
-	require.Eventually(t, func() bool {
-		settled(t, pool, o.schema)
-		return !o.other.Alive(o.owner)
-	}, time.Minute, 10*time.Millisecond, "dead owners are detected again")
+// TestHolderOnReplacedPrimary promotes the synchronous standby while the old primary still serves the holder.
+func TestHolderOnReplacedPrimary(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	primary, standby, pool := startPair(t)
+	primary.run(t, "ALTER SYSTEM SET synchronous_standby_names = '*'", "SELECT pg_reload_conf()")
+	require.Eventually(t, follower(t, pool, "sync_state = 'sync'"), time.Minute, 10*time.Millisecond)
+	config := idempg.Config{Schema: newSchema(t, pool), SessionTimeout: brief}
+	on := func(s *server) *idempg.Store {
+		pool, err := s.connect("")
+		require.NoError(t, err)
+		t.Cleanup(pool.Close)
+		return openImpatient(t, pool, config)
+	}
+	holder := on(primary)
+	owner := holder.Owner()
+	alive := holder.OwnerContext(owner)
+	standby.run(t, "SELECT pg_promote()")
+	other := on(standby)
+	require.Eventually(t, func() bool { return !other.Alive(owner) }, time.Minute, time.Millisecond)
+	require.Error(t, alive.Err(), "two owners")
 }
 
 // TestResultOutlivesRestart finishes a function when every connection of the pool is dead.

@@ -47,7 +47,7 @@ func TestMigrateAsSchemaOwner(t *testing.T) {
 	require.Equal(t, "first", resultOf(t, guardOn(t, store), "first"))
 	require.Eventually(t, func() bool {
 		settled(t, pool, name)
-		return !store.Alive("pg:0000000000000001")
+		return !store.Alive("pg:0000000000000001:10s")
 	}, time.Minute, 10*time.Millisecond, "the role can detect dead owners")
 }
 

@@ -3,7 +3,6 @@ module github.com/idembolt/idem/idempg
 go 1.25.0
 
 require (
-	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/idembolt/idem v0.0.0-20261226171546-697ed5a1b385
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/stretchr/testify v1.12.1
@@ -11,6 +10,7 @@ require (
 
 require (
 	github.com/anishathalye/porcupine v1.3.1 // indirect
+	github.com/hashicorp/golang-lru/v2 v2.0.7 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
 	github.com/jackc/puddle/v2 v2.2.3 // indirect

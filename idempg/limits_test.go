@@ -164,15 +164,15 @@ func TestSerializableByDefault(t *testing.T) {
 func TestSessionLost(t *testing.T) {
 	pool := sharedPool(t)
 	schema := newSchema(t, pool)
-	store, other := open(t, pool, idempg.Config{Schema: schema}), open(t, pool, idempg.Config{Schema: schema})
+	session := poolWith(t, "application_name="+t.Name()).Config().ConnConfig
+	store, other := open(t, pool, idempg.Config{Schema: schema, Session: session}), open(t, pool, idempg.Config{Schema: schema})
 	settled(t, pool, schema)
 	owner := store.Owner()
 	alive := store.OwnerContext(owner)
 	for range 3 {
 		changed, stop := store.Watch(order)
 		require.Eventually(t, func() bool {
-			ended, err := pool.Exec(t.Context(), "SELECT pg_terminate_backend(pid, 60000) FROM pg_locks "+
-				"WHERE locktype = 'advisory' AND 'pg:' || lpad(to_hex(classid::bigint << 32 | objid::bigint), 16, '0') = $1", owner)
+			ended, err := pool.Exec(t.Context(), "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE application_name = $1", t.Name())
 			return err == nil && ended.RowsAffected() > 0
 		}, time.Minute, 10*time.Millisecond)
 		select {
@@ -197,7 +197,7 @@ func TestSessionLost(t *testing.T) {
 // and before the server takes the process for dead its attempts are told.
 func TestSessionSilent(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it takes 9 seconds")
+		t.Skip("it takes 7 seconds")
 	}
 	direct := sharedPool(t)
 	p, throughProxy := newProxy(t, shared.server)

@@ -111,9 +111,9 @@ func TestOldPrimary(t *testing.T) {
 			require.NoError(t, err)
 			t.Cleanup(direct.Close)
 			require.Eventually(t, func() bool {
-				var locks int
-				err := direct.QueryRow(t.Context(), "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'").Scan(&locks)
-				return err == nil && locks > 0
+				var sessions int
+				err := direct.QueryRow(t.Context(), "SELECT count(*) FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND query LIKE '%settings%'").Scan(&sessions)
+				return err == nil && sessions > 0
 			}, time.Minute, 10*time.Millisecond, "the session of an idle store does not follow")
 			awaitWriteOn(t, store, promoted)
 			found, err := store.Get(t.Context(), kept.Key)

@@ -50,7 +50,7 @@ func runWork(name string) error {
 	}
 	defer pool.Close()
 	// It keeps no results: how old those may be is another matter.
-	store, err := idempg.Open(ctx, pool, idempg.Config{Schema: os.Getenv("IDEMPG_SCHEMA"), CacheBytes: -1})
+	store, err := idempg.Open(ctx, pool, idempg.Config{Schema: os.Getenv("IDEMPG_SCHEMA"), CacheBytes: -1, SessionTimeout: brief})
 	if err != nil {
 		return err
 	}
@@ -120,8 +120,9 @@ func holdKeys(ctx context.Context, g *idem.Guard) error {
 	return err
 }
 
-// TestKilledProcess: the keys of a process that was killed are interrupted at once, with most of their leases to go.
+// TestKilledProcess: the keys of a process that was killed are interrupted after its session timeout, before their leases end.
 func TestKilledProcess(t *testing.T) {
+	t.Parallel()
 	pool := sharedPool(t)
 	schema := newSchema(t, pool)
 	g := guardOn(t, open(t, pool, idempg.Config{Schema: schema}))

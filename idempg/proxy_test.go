@@ -154,9 +154,7 @@ func (p *proxy) waitIfLost() {
 func (p *proxy) isCut(sent []byte) (cut, after bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if string(sent) != "S\x00\x00\x00\x04" { // a session's probe
-		p.sent++
-	}
+	p.sent++
 	if p.cut == nil || !bytes.Contains(sent, p.cut) {
 		return false, false
 	}

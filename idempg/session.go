@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"log/slog"
-	"strconv"
+	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,29 +16,33 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/remote/liveness"
 )
 
 const (
-	// heartbeat is how often the session notes dismissals, and waiters look for themselves.
-	heartbeat = 2 * time.Second
-	// sessionTimeout is how long the server may then take.
-	sessionTimeout = unconfirmedFor - heartbeat
+	// pollEvery is how often waiters look for themselves, in case a signal was lost.
+	pollEvery = 2 * time.Second
 	// gatherSignals is how long signals wait that come right after others: each message is a statement.
 	gatherSignals = 5 * time.Millisecond
-	// slowestReconnect bounds the pause between two attempts to connect again.
+	// slowestReconnect bounds the pause between two attempts of a relay to connect again.
 	slowestReconnect = time.Second
+	// goodbyeLimit bounds how long Close waits for the server.
+	goodbyeLimit = 2 * time.Second
 )
 
-// session is the one connection that a store keeps for itself. While it lasts it holds a lock that stands for the
-// process, so that others learn when the process has died, and it carries the signals that a key has changed.
+// session is the one connection that a store keeps for itself. It is the liveness.Link that confirms that the process is alive, and it
+// carries the signals that a key has changed.
 type session struct {
 	store   *Store
-	life    life
+	keeper  *liveness.Keeper
+	timeout time.Duration
 	signals signals
-	beaten  time.Time // when the last answered heartbeat was sent
 	log     *slog.Logger
 
-	confirmed atomic.Pointer[time.Time] // when the last answered probe was sent
+	conn      *pgx.Conn // nil while there is none; only for the keeper's goroutine
+	silent    bool      // one has timed out since the last heartbeat; likewise
+	connected atomic.Bool
+	pooled    context.CancelFunc // stops the keeper when a pooler is found
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -50,9 +55,14 @@ func newSession(s *Store) *session {
 	if log == nil {
 		log = slog.DiscardHandler
 	}
-	n := &session{store: s, log: slog.New(log)}
-	n.life.begin()
-	n.signals = signals{channel: fmt.Sprintf("idem_%016x", channel.Sum64()), sender: strconv.FormatUint(n.life.identity, 16)}
+	n := &session{store: s, log: slog.New(log), timeout: s.config.SessionTimeout}
+	if n.timeout < 0 { // the connection must still be known to carry signals
+		n.timeout = liveness.DefaultTimeout
+	}
+	n.signals = signals{channel: fmt.Sprintf("idem_%016x", channel.Sum64()), sender: fmt.Sprintf("%016x", rand.Uint64())}
+	n.keeper = liveness.NewKeeper(liveness.Config{Link: n, Prefix: withSession, Timeout: n.timeout, CutOff: errCutOff, Ended: func(cause error) {
+		n.log.Warn("idempg: others may consider this process dead, its running attempts are canceled", slog.Any("error", cause))
+	}})
 	return n
 }
 
@@ -60,97 +70,127 @@ func newSession(s *Store) *session {
 var errPooled = errors.New("a pooler is between this program and PostgreSQL: only leases can detect that this process died, " +
 	"and waiting for it is polling. Set Config.Session to a direct connection to change that")
 
-// start connects, and returns when that has succeeded or failed once. Without a session the store works as well, but others
-// take longer to notice.
+// start returns when the session has begun or failed once. Without a session the store works as well, but others take longer to notice.
 func (n *session) start() {
-	ctx, cancel := context.WithCancel(context.Background())
-	n.stop = cancel
-	tried := make(chan struct{})
-	n.done.Go(func() { n.run(ctx, sync.OnceFunc(func() { close(tried) })) })
-	<-tried
+	var ctx, direct context.Context
+	ctx, n.stop = context.WithCancel(context.Background())
+	direct, n.pooled = context.WithCancel(ctx)
+	_ = n.keeper.Begin(direct) // the failure is logged, and Run tries again
+	n.done.Go(func() {
+		n.keeper.Run(direct)
+		n.signalThroughPool(ctx)
+	})
+	n.done.Go(func() {
+		for sleep.For(ctx, pollEvery) {
+			n.store.wakeAll()
+		}
+	})
 }
 
+// close sends the last signals, and ends the session on the server. If that fails, others wait for the timeout.
 func (n *session) close() {
 	n.stop()
 	n.done.Wait()
-	n.life.close()
-}
-
-func (n *session) run(ctx context.Context, tried func()) {
-	for pause := time.Duration(0); ctx.Err() == nil; pause = min(2*pause+10*time.Millisecond, slowestReconnect) {
-		if !sleep.For(ctx, pause) {
-			return
-		}
-		err := n.serve(ctx, func() {
-			pause = 0
-			tried()
-		})
-		if ctx.Err() != nil {
-			return
-		}
-		n.log.Warn("idempg: the session has ended, or could not begin", slog.Any("error", err))
-		tried()
-		n.store.wakeAll() // what has changed from now on is not signalled
-		if errors.Is(err, errPooled) {
-			n.pollOnly(ctx)
-			return
-		}
+	ctx, cancel := context.WithTimeout(context.Background(), goodbyeLimit)
+	defer cancel()
+	owner, _ := n.keeper.Current()
+	goodbye := func(ctx context.Context, conn *pgx.Conn) error {
+		_ = n.sendAll(ctx, conn)
+		_, err := conn.Exec(ctx, n.store.sql.closeSession, pgx.QueryExecModeExec, owner, n.timeout.Seconds())
+		return err
 	}
+	if n.connected.Swap(false) {
+		_ = goodbye(ctx, n.conn)
+		hangUp(ctx, n.conn)
+		return
+	}
+	_, _ = n.store.try(ctx, func(ctx context.Context, conn *pgxpool.Conn) error { return goodbye(ctx, conn.Conn()) })
 }
 
-// pollOnly is for a process that cannot have a session. From time to time it wakes all who wait, tells others of changes through
-// the pool, and notices that the pooler has gone on to another server.
-func (n *session) pollOnly(ctx context.Context) {
-	for {
-		select {
-		case <-time.After(time.Second):
-			n.store.wakeAll()
-			_ = n.store.do(ctx, func(ctx context.Context, conn *pgxpool.Conn) error { // if it fails there are no writes either
-				_, err := conn.Exec(ctx, n.store.sql.newServer)
-				if err == nil {
-					_, err = conn.Exec(ctx, n.store.sql.noteDismissals)
-				}
+// signalThroughPool is for a process that cannot have a session. It also notices that the pooler has moved to another server.
+func (n *session) signalThroughPool(ctx context.Context) {
+	for sleep.For(ctx, time.Second) {
+		_ = n.store.do(ctx, func(ctx context.Context, conn *pgxpool.Conn) error { // if it fails there are no writes either
+			if _, err := conn.Exec(ctx, n.store.sql.newServer); err != nil {
 				return err
-			})
-			for payload := n.signals.take(nil); payload != ""; payload = n.signals.take(nil) {
-				_ = n.store.do(ctx, func(ctx context.Context, conn *pgxpool.Conn) error { // others find out by themselves, too
-					return n.send(ctx, conn.Conn(), payload)
-				})
 			}
-		case <-ctx.Done():
-			return
-		}
+			return n.sendAll(ctx, conn.Conn())
+		})
 	}
 }
 
-// serve keeps one connection until it breaks. It calls ready when the lock is held.
-func (n *session) serve(ctx context.Context, ready func()) error {
-	var dismissed atomic.Bool
-	conn, err := n.store.connect(ctx, func() { dismissed.Store(true) })
+// Begin implements liveness.Link.
+func (n *session) Begin(ctx context.Context, owner string) (time.Time, error) {
+	return n.beat(ctx, n.store.sql.beginSession, owner, n.store.config.Timeout)
+}
+
+// Confirm implements liveness.Link.
+func (n *session) Confirm(ctx context.Context, owner string) (time.Time, error) {
+	return n.beat(ctx, n.store.sql.confirmSession, owner, n.timeout)
+}
+
+func (n *session) beat(ctx context.Context, sql, owner string, limit time.Duration) (sent time.Time, err error) {
+	if err := n.connect(ctx); err != nil {
+		return sent, n.drop(ctx, err)
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	sent = time.Now()
+	written, err := n.conn.Exec(limited, sql, pgx.QueryExecModeExec, owner, n.timeout.Seconds()) // this mode needs one round trip
 	if err != nil {
-		n.life.unreachable(err)
-		return err
+		return sent, n.drop(ctx, err)
 	}
-	defer hangUp(ctx, conn)
-	if err := n.claim(ctx, conn); err != nil {
-		return err
-	}
-	n.store.wakeAll() // what was signalled before has not been heard
-	n.store.results.Resume()
-	defer n.store.results.Suspend()
-	ready()
-	ctx, end := context.WithCancelCause(ctx)
-	n.done.Go(func() {
-		if n.awaitHalfOpen(ctx) {
-			end(errHalfOpen)
+	if n.silent { // the pool's connections may be half open too, and each would cost a call its Config.Timeout
+		n.silent = false
+		if pool, _, err := n.store.primary.currentPool(ctx); err == nil {
+			pool.Reset()
 		}
-	})
-	for err == nil && ctx.Err() == nil {
-		err = n.exchange(ctx, conn)
 	}
-	end(err)
-	n.life.lost(context.Cause(ctx), *n.confirmed.Load(), dismissed.Load())
-	return context.Cause(ctx)
+	if written.RowsAffected() == 0 {
+		return sent, liveness.ErrExpired
+	}
+	return sent, nil
+}
+
+// connect opens the connection and listens, unless it is open.
+func (n *session) connect(ctx context.Context) (err error) {
+	if n.conn != nil {
+		return nil
+	}
+	if n.conn, err = n.store.connect(ctx, func() {}); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.store.config.Timeout)
+	defer cancel()
+	listen := "LISTEN " + pgx.Identifier{n.signals.channel}.Sanitize()
+	if err := settleDown(ctx, n.conn, "SET default_transaction_isolation = 'read committed'", listen); err != nil {
+		return err
+	}
+	if err := n.store.registerServer(ctx, n.conn); err != nil {
+		return err
+	}
+	n.connected.Store(true)
+	n.store.results.Resume()
+	n.store.wakeAll() // what was signalled before has not been heard
+	return nil
+}
+
+// drop closes the connection after an error, and returns the error.
+func (n *session) drop(ctx context.Context, err error) error {
+	n.silent = n.connected.Swap(false) && errors.Is(err, context.DeadlineExceeded) || n.silent
+	n.store.results.Suspend()
+	n.store.wakeAll() // what changes from now on is not signalled
+	if n.conn != nil {
+		hangUp(ctx, n.conn)
+		n.conn = nil
+	}
+	if !isClosed(n.store.closed) {
+		n.log.Warn("idempg: the session has lost its connection, or cannot connect", slog.Any("error", err))
+	}
+	if errors.Is(err, errPooled) {
+		n.pooled()
+	}
+	return err
 }
 
 func hangUp(ctx context.Context, conn *pgx.Conn) {
@@ -159,8 +199,8 @@ func hangUp(ctx context.Context, conn *pgx.Conn) {
 	_ = conn.Close(ctx) // the server notices in any case
 }
 
-// settleDown readies a connection that is to last, and holds locks while it does.
-func settleDown(ctx context.Context, conn *pgx.Conn) error {
+// settleDown readies a connection that is to last, and runs further statements in the same round trip.
+func settleDown(ctx context.Context, conn *pgx.Conn, further ...string) error {
 	var backend uint32
 	if err := conn.QueryRow(ctx, "SELECT pg_backend_pid()", pgx.QueryExecModeExec).Scan(&backend); err != nil {
 		return err
@@ -168,86 +208,70 @@ func settleDown(ctx context.Context, conn *pgx.Conn) error {
 	if backend != conn.PgConn().PID() { // poolers make up what they tell their clients
 		return errPooled
 	}
-	for _, sql := range []string{
-		// After 20 seconds without a sign of life the server takes this machine for dead. It is the first to give up.
-		"SET tcp_keepalives_idle = 5", "SET tcp_keepalives_interval = 5", "SET tcp_keepalives_count = 3", "SET tcp_user_timeout = 20000",
-		"SET idle_session_timeout = 0",
-	} {
-		if _, err := conn.Exec(ctx, sql); err != nil {
-			return err
-		}
-	}
-	return nil
+	// The server closes the connection after 20 seconds without a sign of life from this machine.
+	_, err := conn.Exec(ctx, "SET tcp_keepalives_idle = 5; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3; "+
+		"SET tcp_user_timeout = 20000; SET idle_session_timeout = 0; "+strings.Join(further, "; "), pgx.QueryExecModeSimpleProtocol)
+	return err
 }
 
-// claim takes the lock that stands for this process, and listens.
-func (n *session) claim(ctx context.Context, conn *pgx.Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, n.store.config.Timeout)
-	defer cancel()
-	if err := settleDown(ctx, conn); err != nil {
-		return err
+// Idle implements liveness.Link. It exchanges signals at least once, however slow the link.
+func (n *session) Idle(ctx context.Context, until time.Time) {
+	n.store.results.TrustUntil(until)
+	err := n.exchange(ctx, until)
+	for err == nil && ctx.Err() == nil {
+		err = n.exchange(ctx, until)
 	}
-	identity := n.life.now()
-	for _, sql := range []string{
-		// Shared: a session that has broken may hold it a while longer.
-		fmt.Sprintf("SELECT pg_advisory_lock_shared(%d)", int64(identity)),
-		"LISTEN " + pgx.Identifier{n.signals.channel}.Sanitize(),
-	} {
-		if _, err := conn.Exec(ctx, sql); err != nil {
-			return err
-		}
+	if err != nil {
+		_ = n.drop(ctx, err)
 	}
-	if err := n.store.registerServer(ctx, conn); err != nil {
-		return err
-	}
-	if err := n.beat(ctx, conn); err != nil {
-		return err
-	}
-	if err := n.probe(ctx, conn); err != nil {
-		return err
-	}
-	return n.life.held(identity)
 }
 
 // exchange sends what is to be signalled, and listens to others: for a moment after it has sent something, in which further
 // signals gather, else until there is something to send.
-func (n *session) exchange(ctx context.Context, conn *pgx.Conn) error {
-	var err error
-	switch {
-	case time.Since(n.beaten) >= heartbeat:
-		err = n.beat(ctx, conn)
-	case time.Since(*n.confirmed.Load()) >= probeEvery:
-		err = n.probe(ctx, conn)
-	}
-	if err != nil {
-		return err
-	}
-	due := n.confirmed.Load().Add(probeEvery) // on a slow link it has passed, and listen only reads what has arrived
-	idle, cancel := context.WithDeadline(ctx, due)
+func (n *session) exchange(ctx context.Context, until time.Time) error {
+	idle, cancel := context.WithCancel(ctx)
 	defer cancel()
-	payload := n.signals.take(cancel)
-	if payload == "" {
-		return n.listen(idle, conn)
+	keys := n.signals.take(cancel)
+	if len(keys) == 0 {
+		return n.listen(idle)
 	}
-	if err := n.send(ctx, conn, payload); err != nil {
+	// Cancelling a statement costs the connection, so this one may outlast ctx. It leaves time to reconnect.
+	sending, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(time.Until(until)/3, goodbyeLimit))
+	defer cancel()
+	if err := n.send(sending, n.conn, keys); err != nil {
 		return err
 	}
 	gathering, cancel := context.WithTimeout(ctx, gatherSignals)
 	defer cancel()
-	return n.listen(gathering, conn)
+	return n.listen(gathering)
 }
 
-func (n *session) send(ctx context.Context, conn *pgx.Conn, payload string) error {
-	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
-	defer cancel()
-	_, err := conn.Exec(ctx, "SELECT pg_notify($1::text, $2::text)", n.signals.channel, payload)
+// send keeps the keys for the next try if it fails.
+func (n *session) send(ctx context.Context, conn *pgx.Conn, keys []uint64) error {
+	_, err := conn.Exec(ctx, "SELECT pg_notify($1::text, $2::text)", pgx.QueryExecModeExec, n.signals.channel, n.signals.message(keys))
+	if err != nil {
+		n.signals.add(keys...)
+	}
 	return err
 }
 
-// listen passes on the signals of others until ctx ends.
-func (n *session) listen(ctx context.Context, conn *pgx.Conn) error {
+// sendAll sends the signals that are waiting, without chasing those that arrive meanwhile.
+func (n *session) sendAll(ctx context.Context, conn *pgx.Conn) error {
 	for {
-		heard, err := conn.WaitForNotification(ctx)
+		keys := n.signals.take(nil)
+		if len(keys) == 0 {
+			return nil
+		}
+		if err := n.send(ctx, conn, keys); err != nil || len(keys) < maxSignals {
+			return err
+		}
+	}
+}
+
+// listen passes on the signals of others until ctx ends. Those that have already arrived are passed on even then.
+func (n *session) listen(ctx context.Context) error {
+	for {
+		heard, err := n.conn.WaitForNotification(ctx)
 		switch {
 		case err == nil:
 			if heard.Channel == n.signals.channel { // the pool's AfterConnect may listen to others
@@ -259,18 +283,4 @@ func (n *session) listen(ctx context.Context, conn *pgx.Conn) error {
 			return fmt.Errorf("wait for signals: %w", err)
 		}
 	}
-}
-
-// beat notes dismissals, and has all who wait look for themselves.
-func (n *session) beat(ctx context.Context, conn *pgx.Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
-	defer cancel()
-	sent := time.Now()
-	// A rejected statement is an answer too, and the next heartbeat repeats it.
-	if _, err := conn.Exec(ctx, n.store.sql.noteDismissals); err != nil && !refused(err) {
-		return err
-	}
-	n.beaten = sent
-	n.store.wakeAll()
-	return nil
 }

@@ -26,33 +26,39 @@ type signals struct {
 // maxSignals fit into one message of less than 8000 bytes.
 const maxSignals = 400
 
-func (q *signals) add(key uint64) {
+func (q *signals) add(keys ...uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.keys == nil {
 		q.keys = make(map[uint64]struct{})
 	}
-	q.keys[key] = struct{}{}
+	for _, key := range keys {
+		q.keys[key] = struct{}{}
+	}
 	if q.interrupt != nil {
 		q.interrupt()
 	}
 }
 
-// take returns the next message. If there is none, interrupt is called as soon as there is, unless it is nil.
-func (q *signals) take(interrupt context.CancelFunc) string {
+// take returns the keys for the next message. If there are none, interrupt is called as soon as there are, unless it is nil.
+func (q *signals) take(interrupt context.CancelFunc) (keys []uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.interrupt = interrupt; len(q.keys) == 0 {
-		return ""
-	}
-	message := []byte(q.sender)
-	left := maxSignals
+	q.interrupt = interrupt
 	for key := range q.keys {
-		if left--; left < 0 {
+		if len(keys) == maxSignals {
 			break
 		}
-		message = strconv.AppendUint(append(message, ' '), key, 16)
+		keys = append(keys, key)
 		delete(q.keys, key)
+	}
+	return keys
+}
+
+func (q *signals) message(keys []uint64) string {
+	message := []byte(q.sender)
+	for _, key := range keys {
+		message = strconv.AppendUint(append(message, ' '), key, 16)
 	}
 	return string(message)
 }

@@ -31,3 +31,17 @@ func TestPurgeOverSlowLink(t *testing.T) {
 	purge(t, purging)
 	require.Eventually(t, func() bool { return resultOf(t, g, "second") == "second" }, time.Minute, 10*time.Millisecond)
 }
+
+// TestPurgeBeforeClose is a short-lived process such as idemctl purge.
+func TestPurgeBeforeClose(t *testing.T) {
+	t.Parallel()
+	pool := sharedPool(t)
+	schema := newSchema(t, pool)
+	g, purging := guardOn(t, open(t, pool, idempg.Config{Schema: schema, MaxAge: time.Hour})), openDistant(t, schema)
+	require.Equal(t, "first", resultOf(t, g, "first"))
+	_, err := purging.Create(t.Context(), finished(purging, "its signal keeps the session busy"))
+	require.NoError(t, err)
+	purge(t, purging)
+	require.NoError(t, purging.Close())
+	require.Eventually(t, func() bool { return resultOf(t, g, "second") == "second" }, time.Minute, 10*time.Millisecond)
+}

@@ -10,7 +10,8 @@ import (
 type statements struct {
 	create, swap, remove, get, scan, expire string
 	secret, newSecret                       string
-	present, newServer, noteDismissals      string
+	beginSession, confirmSession            string
+	closeSession, alive, newServer          string
 	settled, skipVersions, removeOrphans    string
 }
 
@@ -35,13 +36,15 @@ func lockOf(function, key string) string {
 // oneSkips is true, for one after the other: a late one must not set the sequence of versions back.
 const oneSkips = `(SELECT count(*) FROM (SELECT pg_advisory_xact_lock('idem.versions'::regclass::oid::bigint) OFFSET 0) AS held) = 1`
 
-// dismissals is a value that changes when the server ends sessions and keeps its start time: crash recovery resets the statistics, and
-// they count pg_terminate_backend, which its victim cannot tell from a fast shutdown. Every role may read both.
-const dismissals = `(coalesce(timestamptz_send(pg_stat_get_bgwriter_stat_reset_time()), ''::bytea) ||
-	int8send(pg_stat_get_db_sessions_killed((SELECT oid FROM pg_database WHERE datname = current_database()))))`
-
-// newDismissals is true from such a change until statements.noteDismissals has run.
-const newDismissals = `NOT EXISTS (SELECT FROM idem.settings WHERE name = 'dismissals' AND value = ` + dismissals + `)`
+// A session is a row of idem.settings, which every release ignores unless it knows the name. Its value is the time at which it expires,
+// in a binary form that sorts like the time. One more byte marks a session as closed. $1 is the owner, $2 its timeout in seconds.
+const (
+	sessionName    = `'session ' || $1::text`
+	sessionTimeout = `make_interval(secs => $2::float8)`
+	sessionEnd     = `timestamptz_send(clock_timestamp() + ` + sessionTimeout + `)`
+	sessionOpen    = `octet_length(value) = 8`
+	sessionLasts   = `value > timestamptz_send(clock_timestamp())`
+)
 
 // statementsFor returns the statements for a schema. Those that write do nothing after a time that they are
 // given: a server that has hung does not carry out what its client has long given up.
@@ -126,23 +129,25 @@ SELECT n, n IN (SELECT removed.n FROM removed), late FROM held`,
 		// It waits for whoever is changing the record.
 		settled: `SELECT version, data FROM idem.records WHERE key = $1::bytea FOR UPDATE`,
 
-		// Whether the lock of a process is held, or may not have been taken again since the server has started or ended sessions.
-		present: `SELECT EXISTS (
-	SELECT FROM pg_locks
-	WHERE locktype = 'advisory' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-	AND classid = $1::bigint::oid AND objid = $2::bigint::oid AND objsubid = 1
-) OR NOT EXISTS (
+		// It also removes the rows of sessions that have expired.
+		beginSession: `WITH swept AS (
+	DELETE FROM idem.settings WHERE name IN (
+		SELECT name FROM idem.settings WHERE name LIKE 'session %' AND name <> ` + sessionName + ` AND NOT ` + sessionLasts + `
+		FOR UPDATE SKIP LOCKED
+	)
+)
+INSERT INTO idem.settings (name, value) VALUES (` + sessionName + `, ` + sessionEnd + `) ON CONFLICT (name) DO UPDATE SET value = EXCLUDED.value`,
+		// It waits for a synchronous standby like any write, so a primary that has been replaced confirms nothing.
+		confirmSession: `UPDATE idem.settings SET value = ` + sessionEnd + ` WHERE name = ` + sessionName + ` AND ` + sessionOpen + ` AND ` + sessionLasts,
+		// It need not be durable: if it is lost, the session expires.
+		closeSession: `UPDATE idem.settings SET value = ` + sessionEnd + ` || decode('00', 'hex') WHERE name = ` + sessionName + `
+RETURNING set_config('synchronous_commit', 'off', true)`,
+		// A promoted standby may lack the latest confirmations, so an expired session counts until the server has been in use for its timeout.
+		alive: `SELECT coalesce((SELECT ` + sessionOpen + ` FROM idem.settings WHERE name = ` + sessionName + ` AND ` + sessionLasts + `), NOT EXISTS (
 	SELECT FROM idem.server_starts
 	WHERE started_at = pg_postmaster_start_time()
-	AND used_at NOT BETWEEN clock_timestamp() - interval '10 seconds' AND clock_timestamp() + interval '10 seconds'
-) OR ` + newDismissals,
-		// It restarts those 10 seconds. As the session's heartbeat it must not wait for a standby; if the write is lost it is repeated.
-		noteDismissals: `WITH noted AS (
-	INSERT INTO idem.settings (name, value) SELECT 'dismissals', ` + dismissals + ` WHERE ` + newDismissals + `
-	ON CONFLICT (name) DO UPDATE SET value = EXCLUDED.value
-	RETURNING set_config('synchronous_commit', 'off', true)
-)
-UPDATE idem.server_starts SET used_at = clock_timestamp() FROM noted WHERE started_at = pg_postmaster_start_time()`,
+	AND used_at NOT BETWEEN clock_timestamp() - ` + sessionTimeout + ` AND clock_timestamp() + ` + sessionTimeout + `
+))`,
 		// One that takes over may not have got the last versions. All who come at the same time wait here until it is done.
 		newServer: `WITH new AS (
 	INSERT INTO idem.server_starts (started_at) VALUES (pg_postmaster_start_time()) ON CONFLICT DO NOTHING RETURNING started_at
@@ -160,7 +165,8 @@ WHERE CASE WHEN ` + oneSkips + ` THEN nextval('idem.versions') <= $1::bigint END
 	}
 	for _, text := range []*string{
 		&s.create, &s.swap, &s.remove, &s.get, &s.scan, &s.expire,
-		&s.secret, &s.newSecret, &s.present, &s.newServer, &s.noteDismissals, &s.settled, &s.skipVersions, &s.removeOrphans,
+		&s.secret, &s.newSecret, &s.newServer, &s.settled, &s.skipVersions, &s.removeOrphans,
+		&s.beginSession, &s.confirmSession, &s.closeSession, &s.alive,
 	} {
 		*text = inSchema(schema, *text)
 	}

@@ -11,12 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/backlog"
+	"github.com/idembolt/idem/internal/remote/liveness"
 	"github.com/idembolt/idem/internal/remote/orphans"
 	"github.com/idembolt/idem/internal/remote/resultcache"
 	"github.com/idembolt/idem/internal/remote/servertime"
@@ -46,10 +46,14 @@ type Config struct {
 	// Timeout bounds every operation, so that a server that hangs does not pile up
 	// callers. 0 means 5 seconds. An operation also ends soon after its context.
 	Timeout time.Duration
-	// Session is how the one connection is made that the store keeps for itself: by it others learn at once when
-	// this process has died, and it signals changes. Nil means as the pool's are made. It is needed where those go
+	// Session is how the one connection is made that the store keeps for itself: it confirms that
+	// this process is alive, and signals changes. Nil means as the pool's are made. It is needed where those go
 	// through a pooler such as pgbouncer, which must not be between.
 	Session *pgx.ConnConfig
+	// SessionTimeout is after how long without a heartbeat this process counts as dead, so that its attempts are interrupted without
+	// waiting for their leases. It cancels them itself after seven tenths of that time: choose about twice what a restart or a
+	// failover takes. 0 means 10 seconds, less than 0 that only leases count. At least 1 second. Processes may differ in it.
+	SessionTimeout time.Duration
 	// CacheBytes bounds the memory for finished results, which this process repeats without asking the server. It takes
 	// a session to have them. 0 means 32 MiB, less than 0 none.
 	CacheBytes int64
@@ -69,6 +73,12 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.Secret != nil && len(c.Secret) != secretBytes {
 		return c, fmt.Errorf("Config.Secret must have %d bytes, it has %d", secretBytes, len(c.Secret))
+	}
+	if c.SessionTimeout > 0 && c.SessionTimeout < liveness.MinTimeout {
+		return c, fmt.Errorf("Config.SessionTimeout must be at least %s, it is %s: an ordinary pause would look like death", liveness.MinTimeout, c.SessionTimeout)
+	}
+	if c.SessionTimeout == 0 {
+		c.SessionTimeout = liveness.DefaultTimeout
 	}
 	if c.Timeout == 0 {
 		c.Timeout = defaultTimeout
@@ -101,7 +111,7 @@ type Store struct {
 	queue   queue
 	orphans *orphans.List[orphan]
 	session *session
-	owners  *lru.Cache[uint64, *sighting]
+	others  *liveness.Judge
 	watch   atomic.Pointer[watch.Keys[uint64]]
 	results *resultcache.Cache[uint64]
 	lapsed  backlog.Queue[idem.Record]
@@ -125,7 +135,7 @@ func Open(ctx context.Context, pool *pgxpool.Pool, c Config) (*Store, error) {
 		return nil, fmt.Errorf("idempg: %w", err)
 	}
 	s := &Store{primary: findPrimary(ctx, pool, c), config: c, clock: servertime.NewClock(), sql: statementsFor(c.Schema), closed: make(chan struct{})}
-	s.owners, _ = lru.New[uint64, *sighting](10_000) // fails only for a size below 1
+	s.others = liveness.NewJudge(s.askAlive)
 	s.orphans = orphans.New(s.removeOrphans)
 	s.results = resultcache.New[uint64](c.CacheBytes, c.MaxAge, s.Now)
 	if err := s.prepare(ctx); err != nil {

@@ -3,7 +3,6 @@ package idempg
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -48,7 +47,7 @@ func (s *Store) Warnings(ctx context.Context) []string {
 		return []string{fmt.Sprintf("PostgreSQL does not answer: %v", err)}
 	}
 	found := now.warnings()
-	if strings.HasPrefix(s.Owner(), leaseOnly) {
+	if !s.session.connected.Load() {
 		found = append(found, "this process has no session at PostgreSQL, as behind a pooler: only leases can detect that it died. See Config.Session")
 	}
 	return found

@@ -1,12 +1,14 @@
 package idemredis
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"time"
 
+	"github.com/idembolt/idem/internal/remote/liveness"
 	"github.com/idembolt/idem/internal/remote/resultcache"
 )
 
@@ -18,9 +20,11 @@ type Config struct {
 	// Timeout is how long a call waits for an answer of the server, unless its context ends before. It also bounds how
 	// long a call tries again while the server is being restarted or replaced. 0 means 5 s.
 	Timeout time.Duration
-	// Heartbeat is after how long without a sign of life a process counts as dead, so that its attempts are interrupted
-	// without waiting for their leases. A process that cannot reach Redis for that long is told to stop them: choose more
-	// than a restart or a failover of Redis takes. 0 means 10 s, less than 0 that only leases count. At least 1 s.
+	// SessionTimeout is after how long without a heartbeat this process counts as dead, so that its attempts are interrupted without
+	// waiting for their leases. It cancels them itself after seven tenths of that time: choose about twice what a restart or a
+	// failover takes. 0 means 10 s, less than 0 that only leases count. At least 1 s. Processes may differ in it.
+	SessionTimeout time.Duration
+	// Heartbeat is the older name of SessionTimeout, and applies if that is 0.
 	Heartbeat time.Duration
 	// Replicas is how many replicas must have a write before it is acknowledged. A write that fewer have
 	// within Timeout returns ErrOutcomeUnknown. 0 does not ask: a failover then loses what had not reached the replica.
@@ -50,9 +54,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Timeout == 0 {
 		c.Timeout = 5 * time.Second
 	}
-	if c.Heartbeat == 0 {
-		c.Heartbeat = 10 * time.Second
-	}
+	c.SessionTimeout = cmp.Or(c.SessionTimeout, c.Heartbeat, liveness.DefaultTimeout)
 	if c.CacheBytes == 0 {
 		c.CacheBytes = resultcache.DefaultBytes
 	}
@@ -71,8 +73,9 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Timeout < 0 || c.Replicas < 0 || c.MaxAge < 0 {
 		return c, errors.New("open redis store: Timeout, Replicas and MaxAge must not be negative")
 	}
-	if c.Heartbeat > 0 && c.Heartbeat < time.Second {
-		return c, fmt.Errorf("open redis store: Heartbeat must be at least 1s, it is %s: an ordinary pause would look like death", c.Heartbeat)
+	if c.SessionTimeout > 0 && c.SessionTimeout < liveness.MinTimeout {
+		return c, fmt.Errorf("open redis store: SessionTimeout or Heartbeat must be at least %s, it is %s: an ordinary pause would look like death",
+			liveness.MinTimeout, c.SessionTimeout)
 	}
 	return c, nil
 }

@@ -3,7 +3,6 @@ module github.com/idembolt/idem/idemredis
 go 1.25.0
 
 require (
-	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/idembolt/idem v0.0.0-20261226171546-697ed5a1b385
 	github.com/redis/rueidis v1.0.78
 	github.com/stretchr/testify v1.12.1
@@ -11,6 +10,7 @@ require (
 
 require (
 	github.com/anishathalye/porcupine v1.3.1 // indirect
+	github.com/hashicorp/golang-lru/v2 v2.0.7 // indirect
 	go.etcd.io/bbolt v1.5.0 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	golang.org/x/sys v0.47.0 // indirect

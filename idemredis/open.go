@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/redis/rueidis"
 
 	"github.com/idembolt/idem/internal/remote/orphans"
@@ -25,7 +23,6 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 		return nil, err
 	}
 	s := &Store{client: client, config: c, clock: servertime.NewClock(), publish: "PUBLISH", connecting: make(chan struct{}, connectingAtOnce)}
-	s.others, _ = lru.New[string, time.Time](1000) // fails only for a size below 1
 	s.stepping = make(chan struct{}, steppingAtOnce)
 	s.orphans = orphans.New(s.removeOrphans)
 	if client.Mode() == rueidis.ClientModeCluster {

@@ -14,10 +14,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/redis/rueidis"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/remote/liveness"
 	"github.com/idembolt/idem/internal/remote/orphans"
 	"github.com/idembolt/idem/internal/remote/servertime"
 )
@@ -50,10 +50,11 @@ type Store struct {
 
 	orphans    *orphans.List[orphan]
 	background background
-	connecting chan struct{} // has an element for each call that is getting a connection of its own
-	stepping   chan struct{} // has an element for each call in writeInSteps
-	session    atomic.Pointer[session]
-	others     *lru.Cache[string, time.Time] // until when each owner is known to be alive
+	connecting chan struct{}    // has an element for each call that is getting a connection of its own
+	stepping   chan struct{}    // has an element for each call in writeInSteps
+	keeper     *liveness.Keeper // nil if only leases count
+	leaseOwner string           // the owner in that case
+	others     *liveness.Judge
 }
 
 // A stored record begins with the digits of its version, which the server writes, and a mark that tells this write from

@@ -21,7 +21,7 @@ func openPostgres(ctx context.Context, dir string, secret []byte) (idem.Store, e
 	if err := idempg.Migrate(ctx, pool, ""); err != nil {
 		return nil, err
 	}
-	return idempg.Open(ctx, pool, idempg.Config{Timeout: storeTimeout, Secret: secret})
+	return idempg.Open(ctx, pool, idempg.Config{Timeout: storeTimeout, SessionTimeout: lease, Secret: secret})
 }
 
 // postgres acknowledges what the server that follows has on its disk, too.

@@ -30,7 +30,7 @@ func openRedis(ctx context.Context, dir string, secret []byte) (idem.Store, erro
 	if err != nil {
 		return nil, err
 	}
-	return idemredis.Open(ctx, client, idemredis.Config{Timeout: storeTimeout, Heartbeat: lease, Replicas: 1, Secret: secret})
+	return idemredis.Open(ctx, client, idemredis.Config{Timeout: storeTimeout, SessionTimeout: lease, Replicas: 1, Secret: secret})
 }
 
 func redis(dir string) *exec.Cmd { return dbserver.Redis(dir).Command() }

@@ -101,6 +101,7 @@ var layout = map[string]string{
 	"passthrough": "idem",
 	"servertime":  "idem",
 	"orphans":     "sleep",
+	"liveness":    "idem sleep",
 	"resultcache": "idem readcache",
 	"interleave":  "idem",
 	"stored":      "debounce fsm idem idemhttp imported inbox lock outbox position saga table token",

@@ -1,0 +1,209 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/remote/liveness"
+	"github.com/idembolt/idem/internal/testkit/forwarder"
+	"github.com/idembolt/idem/internal/testkit/needs"
+	"github.com/idembolt/idem/internal/testkit/promise"
+	"github.com/idembolt/idem/internal/testkit/torture"
+)
+
+var (
+	serverEngines = []string{"postgresql", "redis"}
+	roundTrips    = []time.Duration{time.Millisecond, 50 * time.Millisecond, 200 * time.Millisecond}
+)
+
+// pastTimeout is long enough for a session to expire.
+const pastTimeout = liveness.DefaultTimeout + 2*time.Second
+
+// contest is a process that holds a key from behind a forwarder, and a way to start a rival next to the server.
+type contest struct {
+	engine  string
+	network *forwarder.Forwarder
+	first   *holder
+	rival   func(wait time.Duration) *holder
+}
+
+func newContest(t *testing.T, server site, roundTrip, lease time.Duration, first, rival string) *contest {
+	t.Helper()
+	far, network := server.distant(t, roundTrip)
+	c := &contest{server.engine, network, startHolder(t, first, far, lease, 0), func(wait time.Duration) *holder {
+		return startHolder(t, rival, server, lease, wait)
+	}}
+	c.first.expect(t, "running")
+	return c
+}
+
+// survives requires that the holder keeps its key after the fault.
+func (c *contest) survives(t *testing.T, fault func()) {
+	rival := c.rival(time.Hour)
+	fault()
+	event, _ := c.first.next(t, pastTimeout)
+	require.Empty(t, event)
+	require.NoError(t, c.first.finish.Close())
+	c.first.expect(t, "recorded")
+	rival.expect(t, "replayed")
+}
+
+// yields requires that the holder is cancelled before its rival takes over.
+func (c *contest) yields(t *testing.T, fault func()) {
+	rival := c.rival(time.Hour)
+	fault()
+	require.Less(t, c.first.expect(t, "cancelled"), rival.expect(t, "running"), "two holders")
+}
+
+var networkFaults = map[string]func(*testing.T, *contest){
+	"reset":     func(t *testing.T, c *contest) { c.survives(t, c.network.Reset) },
+	"half-open": func(t *testing.T, c *contest) { c.survives(t, c.network.HalfOpen) },
+	"partition": func(t *testing.T, c *contest) { c.yields(t, c.network.Partition) },
+	"suspended": func(t *testing.T, c *contest) {
+		rival := c.rival(time.Hour)
+		require.NoError(t, c.first.Process.Signal(syscall.SIGSTOP))
+		rival.expect(t, "running")
+		require.NoError(t, c.first.Process.Signal(syscall.SIGCONT))
+		c.first.expect(t, "cancelled")
+		require.NoError(t, c.first.finish.Close())
+		c.first.expect(t, "failed")
+		require.NoError(t, rival.finish.Close())
+		rival.expect(t, "recorded")
+	},
+	"killed long ago": func(t *testing.T, c *contest) {
+		require.NoError(t, c.first.Process.Kill())
+		time.Sleep(pastTimeout)
+		c.rival(0).expect(t, "running")
+	},
+	"idle": func(t *testing.T, c *contest) {
+		began := time.Now()
+		connections, requests := c.network.Traffic()
+		event, _ := c.first.next(t, pastTimeout)
+		require.Empty(t, event)
+		connectionsNow, requestsNow := c.network.Traffic()
+		require.Equal(t, connections, connectionsNow)
+		perSecond := 1
+		if c.engine == "redis" {
+			perSecond += connections // the client pings each
+		}
+		require.LessOrEqual(t, requestsNow-requests, perSecond*int(time.Since(began)/time.Second+2))
+	},
+}
+
+// TestNetworkFaults uses the default session timeout, and a lease so long that only the session can explain a takeover.
+func TestNetworkFaults(t *testing.T) {
+	needs.Time(t)
+	program := buildHolder(t, ".")
+	for _, engine := range serverEngines {
+		t.Run(engine, func(t *testing.T) {
+			t.Parallel()
+			server := startSite(t, engine)
+			all := together{t: t}
+			defer all.Wait()
+			for _, roundTrip := range roundTrips {
+				for name, fault := range networkFaults {
+					all.run(fmt.Sprint(name, "/", roundTrip), func(t *testing.T) {
+						fault(t, newContest(t, server, roundTrip, time.Hour, program, program))
+					})
+				}
+			}
+		})
+	}
+}
+
+// TestRollingUpgrade has processes of each release compete with current ones for a key.
+func TestRollingUpgrade(t *testing.T) {
+	needs.Time(t)
+	const lease = 24 * time.Second // on PostgreSQL it decides between different versions
+	current := buildHolder(t, ".")
+	released := make(map[string]string)
+	for _, commit := range []string{"ad5e184", "92833ef"} {
+		released[commit] = buildHolder(t, filepath.Join(checkOut(t, commit), "examples", "cluster"))
+	}
+	for _, engine := range serverEngines {
+		t.Run(engine, func(t *testing.T) {
+			t.Parallel()
+			server := startSite(t, engine)
+			all := together{t: t}
+			defer all.Wait()
+			for commit, old := range released {
+				all.run(commit+" waits for a holder that is reset", func(t *testing.T) {
+					c := newContest(t, server, 200*time.Millisecond, lease, current, old)
+					c.survives(t, c.network.Reset)
+				})
+				all.run(commit+" takes over", func(t *testing.T) {
+					c := newContest(t, server, 200*time.Millisecond, lease, current, old)
+					c.yields(t, c.network.Partition)
+				})
+				all.run(commit+" is taken over", func(t *testing.T) {
+					c := newContest(t, server, time.Millisecond, lease, old, current)
+					c.yields(t, c.network.Partition)
+				})
+			}
+		})
+	}
+}
+
+// checkOut returns a directory with the files of a commit.
+func checkOut(t *testing.T, commit string) string {
+	t.Helper()
+	needs.Programs(t, "git", "tar")
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "release.tar")
+	if out, err := exec.Command("git", "-C", "../..", "archive", "-o", archive, commit).CombinedOutput(); err != nil {
+		needs.Missing(t, "a clone that has commit %s: %s", commit, out)
+	}
+	require.NoError(t, exec.Command("tar", "-C", dir, "-xf", archive).Run())
+	return dir
+}
+
+// TestTortureSlowNetwork runs the end-to-end checker with one of two processes behind a forwarder that resets its connections.
+func TestTortureSlowNetwork(t *testing.T) {
+	needs.Time(t)
+	for _, engine := range serverEngines {
+		t.Run(engine, func(t *testing.T) {
+			t.Parallel()
+			all := together{t: t}
+			defer all.Wait()
+			for _, roundTrip := range roundTrips {
+				all.run(roundTrip.String(), func(t *testing.T) {
+					torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) {
+						server := startSite(t, engine)
+						far, network := server.distant(t, roundTrip)
+						promise.Check(t, random, promise.System{
+							Stores: []idem.Store{server.open(t), far.open(t)}, Keys: 30, Tick: promise.RealTime,
+							Faults: []promise.Fault{briefly(network.Reset), briefly(network.HalfOpen)},
+						})
+					})
+				})
+			}
+		})
+	}
+}
+
+func briefly(fault func()) promise.Fault {
+	return func(ctx context.Context) error {
+		fault()
+		pause(ctx, 2*time.Second)
+		return nil
+	}
+}
+
+func (s site) open(t *testing.T) idem.Store {
+	if s.engine == "postgresql" {
+		return postgresStore(t, s.dir)
+	}
+	client, err := redisClient(s.dir)
+	require.NoError(t, err)
+	return redisStore(t, client, idemredis.Config{})
+}
