@@ -2,11 +2,13 @@ package idem_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
@@ -104,6 +106,11 @@ func twoPuts(write func(func(*bolt.Tx) error) error, n int64) error {
 	return nil
 }
 
+var repeatStores = []struct {
+	name   string
+	config idem.BoltConfig
+}{{"cache", idem.BoltConfig{}}, {"bbolt", idem.BoltConfig{CacheBytes: -1}}}
+
 func BenchmarkRepeat(b *testing.B) {
 	type order struct {
 		ID     string `json:"id"`
@@ -113,25 +120,62 @@ func BenchmarkRepeat(b *testing.B) {
 		name  string
 		value any
 	}{{"none", nil}, {"bytes", []byte("amount=120")}, {"json", order{"order-1042", 120}}}
-	stores := []struct {
-		name   string
-		config idem.BoltConfig
-	}{{"cache", idem.BoltConfig{}}, {"bbolt", idem.BoltConfig{CacheBytes: -1}}}
-	for _, store := range stores {
+	for _, store := range repeatStores {
 		for _, input := range inputs {
 			b.Run(fmt.Sprintf("from=%s/input=%s", store.name, input.name), func(b *testing.B) {
-				g := benchGuard(b, store.config)
-				ctx, key := b.Context(), benchKey(1)
-				repeat := func() (idem.Result[[]byte], error) { return idem.Do(ctx, g, key, input.value, benchWork) }
-				_, err := repeat()
-				require.NoError(b, err)
-				b.ReportAllocs()
-				for b.Loop() {
-					if res, err := repeat(); err != nil || !res.Replayed {
-						b.Fatal(res.Replayed, err)
-					}
-				}
+				repeats(b, benchGuard(b, store.config), input.value, benchWork)
 			})
+		}
+	}
+}
+
+// BenchmarkRepeatTypical replays what a service typically protects: a request of ten fields, whose result is a small struct.
+func BenchmarkRepeatTypical(b *testing.B) {
+	type payment struct {
+		Order       string    `json:"order"`
+		Customer    string    `json:"customer"`
+		Email       string    `json:"email"`
+		Amount      int64     `json:"amount"`
+		Currency    string    `json:"currency"`
+		Method      string    `json:"method"`
+		Description string    `json:"description"`
+		Capture     bool      `json:"capture"`
+		Items       []string  `json:"items"`
+		Created     time.Time `json:"created"`
+	}
+	type receipt struct {
+		ID     string `json:"id"`
+		Status string `json:"status"`
+		Amount int64  `json:"amount"`
+	}
+	input := payment{
+		Order: "order-1042", Customer: "customer-83125", Email: "ada@example.com", Amount: 12050, Currency: "EUR", Method: "card",
+		Description: "Two books and delivery", Capture: true, Items: []string{"book-2231", "book-7710"},
+		Created: time.Date(2026, time.March, 1, 12, 30, 0, 0, time.UTC),
+	}
+	encoded, err := json.Marshal(input)
+	require.NoError(b, err)
+	charge := func(context.Context, *idem.Attempt) (receipt, error) {
+		return receipt{ID: "charge-559201", Status: "succeeded", Amount: input.Amount}, nil
+	}
+	for _, store := range repeatStores {
+		b.Run("from="+store.name, func(b *testing.B) {
+			repeats(b, benchGuard(b, store.config), input, charge)
+			b.ReportMetric(float64(len(encoded)), "input-bytes")
+		})
+	}
+}
+
+// repeats completes one key and measures its replays.
+func repeats[T any](b *testing.B, g *idem.Guard, input any, work func(context.Context, *idem.Attempt) (T, error)) {
+	b.Helper()
+	ctx, key := b.Context(), benchKey(1)
+	_, err := idem.Do(ctx, g, key, input, work)
+	require.NoError(b, err)
+	b.ReportAllocs()
+	for b.Loop() {
+		if res, err := idem.Do(ctx, g, key, input, work); err != nil || !res.Replayed {
+			b.Fatal(res.Replayed, err)
 		}
 	}
 }
