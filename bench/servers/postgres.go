@@ -19,7 +19,7 @@ const postgresConns = 32
 
 func postgresWays() []way {
 	return []way{
-		{"idempg", "*interrupted* within 1 s, the policy decides", idemPostgres},
+		{"idempg", "*interrupted* within 10 s, the policy decides", idemPostgres},
 		{"`INSERT … ON CONFLICT`, then `UPDATE`: pgx", "the key stays taken", pgxByHand},
 		{"dbos, the key as id of a workflow", "runs again when its process is back", dbosWorkflow},
 	}
