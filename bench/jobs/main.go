@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command jobs compares shared files, idemctl each and idemctl run with SQLite, rush and GNU parallel.
-// See docs/performance.md for the method.
+// See bench/README.md for the method.
 package main
 
 import (
