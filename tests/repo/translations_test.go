@@ -14,10 +14,15 @@ import (
 
 // translations are the pages that exist in Chinese, by their English originals.
 var translations = map[string]string{
-	"README.md":        "README.zh-CN.md",
-	"docs/choosing.md": "docs/zh/choosing.md",
-	"docs/concepts.md": "docs/zh/concepts.md",
-	"docs/http.md":     "docs/zh/http.md",
+	"README.md":          "README.zh-CN.md",
+	"docs/quickstart.md": "docs/zh/quickstart.md",
+	"docs/library.md":    "docs/zh/library.md",
+	"docs/jobs.md":       "docs/zh/jobs.md",
+	"docs/inspecting.md": "docs/zh/inspecting.md",
+	"docs/concepts.md":   "docs/zh/concepts.md",
+	"docs/recovery.md":   "docs/zh/recovery.md",
+	"docs/choosing.md":   "docs/zh/choosing.md",
+	"docs/http.md":       "docs/zh/http.md",
 }
 
 // page is what has to correspond between the languages, or to exist.
@@ -65,18 +70,21 @@ func readPage(t *testing.T, file string) page {
 func TestTranslations(t *testing.T) {
 	t.Parallel()
 	for original, translation := range translations {
-		want, got := readPage(t, original), readPage(t, translation)
-		require.NotEmpty(t, want.levels, original)
-		require.Equal(t, want.levels, got.levels, "headings of %s: %q\nheadings of %s: %q", original, want.headings, translation, got.headings)
-		for i, block := range want.code {
-			require.Greater(t, len(got.code), i, "%s lacks a block of %s:\n%s", translation, original, block)
-			require.Equal(t, block, got.code[i], "copy this block from %s to %s", original, translation)
-		}
-		require.Len(t, got.code, len(want.code), "%s has more blocks than %s", translation, original)
-		linked := targets(translation, got)
-		for _, target := range targets(original, want) {
-			require.Contains(t, linked, target, "%s says something of %s: add it to %s in Chinese", original, target, translation)
-		}
+		t.Run(original, func(t *testing.T) {
+			t.Parallel()
+			want, got := readPage(t, original), readPage(t, translation)
+			require.NotEmpty(t, want.levels, original)
+			require.Equal(t, want.levels, got.levels, "headings of %s: %q\nheadings of %s: %q", original, want.headings, translation, got.headings)
+			for i, block := range want.code {
+				require.Greater(t, len(got.code), i, "%s lacks a block of %s:\n%s", translation, original, block)
+				require.Equal(t, block, got.code[i], "copy this block from %s to %s", original, translation)
+			}
+			require.Len(t, got.code, len(want.code), "%s has more blocks than %s", translation, original)
+			linked := targets(translation, got)
+			for _, target := range targets(original, want) {
+				require.Contains(t, linked, target, "%s says something of %s: add it to %s in Chinese", original, target, translation)
+			}
+		})
 	}
 }
 
@@ -96,29 +104,33 @@ func targets(file string, p page) []string {
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	var paths []string
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/zh/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/zh/*.md", "docs/adr/*.md", "docs/coming-from/*.md", "docs/prometheus/*.md",
+		"*/README.md", "clients/*/README.md", "examples/*/README.md"} {
 		found, err := filepath.Glob(pattern)
 		require.NoError(t, err)
 		require.NotEmpty(t, found, pattern)
 		paths = append(paths, found...)
 	}
 	for _, from := range paths {
-		for _, link := range readPage(t, from).links {
-			file, heading, toHeading := strings.Cut(link, "#")
-			target := from
-			if file != "" {
-				target = filepath.Join(filepath.Dir(from), file)
-			}
-			_, err := os.Stat(target)
-			require.NoError(t, err, "%s links to %s", from, link)
-			if toHeading {
-				var anchors []string
-				for _, h := range readPage(t, target).headings {
-					anchors = append(anchors, anchor(h))
+		t.Run(from, func(t *testing.T) {
+			t.Parallel()
+			for _, link := range readPage(t, from).links {
+				file, heading, toHeading := strings.Cut(link, "#")
+				target := from
+				if file != "" {
+					target = filepath.Join(filepath.Dir(from), file)
 				}
-				require.Contains(t, anchors, heading, "%s links to %s", from, link)
+				_, err := os.Stat(target)
+				require.NoError(t, err, "%s links to %s", from, link)
+				if toHeading {
+					var anchors []string
+					for _, h := range readPage(t, target).headings {
+						anchors = append(anchors, anchor(h))
+					}
+					require.Contains(t, anchors, heading, "%s links to %s", from, link)
+				}
 			}
-		}
+		})
 	}
 }
 

@@ -19,7 +19,7 @@ const (
 // ID returns the id of a non-empty item's key. An item that is a valid id is its own. Any other gets a readable prefix and
 // its hash, as does one that could be mistaken for such an id.
 //
-// This is a stored format (docs/jobs.md): a change would run completed items again.
+// This is a stored format (docs/jobs-reference.md): a change would run completed items again.
 func ID(item string) string {
 	if len(item) <= maxID && utf8.ValidString(item) && !strings.ContainsFunc(item, unicode.IsControl) && !strings.Contains(item, hashMark) {
 		return item
