@@ -276,7 +276,7 @@ func (h *hosts) aim(ctx context.Context, config *pgx.ConnConfig, index int) erro
 
 // connect opens a connection to the primary, and breaks it when another host takes over: a session that the old primary still
 // confirmed would hide from its holder that the others consider it dead.
-func (h *hosts) connect(ctx context.Context, adjust func(*pgx.ConnConfig) *pgx.ConnConfig) (*pgx.Conn, error) {
+func (h *hosts) connect(ctx context.Context) (*pgx.Conn, error) {
 	chosen := h.current()
 	ctx, cancel := chosen.bound(ctx)
 	defer cancel()
@@ -284,7 +284,9 @@ func (h *hosts) connect(ctx context.Context, adjust func(*pgx.ConnConfig) *pgx.C
 	if err != nil {
 		return nil, err
 	}
-	conn, err := pgx.ConnectConfig(ctx, adjust(config))
+	config.OnNotification = nil // otherwise WaitForNotification returns nil
+	config.BuildContextWatcherHandler = watchByDeadline
+	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil || len(h.addresses) == 1 {
 		return conn, err
 	}

@@ -24,7 +24,7 @@ func (r *relayRun) connect(ctx context.Context) error {
 	if isClosed(r.outbox.store.closed) {
 		return idem.ErrClosed
 	}
-	conn, err := r.outbox.store.connect(ctx, func() {})
+	conn, err := r.outbox.store.connect(ctx)
 	if err != nil {
 		return err
 	}

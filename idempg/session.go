@@ -157,7 +157,7 @@ func (n *session) connect(ctx context.Context) (err error) {
 	if n.conn != nil {
 		return nil
 	}
-	if n.conn, err = n.store.connect(ctx, func() {}); err != nil {
+	if n.conn, err = n.store.connect(ctx); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.store.config.Timeout)
