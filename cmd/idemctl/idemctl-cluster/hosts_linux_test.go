@@ -16,6 +16,7 @@ func TestSeveralHosts(t *testing.T) {
 			db := start(t) + "hosts"
 			t.Run("nested", func(t *testing.T) { testNested(t, db) })
 			t.Run("zone", func(t *testing.T) { testZoneWarning(t, db) })
+			t.Run("session timeout", func(t *testing.T) { testSessionTimeout(t, db) })
 		})
 	}
 }
@@ -61,4 +62,15 @@ func testZoneWarning(t *testing.T, server string) {
 	assert.Empty(t, job(server, "--once-per", "day", "--tz", "UTC"))
 	assert.Empty(t, job(server, "--once-per", "boot"))
 	assert.Empty(t, job(filepath.Join(t.TempDir(), "idem.db"), "--once-per", "day"))
+}
+
+// Others take the timeout from the name of the owner.
+func testSessionTimeout(t *testing.T, server string) {
+	for parameter, want := range map[string]string{"": "10s", "&session_timeout=45s": "45s"} {
+		owner := run(t, 0, server+parameter, "run", "--key", want, "--", os.Args[0], "--db", server, "get", "run/"+want, "-o", "json")
+		assert.Contains(t, owner, ":"+want)
+	}
+	for _, invalid := range []string{"30", "10ms", "-1s"} {
+		assert.Contains(t, run(t, 2, server+"&session_timeout="+invalid, "ls"), "such as 30s")
+	}
 }

@@ -2,14 +2,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/url"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
+	"github.com/idembolt/idem/internal/remote/liveness"
 )
 
 func main() {
@@ -18,10 +21,14 @@ func main() {
 }
 
 func connect(ctx context.Context, u *url.URL, c app.ServerConfig, log *slog.Logger) (app.Server, func(), error) {
-	if strings.HasPrefix(u.Scheme, "redis") {
-		return connectRedis(ctx, *u, c, log)
+	timeout, err := time.ParseDuration(cmp.Or(u.Query().Get("session_timeout"), liveness.DefaultTimeout.String()))
+	if err != nil || timeout < liveness.MinTimeout {
+		return nil, nil, app.Usage("session_timeout in the URL must be a duration of at least %s, such as 30s", liveness.MinTimeout)
 	}
-	return connectPostgres(ctx, *u, c, log)
+	if strings.HasPrefix(u.Scheme, "redis") {
+		return connectRedis(ctx, *u, c, timeout, log)
+	}
+	return connectPostgres(ctx, *u, c, timeout, log)
 }
 
 func cacheBytes(c app.ServerConfig) int64 {

@@ -15,8 +15,8 @@ import (
 	"github.com/idembolt/idem/idempg"
 )
 
-func connectPostgres(ctx context.Context, u url.URL, c app.ServerConfig, log *slog.Logger) (app.Server, func(), error) {
-	options, err := pgxpool.ParseConfig(app.KeepParameters(u, func(name string) bool { return name != "schema" }))
+func connectPostgres(ctx context.Context, u url.URL, c app.ServerConfig, sessionTimeout time.Duration, log *slog.Logger) (app.Server, func(), error) {
+	options, err := pgxpool.ParseConfig(app.KeepParameters(u, func(name string) bool { return name != "schema" && name != "session_timeout" }))
 	if invalid := (*pgconn.ParseConfigError)(nil); errors.As(err, &invalid) {
 		invalid.ConnString = "--db" // pgx redacts only on a best-effort basis
 		return nil, nil, app.Usage("%w", invalid)
@@ -30,7 +30,9 @@ func connectPostgres(ctx context.Context, u url.URL, c app.ServerConfig, log *sl
 	if err != nil {
 		return nil, nil, err
 	}
-	config := idempg.Config{Schema: u.Query().Get("schema"), Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log.Handler()}
+	config := idempg.Config{
+		Schema: u.Query().Get("schema"), SessionTimeout: sessionTimeout, Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log.Handler(),
+	}
 	store, err := openPostgres(ctx, pool, config, c.Create)
 	if err != nil {
 		pool.Close()

@@ -22,9 +22,9 @@ import (
 )
 
 // redisParameters are checked because rueidis ignores others: a misspelt prefix would select another store.
-const redisParameters = "prefix, replicas, password, db, addr, master_set, skip_verify, dial_timeout, write_timeout, protocol, client_name"
+const redisParameters = "prefix, replicas, session_timeout, password, db, addr, master_set, skip_verify, dial_timeout, write_timeout, protocol, client_name"
 
-func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, log *slog.Logger) (app.Server, func(), error) {
+func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTimeout time.Duration, log *slog.Logger) (app.Server, func(), error) {
 	query := u.Query()
 	for name := range query {
 		if !slices.Contains(strings.Split(redisParameters, ", "), name) {
@@ -54,7 +54,8 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, log *slog.
 		return nil, nil, errors.New(message)
 	}
 	store, err := openRedis(ctx, client, idemredis.Config{
-		Prefix: cmp.Or(query.Get("prefix"), "idem"), Replicas: replicas, Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log,
+		Prefix: cmp.Or(query.Get("prefix"), "idem"), Replicas: replicas, SessionTimeout: sessionTimeout,
+		Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log,
 	}, c.Create)
 	if err != nil {
 		client.Close()
