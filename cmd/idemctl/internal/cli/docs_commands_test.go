@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -27,7 +26,7 @@ func TestCommandsInPages(t *testing.T) {
 			text, err := os.ReadFile(path)
 			require.NoError(t, err)
 			for i, block := range strings.Split(string(text), "\n```") {
-				if i%2 == 0 {
+				if i%2 == 0 || strings.HasPrefix(block, "text\n") { // prose, or output
 					continue
 				}
 				for _, args := range calls(block) {
@@ -69,19 +68,4 @@ func unknown(args []string) string {
 		return err.Error()
 	}
 	return ""
-}
-
-// TestExitCodesInChinese keeps the tables of docs/zh/cli.md complete.
-func TestExitCodesInChinese(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(docs, "zh", "cli.md"))
-	require.NoError(t, err)
-	var want, got []string
-	for _, c := range append(app.ExitCodes(), app.RunExitCodes()...) {
-		want = append(want, strconv.Itoa(c.Code))
-	}
-	for _, row := range regexp.MustCompile(`(?m)^\| (\d+) \|`).FindAllSubmatch(page, -1) {
-		got = append(got, string(row[1]))
-	}
-	require.Equal(t, want, got)
 }

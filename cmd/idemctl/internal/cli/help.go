@@ -69,7 +69,16 @@ func completeCompletion(root *cobra.Command) {
 	if err != nil || cmd == root {
 		return
 	}
-	cmd.Example = "  idemctl completion bash > /etc/bash_completion.d/idemctl\n  source <(idemctl completion zsh)"
+	cmd.Long = `Prints a script for bash, zsh, fish or powershell that completes commands,
+flags, scopes and keys; for resolve, the interrupted keys. Each shell's
+subcommand explains how to install it.
+
+Completion never waits for a locked file, and searches for at most 100 ms. It
+omits keys with spaces or shell metacharacters, because shells evaluate the
+command line while completing it.`
+	cmd.Example = `  idemctl completion bash > /etc/bash_completion.d/idemctl
+  source <(idemctl completion zsh)
+  idemctl completion fish | source`
 	cmd.Use, cmd.Args = "completion SHELL", cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {

@@ -16,6 +16,8 @@ func newTopicCommands() []*cobra.Command {
 		{Use: "environment", Short: "Environment variables", Long: environmentText},
 		{Use: "keys", Short: "Key syntax", Long: keysText},
 		{Use: "formatting", Short: "Output formats", Long: formattingText},
+		{Use: "spellings", Short: "Spellings of durations, dates and sizes", Long: spellingsText},
+		{Use: "stores", Short: "Stores in use", Long: storesText},
 	}
 }
 
@@ -58,7 +60,16 @@ CLICOLOR_FORCE,    not empty and not 0: color, in a pipe too, where the output i
 FORCE_COLOR        human-readable
 COLUMNS            width of a terminal that does not report its own
 
-A flag overrides a variable.`
+A flag overrides a variable.
+
+To catch unset shell variables, purge, resolve, import, restore, compact,
+reset-journal, reset-clock, outbox drop and outbox retry exit with 2 if a flag's
+value is empty or is another flag, or if an empty IDEM_DB or IDEM_ADDR would
+select the default store. Write --flag=VALUE for a value that looks like a flag.
+--output, --color, --time, --confirm and the filters of purge --expired may be
+empty. An unset variable inside a longer value cannot be detected, so write
+
+  idemctl purge --prefix "charge/${ID:?}"`
 
 const keysText = `A key is written scope/id. The scope names the operation and any tenant: 1 to
 128 letters, digits and "._:@-". The id identifies one operation in that scope:
@@ -87,4 +98,65 @@ color. In a pipe, it has one tab-separated record per line, exact numbers, RFC
 
 JSON has sizes in bytes and times as RFC 3339 in UTC; absent values are null.
 Notes, prompts and errors go to standard error, results to standard output.
---header adds headings in a pipe; --full disables truncation on a terminal.`
+--header adds headings in a pipe; --full disables truncation on a terminal.
+
+A missing value is "-" in a table and empty in CSV. -o wide never truncates, and
+adds detail only for ls, outbox ls and probe. docs/json.md lists the JSON
+fields.
+
+In CSV, a field that starts with "=", "+", "-" or "@", ignoring blanks and
+quotes, gets a leading apostrophe, so that a spreadsheet does not evaluate it.
+Negative numbers and durations and a lone "-" are unchanged.
+
+Suggested commands can be pasted into a shell. Keys with invisible characters
+are quoted as $'…', which bash, zsh and ksh support.`
+
+const spellingsText = `Flags, the proxy's configuration, the admin API and the web UI accept the same
+spellings:
+
+  keyword     Failed, JSON, in_progress, daily; case is ignored
+  list        failed,completed or "failed, completed"
+  duration    90s, 10min, 30D, 2 weeks, 1y
+  date        2026-11-30, 2026/11/30 14:05, 2026-11-30T14:05:00Z
+  size        4096, 10MB, 1.5GiB, 64k
+  time zone   utc, europe/berlin
+
+A day is 24 hours and a year 365 days; 1M and months are ambiguous and rejected.
+kB, MB and GB are decimal; KiB, MiB, GiB, K, M and G are binary.
+
+Dates start with the year and follow the wall clock. The time defaults to 00:00.
+Without an offset, idemctl uses local time and the web UI uses UTC. --older-than
+rejects a future date.
+
+The periods daily and day derive the same key. Keys use a time zone's standard
+spelling, or yours where the system's zone files ignore case, as on macOS. Keys,
+kinds and buckets are case-sensitive. An unknown kind or bucket causes a warning
+and does not change the exit code.
+
+Token files and JSON value files may have a byte order mark, in UTF-8 or UTF-16.
+Other values, command output and --raw values are stored byte for byte.`
+
+const storesText = `A running service locks its file. If it serves the admin socket, as idemctl
+proxy does, commands use the socket. tail and top require the socket or --addr.
+Without a socket, other commands behave as follows:
+
+  ls, get, stats, report, doctor, info,    read the file without its lock, and
+    metrics, ui without --allow-writes,    show every record acknowledged before
+    each --dry-run, outbox ls and stats,   they began
+    token inspect, fsm show
+  snapshot, export                         copy the file in a pause between
+                                           commits, or exit with 6
+  check, commands that write, and their    wait for --lock-timeout, name the
+    dry runs                               lock's holder and exit with 6
+
+A service keeps its lock, so a longer timeout does not help. On Windows, and for
+a file of an earlier format, the last row applies to every command.
+
+On Linux, commands that contend for a busy file wait their turn instead of
+timing out. Read commands and token lock the file only briefly, and never while
+waiting for a pager, so they do not block idemctl run.
+
+--addr reaches a service's admin API (docs/admin-api.md); plain HTTP is accepted
+only on this machine. run, each, proxy, snapshot, restore, salvage, reset-clock
+and reset-journal do not work remotely, because they need the store's secret or
+file. check and compact require a service with a file store.`

@@ -8,10 +8,14 @@ comes with a suggested fix.
 
 The request uses curl syntax and must succeed with every new key. Use {{new}}
 for values that must be unique, such as an order number. Any key is replaced.
+curl's -F and cookie files are not supported. Commands run with sh -c, or cmd /c
+on Windows; that of --restart may return before the service is ready.
 
 To detect duplicate work reliably, use --effects to count side effects on an
 otherwise idle service. Without it, only responses are compared. Checks that
 need --other-data, --other-header or --restart are skipped without that flag.
+--effects must return an integer, a JSON array, whose length counts, or a JSON
+object with one number.
 
 The requests have real side effects: use a test system. idemctl shows their
 number and prompts unless --yes is given. Credentials, keys and bodies are never

@@ -41,9 +41,12 @@ status, a state machine's state, or whether a token is open.
 
 A failed command is "retryable" too, unless its failure is replayed. The record
 in which each remembers its command is listed only with --kind each.command.
+Likewise, chunks of large responses and outputs need --kind http.chunk or
+run.chunk. Corrupt records are listed as "damaged", and the exit code is then 1.
 
 Sorting by anything but the key reads all matching records first and keeps the
-first --limit of them.`,
+first --limit of them. --id scans the store, and finds an id with or without its
+@period suffix. Only -o wide reads values, so it is slower if they are large.`,
 		Example: `  idemctl ls charge/
   idemctl ls --id order-1042
   idemctl ls --state processing,interrupted --older-than 10m

@@ -35,7 +35,9 @@ func newTailCommand(a *app.App) *cobra.Command {
 		Short:   "Stream events from a running service",
 		Long: `Prints the outcome of each new call, optionally only for keys that begin with
 PREFIX, until Ctrl-C or until the service stops. It never blocks the service: if
-it falls behind, it reports an error and exits with 5.
+it falls behind, it reports an error and exits with 5. The service queues up to
+16,384 events after applying the filters, so a narrower filter helps. Calls of
+idemctl run on the same store are included.
 
 Exit code 6 means that no service is listening on the admin socket.`,
 		Example: `  idemctl tail

@@ -31,7 +31,8 @@ func newTopCommand(a *app.App) *cobra.Command {
 		Short:   "Watch a service's call rates and running attempts",
 		Long: `Shows call outcomes, the hit rate and running attempts, oldest first, every 2
 seconds until Ctrl-C. In a pipe or with --once, it samples for 2 seconds and
-prints once. The overhead is small and independent of the store's size.
+prints once. The overhead is small and independent of the store's size. Live
+rates cover the last 10 seconds.
 
 Exit code 6 means that no service is listening on the admin socket.`,
 		Example: "  idemctl top\n  idemctl top --once -o json",

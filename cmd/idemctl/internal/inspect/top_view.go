@@ -93,7 +93,7 @@ func timeOf(text *string) time.Time {
 	return t
 }
 
-// topJSON is top in JSON; docs/cli.md describes it.
+// topJSON is top in JSON; docs/json.md describes it.
 type topJSON struct {
 	At          *string                  `json:"at"`
 	Seconds     float64                  `json:"seconds"`

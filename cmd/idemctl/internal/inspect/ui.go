@@ -37,9 +37,12 @@ without a socket holds the file, the UI can only read.
 
 The printed URL is local to this machine and contains a secret, which the
 browser keeps until it is closed. For remote access, forward the port:
-ssh -L 7070:127.0.0.1:7070 HOST.
 
-Nothing can be changed unless --allow-writes is given.`,
+  ssh -L 7070:127.0.0.1:7070 HOST
+
+Nothing can be changed unless --allow-writes is given. Everything but live
+events works without JavaScript or a mouse: "/" focuses the search field, and
+"j" and "k" move through a list.`,
 		Example: `  idemctl ui --db /var/lib/shop/idem.db
   idemctl ui --allow-writes --open
   idemctl ui --listen 127.0.0.1:7070`,

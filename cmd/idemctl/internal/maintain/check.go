@@ -45,7 +45,7 @@ func (c *checkCommand) addFlags(cmd *cobra.Command) {
 	cmd.Flags().Var(app.NewDurationFlag(&c.timeout, 5*time.Minute), "timeout", "time limit for the check")
 }
 
-// checkResult is a check in JSON; docs/cli.md describes it.
+// checkResult is a check in JSON; docs/json.md describes it.
 type checkResult struct {
 	Path string `json:"path"`
 	OK   bool   `json:"ok"`

@@ -25,7 +25,12 @@ deleting many records. It also erases purged and expired results from the file
 and the journal.
 
 A running service keeps serving. Interrupting compaction never corrupts the
-store, and the next compaction resumes the work.`,
+store, and the next compaction resumes the work. Compaction needs little free
+space, takes at most half of the disk's time, and also repairs corruption.
+
+A read transaction that stays open for 30 seconds prevents truncation, and
+--dry-run cannot estimate a store that is not a file or is being migrated; both
+give exit code 1. Windows does not support compact.`,
 		Example: "  idemctl compact --dry-run\n  idemctl compact --db /var/lib/app/idem.db",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return compact(cmd.Context(), a, dryRun) },

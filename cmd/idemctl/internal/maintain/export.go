@@ -38,6 +38,8 @@ func newExportCommand(a *app.App) *cobra.Command {
 		Short:   "Write the records as JSON lines",
 		Long: `Writes all records, outbox events and application buckets to FILE or standard
 output, for idemctl import. Keys that were lost to corruption stay blocked.
+Expired records are omitted unless --state selects them. Unreadable ones are
+omitted with exit code 5. FILE is replaced only when the export is complete.
 
 With a filter, only the matching records are written, each with its chunks and
 unique entries, and no buckets. Through an HTTP --addr, buckets and outbox
@@ -46,7 +48,8 @@ export records what it omits, and export, import and verify warn of it.
 
 Fingerprints are keyed with the store's secret, which a new store needs to
 recognize duplicates. --with-secret writes it to the header. Anyone with the
-secret can test guesses of the input against fingerprints.`,
+secret can test guesses of the input against fingerprints. A service withholds
+the secret from an HTTP --addr, so the flag fails there.`,
 		Example: `  idemctl export /backup/idem.jsonl --with-secret
   idemctl export --prefix charge/ --state completed charges.jsonl
   idemctl export | zstd > idem.jsonl.zst`,

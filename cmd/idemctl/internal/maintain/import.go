@@ -52,7 +52,11 @@ fingerprints then require --other-secret. Versions and fencing tokens continue
 above those of both stores.
 
 With --scope, FILE holds another system's keys: a list of completed ids, JSON
-Lines, or CSV with a header. They then match any input and do not run.`,
+Lines, or CSV with a header. They then match any input and do not run. See
+docs/importing.md.
+
+Exit code 5 means that replace had to skip something. --dry-run predicts the
+exit code, except for a full or read-only store.`,
 		Example: `  idemctl import /backup/idem.jsonl --dry-run
   zstd -dc idem.jsonl.zst | idemctl import - --on-conflict skip
   idemctl import keys.csv --scope charges`,
@@ -60,7 +64,7 @@ Lines, or CSV with a header. They then match any input and do not run.`,
 		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), args[0]) },
 	}
 	flags := cmd.Flags()
-	app.AddChoice(cmd, "on-conflict", &c.onConflict, conflictFail, "action when a key has a different record: fail, skip or `replace`", conflictFail, conflictSkip, conflictReplace)
+	app.AddChoice(cmd, "on-conflict", &c.onConflict, conflictFail, "`ACTION` when a key has a different record: fail, skip or replace", conflictFail, conflictSkip, conflictReplace)
 	flags.BoolVarP(&c.dryRun, "dry-run", "n", false, "show what would be imported without importing it")
 	flags.BoolVar(&c.otherSecret, "other-secret", false, "import records whose duplicates will be rejected")
 	flags.BoolVar(&c.filtered, "filtered", false, "accept an export from which lines were removed")

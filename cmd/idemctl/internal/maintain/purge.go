@@ -42,11 +42,18 @@ runs again if it is retried, so purge shows a summary and prompts first. Use
 
 Conditions select idempotency keys only. Table rows, state machines, locks,
 tokens, migration markers and other data are kept unless --kind names their
-kind. --expired deletes expired records of every kind.
+kind. --expired deletes expired records of every kind. To empty a table, name
+both table and table.unique. Chunks are deleted with their record, never
+separately.
 
 Records written after the summary are skipped; changed ones give exit code 5.
 Running attempts are skipped unless you pass --include-processing and confirm
 the file's name. So are interrupted commands that still have a running process.
+If only some of the given keys exist, those are deleted, with exit code 5. A
+purge can be stopped and rerun at any time.
+
+A corrupt record blocks its key until you delete it with --damaged. Passing the
+key idem.lost/… that idemctl check prints accepts a whole loss.
 
 The file does not shrink: the space is used for new records.`,
 		SuggestFor: []string{"rm", "delete", "remove"},

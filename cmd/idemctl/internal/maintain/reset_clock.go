@@ -23,7 +23,12 @@ two differ after the clock was stepped or a long downtime did not count.
 
 Every record is rewritten and keeps its remaining retention. Expired records
 lose their grace period. Synchronize the clock and stop everything that uses
-the store first. If the command is interrupted, run it again.`,
+the store first. If the command is interrupted, run it again. It fails while a
+key is in progress or records are corrupt. Hourly history, outbox events and
+times inside results keep their dates.
+
+Reset the clock before a migration. idemctl import needs no reset: it extends
+retention if the destination's time is ahead of the source's.`,
 		Example: "  idemctl reset-clock\n  idemctl reset-clock --db /var/lib/app/idem.db --yes",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return resetClock(cmd.Context(), a, yes) },

@@ -66,11 +66,13 @@ the outcome first, then specify it:
                      is still running on this machine.
 
 Only interrupted, retryable and previously resolved keys can be resolved. The
-reason is stored, with --retry for 30 days, and idemctl get shows it.
+reason is stored, with --retry for 30 days, and idemctl get shows it. A value
+that the key's reader could not decode is rejected. A lock whose holder died is
+already free and has no result, so it accepts only --retry.
 
 Instead of a key, give conditions as for ls. They select interrupted keys, and
 retryable ones only with --state retryable. The keys are listed before a prompt;
-use --yes in scripts.
+use --yes in scripts. Conditions cannot be combined with a value.
 
 Exit code 1 means that the key cannot be resolved, 3 that there is no record,
 5 that some keys were skipped: they changed after the preview, or their command

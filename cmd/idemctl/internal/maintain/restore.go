@@ -48,7 +48,7 @@ job uses the store.`,
 	return cmd
 }
 
-// restored is the outcome in JSON; docs/cli.md describes it.
+// restored is the outcome in JSON; docs/json.md describes it.
 type restored struct {
 	DryRun     bool       `json:"dry_run"`
 	Path       string     `json:"path"`

@@ -41,7 +41,7 @@ something, 6 that the store is in use.`,
 	}
 }
 
-// salvaged is the outcome in JSON; docs/cli.md describes it.
+// salvaged is the outcome in JSON; docs/json.md describes it.
 type salvaged struct {
 	Path      string                    `json:"path"`
 	Complete  bool                      `json:"complete"`

@@ -23,7 +23,13 @@ func newSnapshotCommand(a *app.App) *cobra.Command {
 		Short:   "Back up the store, even while a service uses it",
 		Long: `Writes a point-in-time copy of the store: a single store file with every
 acknowledged write. An existing snapshot is replaced only when the new one is
-complete and verified. FILE is - for standard output.
+complete and verified. FILE is - for standard output. The copy includes the
+application's buckets and the store's secret. If the store is corrupt, the exit
+code is 1.
+
+snapshot and export preserve a symbolic link, and the mode and owner of the file
+that they replace. They never overwrite a store, unless it is an unmodified
+snapshot.
 
 A running service keeps serving. A temporary copy needs space next to the store
 or, if that disk is full or read-only, in $TMPDIR or next to FILE. To use the

@@ -49,7 +49,7 @@ Without FILE, verify is a deprecated alias of idemctl check.`,
 	return cmd
 }
 
-// verifyJSON is the result in JSON; docs/cli.md describes it.
+// verifyJSON is the result in JSON; docs/json.md describes it.
 type verifyJSON struct {
 	Path     string   `json:"path"`
 	Kind     string   `json:"kind"` // snapshot, store or export

@@ -55,11 +55,13 @@ func (p *page) printf(format string, args ...any) { fmt.Fprintf(p, format, args.
 
 func (p *page) section(title string) { p.printf(".SH %s\n", title) }
 
-// text writes paragraphs. One with columns, or with lines that are set in, stays as it is.
+// Preformatted reports whether help text has columns or indented lines, which must not be rewrapped.
+func Preformatted(text string) bool { return regexp.MustCompile(`(?m)^ |\S {2,}\S`).MatchString(text) }
+
+// text writes paragraphs. A preformatted one stays as it is.
 func (p *page) text(text string) {
-	columns := regexp.MustCompile(`(?m)^ |\S {2,}\S`)
 	for _, paragraph := range strings.Split(strings.Trim(text, "\n"), "\n\n") {
-		if columns.MatchString(paragraph) {
+		if Preformatted(paragraph) {
 			p.asItIs(paragraph)
 			continue
 		}
@@ -81,15 +83,29 @@ func (p *page) commands(cmd *cobra.Command) {
 	}
 }
 
+// Flag is a flag as the help shows it.
+type Flag struct {
+	Syntax  string // the names and the value: -j, --jobs N
+	Meaning string // including the default
+}
+
+// Flags returns the flags that the help shows, in its order.
+func Flags(set *pflag.FlagSet) []Flag {
+	var flags []Flag
+	for _, line := range regexp.MustCompile(`(?m)^ +(-.*?) {2,}(.*)$`).FindAllStringSubmatch(set.FlagUsages(), -1) {
+		flags = append(flags, Flag{line[1], line[2]})
+	}
+	return flags
+}
+
 func (p *page) flags(title string, flags *pflag.FlagSet) {
-	// A line of the help has the flag with its value, and what it does with its default.
-	lines := regexp.MustCompile(`(?m)^ +(-.*?) {2,}(.*)$`).FindAllStringSubmatch(flags.FlagUsages(), -1)
+	lines := Flags(flags)
 	if len(lines) == 0 {
 		return
 	}
 	p.section(title)
 	for _, line := range lines {
-		p.printf(".TP\n.B %s\n%s\n", escape(line[1]), escape(line[2]))
+		p.printf(".TP\n.B %s\n%s\n", escape(line.Syntax), escape(line.Meaning))
 	}
 }
 

@@ -34,7 +34,8 @@ size only; idemctl get --value prints the whole value.
 
 For a diagram, call Machine.Mermaid or Machine.SVG in your program.
 
-Exit code 3 means that there is no record.`,
+Exit code 3 means that there is no record. 1 means that it is corrupt or of
+another kind.`,
 		Example: `  idemctl fsm show orders/o-1042
   idemctl fsm show orders/o-1042 -o json`,
 		Args: cobra.ExactArgs(1),

@@ -28,7 +28,8 @@ func newTokenCommand(a *app.App) *cobra.Command {
 its scope, which names the form or the operation.
 
 An unused token is a secret. Pass - to read it from standard input, which keeps
-it out of the shell history and the process list.`,
+it out of the shell history and the process list. Case, spaces, quotes, line
+breaks and other changes made by mail, URLs or word processors are ignored.`,
 		Example: `  idemctl token issue --scope signup --ttl 15m
   idemctl token inspect - --scope signup < token.txt
   idemctl token consume - --scope signup < token.txt && ./sign-up.sh`,

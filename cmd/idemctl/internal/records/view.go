@@ -113,7 +113,7 @@ func StateStyle(state string) render.Style {
 	return render.Plain
 }
 
-// recordJSON is a record in JSON; docs/cli.md describes it.
+// recordJSON is a record in JSON; docs/json.md describes it.
 type recordJSON struct {
 	admin.Record
 	Detail   *kinds.Detail `json:"detail"`

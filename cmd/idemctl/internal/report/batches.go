@@ -136,7 +136,7 @@ func batchSections(s *statistics) []htmlreport.Section {
 	return []htmlreport.Section{section}
 }
 
-// batchJSON is a batch in JSON; docs/cli.md describes it.
+// batchJSON is a batch in JSON; docs/json.md describes it.
 type batchJSON struct {
 	*summary.Batch
 	UpdatedAt *string `json:"updated_at"`

@@ -21,6 +21,47 @@ system or nearly full. Each finding explains the impact and the fix.
 
 It reads all records once. To detect corruption, use idemctl check.
 
+Problems:
+
+  interrupted          keys must be resolved before they expire
+  damaged              records are corrupt
+  lost-records         keys are rejected because their records may be lost
+  parked-events        the relay has stopped retrying some events
+  network-file-system  the file system's locks are unreliable (Linux only)
+  limit                the disk, MaxRecords or MaxBytes is full within a day
+
+Warnings, of which those about calls cover the last 14 days:
+
+  limit                a limit is nearly reached, or will be within a week; a
+                       disk is nearly full below 256 MiB free, if that is less
+                       than a tenth of it or less than the store uses
+  expired-unresolved   interrupted keys expired; shown for 14 days after the
+                       last one was removed
+  stuck                an attempt has run for ten times its scope's 99th
+                       percentile, or for a day if fewer than 20 have finished
+  shared-key           one key was used with many different inputs
+  short-retention      duplicates arrived shortly before their records expired
+  outbox-lag           an event has been pending for more than 10 minutes
+  refused-keys         keys were rejected
+  store-errors         the store returned errors
+  unrouted-keys        requests had a key but matched no protected route
+  consumed-bodies      other middleware read request bodies before idemhttp
+  keyless-route        a route with an optional key never found one; a note
+                       below 5 requests, or if the key is Idempotency-Key
+  webhook-mismatches   deliveries reused an id with other content; a note below
+                       5 requests
+  wide-mode            other users can read the file
+  wide-folder          other users can replace the file
+  clock                store time and the system clock are over a minute apart
+  no-journal           the service runs without its journal
+  server               a PostgreSQL or Redis store warns about its server
+
+Notes:
+
+  retryable            interrupted or failed work awaits the next call
+  expired-records      expired records can be deleted
+  free-space           compaction can reclaim space
+
 Exit code 4 means that there are problems, or with --strict, warnings.`,
 		Example: "  idemctl doctor\n  idemctl doctor --strict --json",
 		Args:    cobra.NoArgs,
@@ -36,7 +77,7 @@ Exit code 4 means that there are problems, or with --strict, warnings.`,
 	return cmd
 }
 
-// doctorJSON is what doctor prints in JSON; docs/cli.md describes it.
+// doctorJSON is what doctor prints in JSON; docs/json.md describes it.
 type doctorJSON struct {
 	Path     string    `json:"path"`
 	OK       bool      `json:"ok"`

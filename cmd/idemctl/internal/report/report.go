@@ -26,7 +26,9 @@ func newReportCommand(a *app.App) *cobra.Command {
 		Long: `Reports statistics, trends in hit rate, conflicts and failures over 24 hours and
 14 days, interrupted attempts, file health and recommended actions.
 
-With --html it is one page with charts, which needs no network and no script.`,
+With --html it is one page with charts, which needs no network and no script. It
+shows keys but no stored results. An existing FILE is replaced atomically, and a
+new one is readable only by its owner.`,
 		Example: "  idemctl report\n  idemctl report --html report.html\n  idemctl report --format json > report.json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -153,7 +155,7 @@ func (p *page) health(info idem.BoltInfo) {
 	}
 }
 
-// reportJSON is a report in JSON; docs/cli.md describes it.
+// reportJSON is a report in JSON; docs/json.md describes it.
 type reportJSON struct {
 	At          *string          `json:"at"`
 	Stats       statsJSON        `json:"stats"`

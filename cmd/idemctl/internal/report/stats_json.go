@@ -5,7 +5,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
-// statsJSON is stats in JSON; docs/cli.md describes it.
+// statsJSON is stats in JSON; docs/json.md describes it.
 type statsJSON struct {
 	File           records.FileJSON         `json:"file"`
 	Records        int64                    `json:"records"`

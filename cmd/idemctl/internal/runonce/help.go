@@ -47,7 +47,8 @@ written, the exit code is 74; a closed pipe is not an error.
 
 Background processes must redirect their output. idemctl stops reading one
 second after the command exits, and later writes raise SIGPIPE. For example:
-./daemon >daemon.log 2>&1 &
+
+  ./daemon >daemon.log 2>&1 &
 
 SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded to the command and its
 children (with a terminal: to the command). The command gets pipes, not a

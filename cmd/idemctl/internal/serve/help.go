@@ -3,7 +3,8 @@ package serve
 const proxyText = `Forwards requests to a service over HTTP and makes the protected ones
 idempotent: a POST or PATCH that is sent again with the same Idempotency-Key
 gets the response of the first one, and the service does not see it. What a
-client gets in each case is in docs/http.md.
+client gets in each case is in docs/http.md. --to is an http, https or h2c
+(HTTP/2 without TLS) URL, whose path is prepended to each request's.
 
 Without --route every POST and PATCH is protected and must have a key. With
 routes only those are, everything else passes untouched. A route is a pattern of
@@ -63,4 +64,5 @@ key's id hashed. gRPC calls are forwarded unprotected unless a route matches.
 The proxy locks the store; other idemctl commands use its admin socket. On
 SIGINT or SIGTERM it stops accepting requests and waits up to --drain for
 running ones. It exits with 0 if all completed and 1 if some were aborted. A
-second signal stops it immediately.`
+second signal stops it immediately. --check lists all errors and exits with 0 or
+2.`
