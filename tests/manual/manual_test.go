@@ -53,6 +53,9 @@ func TestPages(t *testing.T) {
 			dir, bin, gobin := t.TempDir(), built, t.TempDir()
 			switch {
 			case name == "quickstart":
+				if !strings.Contains(os.Getenv("GOFLAGS"), "-trimpath") {
+					needs.Time(t) // the copy cannot use the working tree's compiled packages
+				}
 				dir, bin = filepath.Join(dir, "idem"), gobin
 				clone(t, root, dir)
 			case strings.Contains(page, "\n```go\n"):
@@ -158,7 +161,7 @@ func freePort(t *testing.T) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	defer listener.Close()
+	defer func() { require.NoError(t, listener.Close()) }()
 	_, port, err := net.SplitHostPort(listener.Addr().String())
 	require.NoError(t, err)
 	return port

@@ -73,7 +73,7 @@ func bash(t *testing.T, script, dir string, env []string) (transcript, ending st
 	// With a pipe, Wait would also wait for the background processes.
 	output, err := os.OpenFile(filepath.Join(scratch, "output"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	require.NoError(t, err)
-	defer output.Close()
+	defer func() { require.NoError(t, output.Close()) }()
 
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
