@@ -1,6 +1,6 @@
-// Package idem makes work happen once per key: a retry, a double click, a
-// redelivered message or a re-run job gets the result of the first run instead
-// of a second one. Records live in one local bbolt file; no server is needed.
+// Package idem runs work once per key: a retry, a double click, a redelivered
+// message or a rerun job gets the result of the first run instead of a second
+// one. By default, records live in one local bbolt file and no server is needed.
 //
 //	g, err := idem.Open("payments.db", idem.WithPolicy(idem.Payments))
 //	if err != nil {
@@ -13,23 +13,42 @@
 //		return provider.Charge(ctx, a.ChildKey("provider"), order)
 //	})
 //
-// # Keys
+// docs/library.md builds a service and a resumable CLI. docs/concepts.md defines the terms.
+//
+// # Opening a store
+//
+//   - [Open] is for a service. It locks the file until [Guard.Close], supports
+//     transactions ([DoTx]) and replays recent results from an LRU cache, 32 MiB
+//     unless [WithBolt] changes it.
+//   - [OpenShared] is for commands and cron jobs. Several processes can use the
+//     file concurrently, without transactions or the cache.
+//   - [Start] takes any [Store], such as PostgreSQL or Redis for several machines.
+//
+// All three run a [Janitor], which deletes expired records every minute
+// ([WithJanitor]). [New] makes a guard without one. [Guard.Close] waits for running
+// attempts, and [Guard.Shutdown] limits that wait.
+//
+// # Keys and inputs
 //
 // A [Key] is a Scope and an ID. The scope names the operation and, where there
 // are tenants, the tenant: it is what keeps one caller's result from being
 // replayed to another, so it is required and never defaulted.
 //
-// # What a repeat gets
+// The input must be the same in every retry. [WithIgnoreFields] and
+// [WithCompareFields] limit the comparison to some of its fields.
+//
+// # What a duplicate gets
 //
 // [Do] writes a Processing record before the function runs and a final record
 // after it. What a later call with the same key gets depends on what it finds:
 //
 //   - nothing, or an expired record: it runs;
 //   - Completed: the stored value, with Replayed set;
-//   - Failed (see [Permanent]): a [*FailedError] with the stored message;
+//   - Failed (see [Permanent]): a [*FailedError] with the stored message, which
+//     also matches the errors named with [WithError];
 //   - Processing: a [*InProgressError], or the result of the first call when
 //     [WithWait] is given;
-//   - Interrupted: what the policy says, see below;
+//   - Interrupted: the policy decides, see below;
 //   - any of these with other input: a [*MismatchError] that names the parts.
 //
 // [WithRerunOnChange] and [WithForce] replace a finished record by a new run, and
@@ -38,27 +57,36 @@
 // # How a run ends
 //
 // A nil error completes the record. [Permanent] stores the failure. A plain
-// error means that nothing happened: the key is released and a repeat runs
-// ([WithKeepFailure] leaves the error visible meanwhile). An
-// error that leaves the outcome open ([Unknown], an ended context, a network
-// timeout, a panic) makes the record Interrupted, because a timeout from a
-// payment provider does not mean "not charged".
+// error means that nothing happened: the key is released and a retry runs
+// ([WithKeepFailure] leaves the error visible meanwhile), resuming after any
+// finished [Step]. An error that leaves the outcome open ([Unknown], an ended
+// context, a network timeout, a panic) makes the record Interrupted, because a
+// timeout from a payment provider does not mean "not charged". [Retryable] and
+// [WithClassifier] change how an error is classified.
 //
 // # Interrupted attempts
 //
-// When the process dies in the middle of an attempt nobody knows whether the
-// work was done. The next process to open the file sees at once that the owner
-// is gone: bbolt's exclusive lock proves it. What then happens is chosen per
-// operation with [Policy.OnInterrupted] or [WithRecovery]: [FailClosed] reports
-// [*InterruptedError] until the key is settled, with idemctl resolve or
-// [Guard.Settle], or its retention is over, [Rerun] runs again, [Reconcile] asks the
-// outside world.
+// When the process dies in the middle of an attempt, nobody knows whether the
+// work was done. idem usually detects the dead owner without waiting for its
+// lease: by the file lock with Open, and by the owner's process identity with
+// OpenShared. What then happens is chosen per operation with
+// [Policy.OnInterrupted] or [WithRecovery]: [FailClosed] reports
+// [*InterruptedError] until the key is resolved, with idemctl resolve or
+// [Guard.Settle], or expires; [Rerun] runs again; [Reconcile] queries the
+// external system.
 //
 // # Lease and retention
 //
-// The lease says how long a running attempt is trusted without a sign of life;
-// it is renewed while the function runs. The retention says how long a finished
-// record answers repeats. They are separate settings of a [Policy].
+// The lease is how long a running attempt is trusted without a sign of life;
+// it is renewed while the function runs. The retention is how long a finished
+// record is replayed, 24 hours by default. They are separate settings of a
+// [Policy]; see [WithPolicy] and [WithRetention].
+//
+// # Monitoring
+//
+// A guard logs nothing without [WithLogger]. [WithObserver], [WithTracer] and
+// [Guard.Counters] report its calls, and package admin lets idemctl change and
+// watch the store of a running service.
 //
 // # Testing
 //
@@ -69,11 +97,10 @@
 // # Limits
 //
 // idem promises at most one live attempt per key while the record is retained,
-// not exactly-once delivery: an effect outside the file and the record of it
-// cannot commit together. The file belongs to one machine and a local file
-// system; for several machines [Start] takes a store in PostgreSQL or Redis. A
-// store whose disk failed to sync refuses all further work until it is opened
-// again.
+// not exactly-once execution: an effect outside the store and its record cannot
+// commit together. The file belongs to one machine and a local file system, and
+// is incomplete without its journal until it is closed. After a failed sync, a
+// store that Open holds returns [ErrPoisoned] until it is opened again.
 package idem
 
 import (
