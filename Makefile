@@ -32,7 +32,7 @@ test: ## run all tests
 race: ## run all tests under the race detector, crash rounds shortened
 	IDEM_NEEDS_ALL=1 go test -race -short ./...
 
-bench: ## run idem beside other stores, about ten minutes: see docs/performance.md
+bench: ## run idem beside other stores, about ten minutes: see bench/README.md
 	cd bench && go run .
 
 scale: ## measure growth, reopening, retention and expiry, a quarter of an hour
