@@ -13,7 +13,7 @@ import (
 func TestSilentServerIsNotTrusted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := idem.NewMemoryStore(idem.MemoryConfig{})
-		defer server.Close()
+		defer func() { _ = server.Close() }()
 		p := newProcess(server)
 		p.results.TrustUntil(time.Now().Add(time.Second))
 		require.EqualValues(t, 1, p.do(t, "first"))

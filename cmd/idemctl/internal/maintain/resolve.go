@@ -67,7 +67,8 @@ the outcome first, then specify it:
 
 Only interrupted, retryable and previously resolved keys can be resolved. The
 reason is stored, with --retry for 30 days, and idemctl get shows it. A value
-that the key's reader could not decode is rejected. A lock whose holder died is
+that the key's reader could not decode is rejected, but a function's value is
+checked only for JSON syntax, not for its type. A lock whose holder died is
 already free and has no result, so it accepts only --retry.
 
 Instead of a key, give conditions as for ls. They select interrupted keys, and
