@@ -41,6 +41,7 @@ type session struct {
 
 	conn      *pgx.Conn // nil while there is none; only for the keeper's goroutine
 	silent    bool      // one has timed out since the last heartbeat; likewise
+	warned    bool      // a failure was logged since the last heartbeat; likewise
 	connected atomic.Bool
 	pooled    context.CancelFunc // stops the keeper when a pooler is found
 
@@ -140,6 +141,7 @@ func (n *session) beat(ctx context.Context, sql, owner string, limit time.Durati
 	if err != nil {
 		return sent, n.drop(ctx, err)
 	}
+	n.warned = false
 	if n.silent { // the pool's connections may be half open too, and each would cost a call its Config.Timeout
 		n.silent = false
 		if pool, _, err := n.store.primary.currentPool(ctx); err == nil {
@@ -184,7 +186,8 @@ func (n *session) drop(ctx context.Context, err error) error {
 		hangUp(ctx, n.conn)
 		n.conn = nil
 	}
-	if !isClosed(n.store.closed) {
+	if !isClosed(n.store.closed) && (!n.warned || errors.Is(err, errPooled)) {
+		n.warned = true
 		n.log.Warn("idempg: the session has lost its connection, or cannot connect", slog.Any("error", err))
 	}
 	if errors.Is(err, errPooled) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/redis/rueidis"
 
@@ -50,5 +51,8 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 }
 
 func openError(c Config, err error) error {
+	if message, _, quotes := strings.Cut(err.Error(), ", with args"); quotes { // a Sentinel lacks EVAL, and quotes the secret in its error
+		err = errors.New(message)
+	}
 	return fmt.Errorf("open redis store %q: %w", c.Prefix, unanswered(err))
 }

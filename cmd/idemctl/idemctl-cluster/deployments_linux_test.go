@@ -78,7 +78,26 @@ func TestRedisSentinel(t *testing.T) {
 			redisWith(t, dbserver.TempDir(t), fmt.Sprintf("%sport %s\nsentinel monitor jobs 127.0.0.1 %s 1\nsentinel auth-pass jobs %s", auth, port, primary, password),
 				"--sentinel")
 			runsOnce(t, fmt.Sprintf("redis://:%s@127.0.0.1:%s?master_set=jobs&prefix=%s", password, port, name))
+			if auth != "" {
+				testSentinelURLs(t, "127.0.0.1:"+port, "127.0.0.1:"+primary)
+			}
 		})
+	}
+}
+
+func testSentinelURLs(t *testing.T, sentinel, primary string) {
+	down := "127.0.0.1:" + needs.Port(t)
+	job := func(code int, rest string) string {
+		return run(t, code, "redis://:"+password+"@"+rest, "run", "--key", "k", "--", "true")
+	}
+	for _, hosts := range []string{down + "," + sentinel + "?", down + "?addr=" + down + "," + sentinel + "&", down + "?addr=" + down + "&addr=" + sentinel + "&"} {
+		assert.NotContains(t, job(0, hosts+"master_set=jobs&replicas=0"), "failover")
+	}
+	assert.Contains(t, job(0, sentinel+"?master_set=jobs"), "add replicas=N")
+	for _, mistaken := range []string{sentinel, primary + "?master_set=jobs"} {
+		out := job(125, mistaken)
+		assert.Contains(t, out, "needs master_set")
+		assert.NotContains(t, out, "args")
 	}
 }
 
@@ -89,4 +108,13 @@ func TestRedisCluster(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	require.Eventually(t, func() bool { return strings.Contains(node.Log(), "Cluster state changed: ok") }, time.Minute, 10*time.Millisecond)
 	runsOnce(t, fmt.Sprintf("redis://:%s@127.0.0.1:%s", password, port))
+}
+
+func TestLongSessionWaitsForServer(t *testing.T) {
+	needs.Time(t)
+	port := needs.Port(t)
+	redisWith(t, dbserver.TempDir(t), "port "+port)
+	out, err := dbserver.RedisProgram("cli", "-e", "-p", port, "CLIENT", "PAUSE", "7000", "WRITE").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	runsOnce(t, "redis://127.0.0.1:"+port+"?session_timeout=2m")
 }

@@ -58,7 +58,7 @@ func testZoneWarning(t *testing.T, server string) {
 	job := func(db string, flags ...string) string {
 		return run(t, 0, db, append(append([]string{"run", "-q", "--key", "job"}, flags...), "--", "true")...)
 	}
-	assert.Contains(t, job(server, "--once-per", "day"), "--tz Asia/Tokyo")
+	assert.Contains(t, job(server, "--once-per", "day"), "--tz UTC")
 	assert.Empty(t, job(server, "--once-per", "day", "--tz", "UTC"))
 	assert.Empty(t, job(server, "--once-per", "boot"))
 	assert.Empty(t, job(filepath.Join(t.TempDir(), "idem.db"), "--once-per", "day"))
@@ -70,6 +70,7 @@ func testSessionTimeout(t *testing.T, server string) {
 		owner := run(t, 0, server+parameter, "run", "--key", want, "--", os.Args[0], "--db", server, "get", "run/"+want, "-o", "json")
 		assert.Contains(t, owner, ":"+want)
 	}
+	assert.Contains(t, run(t, 0, server+"&session_timeout=45s", "run", "--key", "parent", "--", "printenv", "IDEM_PARENT_DB"), "session_timeout=45s")
 	for _, invalid := range []string{"30", "10ms", "-1s"} {
 		assert.Contains(t, run(t, 2, server+"&session_timeout="+invalid, "ls"), "such as 30s")
 	}

@@ -31,6 +31,11 @@ func connect(ctx context.Context, u *url.URL, c app.ServerConfig, log *slog.Logg
 	return connectPostgres(ctx, *u, c, timeout, log)
 }
 
+// callTimeout lets a call wait for as long an outage as the session is meant to survive, and at least for the stores' default.
+func callTimeout(session time.Duration) time.Duration {
+	return max(session, liveness.DefaultTimeout) / 2
+}
+
 func cacheBytes(c app.ServerConfig) int64 {
 	if c.Cache {
 		return 0 // the store's default

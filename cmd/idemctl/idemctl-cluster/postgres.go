@@ -31,7 +31,8 @@ func connectPostgres(ctx context.Context, u url.URL, c app.ServerConfig, session
 		return nil, nil, err
 	}
 	config := idempg.Config{
-		Schema: u.Query().Get("schema"), SessionTimeout: sessionTimeout, Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log.Handler(),
+		Schema: u.Query().Get("schema"), SessionTimeout: sessionTimeout, Timeout: callTimeout(sessionTimeout),
+		Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log.Handler(),
 	}
 	store, err := openPostgres(ctx, pool, config, c.Create)
 	if err != nil {

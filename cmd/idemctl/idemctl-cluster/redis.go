@@ -35,7 +35,10 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTim
 	if err != nil || replicas < 0 {
 		return nil, nil, app.Usage("replicas in the Redis URL must be a number, 0 or more")
 	}
-	u.Path = strings.TrimSuffix(u.Path, "/")
+	// rueidis would take a list of hosts for one host, or replace it with a default address.
+	hosts := strings.Split(strings.Join(append([]string{u.Host}, query["addr"]...), ","), ",")
+	u.Host, query["addr"] = hosts[0], hosts[1:]
+	u.Path, u.RawQuery = strings.TrimSuffix(u.Path, "/"), query.Encode()
 	options, err := rueidis.ParseURL(u.String())
 	if err != nil {
 		return nil, nil, app.Usage("%w", err)
@@ -47,21 +50,33 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTim
 	}
 	client, err := idemredis.NewClient(options)
 	if err != nil {
-		message, _, _ := strings.Cut(err.Error(), ", with args") // Redis quotes the arguments of a disabled AUTH
 		if errors.As(err, new(net.Error)) {
-			return nil, nil, fmt.Errorf("%w: %s", idem.ErrUnavailable, message)
+			return nil, nil, fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
 		}
-		return nil, nil, errors.New(message)
+		return nil, nil, explainRedis(err)
 	}
 	store, err := openRedis(ctx, client, idemredis.Config{
-		Prefix: cmp.Or(query.Get("prefix"), "idem"), Replicas: replicas, SessionTimeout: sessionTimeout,
+		Prefix: cmp.Or(query.Get("prefix"), "idem"), Replicas: replicas, SessionTimeout: sessionTimeout, Timeout: callTimeout(sessionTimeout),
 		Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log,
 	}, c.Create)
 	if err != nil {
 		client.Close()
-		return nil, nil, err
+		return nil, nil, explainRedis(err)
+	}
+	if c.Create && query.Has("master_set") && !query.Has("replicas") {
+		log.Warn("a Sentinel failover loses the latest records, so their work runs again: " +
+			"add replicas=N to the URL to wait for all N replicas, or replicas=0 to accept that")
 	}
 	return store, client.Close, nil
+}
+
+// explainRedis handles a server that lacks a command. Redis then quotes its arguments, which may be a password.
+func explainRedis(err error) error {
+	message, _, _ := strings.Cut(err.Error(), ", with args")
+	if !strings.Contains(message, "unknown command") {
+		return err
+	}
+	return fmt.Errorf("%s (the URL needs master_set if it names Sentinels, and only then)", message)
 }
 
 // openRedis checks for the store first: Open would create one, with a secret that makes a later import fail.

@@ -50,7 +50,7 @@ func isRedis(u *url.URL) bool { return strings.HasPrefix(u.Scheme, "redis") }
 
 // publicParameters select a store or protect the connection to it, and hold no secret.
 const publicParameters = "host hostaddr port user dbname database service servicefile passfile schema target_session_attrs " +
-	"sslmode sslrootcert sslcert sslkey sslnegotiation channel_binding require_auth addr db master_set prefix replicas skip_verify"
+	"sslmode sslrootcert sslcert sslkey sslnegotiation channel_binding require_auth addr db master_set prefix replicas skip_verify session_timeout"
 
 // publicURL names the same store without any password.
 func publicURL(u url.URL) string {

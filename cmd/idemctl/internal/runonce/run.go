@@ -2,7 +2,6 @@
 package runonce
 
 import (
-	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -175,8 +174,8 @@ func idemKey(a *app.App, f *runFlags, now time.Time) (idem.Key, error) {
 			return key, err
 		}
 		if f.tz == "" && a.OnServer() {
-			a.Warn("--once-per without --tz uses this host's time zone, so a host in another zone runs the command again: "+
-				"pass the same zone on every host, such as --tz %s", render.Printable(cmp.Or(z.name, "UTC")))
+			a.Warn("--once-per without --tz uses this host's time zone, so a host in another zone runs the command again: " +
+				"pass the same zone on every host, such as --tz UTC")
 		}
 	}
 	if strings.HasPrefix(f.key, f.scope+"/") {
