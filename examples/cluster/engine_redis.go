@@ -48,15 +48,20 @@ func configureRedis(dir string, lines ...string) error {
 }
 
 func followRedis(ctx context.Context, dir, leader string) error {
-	answer, err := askRedis(ctx, leader, "CONFIG", "GET", "port")
+	port, err := redisPort(ctx, leader)
 	if err != nil {
 		return err
 	}
-	port, err := answer.AsStrMap()
+	return configureRedis(dir, "replicaof 127.0.0.1 "+port)
+}
+
+func redisPort(ctx context.Context, dir string) (string, error) {
+	answer, err := askRedis(ctx, dir, "CONFIG", "GET", "port")
 	if err != nil {
-		return err
+		return "", err
 	}
-	return configureRedis(dir, "replicaof 127.0.0.1 "+port["port"])
+	settings, err := answer.AsStrMap()
+	return settings["port"], err
 }
 
 // redisInStep writes something, and waits until the server that follows has it.

@@ -40,7 +40,7 @@ func startSite(t *testing.T, engine string) site {
 	}
 	require.NoError(t, dbserver.InitPostgres(s.dir, ""))
 	dbserver.Postgres(s.dir, "fsync=off", "shared_buffers=16MB", "max_connections=200").Run(t)
-	postgresStore(t, s.dir) // creates the schema
+	s.open(t) // creates the schema
 	return s
 }
 

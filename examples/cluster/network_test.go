@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
 	"github.com/idembolt/idem/internal/remote/liveness"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
@@ -167,27 +168,41 @@ func checkOut(t *testing.T, commit string) string {
 	return dir
 }
 
-// TestTortureSlowNetwork runs the end-to-end checker with one of two processes behind a forwarder that resets its connections.
+// TestTortureSlowNetwork runs the end-to-end checker with one of two processes behind a forwarder that breaks or stalls its connections.
+// The two are separate, because their outages together could outlast the guard's retries of an outcome.
 func TestTortureSlowNetwork(t *testing.T) {
 	needs.Time(t)
-	for _, engine := range serverEngines {
-		t.Run(engine, func(t *testing.T) {
-			t.Parallel()
-			all := together{t: t}
-			defer all.Wait()
-			for _, roundTrip := range roundTrips {
-				all.run(roundTrip.String(), func(t *testing.T) {
-					torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) {
-						server := startSite(t, engine)
-						far, network := server.distant(t, roundTrip)
-						promise.Check(t, random, promise.System{
-							Stores: []idem.Store{server.open(t), far.open(t)}, Keys: 30, Tick: promise.RealTime,
-							Faults: []promise.Fault{briefly(network.Reset), briefly(network.HalfOpen)},
-						})
-					})
+	t.Parallel()
+	all := together{t: t}
+	defer all.Wait()
+	for name, faults := range map[string]func(*forwarder.Forwarder) []promise.Fault{
+		"broken": func(f *forwarder.Forwarder) []promise.Fault {
+			return []promise.Fault{briefly(f.Reset), briefly(f.HalfOpen)}
+		},
+		"stalled": func(f *forwarder.Forwarder) []promise.Fault { return []promise.Fault{outlastSession(f)} },
+	} {
+		all.run(name, func(t *testing.T) {
+			tortureOnEveryNetwork(t, func(t *testing.T, random *rand.Rand, engine string, roundTrip time.Duration) {
+				server := startSite(t, engine)
+				far, network := server.distant(t, roundTrip)
+				promise.Check(t, random, promise.System{
+					Stores: []idem.Store{server.open(t), far.open(t)}, Keys: 30, Tick: promise.RealTime, Faults: faults(network),
 				})
-			}
+			})
 		})
+	}
+}
+
+// tortureOnEveryNetwork runs rounds for all engines and round trips concurrently.
+func tortureOnEveryNetwork(t *testing.T, round func(t *testing.T, random *rand.Rand, engine string, roundTrip time.Duration)) {
+	all := together{t: t}
+	defer all.Wait()
+	for _, engine := range serverEngines {
+		for _, roundTrip := range roundTrips {
+			all.run(fmt.Sprint(engine, "/", roundTrip), func(t *testing.T) {
+				torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) { round(t, random, engine, roundTrip) })
+			})
+		}
 	}
 }
 
@@ -199,9 +214,20 @@ func briefly(fault func()) promise.Fault {
 	}
 }
 
+// outlastSession stands in for a suspended process, since the checker's processes are goroutines.
+func outlastSession(network *forwarder.Forwarder) promise.Fault {
+	return func(ctx context.Context) error {
+		resumed := make(chan struct{})
+		defer close(resumed)
+		network.Stall(resumed)
+		pause(ctx, pastTimeout)
+		return nil
+	}
+}
+
 func (s site) open(t *testing.T) idem.Store {
 	if s.engine == "postgresql" {
-		return postgresStore(t, s.dir)
+		return postgresStore(t, s.dir, idempg.Config{})
 	}
 	client, err := redisClient(s.dir)
 	require.NoError(t, err)

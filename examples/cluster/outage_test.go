@@ -45,17 +45,17 @@ func postgresOutages(t *testing.T) promise.System {
 	forwarded, endForwarder := startForwarder(t, pair)
 	system := promise.System{Faults: []promise.Fault{endForwarder, pair.restart}}
 	for _, dir := range []string{forwarded, pair.leader().dir, pair.leader().dir} {
-		system.Stores = append(system.Stores, postgresStore(t, dir))
+		system.Stores = append(system.Stores, postgresStore(t, dir, idempg.Config{}))
 	}
 	return system
 }
 
-func postgresStore(t *testing.T, dir string) idem.Store {
+func postgresStore(t *testing.T, dir string, config idempg.Config) idem.Store {
 	pool, err := pgxpool.New(t.Context(), dbserver.PostgresAddress(dir)+" pool_max_conns=8")
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	require.NoError(t, idempg.Migrate(t.Context(), pool, ""))
-	store, err := idempg.Open(t.Context(), pool, idempg.Config{})
+	store, err := idempg.Open(t.Context(), pool, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, store.Close()) })
 	return store

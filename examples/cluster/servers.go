@@ -45,17 +45,8 @@ func (s *servers) start(ctx context.Context, dir string) (server, error) {
 }
 
 // follow has a new server follow the one that leads. It returns when that acknowledges nothing any more that the new one has not got.
-func (s *servers) follow(ctx context.Context, dir string) (err error) {
-	leader := s.leader().dir
-	if err := soon(ctx, func(ctx context.Context) error {
-		if err := os.RemoveAll(dir); err != nil {
-			return err
-		}
-		return s.engine.follow(ctx, dir, leader)
-	}); err != nil {
-		return fmt.Errorf("have a server follow: %w", err)
-	}
-	follower, err := s.start(ctx, dir)
+func (s *servers) follow(ctx context.Context, dir string) error {
+	follower, err := s.startReplica(ctx, dir, s.leader())
 	if err != nil {
 		return err
 	}
@@ -63,6 +54,19 @@ func (s *servers) follow(ctx context.Context, dir string) (err error) {
 	s.followed = follower
 	s.mu.Unlock()
 	return s.inStep(ctx)
+}
+
+// startReplica replaces the contents of dir with a server that replicates source.
+func (s *servers) startReplica(ctx context.Context, dir string, source server) (server, error) {
+	if err := soon(ctx, func(ctx context.Context) error {
+		if err := os.RemoveAll(dir); err != nil {
+			return err
+		}
+		return s.engine.follow(ctx, dir, source.dir)
+	}); err != nil {
+		return server{}, fmt.Errorf("have a server follow: %w", err)
+	}
+	return s.start(ctx, dir)
 }
 
 func (s *servers) inStep(ctx context.Context) error {
@@ -78,15 +82,24 @@ func (s *servers) failOver(ctx context.Context) error {
 	if err := s.inStep(ctx); err != nil {
 		return err
 	}
-	lost, next := s.leader(), s.follower()
+	lost := s.leader()
 	lost.end() // for good: two that lead would both be believed
+	if err := s.promote(ctx); err != nil {
+		return err
+	}
+	return s.follow(ctx, lost.dir)
+}
+
+// promote makes the follower the leader. It acknowledges nothing until it has a replica.
+func (s *servers) promote(ctx context.Context) error {
+	next := s.follower()
 	if err := soon(ctx, func(ctx context.Context) error { return s.engine.promote(ctx, next.dir) }); err != nil {
 		return fmt.Errorf("have the other server lead: %w", err)
 	}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.leads = next
-	s.mu.Unlock()
-	return s.follow(ctx, lost.dir)
+	return nil
 }
 
 func (s *servers) leader() server {

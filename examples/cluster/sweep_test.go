@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
 	"github.com/idembolt/idem/internal/chunks"
 )
 
 func TestSweepDownloadsNoValues(t *testing.T) {
 	for name, open := range map[string]func(*testing.T, string) idem.Store{
-		"postgresql": postgresStore,
+		"postgresql": func(t *testing.T, dir string) idem.Store { return postgresStore(t, dir, idempg.Config{}) },
 		"redis": func(t *testing.T, dir string) idem.Store {
 			client, err := redisClient(dir)
 			require.NoError(t, err)

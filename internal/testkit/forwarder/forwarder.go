@@ -16,6 +16,7 @@ import (
 type Forwarder struct {
 	delay    time.Duration // in each direction
 	requests atomic.Int64
+	resumed  atomic.Pointer[<-chan struct{}] // of the latest Stall
 	running  sync.WaitGroup
 
 	mu          sync.Mutex
@@ -84,7 +85,7 @@ func (f *Forwarder) pass(ctx context.Context, l *link, to, from net.Conn) {
 	f.running.Go(func() {
 		for c := range chunks {
 			switch {
-			case !sleep.For(ctx, time.Until(c.due)), l.silent.Load():
+			case !sleep.For(ctx, time.Until(c.due)), !f.awaitResume(ctx), l.silent.Load():
 			case c.data == nil:
 				_ = to.Close()
 			default:
@@ -105,6 +106,23 @@ func (f *Forwarder) pass(ctx context.Context, l *link, to, from net.Conn) {
 		chunks <- chunk{append([]byte{}, buffer[:n]...), time.Now().Add(f.delay)}
 	}
 }
+
+// awaitResume returns false if ctx ends during a stall.
+func (f *Forwarder) awaitResume(ctx context.Context) bool {
+	resumed := f.resumed.Load()
+	if resumed == nil {
+		return true
+	}
+	select {
+	case <-*resumed:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Stall holds back all traffic until resumed is closed, and then delivers it. To the server, the client looks suspended.
+func (f *Forwarder) Stall(resumed <-chan struct{}) { f.resumed.Store(&resumed) }
 
 // Reset closes both sides of every connection. New connections work.
 func (f *Forwarder) Reset() {
