@@ -110,7 +110,7 @@ func (s *Store) try(ctx context.Context, op statement) (sent bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	defer conn.Release()
+	defer release(conn)
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
@@ -122,14 +122,21 @@ func (s *Store) try(ctx context.Context, op statement) (sent bool, err error) {
 		return false, pgconn.ErrConnClosed
 	}
 	err = op(working, conn)
-	if conn.Conn().IsClosed() { // the client has the server end what it was doing: who looks after this call finds what has become of it
-		select {
-		case <-conn.Conn().PgConn().CleanupDone():
-		case <-time.After(lateGrace):
-		}
-	}
 	// After the simple protocol pgx says ErrConnClosed, and that it is safe to retry, also of what was sent.
 	return !pgconn.SafeToRetry(err) || errors.Is(err, pgconn.ErrConnClosed), err
+}
+
+// release returns a connection to its pool. If it broke, pgx cancels its statement, and release waits briefly for that so that the next
+// call finds the outcome. It then closes the socket: pgx would drain a half-open one for 15 seconds, while it occupies the pool.
+func release(conn *pgxpool.Conn) {
+	if broken := conn.Conn().PgConn(); broken.IsClosed() {
+		select {
+		case <-broken.CleanupDone():
+		case <-time.After(lateGrace):
+			_ = broken.Conn().Close() // nothing more is expected from it
+		}
+	}
+	conn.Release()
 }
 
 // timed runs a query that reads the server's time.

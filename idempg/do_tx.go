@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -110,27 +111,31 @@ func (w *transaction) begin(ctx context.Context) error {
 		w.tx, err = conn.Begin(ctx)
 	}
 	if err != nil {
-		conn.Release()
+		release(conn)
 		w.tx = nil // not an interface of a nil pointer
 		return w.store.explain(err, false)
 	}
-	w.tx = pooledTx{w.tx, conn}
+	w.tx = newPooledTx(w.tx, conn)
 	return nil
 }
 
 // pooledTx gives its connection back when it ends.
 type pooledTx struct {
 	pgx.Tx
-	conn *pgxpool.Conn
+	release func()
 }
 
-func (t pooledTx) Commit(ctx context.Context) error {
-	defer t.conn.Release()
+func newPooledTx(tx pgx.Tx, conn *pgxpool.Conn) *pooledTx {
+	return &pooledTx{tx, sync.OnceFunc(func() { release(conn) })}
+}
+
+func (t *pooledTx) Commit(ctx context.Context) error {
+	defer t.release()
 	return t.Tx.Commit(ctx)
 }
 
-func (t pooledTx) Rollback(ctx context.Context) error {
-	defer t.conn.Release() // it does no harm after Commit
+func (t *pooledTx) Rollback(ctx context.Context) error {
+	defer t.release() // it does no harm after Commit
 	return t.Tx.Rollback(ctx)
 }
 

@@ -119,10 +119,10 @@ func (p *primary) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, err
 	}
 	tx, err := conn.BeginTx(ctx, options)
 	if err != nil {
-		conn.Release()
+		release(conn)
 		return nil, err
 	}
-	return pooledTx{tx, conn}, nil
+	return newPooledTx(tx, conn), nil
 }
 
 // leaveDemoted reports whether err comes from a server that has stopped accepting writes. It then makes the pool reconnect, because

@@ -1,15 +1,19 @@
 package idempg_test
 
 import (
+	"context"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // openDistant returns a store whose session, but not its pool, has a round trip of 120 ms.
@@ -44,4 +48,28 @@ func TestPurgeBeforeClose(t *testing.T) {
 	purge(t, purging)
 	require.NoError(t, purging.Close())
 	require.Eventually(t, func() bool { return resultOf(t, g, "second") == "second" }, time.Minute, 10*time.Millisecond)
+}
+
+// TestHalfOpenConnectionLeavesPool checks that a call that timed out does not keep the only connection from the next one.
+func TestHalfOpenConnectionLeavesPool(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	config, dir := sharedPool(t).Config(), dbserver.TempDir(t)
+	const socket = dbserver.PostgresSocketName
+	network := forwarder.Start(t, filepath.Join(dir, socket), filepath.Join(shared.server.Dir, socket), time.Millisecond)
+	direct := config.ConnConfig.Copy()
+	config.ConnConfig.Host, config.ConnConfig.Fallbacks, config.MaxConns = dir, nil, 1
+	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // as in a busy pool
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	store := openImpatient(t, pool, idempg.Config{Schema: newSchema(t, sharedPool(t)), Session: direct, Timeout: 10 * time.Second})
+
+	network.HalfOpen()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	_, err = store.Get(ctx, order)
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	_, err = store.Get(t.Context(), order)
+	require.ErrorIs(t, err, idem.ErrNotFound)
 }
