@@ -19,9 +19,13 @@ const (
 // NewClient is rueidis.NewClient with defaults that follow a failover. Unless the options specify otherwise, the client asks Sentinel
 // for the primary every 2 seconds (Sentinel.TopologyRefreshInterval) and a Cluster for its shards every 5 seconds
 // (ClusterOption.ShardsRefreshInterval). Without them, a client that misses Sentinel's one announcement stays with the old primary.
+// Sentinel.Dialer gets the timeout and keep-alive of Dialer, without which the client would keep waiting for a silent Sentinel.
 func NewClient(options rueidis.ClientOption) (rueidis.Client, error) {
 	options.Sentinel.TopologyRefreshInterval = cmp.Or(options.Sentinel.TopologyRefreshInterval, askSentinelEvery)
 	options.ClusterOption.ShardsRefreshInterval = cmp.Or(options.ClusterOption.ShardsRefreshInterval, askClusterEvery)
+	sentinel := &options.Sentinel.Dialer
+	sentinel.Timeout = cmp.Or(sentinel.Timeout, options.Dialer.Timeout, rueidis.DefaultDialTimeout)
+	sentinel.KeepAlive = cmp.Or(sentinel.KeepAlive, options.Dialer.KeepAlive, rueidis.DefaultTCPKeepAlive)
 	return rueidis.NewClient(options)
 }
 

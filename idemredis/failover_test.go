@@ -69,11 +69,9 @@ func TestOldPrimary(t *testing.T) {
 			t.Parallel()
 			old, promoted, ports := startPair(t)
 			d := &deployment{old: old, ports: ports}
-			port, sentinel := needs.Port(t), &server{dbserver.Redis(dbserver.TempDir(t), "--sentinel"), t}
-			require.NoError(t, dbserver.InitRedis(sentinel.Dir, "port "+port, "sentinel monitor main 127.0.0.1 "+ports[0]+" 2"))
-			sentinel.Run(t)
+			sentinel, address := startSentinel(t, ports[0])
 			client, err := idemredis.NewClient(smallClient(rueidis.ClientOption{
-				InitAddress: []string{"127.0.0.1:" + port}, Sentinel: rueidis.SentinelOption{MasterSet: "main"},
+				InitAddress: []string{address}, Sentinel: rueidis.SentinelOption{MasterSet: "main"},
 				DialCtxFn: func(ctx context.Context, address string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
 					if d.dropped.Load() && strings.HasSuffix(address, ":"+ports[0]) {
 						var cancel context.CancelFunc
@@ -100,6 +98,38 @@ func TestOldPrimary(t *testing.T) {
 			awaitWriteOn(t, store, promoted)
 		})
 	}
+}
+
+// TestSilentSentinel loses the primary's machine, which also runs the Sentinel that the client uses.
+func TestSilentSentinel(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	old, promoted, ports := startPair(t)
+	first, firstAddress := startSentinel(t, ports[0])
+	_, secondAddress := startSentinel(t, ports[1])
+	client, err := idemredis.NewClient(smallClient(rueidis.ClientOption{
+		InitAddress: []string{firstAddress, secondAddress}, Sentinel: rueidis.SentinelOption{MasterSet: "main"},
+	}))
+	require.NoError(t, err)
+	t.Cleanup(client.Close)
+	store := openImpatient(t, client, idemredis.Config{})
+	awaitWriteOn(t, store, old)
+
+	promote(t, old, promoted)
+	for _, lost := range []*server{old, first} {
+		require.NoError(t, lost.Signal(syscall.SIGSTOP))
+		defer lost.Kill()
+	}
+	awaitWriteOn(t, store, promoted)
+}
+
+// startSentinel returns a Sentinel that names the server on a port as the primary of "main", and never starts a failover.
+func startSentinel(t *testing.T, primaryPort string) (_ *server, address string) {
+	t.Helper()
+	port, sentinel := needs.Port(t), &server{dbserver.Redis(dbserver.TempDir(t), "--sentinel"), t}
+	require.NoError(t, dbserver.InitRedis(sentinel.Dir, "port "+port, "sentinel monitor main 127.0.0.1 "+primaryPort+" 3"))
+	sentinel.Run(t)
+	return sentinel, "127.0.0.1:" + port
 }
 
 // TestAddressMoves checks a single address, such as a DNS name, whose open connections still lead to the demoted server.
