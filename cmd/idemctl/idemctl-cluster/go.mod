@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261226171546-697ed5a1b385
+	github.com/idembolt/idem v0.0.0-20261226193941-79c2d966bd38
 	github.com/idembolt/idem/idempg v0.0.0-20261226171550-23be17ad594a
 	github.com/idembolt/idem/idemredis v0.0.0-20261226171550-ad2a2b0dc665
 	github.com/jackc/pgx/v5 v5.12.0
