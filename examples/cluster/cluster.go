@@ -158,6 +158,10 @@ func (c *cluster) answers(ctx context.Context, addresses ...string) error {
 			return err
 		}
 		resp, err := http.DefaultClient.Do(req)
+		for err != nil && ctx.Err() == nil { // a fault may kill the service while it answers
+			pause(ctx, 100*time.Millisecond)
+			resp, err = http.DefaultClient.Do(req)
+		}
 		if err != nil {
 			return err
 		}
