@@ -5,7 +5,6 @@ package app
 import (
 	"fmt"
 	"io"
-	"sync"
 	"time"
 )
 
@@ -32,7 +31,7 @@ type App struct {
 	handles []*Handle    // for Close
 	server  *serverStore // nil until openServer
 
-	nestedWarning sync.Once
+	warnedNested bool
 }
 
 // GlobalFlags are the flags that every command has.

@@ -16,7 +16,7 @@ func (h *Handle) ChildEnv() []string {
 
 // warnNested warns once if a call without --db uses a file although the enclosing call uses a server.
 func (a *App) warnNested() {
-	if a.Flags.DB != "" || a.addr() != "" || a.OnServer() {
+	if a.warnedNested || a.Flags.DB != "" || a.addr() != "" || a.OnServer() {
 		return
 	}
 	parent := a.Getenv(parentDBVariable)
@@ -24,9 +24,8 @@ func (a *App) warnNested() {
 	if parent == "" || err != nil { // the caller reports the error
 		return
 	}
-	a.nestedWarning.Do(func() {
-		a.Warn("this call uses the local file %s, not the store of the enclosing call, %s, because --db is not inherited: "+
-			"set IDEM_DB to the URL to share that store, or pass --db %s to keep the file",
-			render.Printable(path), render.Printable(hidePasswords(parent)), render.ShellQuote(path))
-	})
+	a.warnedNested = true
+	a.Warn("this call uses the local file %s, not the store of the enclosing call, %s, because --db is not inherited: "+
+		"set IDEM_DB to the URL to share that store, or pass --db %s to keep the file",
+		render.Printable(path), render.Printable(hidePasswords(parent)), render.ShellQuote(path))
 }
