@@ -34,8 +34,11 @@ func upgradeGuard(t *testing.T, address string) *idem.Guard {
 	return g
 }
 
+// upgradeConnect is replaced by upgrade_session_test.go, which releases without sessions cannot compile.
+var upgradeConnect = func(string) stored.Connect { return nil }
+
 func upgradeCases(address string) stored.Cases {
-	return stored.Join(stored.Records(), stored.Cases{
+	return stored.Join(stored.Records(), stored.Sessions(upgradeConnect(address)), stored.Cases{
 		"transaction": func(r *stored.Run) {
 			res, err := idempg.DoTx(r.Context(), r.Guard, r.Key, 1, func(context.Context, pgx.Tx) (string, error) { return r.Effect(), nil })
 			r.Observe(res.Value, err)

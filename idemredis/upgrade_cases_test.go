@@ -25,3 +25,17 @@ func upgradeGuard(t *testing.T, socket string) *idem.Guard {
 	t.Cleanup(func() { require.NoError(t, g.Close()) })
 	return g
 }
+
+func upgradeConnect(socket string) stored.Connect {
+	return func(t *testing.T, sessionTimeout time.Duration) stored.Server {
+		client, err := rueidis.NewClient(rueidis.MustParseURL("unix://" + socket))
+		require.NoError(t, err)
+		store, err := idemredis.Open(t.Context(), client, idemredis.Config{Timeout: time.Minute, Heartbeat: sessionTimeout})
+		require.NoError(t, err)
+		return store
+	}
+}
+
+func upgradeCases(socket string) stored.Cases {
+	return stored.Join(stored.Records(), stored.Sessions(upgradeConnect(socket)))
+}

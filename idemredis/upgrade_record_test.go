@@ -12,9 +12,13 @@ import (
 // tests/upgrade/record runs these steps in the tree of a release.
 
 func TestRecordStore(t *testing.T) {
-	stored.Records().Write(t, upgradeGuard(t, os.Getenv("RECORD_STORE")))
+	upgradeCases(os.Getenv("RECORD_STORE")).Write(t, upgradeGuard(t, os.Getenv("RECORD_STORE")))
+}
+
+func TestRecordExpiry(t *testing.T) {
+	stored.ExpireSession(t, upgradeConnect(os.Getenv("RECORD_STORE")))
 }
 
 func TestRecordAnswers(t *testing.T) {
-	stored.Records().Record(t, upgradeGuard(t, os.Getenv("RECORD_STORE")), "answers.json")
+	upgradeCases(os.Getenv("RECORD_STORE")).Record(t, upgradeGuard(t, os.Getenv("RECORD_STORE")), "answers.json")
 }

@@ -20,6 +20,8 @@ func (c idemctl) sinceThirdRelease() stored.Cases {
 	}
 	return stored.Cases{
 		"each":          c.each,
+		"each-braces":   c.resumedWithBraces,
+		"each-resumed":  c.resumed,
 		"import-list":   c.importedList,
 		"import-table":  c.importedTable,
 		"proxy-webhook": c.webhooks,

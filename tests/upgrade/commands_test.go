@@ -33,7 +33,7 @@ const plainScript = `echo $EFFECT; printf 'error \377\n' >&2`
 // cases returns those of the commands that run work.
 func (c idemctl) cases() stored.Cases {
 	longName := strings.Repeat("LONG", 20)
-	return stored.Join(c.sinceThirdRelease(), stored.Cases{
+	return stored.Join(c.sinceThirdRelease(), c.sinceFourthRelease(), stored.Cases{
 		"run":         c.run(plainScript),
 		"run-inputs":  c.run(`echo $EFFECT`, "--scope", "jobs", "--input", "in.csv", "--env", "REGION", "--env", longName),
 		"run-large":   c.run(`yes $EFFECT | head -n 130000`, "--max-output", "4MiB"),
@@ -102,6 +102,12 @@ func (c idemctl) proxy(r *stored.Run, flags ...string) http.Handler {
 			p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery = "http", host, p.In.URL.RawQuery
 		},
 	}
+}
+
+func succeed(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s: %s", cmd, out)
 }
 
 func listenAddress(t *testing.T, log io.Reader) string {

@@ -114,9 +114,3 @@ func importInto(t *testing.T, program, export string) idemctl {
 	succeed(t, c.command("import", export))
 	return c
 }
-
-func succeed(t *testing.T, cmd *exec.Cmd) {
-	t.Helper()
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s: %s", cmd, out)
-}

@@ -28,6 +28,9 @@ const FirstRelease = "eda1c37"
 // SecondRelease has no shared journals, and its exports have no buckets.
 const SecondRelease = "ad5e184"
 
+// ThirdRelease has no SQL markers.
+const ThirdRelease = "92833ef"
+
 // Cases maps a name to calls that first write records and later meet them again. Cases run in the order of their names.
 type Cases map[string]func(*Run)
 
@@ -80,6 +83,8 @@ func (r *Run) class(err error) string {
 		return "failed"
 	case errors.Is(err, idem.ErrInterrupted):
 		return "interrupted"
+	case errors.Is(err, idem.ErrInProgress):
+		return "in progress"
 	case !errors.Is(err, errWork):
 		r.Errorf("unexpected error: %v", err)
 	}
