@@ -63,23 +63,91 @@ func (f sharedFile) hold(idemctl, key string) (finish func() error) {
 	}
 }
 
+// inProgress checks that a duplicate of a held job is refused.
+func (f sharedFile) inProgress(idemctl, key string) {
+	duplicate := f.command(idemctl, slices.Replace(job(key, "cat"), 4, 5, "0")...)
+	out, _ := duplicate.CombinedOutput()
+	assert.Equal(f, 75, duplicate.ProcessState.ExitCode(), "not in progress: %s", out)
+}
+
 func (f sharedFile) ranOnce(keys ...string) {
 	ran, err := os.ReadFile(filepath.Join(f.dir, "ran"))
 	require.NoError(f, err)
 	require.ElementsMatch(f, keys, strings.Fields(string(ran)))
 }
 
+func buildTree(t *testing.T, tree string) string {
+	binary := filepath.Join(t.TempDir(), "idemctl")
+	_, err := output(tree, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, "./cmd/idemctl")
+	require.NoError(t, err)
+	return binary
+}
+
+func buildRelease(t *testing.T, commit string) string {
+	tree, err := unpackRelease("../..", commit)
+	require.NoError(t, err)
+	return buildTree(t, tree)
+}
+
+// The newest release and the working tree use one file at the same time, and neither is rejected.
+func TestNewestReleaseOnSharedFile(t *testing.T) {
+	list, err := os.ReadFile("../../.ci/releases")
+	require.NoError(t, err)
+	releases := strings.Fields(string(list))
+	require.NotEmpty(t, releases)
+	released, current := buildRelease(t, releases[len(releases)-1]), buildTree(t, "../..")
+
+	for name, programs := range map[string][]string{"old file": {released, current}, "new file": {current, released}} {
+		t.Run(name, func(t *testing.T) {
+			f, keys := sharedFile{t, t.TempDir()}, []string{"held-0", "held-1"}
+			var finishes []func() error
+			for i, idemctl := range programs {
+				finishes = append(finishes, f.hold(idemctl, keys[i]))
+			}
+			for i, idemctl := range programs {
+				f.inProgress(idemctl, keys[1-i])
+			}
+
+			// Both programs compete for the same jobs and for the items of one batch.
+			jobs, items := strings.Fields("job-a job-b job-c job-d job-e job-f"), make([]string, 60)
+			for i := range items {
+				items[i] = fmt.Sprint("item-", i)
+			}
+			require.NoError(t, os.WriteFile(filepath.Join(f.dir, "items"), []byte(strings.Join(items, "\n")), 0o600))
+			runJobs := func(idemctl string) {
+				for _, key := range jobs {
+					f.works(idemctl, key, job(key, "")...)
+				}
+			}
+			runBatch := func(idemctl string) {
+				f.works(idemctl, "", "each", "--scope", "batch", "-j", "2", "--file", "items", "--", "sh", "-c", `echo "$0" >>ran`, "{}")
+			}
+			var all sync.WaitGroup
+			for _, idemctl := range programs {
+				all.Go(func() { runJobs(idemctl) })
+				all.Go(func() { runBatch(idemctl) })
+			}
+			all.Wait()
+			for _, finish := range finishes {
+				require.NoError(t, finish())
+			}
+
+			for _, idemctl := range programs {
+				runJobs(idemctl)
+				runBatch(idemctl)
+				for _, key := range keys {
+					f.works(idemctl, key, job(key, "cat")...)
+				}
+				f.works(idemctl, "", "check")
+			}
+			f.ranOnce(slices.Concat(keys, jobs, items)...)
+		})
+	}
+}
+
 // A release on the same file must never miss a record that is only in the shared journal, or discard that journal.
 func TestReleaseOnSharedFile(t *testing.T) {
-	build := func(tree string) string {
-		binary := filepath.Join(t.TempDir(), "idemctl")
-		_, err := output(tree, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, "./cmd/idemctl")
-		require.NoError(t, err)
-		return binary
-	}
-	tree, err := unpackRelease("../..", "ad5e184")
-	require.NoError(t, err)
-	released, current := build(tree), build("../..")
+	released, current := buildRelease(t, "ad5e184"), buildTree(t, "../..")
 
 	for name, creator := range map[string]string{"old file": released, "new file": current} {
 		t.Run(name, func(t *testing.T) {
@@ -118,9 +186,7 @@ func TestReleaseOnSharedFile(t *testing.T) {
 		f.works(released, "first", job("first", "")...)
 		finish := f.hold(released, "held")
 		f.works(current, "first", job("first", "")...)
-		duplicate := f.command(current, slices.Replace(job("held", "cat"), 4, 5, "0")...)
-		out, _ := duplicate.CombinedOutput()
-		assert.Equal(t, 75, duplicate.ProcessState.ExitCode(), "not in progress: %s", out)
+		f.inProgress(current, "held")
 		require.NoError(t, finish())
 		f.works(released, "", "check")
 		f.works(current, "held", job("held", "cat")...)
