@@ -18,8 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// notBehaviour matches the directories of a release whose tests are about its repository, its tools or its fixtures.
-var notBehaviour = regexp.MustCompile(`(^|/)internal/|^(bench|docs|clients|tests/(compat|repo|upgrade))`)
+// notBehaviour matches the directories of a release whose tests are about its repository, its tools, its fixtures or its wording.
+var notBehaviour = regexp.MustCompile(`(^|/)internal/|^(bench|docs|clients|tests/(compat|manual|repo|upgrade))`)
 
 // notBlackBox names the tests that use only public names and yet cannot judge another version of the product.
 var notBlackBox = []string{
@@ -39,8 +39,24 @@ var racy = map[string][]string{
 	},
 }
 
-// runReleasedTests runs a release's black-box tests with the working tree's product, and returns those that fail.
-func runReleasedTests(root, commit, release string) (found []difference, err error) {
+// A suite is the prefix of the names of the functions that run.
+type suite string
+
+const (
+	everyTest    suite = ""
+	onlyExamples suite = "Example"
+)
+
+// suiteOf keeps the cost of the check constant: only the newest two releases run all their tests.
+func suiteOf(commit string, releases []string) suite {
+	if slices.Index(releases, commit) < len(releases)-2 {
+		return onlyExamples
+	}
+	return everyTest
+}
+
+// runReleasedTests runs a release's black-box tests with the working tree's product, and returns their failures.
+func runReleasedTests(root, commit, release string, tests suite) (found []difference, err error) {
 	tree, err := os.MkdirTemp("", "compat")
 	if err != nil {
 		return nil, err
@@ -49,7 +65,7 @@ func runReleasedTests(root, commit, release string) (found []difference, err err
 	if err := errors.Join(os.CopyFS(tree, os.DirFS(release)), os.Chmod(tree, 0o755)); err != nil {
 		return nil, err
 	}
-	tested, err := graft(tree, root)
+	tested, err := graft(tree, root, tests)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +76,7 @@ func runReleasedTests(root, commit, release string) (found []difference, err err
 	for i, module := range modules {
 		running.Go(func() error {
 			began := time.Now()
-			r, err := testModule(tree, module, tested[module])
+			r, err := testModule(tree, module, tested[module], tests)
 			fmt.Printf("%s: module %s: %d tests passed, %d differ, %d skipped in %.0f s\n",
 				commit, module, r.passed, r.failed, r.skipped, time.Since(began).Seconds())
 			failed[i] = r.differences
@@ -71,8 +87,9 @@ func runReleasedTests(root, commit, release string) (found []difference, err err
 	return slices.Concat(failed...), err
 }
 
-func testModule(tree, module string, packages []string) (results, error) {
-	args := []string{"test", "-json", "-short", "-vet=off", "-count=1", "-skip=^(" + strings.Join(slices.Concat(notBlackBox, racy[module]), "|") + ")$"}
+func testModule(tree, module string, packages []string, tests suite) (results, error) {
+	args := []string{"test", "-json", "-short", "-vet=off", "-count=1", "-timeout=30m", "-run=^" + string(tests),
+		"-skip=^(" + strings.Join(slices.Concat(notBlackBox, racy[module]), "|") + ")$"}
 	var stderr bytes.Buffer
 	cmd := exec.Command("go", append(args, packages...)...)
 	cmd.Dir, cmd.Env, cmd.Stderr = filepath.Join(tree, module), append(goEnv(), "RAPID_SEED=1"), &stderr
@@ -81,7 +98,7 @@ func testModule(tree, module string, packages []string) (results, error) {
 	}
 	events, runErr := cmd.Output()
 	r, err := readResults(events)
-	if err != nil || r.passed == 0 {
+	if err != nil || r.passed+r.failed == 0 {
 		return r, fmt.Errorf("the tests of module %s did not run: %w\n%s", module, errors.Join(err, runErr), &stderr)
 	}
 	return r, nil
@@ -91,9 +108,6 @@ type results struct {
 	passed, failed, skipped int
 	differences             []difference
 }
-
-// scriptFailure matches a failed line of a testscript.
-var scriptFailure = regexp.MustCompile(`(?m)^\s*FAIL: \S+\.txtar(:\d+): (.*)$`)
 
 // readResults reads the output of go test -json. A package that does not compile or finish is an error and not a difference,
 // because accepting it would hide all of its tests.
@@ -125,15 +139,14 @@ func readResults(events []byte) (r results, err error) {
 			r.passed++
 		case e.Action == "skip":
 			r.skipped++
-		case e.Action == "fail" && !explained[t]:
-			r.failed++
-			lines := scriptFailure.FindAllStringSubmatch(output[t], -1)
-			for _, m := range lines {
-				r.differences = append(r.differences, difference{t.pkg + " " + t.name + m[1], "\t" + m[2]})
+		case e.Action == "fail":
+			name := t.pkg + " " + t.name
+			found := failures(name, output[t])
+			if found == nil && !explained[t] {
+				found = []difference{{name, "failed without a message", output[t]}}
 			}
-			if lines == nil {
-				r.differences = append(r.differences, difference{t.pkg + " " + t.name, output[t]})
-			}
+			r.failed += min(1, len(found))
+			r.differences = append(r.differences, found...)
 		}
 		if e.Action == "fail" {
 			if strings.Contains(output[t], "\npanic: ") {

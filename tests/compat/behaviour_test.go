@@ -19,7 +19,11 @@ var miniature = map[string]string{
 	"inside_test.go": `package idem; import "testing"; func TestInside(t *testing.T) { _ = secret }`,
 	"idem_test.go": `package idem_test
 		import ("fmt"; "testing"; "` + modulePath + `"; "` + modulePath + `/internal/e"; "` + modulePath + `/internal/kit")
-		func TestLimit(t *testing.T) { t.Run("default", func(t *testing.T) { kit.Same(t, 5, idem.Limit()) }) }
+		func TestLimit(t *testing.T) {
+			t.Log("seed", 1); t.Logf("seed %d", 2)
+			t.Run("default", func(t *testing.T) { kit.Same(t, 5, idem.Limit()) })
+			if idem.Limit() > 9 { t.Error("too\nlarge") }
+		}
 		func TestExported(t *testing.T) { _ = idem.Secret }
 		func TestThroughKit(t *testing.T) { _ = kit.Limit() }
 		type fixture struct{}
@@ -31,7 +35,7 @@ var miniature = map[string]string{
 		}`,
 	"internal/kit/kit.go": `package kit; import ("testing"; "` + modulePath + `/internal/e")
 		func Limit() int { return e.Limit }
-		func Same(t *testing.T, a, b int) { if a != b { t.Fail() } }`,
+		func Same(t *testing.T, a, b int) { if a != b { t.Error("got", b) } }`,
 	"child/child_test.go": `package child_test; import ("testing"; "` + modulePath + `/internal/e")
 		var ready int
 		func TestMain(m *testing.M) { ready = e.Limit; m.Run() }
@@ -62,12 +66,49 @@ func TestReleasedTests(t *testing.T) {
 		root := writeMiniature(t, edit)
 		_, err := output(root, "git", "init")
 		require.NoError(t, err)
-		found, err := runReleasedTests(root, "v1", release)
+		found, err := runReleasedTests(root, "v1", release, everyTest)
 		if err != nil {
 			return []string{err.Error()}
 		}
 		return judge("v1", found, nil, true)
 	})
+}
+
+func TestExcuseMatchesOneFailure(t *testing.T) {
+	known, err := parseAccepted(`v1 \. TestLimit/default :: kit.go:\d+: got (6|10) => corrected: 5 was too few`, "", []string{"v1"})
+	require.NoError(t, err)
+	release := writeMiniature(t, strings.Clone)
+	testChanges(t, map[string]change{
+		"expected failure":     {[]string{"Limit = 5", "Limit = 6"}, ""},
+		"same line, new value": {[]string{"Limit = 5", "Limit = 7"}, ". TestLimit/default :: kit.go:4: got 7"},
+		"parent fails too":     {[]string{"Limit = 5", "Limit = 10"}, ": too large"},
+	}, func(t *testing.T, edit func(string) string) []string {
+		root := writeMiniature(t, edit)
+		_, err := output(root, "git", "init")
+		require.NoError(t, err)
+		found, err := runReleasedTests(root, "v1", release, everyTest)
+		require.NoError(t, err)
+		return judge("v1", found, known, true)
+	})
+}
+
+func TestOlderReleasesRunOnlyExamples(t *testing.T) {
+	releases := []string{"v1", "v2", "v3"}
+	require.Equal(t, everyTest, suiteOf("v2", releases))
+	root := writeMiniature(t, strings.NewReplacer("Limit = 5", "Limit = 6", "409", "422").Replace)
+	_, err := output(root, "git", "init")
+	require.NoError(t, err)
+	found, err := runReleasedTests(root, "v1", writeMiniature(t, strings.Clone), suiteOf("v1", releases))
+	require.NoError(t, err)
+	require.Len(t, found, 1)
+	require.Equal(t, ". Example :: prints the key is in use: 422", found[0].String())
+}
+
+func TestFailureOfAnAssertion(t *testing.T) {
+	found := failures("p T", "=== RUN   T\n    value.go:586: \n        \tError Trace:\treflect/value.go:586\n        \t\t/tmp/1/a_test.go:7\n"+
+		"        \tError:      \tNot equal: \n        \t            \texpected: 500\n        \t            \tactual  : 201\n        \tTest:       \tT\n--- FAIL: T (0.01s)\n")
+	require.Len(t, found, 1)
+	require.Equal(t, "p T :: a_test.go:7: Not equal: expected: 500 actual : 201", found[0].String())
 }
 
 func TestScriptWording(t *testing.T) {
@@ -107,5 +148,5 @@ func TestEachFailedLineOfAScriptIsADifference(t *testing.T) {
 		{"Action":"fail","Package":"p","Test":"TestScripts"}
 		{"Action":"fail","Package":"p"}`))
 	require.NoError(t, err)
-	require.Equal(t, []difference{{"p TestScripts/ls:3", "\texit code 1"}, {"p TestScripts/ls:9", "\tno match"}}, r.differences)
+	require.Equal(t, []difference{{name: "p TestScripts/ls:3", failure: "exit code 1"}, {name: "p TestScripts/ls:9", failure: "no match"}}, r.differences)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -45,8 +46,8 @@ func productFiles(tree string) (map[string]bool, error) {
 }
 
 // graft turns a copy of a release into that release's black-box tests, Examples, example programs and scripts around the product
-// of the working tree. It returns the packages that have tests, by module.
-func graft(tree, root string) (map[string][]string, error) {
+// of the working tree. It returns the packages that have tests of the suite, by module.
+func graft(tree, root string, tests suite) (map[string][]string, error) {
 	product, err := productFiles(root)
 	if err != nil {
 		return nil, err
@@ -62,10 +63,10 @@ func graft(tree, root string) (map[string][]string, error) {
 	tested := make(map[string][]string)
 	for _, s := range kept {
 		s.dropUnusedImports()
-		if err := writeFile(tree, s.name, []byte(ignoreWordingInGo(string(s.text)))); err != nil {
+		if err := writeFile(tree, s.name, []byte(markLogs(ignoreWordingInGo(string(s.text))))); err != nil {
 			return nil, err
 		}
-		if dir := path.Dir(s.name); strings.HasSuffix(s.name, "_test.go") && !notBehaviour.MatchString(dir) {
+		if dir := path.Dir(s.name); strings.HasSuffix(s.name, "_test.go") && !notBehaviour.MatchString(dir) && tests.isIn(s) {
 			module := dir
 			for !exists(filepath.Join(tree, module, "go.mod")) {
 				module = path.Dir(module)
@@ -77,6 +78,11 @@ func graft(tree, root string) (map[string][]string, error) {
 	}
 	return tested, errors.Join(writeFile(tree, wordingDir+"/wording.go", wordingSource), rewriteScripts(tree),
 		replaceProduct(tree, root, released, product))
+}
+
+// isIn reports whether a test file has something to run. An Example runs only if it states its output.
+func (tests suite) isIn(s *source) bool {
+	return tests == everyTest || bytes.Contains(s.text, []byte("// Output:"))
 }
 
 func rewriteScripts(tree string) error {

@@ -79,10 +79,3 @@ func ignoreWordingInGo(text string) string {
 	end := packageClause.FindStringIndex(edited)[1]
 	return edited[:end] + `; import compatwording "` + modulePath + "/" + wordingDir + `"` + edited[end:]
 }
-
-// reworded reports whether the output of a failed Example differs only in its wording.
-func reworded(output string) bool {
-	_, rest, _ := strings.Cut(output, "\ngot:\n")
-	got, want, found := strings.Cut(rest, "\nwant:\n")
-	return found && wording.Same(strings.TrimSpace(want), strings.TrimSpace(got))
-}

@@ -4,7 +4,8 @@
 //
 //   - Go APIs, with apidiff.
 //   - Facts, one line each, about flags, routes, exit codes and JSON. Every fact about a release must hold for the working tree.
-//   - Behaviour. The release's black-box tests, Examples, example programs and CLI scripts must pass with the working tree's product.
+//   - Behaviour. The release's Examples must pass with the working tree's product. So must the black-box tests, example programs and
+//     CLI scripts of the newest two releases.
 //
 // Text for people is not compared. Every other difference fails, unless accepted.txt lists it.
 package main
@@ -58,7 +59,7 @@ func check(root string, commits []string) error {
 	}
 	problems := current.failedSteps
 	for _, commit := range commits {
-		found, err := compare(root, commit, current)
+		found, err := compare(root, commit, current, suiteOf(commit, releases))
 		if err != nil {
 			return fmt.Errorf("release %s: %w", commit, err)
 		}
@@ -72,7 +73,7 @@ func check(root string, commits []string) error {
 }
 
 // compare returns how the working tree differs from a release.
-func compare(root, commit string, current surface) (found []difference, err error) {
+func compare(root, commit string, current surface, tests suite) (found []difference, err error) {
 	tree, err := unpackRelease(root, commit)
 	if err != nil {
 		return nil, err
@@ -85,7 +86,7 @@ func compare(root, commit string, current surface) (found []difference, err erro
 	for _, change := range append(released.api.brokenBy(current.api), released.facts.missingFrom(current.facts)...) {
 		found = append(found, difference{name: change})
 	}
-	failed, err := runReleasedTests(root, commit, tree)
+	failed, err := runReleasedTests(root, commit, tree, tests)
 	return append(found, failed...), err
 }
 
