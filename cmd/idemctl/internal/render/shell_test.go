@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 func TestShellQuote(t *testing.T) {
@@ -33,13 +35,10 @@ func TestShellQuote(t *testing.T) {
 // A shell reads back the same bytes and runs nothing of them, in any locale.
 func TestShellQuoteInBash(t *testing.T) {
 	t.Parallel()
-	bash, err := exec.LookPath("bash")
-	if err != nil {
-		t.Skip("needs bash")
-	}
+	needs.Programs(t, "bash")
 	dir := t.TempDir()
 	read := func(t require.TestingT, locale, text string) {
-		cmd := exec.Command(bash, "--norc", "-c", "printf %s "+ShellQuote(text))
+		cmd := exec.Command("bash", "--norc", "-c", "printf %s "+ShellQuote(text))
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "LC_ALL="+locale)
 		out, err := cmd.Output()
 		require.NoError(t, err)
