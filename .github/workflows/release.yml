@@ -12,9 +12,7 @@ permissions:
 
 jobs:
   full:
-    uses: ./.github/workflows/script.yml
-    with:
-      path: .ci/full
+    uses: ./.github/workflows/full.yml
 
   govulncheck:
     uses: ./.github/workflows/govulncheck.yml

@@ -1,4 +1,4 @@
-# Runs .ci/run or .ci/full for the other workflows.
+# Runs .ci/run, or a stage of .ci/full, for the other workflows.
 name: script
 
 on:
@@ -8,6 +8,10 @@ on:
         description: The script to run
         type: string
         required: true
+      stage:
+        description: The stage of .ci/full to run
+        type: string
+        default: ""
 
 permissions:
   contents: read
@@ -15,7 +19,7 @@ permissions:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 90
     # The scripts run as root and install Debian 12's packages.
     container:
       image: golang:1.26-bookworm
@@ -31,8 +35,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
-      - name: Run ${{ inputs.path }}
-        run: '"$SCRIPT"'
+      - name: Run ${{ inputs.path }} ${{ inputs.stage }}
+        run: '"$SCRIPT" ${STAGE:+"$STAGE"}'
         env:
           SCRIPT: ${{ inputs.path }}
+          STAGE: ${{ inputs.stage }}
           DEBIAN_FRONTEND: noninteractive
