@@ -47,6 +47,7 @@ type Guard struct {
 
 	listeners   atomic.Pointer[[]*Observer] // replaced as a whole, under mu
 	resultTypes sync.Map                    // reflect.Type → *error: see checkFunction
+	warned      replacedWarnings            // about the options of calls
 }
 
 // New returns a guard on a store that the caller owns: Close does not close it
@@ -97,6 +98,8 @@ func newGuard(store Store, s settings) (*Guard, error) {
 		id := "g:" + randomHex(16)
 		g.owner = func() string { return id }
 	}
+	new(replacedWarnings).log(s.logger, &s.call, "")
+	g.settings.call.asked = policyChanges{} // a call's WithPolicy is meant to replace the guard's defaults
 	return g, nil
 }
 
@@ -285,6 +288,7 @@ func (g *Guard) newCall(ctx context.Context, key Key, input any, opts []CallOpti
 		if err := c.apply(opts); err != nil {
 			return c, err
 		}
+		g.warned.log(g.settings.logger, c.callSettings, key.Scope)
 	}
 	c.traceID = c.callSettings.traceID
 	if c.traceID == "" && g.settings.traceFrom != nil {

@@ -42,6 +42,7 @@ type settings struct {
 type callSettings struct {
 	policy   Policy
 	chosen   bool // WithPolicy set the policy
+	asked    policyChanges
 	kind     string
 	traceID  string
 	wait     time.Duration
@@ -61,16 +62,17 @@ type callOption func(*callSettings)
 func (o callOption) applyGuard(s *settings)    { o(&s.call) }
 func (o callOption) applyCall(c *callSettings) { o(c) }
 
-// WithPolicy sets the policy. The default is API.
+// WithPolicy sets the whole policy. The default is API. Pass it before WithRetention and WithRecovery: it replaces
+// earlier ones, and the guard logs a warning if they are in the same list of options. See WithLogger.
 func WithPolicy(p Policy) CallOption {
 	return callOption(func(c *callSettings) { c.policy, c.chosen = p, true })
 }
 
 // WithRetention changes the retention of the policy. It must exceed the retry window of a policy that
-// WithPolicy set; the retry window of the default policy does not limit it.
+// WithPolicy set; the retry window of the default policy does not limit it. A later WithPolicy replaces it.
 func WithRetention(d time.Duration) CallOption {
 	return callOption(func(c *callSettings) {
-		c.policy.Retention = d
+		c.policy.Retention, c.asked.retention = d, d
 		if !c.chosen && d <= c.policy.RetryWindow {
 			c.policy.RetryWindow = 0
 		}
@@ -79,7 +81,7 @@ func WithRetention(d time.Duration) CallOption {
 
 // WithRecovery changes only the OnInterrupted of the policy. A later WithPolicy replaces it.
 func WithRecovery(r Recovery) CallOption {
-	return callOption(func(c *callSettings) { c.policy.OnInterrupted = r })
+	return callOption(func(c *callSettings) { c.policy.OnInterrupted, c.asked.recovery = r, r.Kind() })
 }
 
 // WithWait makes a call that finds an attempt in progress wait for it, at most
