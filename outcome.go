@@ -3,7 +3,6 @@ package idem
 import (
 	"context"
 	"errors"
-	"net"
 )
 
 // Outcome is what a function's error says about the work.
@@ -43,9 +42,16 @@ func Classify(err error) Outcome {
 	return OutcomeNothing
 }
 
+// netError has the methods of net.Error. Importing package net would link every program against the C library.
+type netError interface {
+	error
+	Timeout() bool
+	Temporary() bool
+}
+
 // gaveUp reports whether somebody stopped waiting.
 func gaveUp(err error) bool {
-	var netErr net.Error
+	var netErr netError
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) ||
 		errors.As(err, &netErr) && netErr.Timeout()
 }
