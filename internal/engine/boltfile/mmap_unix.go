@@ -1,0 +1,40 @@
+//go:build unix
+
+package boltfile
+
+import (
+	"fmt"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// noMmapErrnos are the answers of file systems that cannot map a file. ENOMEM is not one: it concerns the process.
+var noMmapErrnos = []error{syscall.EINVAL, syscall.ENODEV, syscall.ENOSYS, syscall.ENOTSUP, syscall.EOPNOTSUPP}
+
+// explainMmap adds the cause and the remedy to an error of bolt.Open if the file system cannot map the file. bbolt returns
+// a bare errno for both mmap and flock, so only another attempt shows which one failed.
+func explainMmap(err error, path string, readOnly bool) error {
+	if !isAny(err, noMmapErrnos) {
+		return err
+	}
+	flag := os.O_RDWR // JFFS2 rejects only the maps of writable files
+	if readOnly {
+		flag = os.O_RDONLY
+	}
+	f, openErr := os.OpenFile(path, flag|openNoFollow, 0)
+	if openErr != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // nothing was written
+	page, mapErr := unix.Mmap(int(f.Fd()), 0, os.Getpagesize(), unix.PROT_READ, unix.MAP_SHARED)
+	if mapErr == nil {
+		_ = unix.Munmap(page)
+	}
+	if !isAny(mapErr, noMmapErrnos) {
+		return err
+	}
+	return fmt.Errorf("the file system does not support shared memory maps (mmap: %w); "+
+		"put the store on a local file system that does, such as ext4 or UBIFS", err)
+}
