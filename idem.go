@@ -132,7 +132,11 @@ const (
 // The zero value is not valid.
 type Key struct {
 	// Scope names the operation and, where there are tenants, the tenant:
-	// 1 to 128 bytes of ASCII letters, digits and "._:@-".
+	// 1 to 128 bytes of ASCII letters, digits and "._:@-". Hash names that
+	// may not fit, such as email addresses, because replacing or cutting characters
+	// can give two tenants one scope:
+	//
+	//	fmt.Sprintf("orders:%x", sha256.Sum256([]byte(account)))
 	Scope string
 	// ID tells intents of one scope apart: 1 to 255 bytes of valid UTF-8
 	// without control characters.
@@ -172,6 +176,9 @@ func ParseKey(s string) (Key, error) {
 	return k, k.Validate()
 }
 
+// scopeAdvice names an encoding that fits any name into a scope and keeps different names apart.
+const scopeAdvice = "; to include an arbitrary name, use its SHA-256 in hexadecimal"
+
 // Validate returns a *KeyError that says which rule the key breaks, or nil.
 func (k Key) Validate() error {
 	reject := func(r RejectReason, detail string) error {
@@ -183,11 +190,11 @@ func (k Key) Validate() error {
 	case k.ID == "":
 		return reject(RejectMissing, "the id is empty")
 	case len(k.Scope) > MaxScopeBytes:
-		return reject(RejectTooLong, fmt.Sprintf("the scope has %d bytes, at most %d are allowed", len(k.Scope), MaxScopeBytes))
+		return reject(RejectTooLong, fmt.Sprintf("the scope has %d bytes, at most %d are allowed", len(k.Scope), MaxScopeBytes)+scopeAdvice)
 	case len(k.ID) > MaxIDBytes:
 		return reject(RejectTooLong, fmt.Sprintf("the id has %d bytes, at most %d are allowed", len(k.ID), MaxIDBytes))
 	case strings.IndexFunc(k.Scope, notScopeRune) >= 0:
-		return reject(RejectCharset, `the scope may hold only ASCII letters, digits and "._:@-"`)
+		return reject(RejectCharset, `the scope may hold only ASCII letters, digits and "._:@-"`+scopeAdvice)
 	case isPrintableASCII(k.ID): // the usual case, without decoding
 	case !utf8.ValidString(k.ID):
 		return reject(RejectCharset, "the id is not valid UTF-8")
