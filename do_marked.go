@@ -77,7 +77,8 @@ func runMarked[T any](ctx context.Context, a *Attempt, m *markedCall, fn func(co
 				return mismatch
 			}
 			end = attemptEnd{kind: EventReplayed, rec: a.rec}
-			end.rec.finish(marker.State, a.guard.now(), a.call.policy.Retention)
+			now := a.guard.now()
+			end.rec.finish(marker.State, now, max(marker.ExpiresAt.Sub(now), 0)) // a replay starts no new retention
 			end.rec.Value, end.rec.ValueOmitted = marker.Value, marker.ValueOmitted
 			end.rec.Error, end.rec.ErrorNames = marker.Error, marker.ErrorNames
 			return nil

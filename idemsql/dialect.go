@@ -49,25 +49,24 @@ type dialect struct {
 	claim  string // inserts the marker or locks the existing one
 	read   string // returns that marker; "" if claim does
 	update string
-	extend string
 }
 
 const (
 	insert  = "INSERT INTO idem_markers (idem_key, token, record, expires_at) VALUES (?, ?, ?, {now} + ?) "
-	columns = "token, record, expires_at <= {now}"
+	columns = "token, record, expires_at, {now}"
 	upsert  = insert + "ON CONFLICT (idem_key) DO UPDATE SET token = idem_markers.token RETURNING " + columns
 )
 
 var (
-	sqlite = newDialect("max", dialect{schema: SQLiteSchema, now: "CAST(strftime('%s', 'now') AS INTEGER)", claim: upsert})
+	sqlite = newDialect(dialect{schema: SQLiteSchema, now: "CAST(strftime('%s', 'now') AS INTEGER)", claim: upsert})
 
-	postgres = newDialect("greatest", dialect{
+	postgres = newDialect(dialect{
 		schema: PostgresSchema, now: "floor(extract(epoch FROM statement_timestamp()))::bigint", numbered: true, claim: upsert,
 		lockDDL: "SELECT pg_advisory_xact_lock(x'6964656d73716c'::bigint);",
 	})
 
 	// The number of affected rows cannot identify an insert, because it depends on the connection's CLIENT_FOUND_ROWS.
-	mysql = newDialect("greatest", dialect{
+	mysql = newDialect(dialect{
 		schema: MySQLSchema, now: "UNIX_TIMESTAMP()",
 		claim: insert + "ON DUPLICATE KEY UPDATE token = token",
 		read:  "SELECT " + columns + " FROM idem_markers WHERE idem_key = ? FOR UPDATE",
@@ -78,10 +77,9 @@ var (
 	})
 )
 
-func newDialect(greatest string, d dialect) *dialect {
+func newDialect(d dialect) *dialect {
 	d.claim, d.read = d.bind(d.claim), d.bind(d.read)
 	d.update = d.bind("UPDATE idem_markers SET token = ?, record = ?, expires_at = {now} + ? WHERE idem_key = ? AND token = ?")
-	d.extend = d.bind("UPDATE idem_markers SET expires_at = " + greatest + "(expires_at, {now} + ?) WHERE idem_key = ?")
 	return &d
 }
 

@@ -28,6 +28,7 @@ import (
 
 // DoTx is idem.Do for work in db: what fn writes through tx commits together with the key's marker, once or not at all.
 // A duplicate gets the first result with Replayed set. If the guard has that result, DoTx does not use db.
+// The retention is that of the call that did the work: a replay extends neither the marker nor the record.
 //
 // A key names one effect, so use a separate scope for each database that a guard serves.
 //

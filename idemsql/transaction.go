@@ -35,8 +35,10 @@ type transaction struct {
 // marker is a row of the table.
 type marker struct {
 	token, record []byte
-	expired       bool
+	expires, now  int64 // in seconds since 1970 on the database's clock
 }
+
+func (m marker) expired() bool { return m.expires <= m.now }
 
 // commitError is a failed commit, which may have taken effect.
 type commitError struct{ error }
@@ -100,12 +102,12 @@ func (t *transaction) try(ctx context.Context, a *attempt, work func(context.Con
 	defer t.rollBack()
 	switch {
 	case bytes.Equal(found.token, t.token):
-	case found.expired && !t.wrote(a, found): // the janitor would remove it
+	case found.expired() && !t.wrote(a, found): // the janitor would remove it
 		if err := t.update(ctx, found.token, pending, keep); err != nil {
 			return t.failed(ctx, err)
 		}
 	default:
-		return t.adopt(ctx, a, found, keep)
+		return t.adopt(ctx, a, found)
 	}
 	end, err := work(ctx)
 	if err != nil {
@@ -144,7 +146,7 @@ func (t *transaction) begin(ctx context.Context, record []byte, keep int64) (fou
 		query, args = t.sql.read, args[:1]
 	}
 	if err == nil {
-		err = t.tx.QueryRowContext(ctx, query, args...).Scan(&found.token, &found.record, &found.expired)
+		err = t.tx.QueryRowContext(ctx, query, args...).Scan(&found.token, &found.record, &found.expires, &found.now)
 	}
 	if err != nil {
 		t.rollBack()
@@ -152,17 +154,20 @@ func (t *transaction) begin(ctx context.Context, record []byte, keep int64) (fou
 	return found, err
 }
 
-// adopt gives the guard the outcome in an existing marker, and extends the marker to outlast the guard's new record.
-func (t *transaction) adopt(ctx context.Context, a *attempt, found marker, keep int64) error {
+// adopt gives the guard the outcome in an existing marker, for no longer than the marker has left. It never extends the marker.
+func (t *transaction) adopt(ctx context.Context, a *attempt, found marker) error {
 	rec, err := idem.UnmarshalRecord(t.key, found.record)
 	if err != nil {
 		return fmt.Errorf("read the marker in idem_markers: %w", err)
 	}
+	if !t.wrote(a, found) { // its expiry may be on another store's clock, so only the time that is left carries over
+		// Both terms err towards an early expiry, after which a call reads the marker again: Pending was made before the
+		// database read its clock, and that clock rounds down.
+		left := min(found.expires-found.now-1, int64(a.Retention/time.Second)+1)
+		rec.ExpiresAt = a.Pending.UpdatedAt.Add(min(time.Duration(left)*time.Second, a.Retention))
+	}
 	if err := a.Adopt(rec); err != nil {
 		return err
-	}
-	if _, err := t.tx.ExecContext(ctx, t.sql.extend, keep, t.id()); err != nil {
-		return t.failed(ctx, err)
 	}
 	return t.commit(ctx)
 }

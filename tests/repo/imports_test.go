@@ -104,6 +104,7 @@ var layout = map[string]string{
 	"liveness":    "idem sleep",
 	"resultcache": "idem readcache",
 	"interleave":  "idem",
+	"polled":      "idem",
 	"stored":      "debounce fsm idem idemhttp imported inbox lock outbox position saga table token",
 	"setclock":    "needs",
 	"dbserver":    "needs",

@@ -140,12 +140,15 @@ func TestForgetLeavesARunningAttempt(t *testing.T) {
 
 func TestMarkerOutlastsEveryRecord(t *testing.T) {
 	onEach(t, func(t *testing.T, d *database) {
-		for _, retention := range []time.Duration{time.Hour, 100 * time.Hour, time.Minute} {
-			res, err := d.do(host(t), "k", insert("k"), idem.WithRetention(retention))
+		d.place(host(t), "k", false, idem.WithRetention(time.Hour))
+		expires := d.number("SELECT expires_at FROM idem_markers")
+		require.WithinDuration(t, time.Now().Add(time.Hour), time.Unix(expires, 0), time.Minute)
+		for _, retention := range []time.Duration{time.Hour, 100 * time.Hour, 10 * time.Minute} {
+			res, err := d.do(host(t), "k", mustNotRun(t), idem.WithRetention(retention))
 			require.NoError(t, err)
-			expires := time.Unix(d.number("SELECT expires_at FROM idem_markers"), 0)
-			require.True(t, expires.After(res.Record.ExpiresAt), retention)
-			require.WithinDuration(t, time.Now().Add(map[bool]time.Duration{false: time.Hour, true: 100 * time.Hour}[res.Replayed]), expires, time.Minute)
+			require.Equal(t, expires, d.number("SELECT expires_at FROM idem_markers"), retention)
+			require.False(t, res.Record.ExpiresAt.After(time.Unix(expires, 0)), retention)
+			require.WithinDuration(t, time.Now().Add(min(retention, time.Hour)), res.Record.ExpiresAt, time.Minute)
 		}
 	})
 }
@@ -171,8 +174,14 @@ func TestExpiredMarker(t *testing.T) {
 			return g
 		}
 		// The attempt committed, and then the database's clock jumped ahead.
-		require.Equal(t, res.Value, d.place(crashed(res.Record.CreatedAt), "k", true))
-		require.Equal(t, 1, d.count("idem_markers WHERE expires_at > 1"))
+		g := crashed(res.Record.CreatedAt)
+		for range 2 { // from the marker, then from the record
+			replay, err := d.do(g, "k", mustNotRun(t))
+			require.NoError(t, err)
+			require.Equal(t, res.Value, replay.Value)
+			require.Equal(t, res.Record.ExpiresAt, replay.Record.ExpiresAt)
+		}
+		require.Zero(t, d.count("idem_markers WHERE expires_at > 1"))
 
 		// The attempt was replacing an expired marker, and rolled back.
 		d.place(crashed(time.Now()), "k", false)

@@ -14,12 +14,14 @@ type Decider[Record any] interface {
 
 // Marked is the guard's side of Decide. Its records have fingerprints that do not depend on the store's secret.
 type Marked[Record any] struct {
-	// Retention is the least time for which to keep the marker.
+	// Retention is the least time for which to keep a marker that this call writes.
 	Retention time.Duration
-	// Pending is the marker's content until Run returns: completed, without a result.
+	// Pending is the marker's content until Run returns: completed, without a result. Its UpdatedAt is the store's
+	// time before Decide.
 	Pending Record
 	// Run calls the function. It returns a completed or permanently failed record, or any other error.
 	Run func(context.Context) (Record, error)
-	// Adopt takes the outcome from an existing marker. It fails if that was written for another input.
+	// Adopt takes the outcome from an existing marker. It fails if that was written for another input. The guard's
+	// record expires at the given record's ExpiresAt, which must be in the store's time.
 	Adopt func(Record) error
 }
