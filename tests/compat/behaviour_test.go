@@ -18,11 +18,16 @@ var miniature = map[string]string{
 	"export_test.go": "package idem; const Secret = secret",
 	"inside_test.go": `package idem; import "testing"; func TestInside(t *testing.T) { _ = secret }`,
 	"idem_test.go": `package idem_test
-		import ("fmt"; "testing"; "` + modulePath + `"; "` + modulePath + `/internal/e"; "` + modulePath + `/internal/kit")
+		import ("fmt"; "testing"; "testing/synctest"; "` + modulePath + `"; "` + modulePath + `/internal/e"; "` + modulePath + `/internal/kit")
 		func TestLimit(t *testing.T) {
 			t.Log("seed", 1); t.Logf("seed %d", 2)
 			t.Run("default", func(t *testing.T) { kit.Same(t, 5, idem.Limit()) })
 			if idem.Limit() > 9 { t.Error("too\nlarge") }
+		}
+		func TestBubble(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				if idem.Limit() == 8 { go func() { select {} }(); t.Fatal("in a bubble") }
+			})
 		}
 		func TestExported(t *testing.T) { _ = idem.Secret }
 		func TestThroughKit(t *testing.T) { _ = kit.Limit() }
@@ -81,6 +86,7 @@ func TestExcuseMatchesOneFailure(t *testing.T) {
 	testChanges(t, map[string]change{
 		"expected failure":     {[]string{"Limit = 5", "Limit = 6"}, ""},
 		"same line, new value": {[]string{"Limit = 5", "Limit = 7"}, ". TestLimit/default :: kit.go:4: got 7"},
+		"failure in a bubble":  {[]string{"Limit = 5", "Limit = 8"}, ": in a bubble"},
 		"parent fails too":     {[]string{"Limit = 5", "Limit = 10"}, ": too large"},
 	}, func(t *testing.T, edit func(string) string) []string {
 		root := writeMiniature(t, edit)

@@ -64,7 +64,8 @@ func ignoreWordingInScript(script string) string {
 	return strings.Join(lines, "\n")
 }
 
-// ignoreWordingInGo passes a file's testify assertions through wording.Ignored, and keeps its line numbers.
+// ignoreWordingInGo passes a file's testify assertions through wording.Ignored and its synctest bubbles through wording.Contained.
+// It keeps its line numbers.
 func ignoreWordingInGo(text string) string {
 	edited := assertion.ReplaceAllStringFunc(text, func(call string) string {
 		name := assertion.FindStringSubmatch(call)[1]
@@ -73,6 +74,7 @@ func ignoreWordingInGo(text string) string {
 		}
 		return `compatwording.Ignored("` + name + `", ` + strings.TrimSuffix(call, "(") + ")("
 	})
+	edited = strings.ReplaceAll(edited, "synctest.Test(t,", "compatwording.Contained(synctest.Test)(t,")
 	if edited == text {
 		return text
 	}

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 )
 
@@ -79,4 +80,17 @@ func Ignored[F any](name string, assertion F) F {
 		}
 		return original.CallSlice(args)
 	}).Interface().(F)
+}
+
+// Contained returns synctest.Test without its panic after a failure, which leaves goroutines behind. The panic would end the package
+// and hide its other tests.
+func Contained(bubble func(*testing.T, func(*testing.T))) func(*testing.T, func(*testing.T)) {
+	return func(t *testing.T, test func(*testing.T)) {
+		defer func() {
+			if t.Failed() {
+				_ = recover()
+			}
+		}()
+		bubble(t, test)
+	}
 }
