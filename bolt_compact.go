@@ -127,7 +127,7 @@ func (s *BoltStore) shiftRecords(ctx context.Context, by func(Record) time.Durat
 		slots <- struct{}{}
 		writers.Go(func() {
 			defer func() { <-slots }()
-			if _, err := s.Swap(ctx, rec.Version, rec.shifted(d)); err != nil && !s.expired(&rec) {
+			if _, err := s.Swap(ctx, rec.Version, rec.shifted(d)); err != nil && s.live(&rec) {
 				fail(err)
 			}
 		})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/format"
 )
 
 // BoltConfig configures a BoltStore. The zero value is a good default for a
@@ -29,7 +30,9 @@ type BoltConfig struct {
 	// Grace is how long after an open records stay that ran out while no service
 	// had the file open, so that clients which could not retry then still can.
 	// A crash restarts it; a clean restart does not.
-	// 0 means 15 minutes; negative means none.
+	// 0 means 15 minutes, once some program has held the file for a minute: until then
+	// it has no service. Negative means none. Keys that were claimed through a
+	// TransientStore have no grace period.
 	Grace time.Duration
 	// ReadOnly opens for reading only, under a shared lock. The file must exist.
 	ReadOnly bool
@@ -42,6 +45,9 @@ type BoltConfig struct {
 	// downtime, does not use up the service's Grace, and its Expire leaves alone
 	// what ran out while the service was down, for the first week of its absence.
 	Visitor bool
+	// ObserveGrace makes a Visitor see the records that the service's Grace will keep, as an operator's tool must in order to
+	// resolve or delete them. Otherwise they have expired for it.
+	ObserveGrace bool
 
 	// KeepOpen makes a TransientStore keep the file open, but not locked, between calls, which is many times faster. The store
 	// must then be closed. OpenShared sets it. It has no effect on a BoltStore, or on Windows.
@@ -70,6 +76,7 @@ const (
 	defaultLockTimeout  = 5 * time.Second
 	defaultCacheBytes   = 32 << 20
 	defaultGrace        = 15 * time.Minute
+	serviceUptime       = time.Minute // makes a holder with the default Grace a service
 	defaultSegmentBytes = 8 << 20
 	minSegmentBytes     = 64 << 10
 	secretBytes         = 32
@@ -88,9 +95,6 @@ func (c BoltConfig) withDefaults() (BoltConfig, error) {
 	if c.CacheBytes == 0 {
 		c.CacheBytes = defaultCacheBytes
 	}
-	if c.Grace == 0 {
-		c.Grace = defaultGrace
-	}
 	if c.SegmentBytes == 0 {
 		c.SegmentBytes = defaultSegmentBytes
 	}
@@ -104,7 +108,8 @@ func (c BoltConfig) withDefaults() (BoltConfig, error) {
 // engine returns the part of the configuration that is the engine's.
 func (c BoltConfig) engine() engine.Config {
 	return engine.Config{
-		LockTimeout: c.LockTimeout, Grace: c.Grace, ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate,
+		Grace:       format.Grace{Period: c.Grace, Default: defaultGrace, Probation: serviceUptime, Observe: c.ObserveGrace},
+		LockTimeout: c.LockTimeout, ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate,
 		GiveUpLog: c.GiveUpJournal, Secret: c.Secret, MaxItems: c.MaxRecords, MaxBytes: c.MaxBytes, SegmentBytes: c.SegmentBytes, Hooks: c.hooks,
 	}
 }

@@ -129,13 +129,14 @@ func (s *BoltStore) scanPage(ctx context.Context, q Query, page *scannedPage) er
 			runtime.Gosched()
 		}
 		found := scanned{counts: decodeKeyCounts(counts).plus(s.events.pending(key))}
-		if len(value) <= scanCopyBytes && (q.Expired || item.Expires(value) > now) {
+		at := item.Expires(value)
+		if len(value) <= scanCopyBytes && (at > now || q.Expired && s.db.Clock().GraceOf(clock.FromMicros(at)).IsZero()) {
 			found.key, found.value = page.copy(key), page.copy(value)
 		} else {
 			found.decoded = new(Record)
 			found.err = found.decoded.decodeScanned(key, value, !q.OmitValues)
 		}
-		if found.decoded == nil || found.err != nil || q.Expired || !s.expired(found.decoded) {
+		if found.decoded == nil || found.err != nil || s.live(found.decoded) || q.Expired {
 			page.records = append(page.records, found)
 		}
 		seen, size = seen+1, size+len(key)+len(value)

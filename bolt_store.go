@@ -86,7 +86,7 @@ func openBoltStore(ctx context.Context, path string, c BoltConfig, events *event
 	s := &BoltStore{path: path, config: c, events: events, owner: residentOwner + randomHex(16), cache: readcache.New[Key](c.CacheBytes, cacheCost)}
 	config := c.engine()
 	config.Keep, config.Check, config.Observe, config.Counter = leaseKeeps, knownFormat, s.observe, events
-	config.Sharer, config.Owner = sharer, s.owner
+	config.Sharer, config.Owner, config.Punctual = sharer, s.owner, storedPunctual
 	config.Unresolved, config.Lapsed = storedUnresolved, s.lapse
 	s.db, err = openEngine(ctx, path, config)
 	if errors.Is(err, engine.ErrLocked) {
@@ -202,13 +202,13 @@ func ownerAlive(owner, self string) bool {
 	return err != nil || id.Liveness() != procid.Dead
 }
 
-// expired reports whether a record has stopped answering, as Record.Expired does, but with the
-// grace after a downtime.
-func (s *BoltStore) expired(rec *Record) bool {
-	if rec.State == Processing && s.LeaseRuns(*rec) {
-		return false
+// live fills in the grace period of a record that was just read, and reports whether the record still answers.
+func (s *BoltStore) live(rec *Record) bool {
+	now := s.Now()
+	if until := s.db.Clock().GraceOf(rec.ExpiresAt); now.Before(until) && !punctual(rec.Kind, rec.Owner) {
+		rec.GraceUntil = until.UTC().Truncate(time.Microsecond)
 	}
-	return s.db.Clock().Expired(rec.ExpiresAt, s.Now())
+	return !rec.Expired(now) || rec.State == Processing && s.LeaseRuns(*rec) // a suspend extends a lease
 }
 
 // RecordEvent counts the event; the counts join a later commit. See
@@ -238,13 +238,14 @@ func (s *BoltStore) put(ctx context.Context, rec Record, condition engine.Condit
 	if held, ok, err := s.held(ctx, rec.Key); ok || err != nil {
 		return held, errors.Join(err, conflict(ok))
 	}
-	rec.Replays, rec.LastReplayAt, rec.Mismatches, rec.DistinctMismatches = 0, time.Time{}, 0, 0
+	rec.dropReadFields()
 	key, value := []byte(rec.Key.String()), encodeRecord(&rec)
 	rec.Size = len(value)
 	version, current, err := s.db.Apply(ctx, engine.Op{Key: key, Value: value, Expires: rec.ExpiresAt, If: condition, Relaxed: relaxed})
 	switch {
 	case errors.Is(err, ErrConflict) && current != nil:
 		found, err := decodeRecord(key, current, true)
+		s.live(&found)
 		s.db.UseGrace(ctx, found.ExpiresAt)
 		return found, errors.Join(err, ErrConflict)
 	case errors.Is(err, ErrFull): // records in their grace period count towards the limits
@@ -333,13 +334,13 @@ func (s *BoltStore) Get(ctx context.Context, key Key) (Record, error) {
 // stored returns what is stored under the key.
 func (s *BoltStore) stored(ctx context.Context, key Key) (Record, error) {
 	if cached, ok := s.cache.Get(key); ok {
-		switch err := errors.Join(ctx.Err(), s.db.Reader().Health.Ready()); {
-		case err != nil:
+		if err := errors.Join(ctx.Err(), s.db.Reader().Health.Ready()); err != nil {
 			return Record{}, s.err(err)
-		case s.expired(cached):
-			return Record{}, ErrNotFound
 		}
 		rec := cached.clone()
+		if !s.live(&rec) {
+			return Record{}, ErrNotFound
+		}
 		s.events.addTo(&rec)
 		return rec, nil
 	}
@@ -360,7 +361,7 @@ func (s *BoltStore) stored(ctx context.Context, key Key) (Record, error) {
 	switch {
 	case err != nil:
 		return Record{}, s.err(err)
-	case s.expired(found):
+	case !s.live(found):
 		return Record{}, ErrNotFound
 	}
 	s.noteOwner(found)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem/internal/position"
 	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/verdict"
 )
 
 // begin brings a call to its answer: a finished record to replay (the attempt
@@ -99,8 +100,23 @@ const (
 	reconcile                 // ask what became of the interrupted attempt
 )
 
-// judge is the table of the guard's behaviour: what a call does about a live
-// record. It emits the event of a call that ends here.
+// predict is Record.Predict with the recovery that applies to a call.
+func (g *Guard) predict(ctx context.Context, c *call, rec *Record) verdict.Action {
+	running, recovery := rec.State == Processing && Running(g.store, *rec), c.policy.OnInterrupted.Kind()
+	switch {
+	case running || !rec.unfinished():
+	case c.commit != nil && rec.State == Processing && rec.OnInterrupted == RecoveryRerun:
+		recovery = RecoveryRerun // its transaction has died with it
+	case rec.Resume && rec.Kind != c.kind && c.isLock():
+		return verdict.Reconcile // a lock does not continue the work of another kind, and its ReconcileFunc rejects the record
+	case recovery == RecoveryRerun && checkSurvivors(ctx, rec) != nil:
+		recovery = RecoveryFailClosed
+	}
+	return rec.Predict(time.Time{}, running, recovery)
+}
+
+// judge compares the input of a call with a live record, and turns the verdict into what the call does
+// next. It emits the event of a call that ends here.
 func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 	fp := c.fingerprintFor(g.secret, rec)
 	changed := !rec.Fingerprint.Equal(fp) && !rec.Imported()
@@ -108,36 +124,31 @@ func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
 	if changed && !superseded {
 		return answer, g.mismatch(ctx, c, rec, fp)
 	}
-	if !superseded {
-		rec.exposeImportedFailure()
+	if superseded && ended(rec) {
+		return takeOver, nil
 	}
+	rec.exposeImportedFailure()
 	mayBeStale := rec.State == Processing && rec.Version != c.reread
 	foreignSteps := changed && len(rec.Steps) > 0 // their results belong to the other input
-	switch {
-	case superseded && ended(rec):
-		return takeOver, nil
-	case rec.State == Completed && c.rules.SilentReplay:
+	switch action := g.predict(ctx, c, rec); {
+	case action == verdict.Replay && c.rules.SilentReplay:
 		return answer, nil
-	case rec.State == Completed:
+	case action == verdict.Replay:
 		g.emitAnswer(ctx, rec, c.event(EventReplayed, rec, nil))
 		return answer, nil
-	case rec.State == Failed:
+	case action == verdict.Fail:
 		err := g.failed(*rec, nil)
 		g.emitAnswer(ctx, rec, c.event(EventReplayed, rec, err))
 		return answer, err
-	case Running(g.store, *rec):
+	case action == verdict.Wait:
 		return waitFor, nil
-	case foreignSteps && mayBeStale:
+	case action.Retries() && !foreignSteps:
+		return takeOver, nil
+	case mayBeStale:
 		return reread, nil
 	case foreignSteps:
 		return answer, g.mismatch(ctx, c, rec, fp)
-	case rec.Resume && (rec.Kind == c.kind || !c.isLock()), c.policy.OnInterrupted.rerun && checkSurvivors(ctx, rec) == nil:
-		return takeOver, nil
-	case c.commit != nil && rec.State == Processing && rec.OnInterrupted == RecoveryRerun:
-		return takeOver, nil // its transaction has died with it
-	case mayBeStale:
-		return reread, nil
-	case c.policy.OnInterrupted.reconcile != nil:
+	case action == verdict.Reconcile:
 		return reconcile, nil
 	}
 	err := &InterruptedError{Record: *rec}

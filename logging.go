@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/idembolt/idem/internal/keyid"
 )
@@ -45,6 +46,13 @@ func logEvent(l *slog.Logger, e Event) {
 		attrs = append(attrs, slog.String("error", StoreCause(e.Err).Error()))
 	}
 	l.LogAttrs(ctx, level, "idem", attrs...)
+}
+
+// logLateReplay explains a replay that only the grace period allows.
+func logLateReplay(ctx context.Context, l *slog.Logger, rec *Record, now time.Time) {
+	l.LogAttrs(ctx, slog.LevelInfo, "idem: replayed a key after its expiry, because it expired while the service was down",
+		slog.Attr{Value: rec.Key.LogValue()},
+		slog.Duration("expired_for", now.Sub(rec.ExpiresAt)), slog.Duration("grace_left", rec.GraceUntil.Sub(now)))
 }
 
 // StoreCause returns, for logs, what the store has said in an error of a call: without the

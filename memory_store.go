@@ -280,7 +280,7 @@ func (s *MemoryStore) full() error {
 func (s *MemoryStore) put(rec Record) Record {
 	s.version++
 	rec.Version = s.version
-	rec.Replays, rec.LastReplayAt, rec.Mismatches, rec.DistinctMismatches = 0, time.Time{}, 0, 0
+	rec.dropReadFields()
 	rec.Size = len(rec.Value)
 	rec.Key = rec.Key.clone()
 	s.bytes += int64(len(rec.Value) - len(s.records[rec.Key].Value))

@@ -42,6 +42,9 @@ type Record struct {
 	LeaseUntil time.Time
 	// ExpiresAt is when the record stops answering. Never zero.
 	ExpiresAt time.Time
+	// GraceUntil is filled in on reading if the store keeps the record past ExpiresAt, because its service was down then. The record
+	// answers until that time. See BoltConfig.Grace.
+	GraceUntil time.Time
 
 	// Steps are the finished steps of an attempt that has not ended, or was
 	// interrupted: see Step. At most MaxSteps, and MaxStepBytes in all.
@@ -104,7 +107,7 @@ func (r *Record) Expired(now time.Time) bool {
 	if r.State == Processing && now.Before(r.LeaseUntil) {
 		return false
 	}
-	return !now.Before(r.ExpiresAt)
+	return !now.Before(r.ExpiresAt) && !now.Before(r.GraceUntil)
 }
 
 // Unresolved reports whether the record stands for work that has no recorded outcome and is not safe to run again. If such a record
@@ -121,10 +124,8 @@ func (r *Record) Imported() bool {
 
 // exposeImportedFailure makes the caller's copy of an imported response with an error status, such as 402, a failure.
 func (r *Record) exposeImportedFailure() {
-	if r.State == Completed && r.Imported() {
-		if failure := imported.Failure(r.Note); failure != "" {
-			r.State, r.Error = Failed, failure
-		}
+	if failure := r.importedFailure(); failure != "" {
+		r.State, r.Error = Failed, failure
 	}
 }
 
@@ -234,6 +235,11 @@ func (r *Record) setValue(value []byte) {
 func (r *Record) isWriteOf(end *Record) bool {
 	return r.Owner == end.Owner && r.State == end.State && r.UpdatedAt.Equal(end.UpdatedAt) &&
 		r.Note == end.Note && bytes.Equal(r.Value, end.Value)
+}
+
+// dropReadFields clears what a store fills in on reading.
+func (r *Record) dropReadFields() {
+	r.Replays, r.LastReplayAt, r.Mismatches, r.DistinctMismatches, r.GraceUntil = 0, time.Time{}, 0, 0, time.Time{}
 }
 
 // clone returns the record with its own copy of the value.

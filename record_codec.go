@@ -322,6 +322,17 @@ func leaseKeeps(c *clock.Clock, value []byte) bool {
 	return leaseRunsBy(c, &rec)
 }
 
+// storedPunctual is punctual for the stored form.
+func storedPunctual(value []byte) bool {
+	d := decoder{rest: value[min(len(value), recordHeaderSize):]}
+	for range 5 { // three times, Attempt and ValueOmitted
+		d.uvarint()
+	}
+	var recordKind, owner string
+	d.texts(&recordKind, &owner)
+	return punctual(recordKind, owner)
+}
+
 // storedUnresolved is Record.Unresolved for the stored form. It does not decode finished records.
 func storedUnresolved(key, value []byte) bool {
 	if len(value) < recordHeaderSize || State(value[1]) == Completed || State(value[1]) == Failed {

@@ -149,14 +149,8 @@ func (v *Verdict) refuse(ctx context.Context, s Store, rec *Record, reason strin
 // canSettle reports whether nobody knows how a record's last attempt has ended, or
 // somebody has only said so.
 func canSettle(s Store, rec *Record) bool {
-	switch rec.State {
-	case Interrupted:
-		return true
-	case Processing:
-		return !Running(s, *rec)
-	}
 	_, settled := rec.Settled()
-	return settled
+	return settled || rec.Predict(time.Time{}, Running(s, *rec), 0).Interrupted()
 }
 
 func (g *Guard) settle(ctx context.Context, rec Record, v Verdict, reason string, retention time.Duration) (Record, error) {

@@ -45,6 +45,9 @@ func (a *Attempt) endTrace(e Event) {
 // emitAnswer emits the event of a call that a record has answered or turned away.
 func (g *Guard) emitAnswer(ctx context.Context, rec *Record, e Event) {
 	e.RecordTraceID = rec.TraceID
+	if e.Kind == EventReplayed && !rec.GraceUntil.IsZero() && g.settings.logger != nil {
+		logLateReplay(ctx, g.settings.logger, rec, g.now())
+	}
 	if g.settings.tracer != nil {
 		g.settings.tracer.Answered(ctx, e)
 	}

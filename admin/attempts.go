@@ -62,7 +62,7 @@ func (c *claims) all() []idem.Key {
 func (h *Handler) attempts(r *http.Request) (any, error) {
 	running := h.running(r.Context())
 	a := Attempts{InProgress: len(running), List: []Record{}, Interrupted: h.survey.latest()}
-	judge := h.judge(r.Context())
+	judge := h.judge()
 	for _, rec := range running[:min(len(running), listedAttempts)] {
 		if now, err := h.guard.Store().Get(r.Context(), rec.Key); err == nil && now.Owner == rec.Owner {
 			rec = now // with the lease as it was last renewed

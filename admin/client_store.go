@@ -29,7 +29,17 @@ func (i *item) record() (idem.Record, error) {
 	if i.LastReplayAt != nil {
 		rec.LastReplayAt, err = time.Parse(time.RFC3339Nano, *i.LastReplayAt)
 	}
+	if i.GraceUntil != nil && err == nil {
+		rec.GraceUntil, err = time.Parse(time.RFC3339Nano, *i.GraceUntil)
+	}
 	return rec, err
+}
+
+// assumeGrace fills in the grace period of a record that a service of an earlier release keeps past its expiry.
+func (c *Client) assumeGrace(rec *idem.Record, state string) {
+	if until := c.about.GraceUntil; !until.IsZero() && state != StateExpired && state != StateDamaged && rec.Expired(c.Now()) {
+		rec.GraceUntil = until
+	}
 }
 
 // Create implements idem.Store.
@@ -59,7 +69,7 @@ func (c *Client) put(ctx context.Context, rec idem.Record, query url.Values) (id
 	}
 	rec.Value = bytes.Clone(rec.Value)
 	rec.Version, rec.Size = w.Version, w.SizeBytes
-	rec.Replays, rec.LastReplayAt, rec.Mismatches, rec.DistinctMismatches = 0, time.Time{}, 0, 0
+	rec.Replays, rec.LastReplayAt, rec.Mismatches, rec.DistinctMismatches, rec.GraceUntil = 0, time.Time{}, 0, 0, time.Time{}
 	return rec, nil
 }
 
@@ -81,7 +91,9 @@ func (c *Client) Get(ctx context.Context, key idem.Key) (idem.Record, error) {
 	if err := c.call(ctx, http.MethodGet, "v1/record", url.Values{"key": {key.String()}, "stored": {"true"}}, nil, &i); err != nil {
 		return idem.Record{}, err
 	}
-	return i.record()
+	rec, err := i.record()
+	c.assumeGrace(&rec, i.State)
+	return rec, err
 }
 
 // Scan implements idem.Store. It asks for a page at a time.

@@ -51,6 +51,11 @@ func (h *Handler) withDates(r *http.Request, answer any) any {
 	return answer
 }
 
+func (i *item) convert(o walltime.Offset) {
+	i.Record.convert(o)
+	o.ConvertText(i.GraceUntil)
+}
+
 func (r *Record) convert(o walltime.Offset) {
 	o.ConvertText(r.CreatedAt, r.StartedAt, r.UpdatedAt, r.LeaseUntil, r.ExpiresAt, r.LastReplayAt)
 }

@@ -2,11 +2,11 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/verdict"
 )
 
 // States that no store has, beside those of idem.State.
@@ -34,86 +34,69 @@ type Found struct {
 type Judge struct {
 	store idem.Store
 	now   time.Time
-	grace bool
 }
 
-// NewJudge returns a judge of the records of a store, as it is now. grace says that some may count longer than they say:
-// see idem.BoltInfo.GraceUntil.
-func NewJudge(s idem.Store, grace bool) Judge {
-	return Judge{store: s, now: idem.StoreNow(s), grace: grace}
+// NewJudge returns a judge of the records of a store, as it is now. The second argument has no effect, because a record
+// shows its own grace period: see idem.Record.GraceUntil.
+func NewJudge(s idem.Store, _ bool) Judge {
+	return Judge{store: s, now: idem.StoreNow(s)}
 }
 
 // Now is the time of the store that is judged by.
 func (j Judge) Now() time.Time { return j.now }
 
 // Look judges what a Scan has yielded: a record, or its key and what keeps it from being read.
-func (j Judge) Look(ctx context.Context, rec idem.Record, damage error) Found {
-	state, ownerAlive := j.state(ctx, &rec, damage)
+func (j Judge) Look(_ context.Context, rec idem.Record, damage error) Found {
+	state, ownerAlive := j.state(&rec, damage)
 	return Found{Record: rec, State: state, OwnerAlive: ownerAlive, Damage: damage}
 }
 
-func (j Judge) state(ctx context.Context, rec *idem.Record, damage error) (state string, ownerAlive *bool) {
+func (j Judge) state(rec *idem.Record, damage error) (state string, ownerAlive *bool) {
 	if damage != nil {
 		return StateDamaged, nil
 	}
-	state = rec.State.String()
+	running := false
 	if rec.State == idem.Processing {
-		alive := true
-		if l, ok := j.store.(idem.Liveness); ok {
-			alive = l.Alive(procid.OfOwner(rec.Owner))
-		}
-		ownerAlive = &alive
-		if !idem.Running(j.store, *rec) {
-			state = idem.Interrupted.String()
-		}
+		l, ok := j.store.(idem.Liveness)
+		alive := !ok || l.Alive(procid.OfOwner(rec.Owner))
+		running, ownerAlive = idem.Running(j.store, *rec), &alive
 	}
-	if state == idem.Interrupted.String() {
-		if _, refused := nextCall(rec); !refused {
-			state = StateRetryable
-		}
+	switch action := rec.Predict(j.now, running, 0); {
+	case action == verdict.Run:
+		return StateExpired, ownerAlive
+	case action == verdict.Reject:
+		return idem.Interrupted.String(), ownerAlive
+	case action.Interrupted():
+		return StateRetryable, ownerAlive
 	}
-	if j.expired(ctx, rec) {
-		state = StateExpired
+	return rec.State.String(), ownerAlive
+}
+
+// Action is idem.Record.Predict at the moment when the record was judged. It is "" for a damaged record.
+func (f *Found) Action() verdict.Action {
+	switch f.State {
+	case StateDamaged:
+		return ""
+	case StateExpired:
+		return verdict.Run
 	}
-	return state, ownerAlive
+	return f.Predict(time.Time{}, f.State == idem.Processing.String(), 0)
 }
 
 // NextCall says what the next call does about an interrupted attempt, as words that follow "The next call". It is "" for
 // every other record.
 func (f *Found) NextCall() string {
-	if f.State != idem.Interrupted.String() && f.State != StateRetryable {
+	switch action := f.Action(); {
+	case !action.Interrupted():
 		return ""
+	case !idem.StandsForWork(f.BuiltinKind()): // a lock
+		return "takes it"
+	default:
+		return action.Words()
 	}
-	does, _ := nextCall(&f.Record)
-	return does
 }
 
 // LeftOpen reports whether the record is that of work which was interrupted, also if the next call deals with that.
-func (f *Found) LeftOpen() bool { return f.NextCall() != "" && idem.StandsForWork(f.BuiltinKind()) }
-
-// nextCall judges an interrupted attempt for everybody who shows or counts records. A refused call means that a person has
-// to settle the key.
-func nextCall(rec *idem.Record) (does string, refused bool) {
-	rerun := rec.Resume || rec.OnInterrupted == idem.RecoveryRerun
-	switch {
-	case !idem.StandsForWork(rec.BuiltinKind()): // a lock
-		return "takes it", false
-	case rerun && len(rec.Steps) > 0:
-		return "continues after the last finished step", false
-	case rerun:
-		return "runs the work again", false
-	case rec.OnInterrupted == idem.RecoveryReconcile:
-		return "reconciles the outcome", false
-	}
-	return "is rejected", true
-}
-
-// expired asks the store only where its answer may differ from the record's: what ran out while the service was
-// down still answers for a while.
-func (j Judge) expired(ctx context.Context, rec *idem.Record) bool {
-	if !rec.Expired(j.now) || !j.grace {
-		return rec.Expired(j.now)
-	}
-	_, err := j.store.Get(ctx, rec.Key)
-	return errors.Is(err, idem.ErrNotFound)
+func (f *Found) LeftOpen() bool {
+	return f.Action().Interrupted() && idem.StandsForWork(f.BuiltinKind())
 }

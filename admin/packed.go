@@ -37,6 +37,7 @@ type packedRest struct {
 	State              string    `json:"state,omitempty"` // unless it is the one that is stored
 	OwnerAlive         *bool     `json:"owner_alive,omitempty"`
 	Problem            *Error    `json:"problem,omitempty"`
+	GraceUntil         time.Time `json:"grace_until,omitzero"`
 	Replays            uint64    `json:"replays,omitempty"`
 	LastReplayAt       time.Time `json:"last_replay_at,omitzero"`
 	Mismatches         uint64    `json:"mismatches,omitempty"`
@@ -54,7 +55,8 @@ func newPackedPage(part Part) (p packedPage, err error) {
 		f := &part.Found[i]
 		var stored []byte
 		rest := packedRest{
-			OwnerAlive: f.OwnerAlive, Replays: f.Replays, LastReplayAt: f.LastReplayAt, Mismatches: f.Mismatches, DistinctMismatches: f.DistinctMismatches,
+			OwnerAlive: f.OwnerAlive, GraceUntil: f.GraceUntil,
+			Replays: f.Replays, LastReplayAt: f.LastReplayAt, Mismatches: f.Mismatches, DistinctMismatches: f.DistinctMismatches,
 		}
 		if f.Damage != nil {
 			problem, _ := problemOf(f.Damage)
@@ -152,6 +154,7 @@ func (r *packedReader) found() (f Found, err error) {
 		return f, nil
 	}
 	f.Record = rec
+	f.GraceUntil = rest.GraceUntil
 	f.State, f.OwnerAlive, f.Size = cmp.Or(rest.State, f.Record.State.String()), rest.OwnerAlive, int(size)
 	f.Replays, f.LastReplayAt, f.Mismatches, f.DistinctMismatches = rest.Replays, rest.LastReplayAt, rest.Mismatches, rest.DistinctMismatches
 	return f, nil
@@ -176,6 +179,9 @@ func (c *Client) page(ctx context.Context, q idem.Query, f Filter, limit int) (P
 	part, err := (&packedReader{Reader: bufio.NewReader(resp.Body)}).page()
 	if err != nil {
 		return Part{}, unreachable(ctx, err)
+	}
+	for i := range part.Found {
+		c.assumeGrace(&part.Found[i].Record, part.Found[i].State)
 	}
 	return part, nil
 }

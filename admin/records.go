@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/spelling"
@@ -20,6 +19,8 @@ import (
 // item is a record in an answer.
 type item struct {
 	Record
+	GraceUntil *string `json:"grace_until"`
+	NextCall   *string `json:"next_call"`
 	// Stored is the record as idem.MarshalRecord writes it, for programs that need all of it.
 	Stored  []byte `json:"stored,omitempty"`
 	Problem *Error `json:"problem,omitempty"` // why it cannot be read
@@ -49,7 +50,7 @@ func (h *Handler) list(r *http.Request) (any, error) {
 		return nil, err
 	}
 	q := idem.Query{Prefix: form.Get("prefix"), After: form.Get("after"), Expired: isSet(form, "expired"), OmitValues: !isSet(form, "values")}
-	part, err := Search(ctx, h.guard.Store(), h.judge(ctx), q, Filter{form.Get("state"), form.Get("kind"), form.Get("id")}, limit)
+	part, err := Search(ctx, h.guard.Store(), h.judge(), q, Filter{form.Get("state"), form.Get("kind"), form.Get("id")}, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +87,7 @@ func isSet(form url.Values, name string) bool {
 }
 
 func newItem(f Found, stored bool) (item, error) {
-	i := item{Record: NewRecord(&f)}
+	i := item{Record: NewRecord(&f), GraceUntil: Time(f.GraceUntil), NextCall: optional(string(f.Action()))}
 	if f.Damage != nil {
 		problem, _ := problemOf(f.Damage)
 		i.Problem = &problem
@@ -99,14 +100,7 @@ func newItem(f Found, stored bool) (item, error) {
 	return i, err
 }
 
-func (h *Handler) judge(ctx context.Context) Judge {
-	grace := false
-	if s, ok := capability.As[capability.Informer](h.guard.Store()); ok {
-		info, err := s.Info(ctx)
-		grace = err == nil && !info.GraceUntil.IsZero()
-	}
-	return NewJudge(h.guard.Store(), grace)
-}
+func (h *Handler) judge() Judge { return NewJudge(h.guard.Store(), false) }
 
 func (h *Handler) get(r *http.Request) (any, error) {
 	ctx, form := r.Context(), r.URL.Query()
@@ -118,7 +112,7 @@ func (h *Handler) get(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newItem(h.judge(ctx).Look(ctx, rec, nil), isSet(form, "stored"))
+	return newItem(h.judge().Look(ctx, rec, nil), isSet(form, "stored"))
 }
 
 // put stores a record: over the given version, or as a new one.
@@ -156,7 +150,7 @@ func (h *Handler) current(ctx context.Context, rec idem.Record) any {
 	if rec.Version == 0 {
 		return nil
 	}
-	i, err := newItem(h.judge(ctx).Look(ctx, rec, nil), true)
+	i, err := newItem(h.judge().Look(ctx, rec, nil), true)
 	if err != nil {
 		return nil
 	}
@@ -228,7 +222,7 @@ func (h *Handler) settle(r *http.Request) (any, error) {
 	if err != nil || rec.Version == 0 {
 		return struct{}{}, err
 	}
-	return newItem(h.judge(ctx).Look(ctx, rec, nil), false)
+	return newItem(h.judge().Look(ctx, rec, nil), false)
 }
 
 func (h *Handler) discard(r *http.Request) (any, error) {

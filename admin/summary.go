@@ -34,7 +34,7 @@ func (j Judge) scan(ctx context.Context, sum *summary.Summary, more func() bool)
 		if err != nil && rec.Key == (idem.Key{}) {
 			return err
 		}
-		state, ownerAlive := j.state(ctx, &rec, err)
+		state, ownerAlive := j.state(&rec, err)
 		sum.Add(&rec, state, ownerAlive)
 		if read++; read%scanStep == 0 && err == nil && !more() { // a scan cannot resume after a damaged key
 			sum.Reached(rec.Key.String())
@@ -65,7 +65,7 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 		}
 		sum.Deadline = time.Now().Add(within)
 	}
-	return sum, h.judge(ctx).scan(ctx, sum, func() bool { return !sum.Overdue() })
+	return sum, h.judge().scan(ctx, sum, func() bool { return !sum.Overdue() })
 }
 
 // summarize has the service count. If that fails, as with an older service or a gateway timeout, it fetches the records instead.

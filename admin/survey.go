@@ -38,7 +38,7 @@ const (
 // survey finds interrupted attempts, for which all records have to be read. It does so in the background, and only if
 // somebody asks.
 type survey struct {
-	judge   func(context.Context) Judge
+	judge   func() Judge
 	closing <-chan struct{}
 	first   chan struct{} // closed when the first survey has ended
 	work    sync.WaitGroup
@@ -96,7 +96,7 @@ func (s *survey) end() {
 
 // read returns nil unless it has read every record.
 func (s *survey) read() *Interrupted {
-	judge := s.judge(context.Background())
+	judge := s.judge()
 	sum, began, read := summary.New(judge.now, 1, nil), time.Now(), 0
 	err := judge.scan(context.Background(), sum, func() bool {
 		if read += scanStep; read%surveyPart == 0 {

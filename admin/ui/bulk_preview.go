@@ -64,7 +64,7 @@ func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
 		})
 		return err
 	}
-	judge := h.judge(ctx)
+	judge := h.judge()
 	for _, t := range p.Picked {
 		rec, err := t.Load(ctx, h.guard.Store())
 		if resolve.Changed(err) {

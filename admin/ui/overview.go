@@ -58,7 +58,7 @@ func (h *Handler) count(ctx context.Context) (*tally, error) {
 		Summarize(context.Context, *summary.Summary) error
 	})
 	if !ok {
-		s = h.judge(ctx)
+		s = h.judge()
 	}
 	began, sum := time.Now(), summary.New(idem.StoreNow(h.guard.Store()), urgentShown, nil)
 	for sum.Deadline = began.Add(countTime); !sum.Done; {

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -74,7 +75,7 @@ func (h *Handler) find(r *http.Request) (admin.Found, error) {
 	case err != nil:
 		return admin.Found{}, err
 	}
-	return h.judge(r.Context()).Look(r.Context(), rec, err), nil
+	return h.judge().Look(r.Context(), rec, err), nil
 }
 
 func (h *Handler) record(r *http.Request) (answer, error) {
@@ -104,6 +105,9 @@ func (h *Handler) record(r *http.Request) (answer, error) {
 	}
 	return answer{page: "record", title: visible(found.Key.String()), body: d}, err
 }
+
+// ValidUntil is when the key becomes new again.
+func (d detail) ValidUntil() time.Time { return cmp.Or(d.GraceUntil, d.ExpiresAt) }
 
 // IsCommand reports whether idemctl run or each wrote the record.
 func (d detail) IsCommand() bool { return d.BuiltinKind() == kind.Run }
@@ -143,7 +147,7 @@ func timeline(f *admin.Found) []moment {
 	if f.Replays > 0 {
 		all = append(all, moment{What: "Answered " + quantity.Count(f.Replays) + " replays, the last", At: f.LastReplayAt})
 	}
-	return append(all, moment{What: "Record expires", At: f.ExpiresAt})
+	return append(all, moment{What: "Record expires", At: cmp.Or(f.GraceUntil, f.ExpiresAt)})
 }
 
 // readValue makes a value readable: a response by its parts, everything else as readText does.

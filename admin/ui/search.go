@@ -22,7 +22,7 @@ type searcher interface {
 func (h *Handler) search(ctx context.Context, q idem.Query, f admin.Filter, limit int, see func(*admin.Part) bool) (string, error) {
 	s, ok := h.guard.Store().(searcher)
 	if !ok {
-		s = ownStore{h.guard.Store(), h.judge(ctx)}
+		s = ownStore{h.guard.Store(), h.judge()}
 	}
 	for end := time.Now().Add(searchTime); ; {
 		part, err := s.Search(ctx, q, f, limit)
@@ -70,7 +70,4 @@ func (s ownStore) Search(ctx context.Context, q idem.Query, f admin.Filter, limi
 	return admin.Search(ctx, s.Store, s.judge, q, f, limit)
 }
 
-func (h *Handler) judge(ctx context.Context) admin.Judge {
-	info, err := h.info(ctx)
-	return admin.NewJudge(h.guard.Store(), err == nil && !info.GraceUntil.IsZero())
-}
+func (h *Handler) judge() admin.Judge { return admin.NewJudge(h.guard.Store(), false) }

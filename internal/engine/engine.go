@@ -30,7 +30,7 @@ type Config struct {
 	// once.
 	LockTimeout time.Duration
 	// Grace is how long after an opening things stay that ran out while no service had the file open.
-	Grace time.Duration
+	Grace format.Grace
 	// ReadOnly opens for reading only, under a shared lock. The file must exist.
 	ReadOnly bool
 	// Visitor is a short-lived holder beside the service that owns the file. It has no log of its own.
@@ -56,6 +56,8 @@ type Config struct {
 	// Keep reports of a value whose time is over that it counts all the same. It must not call the engine.
 	// Nil means that none does.
 	Keep func(c *clock.Clock, value []byte) bool
+	// Punctual reports whether a value has no grace period. It must not call the engine. Nil means that all have one.
+	Punctual func(value []byte) bool
 	// Check returns why a value cannot be read: it is damaged, or a later build has written it. Such a value is never
 	// replaced. Nil means item.IsWhole.
 	Check func(key, value []byte) error
@@ -123,6 +125,7 @@ type DB struct {
 	tolerated  error // corruption that the opening found and could do without
 	space      spaceState
 	graceTries atomic.Int64 // see recordGrace
+	probation  *time.Timer  // calls becomeService; nil unless the holder is on probation
 
 	shrinking sync.Mutex // held by Shrink
 	closing   sync.Mutex // held by Close

@@ -258,7 +258,7 @@ func TestModel(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := &model{
 					t: t, random: rand.New(rand.NewPCG(seed, 3)), path: filepath.Join(t.TempDir(), "idem.db"), items: map[string]modelItem{},
-					config: Config{Grace: -1, SegmentBytes: int64(64<<10) << (seed % 3 * 2), Hooks: Hooks{
+					config: Config{Grace: format.Grace{Period: -1}, SegmentBytes: int64(64<<10) << (seed % 3 * 2), Hooks: Hooks{
 						LogAfter: -1 + int(seed%2)*40,
 						Tap: func(db *bolt.DB, c *wal.Config) {
 							db.NoSync, c.Sync = true, func(*os.File) error { return nil } // for speed: nothing is lost here

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/idembolt/idem/internal/engine/batch"
 	"github.com/idembolt/idem/internal/engine/boltfile"
@@ -34,8 +35,9 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !c.ReadOnly && !c.Visitor {
-		w.File.Announce(c.Owner)
+	holds := !c.ReadOnly && !c.Visitor
+	if holds {
+		w.File.Announce(c.Owner, w.Clock.Started())
 	}
 	db := &DB{w: w, merger: merge.New(w), hooks: c.Hooks, tolerated: found.Tolerated}
 	db.space.turn = make(chan struct{}, 1)
@@ -46,6 +48,9 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 	db.pipeline.txs, db.pipeline.role = db.Manager, c.role(db)
 	if err := db.pipeline.role.start(found); err != nil {
 		return nil, boltfile.Explain(errors.Join(err, db.abandon()))
+	}
+	if holds && w.Clock.OnProbation() {
+		db.probation = time.AfterFunc(c.Grace.Probation, db.becomeService)
 	}
 	return db, nil
 }
@@ -62,7 +67,7 @@ func (c *Config) role(db *DB) role {
 
 func (c *Config) writer() writer.Config {
 	w := writer.Config{
-		Rules:       view.Rules{Keep: c.Keep, Check: c.Check, Counter: c.Counter},
+		Rules:       view.Rules{Keep: c.Keep, Punctual: c.Punctual, Check: c.Check, Counter: c.Counter},
 		LockTimeout: c.LockTimeout, Grace: c.Grace, Secret: c.Secret,
 		ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate, GiveUpLog: c.GiveUpLog,
 		Observe: c.Observe, Unresolved: c.Unresolved, Lapsed: c.Lapsed,
@@ -94,6 +99,9 @@ func (db *DB) Close() error {
 		return nil
 	}
 	db.closed = true
+	if db.probation != nil {
+		db.probation.Stop()
+	}
 	w, p := db.w, db.pipeline
 	if w.Health.Close(); db.held != nil {
 		return db.held.Close()

@@ -133,7 +133,7 @@ func TestVisitorLeavesWhatRanOut(t *testing.T) {
 				path, began := filepath.Join(t.TempDir(), "idem.db"), time.Now()
 				open := func(after time.Duration, c Config) *DB {
 					time.Sleep(time.Until(began.Add(after)))
-					c.SegmentBytes, c.Grace = 1<<16, 15*time.Minute
+					c.SegmentBytes, c.Grace.Period = 1<<16, 15*time.Minute
 					db, err := Open(t.Context(), path, c)
 					require.NoError(t, err)
 					return db

@@ -141,11 +141,24 @@ func Remove(ctx context.Context, s idem.Store, t Target) (bool, error) {
 
 // CheckSurvivors applies survivors.Check to a record that is about to be deleted without a guard.
 func CheckSurvivors(ctx context.Context, rec *idem.Record) error {
+	return survivors.Check(ctx, forSurvivors(rec))
+}
+
+// StillRunning returns the clause that names the processes left of an interrupted command, or "".
+func StillRunning(rec *idem.Record) string {
+	left := survivors.Find(forSurvivors(rec))
+	if left == nil {
+		return ""
+	}
+	return fmt.Sprintf("; the command is still running as %s, and cannot run again until that has ended", left)
+}
+
+func forSurvivors(rec *idem.Record) survivors.Record {
 	_, settled := rec.Settled()
-	return survivors.Check(ctx, survivors.Record{
+	return survivors.Record{
 		BuiltinKind: rec.BuiltinKind(), Owner: rec.Owner, Key: rec.Key.String(),
 		Finished: rec.State == idem.Completed || rec.State == idem.Failed, Settled: settled, Resume: rec.Resume,
-	})
+	}
 }
 
 // Changed reports whether err means that the store no longer holds a target.

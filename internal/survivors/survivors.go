@@ -22,15 +22,18 @@ type Record struct {
 	Finished, Settled, Resume bool
 }
 
-// Check returns an error that names the surviving processes, or nil. It reads the process table only for a command whose attempt
-// recorded no outcome, and waits only while it finds a process: for Grace, or until ctx ends.
-func Check(ctx context.Context, rec Record) error {
+// Find returns the surviving processes. It reads the process table only for a command whose attempt recorded no outcome.
+func Find(rec Record) procid.Workers {
 	if rec.BuiltinKind != kind.Run || rec.Resume || rec.Finished && !rec.Settled {
 		return nil
 	}
-	mark := procid.Mark(rec.Owner, rec.Key)
+	return procid.Marked(procid.Mark(rec.Owner, rec.Key))
+}
+
+// Check returns an error that names the surviving processes, or nil. It waits only while it finds one: for Grace, or until ctx ends.
+func Check(ctx context.Context, rec Record) error {
 	for began := time.Now(); ; {
-		found := procid.Marked(mark)
+		found := Find(rec)
 		if len(found) == 0 {
 			return nil
 		}

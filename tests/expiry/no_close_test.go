@@ -14,10 +14,11 @@ import (
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
-// daily runs a job once a day. It exits without Close.
+// daily runs a job with a grace period once a day. It exits without Close.
 func daily(t *testing.T, days int, c idem.BoltConfig, job func(t *testing.T, g *idem.Guard, day int)) (records int) {
 	synctest.Test(t, func(t *testing.T) {
 		path := newPath(t)
+		c.Grace = 15 * time.Minute
 		var exited atomic.Bool
 		hook.Of(&c).Commit = func(next func() error) error {
 			if exited.Load() {

@@ -150,8 +150,9 @@ func TestIdleJanitorWritesNothing(t *testing.T) {
 		require.NoError(t, err)
 		_, err = idem.Do(t.Context(), g, order, pay, returns(1, nil))
 		require.NoError(t, err)
+		time.Sleep(time.Minute + time.Second) // the file now records that it has a service
 		before := fileSum(t, path)
-		time.Sleep(100*time.Minute + time.Second)
+		time.Sleep(99 * time.Minute)
 		require.Equal(t, before, fileSum(t, path))
 		require.NoError(t, g.Close())
 		require.Equal(t, 100, rounds)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -59,7 +60,7 @@ func TestIdleRoundsWriteNothing(t *testing.T) {
 	t.Parallel()
 	path := faultFile(t, 3, 10)
 	synctest.Test(t, func(t *testing.T) {
-		s := openFault(t, path, idem.BoltConfig{})
+		s := openFault(t, path, idem.BoltConfig{Grace: time.Minute}) // with the default, it would record that it has become a service
 		before := txid(t, s)
 		rounds := make(chan error, 100)
 		j, err := idem.StartJanitor(s, idem.JanitorConfig{OnRound: func(removed int, err error) {

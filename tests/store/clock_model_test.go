@@ -46,7 +46,7 @@ func onBox(t *testing.T, test func(*testing.T, *box)) {
 func (b *box) trueTime() time.Time { return time.Now().Add(b.absent).UTC() }
 
 func (b *box) config() idem.BoltConfig {
-	c := idem.BoltConfig{}
+	c := idem.BoltConfig{Grace: 15 * time.Minute} // a service, however briefly it runs
 	hook.Of(&c).Machine = func() clock.Reading {
 		b.mu.Lock()
 		defer b.mu.Unlock()

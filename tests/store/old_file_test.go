@@ -62,6 +62,7 @@ func requireRecords(t *testing.T, s *idem.BoltStore, want []idem.Record) {
 	for rec, err := range s.Scan(t.Context(), idem.Query{Expired: true}) {
 		require.NoError(t, err)
 		rec.Fingerprint = idem.Fingerprint{} // is compared by requireAnswers
+		rec.GraceUntil = time.Time{}
 		got = append(got, rec)
 	}
 	require.Equal(t, len(want), len(got))
@@ -73,7 +74,8 @@ func requireRecords(t *testing.T, s *idem.BoltStore, want []idem.Record) {
 			continue
 		}
 		require.NoError(t, err, "what ran out in the downtime stays for the grace")
-		rec.Fingerprint = idem.Fingerprint{}
+		require.Equal(t, rec.Key.Scope == "downtime", !rec.GraceUntil.IsZero())
+		rec.Fingerprint, rec.GraceUntil = idem.Fingerprint{}, time.Time{}
 		require.Equal(t, want[i], rec)
 	}
 }

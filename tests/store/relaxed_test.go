@@ -25,7 +25,9 @@ func relaxedDo(t *testing.T, g *idem.Guard, id string) (idem.Result[string], err
 // relaxedGuard is a guard over a store whose commits run inside around.
 func relaxedGuard(t *testing.T, path string, around func(commit func() error) error) (*idem.BoltStore, *idem.Guard) {
 	t.Helper()
-	s := openFault(t, path, aroundCommits(around))
+	c := aroundCommits(around)
+	c.Grace = time.Hour // the tests read in real time what they wrote in the year 2000
+	s := openFault(t, path, c)
 	g, err := idem.New(s, idem.WithPolicy(relaxedPolicy))
 	require.NoError(t, err)
 	return s, g

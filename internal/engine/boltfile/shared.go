@@ -90,5 +90,5 @@ func (f *File) trim(size int64) {
 	}
 }
 
-// Announce shows the name of this opening to readers in other processes, until the file is closed.
-func (f *File) Announce(name string) { waitline.Reside(f.handle, name) }
+// Announce shows the name and the start of this opening to readers in other processes, until the file is closed.
+func (f *File) Announce(name string, started time.Time) { waitline.Reside(f.handle, name, started) }

@@ -13,7 +13,10 @@ import (
 type Clock struct {
 	source  Source
 	opened  time.Time // carries the monotonic reading
-	visitor bool
+	started time.Time // store time
+	role    Role
+	// serviceFrom is the store time from which the holder counts as a service, or zero if it has from the start.
+	serviceFrom time.Time
 
 	synchronized Synchronized
 
@@ -29,6 +32,18 @@ type view struct {
 	grace     time.Duration
 	downtimes []Span // oldest first
 }
+
+// Role is how an opening takes part in grace periods.
+type Role struct {
+	// Grace is the length of a grace period. Not positive means none.
+	Grace time.Duration
+	// Probation is how long the opening must last before a file that has never had a service gets one.
+	Probation time.Duration
+	// Visitor is not a service: it does not use up the service's grace period, and has none unless it Observes that.
+	Visitor, Observes bool
+}
+
+func (r Role) hasGrace() bool { return !r.Visitor || r.Observes }
 
 // wakeInterval is how often Now checks for a suspend, which takes system calls.
 const wakeInterval = 10 * time.Millisecond
@@ -51,22 +66,24 @@ func (s Span) overlaps(t Span) bool { return s.From.Before(t.To) && t.From.Befor
 func New(wall time.Time, last State, grace time.Duration, visitor bool) *Clock {
 	last.Now = later(last.Now, wall.Round(0)).UTC()
 	source := func() Reading { return Reading{Wall: last.Now, Slept: unknownSleep} }
-	return Machine{serving: true}.Start(source, last, grace, visitor)
+	return Machine{serving: true}.Start(source, last, Role{Grace: grace, Visitor: visitor})
 }
 
-// Start starts the clock of a store whose file holds m and last. A visitor is not a service: it has no grace period
-// and does not use up that of the service.
-func (m Machine) Start(source Source, last State, grace time.Duration, visitor bool) *Clock {
+// Start starts the clock of a store whose file holds m and last.
+func (m Machine) Start(source Source, last State, role Role) *Clock {
 	r := source()
-	c := &Clock{source: source, opened: time.Now(), visitor: visitor, synchronized: r.Synchronized}
+	c := &Clock{source: source, opened: time.Now(), role: role, synchronized: r.Synchronized}
 	now := m.resume(r, last.Now)
-	if m.serving {
+	if c.started = now; m.serving {
 		m.recovered = now
 	}
-	m.serving = m.serving || !visitor
-	v := &view{base: now, machine: m, grace: grace}
-	abandoned := visitor && now.Sub(last.ServedUntil) > abandonedAfter
-	if !last.ServedUntil.IsZero() && grace > 0 && !abandoned {
+	m.serving = m.serving || !role.Visitor
+	v := &view{base: now, machine: m, grace: role.Grace}
+	abandoned := !role.hasGrace() && now.Sub(last.ServedUntil) > abandonedAfter
+	switch {
+	case last.ServedUntil.IsZero() && role.Probation > 0:
+		c.serviceFrom = now.Add(role.Probation)
+	case !last.ServedUntil.IsZero() && role.Grace > 0 && !abandoned:
 		v.downtimes = last.Downtimes
 		v.wasDown(Span{last.ServedUntil, now})
 	}
@@ -76,10 +93,17 @@ func (m Machine) Start(source Source, last State, grace time.Duration, visitor b
 }
 
 // Join turns a clock that was just started from m and last into that of a reader alongside the running service. The reader's start
-// is no downtime and no recovery. Join returns when a service last started, or an earlier time if the file does not tell.
-func (c *Clock) Join(m Machine, last State) (started time.Time) {
+// is no downtime and no recovery. The service's start, if it has announced that, is both, even before it has committed anything.
+// Join returns when a service last started, or an earlier time if the file does not tell.
+func (c *Clock) Join(m Machine, last State, announced time.Time) (started time.Time) {
 	c.change(func(v *view, _ Reading) bool {
 		v.machine.serving, v.machine.recovered, v.downtimes = m.serving, m.recovered, last.Downtimes
+		if !last.ServedUntil.IsZero() && last.ServedUntil.Before(announced) {
+			if m.serving {
+				v.machine.recovered = announced
+			}
+			v.wasDown(Span{last.ServedUntil, announced})
+		}
 		return true
 	})
 	started = m.recovered
@@ -111,7 +135,7 @@ func (c *Clock) change(edit func(*view, Reading) bool) {
 		from := v.base.Add(time.Duration(c.nextWake.Load()) - wakeInterval)
 		v.base, v.machine.zero = v.base.Add(slept), v.machine.zero.Add(slept)
 		v.machine.skipped = appendBounded(v.machine.skipped, Span{from, from.Add(slept)}, maxSkips)
-		if !c.visitor {
+		if !c.role.Visitor && !v.base.Add(up).Before(c.serviceFrom) {
 			v.wasDown(Span{from, v.base.Add(up)})
 		}
 	}
@@ -145,7 +169,7 @@ func (c *Clock) Confirm() {
 // Stop records in Machine that the service shuts down cleanly.
 func (c *Clock) Stop() {
 	c.change(func(v *view, _ Reading) bool {
-		v.machine.serving = v.machine.serving && c.visitor
+		v.machine.serving = v.machine.serving && c.role.Visitor
 		return true
 	})
 }
@@ -181,8 +205,17 @@ func (c *Clock) LeaseRuns(given, until, now time.Time) bool {
 
 // State returns what to keep with a commit that is made now.
 func (c *Clock) State(now time.Time) State {
+	if now.Before(c.serviceFrom) {
+		return State{Now: now}
+	}
 	return State{Now: now, ServedUntil: now, Downtimes: c.view.Load().inGrace(now)}
 }
+
+// Started returns the store time at which the clock was started.
+func (c *Clock) Started() time.Time { return c.started }
+
+// OnProbation reports whether the holder was not a service at its start, and becomes one by staying.
+func (c *Clock) OnProbation() bool { return !c.serviceFrom.IsZero() }
 
 // Machine returns what to keep of the machine's clocks. The pointer changes whenever the value does.
 func (c *Clock) Machine() *Machine { return &c.view.Load().machine }

@@ -31,7 +31,7 @@ func (c *Clock) Full() {
 		if len(v.downtimes) == 0 {
 			return false
 		}
-		if !c.visitor {
+		if !c.role.Visitor {
 			was := v.machine.serving
 			v.machine.serving = false
 			return was
@@ -63,18 +63,24 @@ func (v *view) wasDown(down Span) {
 	}
 }
 
-// Expired reports whether a retention that ends at a time is over by now, including the grace period of a service.
-func (c *Clock) Expired(at, now time.Time) bool {
-	if now.Before(at) {
-		return false
+// GraceOf returns the end of the grace period of a retention that ends at a time, or zero if that is in no downtime.
+func (c *Clock) GraceOf(at time.Time) time.Time {
+	v := c.view.Load()
+	for _, down := range v.downtimes {
+		if down.contains(at) && c.role.hasGrace() {
+			return v.graceEnd(down)
+		}
 	}
-	return c.visitor || !slices.ContainsFunc(c.view.Load().inGrace(now), func(s Span) bool { return s.contains(at) })
+	return time.Time{}
 }
+
+// Expired reports whether a retention that ends at a time is over by now, including its grace period.
+func (c *Clock) Expired(at, now time.Time) bool { return !now.Before(at) && !now.Before(c.GraceOf(at)) }
 
 // GraceUntil returns the end of the last grace period, or zero if there is none.
 func (c *Clock) GraceUntil() time.Time {
 	v := c.view.Load()
-	if c.visitor || len(v.downtimes) == 0 {
+	if !c.role.hasGrace() || len(v.downtimes) == 0 {
 		return time.Time{}
 	}
 	return v.graceEnd(v.downtimes[len(v.downtimes)-1])
@@ -85,7 +91,7 @@ func (c *Clock) GraceUntil() time.Time {
 func (c *Clock) Removable(now time.Time) []Span {
 	v := c.view.Load()
 	downtimes := v.downtimes
-	if !c.visitor {
+	if !c.role.Visitor {
 		downtimes = v.inGrace(now)
 	}
 	var free []Span
@@ -94,7 +100,7 @@ func (c *Clock) Removable(now time.Time) []Span {
 		free = append(free, Span{from, down.From})
 		from = down.To
 	}
-	if c.visitor && len(downtimes) > 0 {
+	if c.role.Visitor && len(downtimes) > 0 {
 		return free
 	}
 	return append(free, Span{from, now})

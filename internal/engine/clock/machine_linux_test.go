@@ -20,7 +20,7 @@ type store struct {
 // open starts the clock as one process after the other does, and keeps what a commit keeps.
 func (s *store) open() *Clock {
 	wall := func() time.Time { return time.Now().Add(s.step) }
-	c := DecodeMachine(s.machine).Start(System(wall), s.state, time.Minute, false)
+	c := DecodeMachine(s.machine).Start(System(wall), s.state, Role{Grace: time.Minute})
 	s.state, s.machine = c.State(c.Now()), c.Machine().Encode()
 	return c
 }
@@ -96,12 +96,12 @@ func TestAnotherBoot(t *testing.T) {
 	skipped := []Span{{now.Add(-time.Hour), now.Add(-time.Minute)}}
 	ahead := now.Add(time.Hour - procid.Uptime())
 
-	c := Machine{clock: here, zero: ahead, skipped: skipped, offsets: []time.Duration{-time.Hour}}.Start(System(wall), State{Now: now}, time.Minute, false)
+	c := Machine{clock: here, zero: ahead, skipped: skipped, offsets: []time.Duration{-time.Hour}}.Start(System(wall), State{Now: now}, Role{Grace: time.Minute})
 	require.WithinRange(t, c.view.Load().base, now.Add(time.Hour), now.Add(2*time.Hour))
 	require.Equal(t, skipped, c.Machine().skipped)
 
 	for _, m := range []Machine{{}, {clock: "another", zero: ahead, skipped: skipped}} {
-		c := m.Start(System(wall), State{Now: now.Add(-time.Second)}, time.Minute, false)
+		c := m.Start(System(wall), State{Now: now.Add(-time.Second)}, Role{Grace: time.Minute})
 		require.Equal(t, now, c.view.Load().base)
 		require.Empty(t, c.Machine().skipped)
 		require.Equal(t, here, c.Machine().clock)

@@ -22,6 +22,7 @@ var (
 	MetaMachine = []byte("machine")
 	MetaNoLog   = []byte("journal") // why the last service that needed a log had none
 	MetaOrigin  = []byte("origin")  // of a snapshot that nobody has written to yet
+	MetaGrace   = []byte("grace")   // the grace period that the last service configured, unless it had the default
 	MetaLog     = []byte("log")     // there is a log beside the file that it cannot do without
 )
 

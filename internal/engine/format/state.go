@@ -87,7 +87,11 @@ func DecodeState(b []byte) (State, error) {
 // Follow takes over a newer version and time.
 func (s *State) Follow(newer State) {
 	if newer.Version >= s.Version {
+		served := s.Time.ServedUntil
 		s.Version, s.Time = newer.Version, newer.Time
+		if s.Time.ServedUntil.IsZero() { // the end of a probation is committed beside the log
+			s.Time.ServedUntil = served
+		}
 	}
 }
 
@@ -97,11 +101,11 @@ func (s *State) IsNewer(old []byte, version uint64) bool {
 }
 
 // StartClock resumes store time after the newest state of a store. Only a commit records the opening.
-func (s State) StartClock(m clock.Machine, source clock.Source, grace time.Duration, visitor bool) *clock.Clock {
+func (s State) StartClock(m clock.Machine, source clock.Source, role clock.Role) *clock.Clock {
 	if s.Version == 0 { // no retention to protect
 		if wall := source().Wall; wall.After(s.Time.Now) {
 			s.Time.Now = wall
 		}
 	}
-	return m.Start(source, s.Time, grace, visitor)
+	return m.Start(source, s.Time, role)
 }

@@ -3,8 +3,10 @@ package format
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -20,6 +22,7 @@ type Stored struct {
 	About   Identity
 	State   State
 	Machine clock.Machine
+	Grace   time.Duration // see MetaGrace
 	Runs    run.Set
 	Lost    Losses
 	Census  Census
@@ -67,6 +70,9 @@ func readStored(root pagewalk.Bucket, known run.Set) (s Stored, err error) {
 	}
 	s.Origin, _ = DecodeOrigin(meta.Get(MetaOrigin))
 	s.Replaced = meta.Get(MetaReplaced)
+	if grace := meta.Get(MetaGrace); len(grace) == 8 {
+		s.Grace = time.Duration(binary.BigEndian.Uint64(grace))
+	}
 	if meta.Format() < Current && !s.HasLog && run.LacksList(root) {
 		return s, fmt.Errorf("%w: the list of runs is missing", storage.ErrCorrupt)
 	}

@@ -50,7 +50,7 @@ func (s *salvage) write(path string) (err error) {
 
 // create returns an empty store that continues the secret, time and versions of the source.
 func (s *salvage) create(path string) (*writer.Writer, error) {
-	config := writer.Config{Visitor: true, Scratch: true, Grace: time.Minute, Secret: s.meta.Get(format.MetaSecret)} // any grace keeps the downtimes
+	config := writer.Config{Visitor: true, Scratch: true, Grace: format.Grace{Period: time.Minute}, Secret: s.meta.Get(format.MetaSecret)} // any grace keeps the downtimes
 	db, _, err := writer.Open(s.ctx, path, config)
 	if err != nil {
 		return nil, err

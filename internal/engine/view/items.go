@@ -26,7 +26,9 @@ func (r *Reader) CheckValue(key, value []byte) error {
 
 // Expired reports whether the time of a value is over.
 func (r *Reader) Expired(value []byte, now time.Time) bool {
-	return r.Clock.Expired(clock.FromMicros(item.Expires(value)), now) && (r.Keep == nil || !r.Keep(r.Clock, value))
+	at := clock.FromMicros(item.Expires(value))
+	over := r.Clock.Expired(at, now) || !now.Before(at) && r.Punctual != nil && r.Punctual(value)
+	return over && (r.Keep == nil || !r.Keep(r.Clock, value))
 }
 
 // Removable reports whether the time of a value is over and it may go: a visitor leaves to the service what ran out while none was up.

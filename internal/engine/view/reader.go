@@ -33,6 +33,8 @@ type File interface {
 type Rules struct {
 	// Keep reports whether a value still counts although its time is over. Nil means that none does.
 	Keep func(c *clock.Clock, value []byte) bool
+	// Punctual reports whether a value has no grace period. Nil means that all have one.
+	Punctual func(value []byte) bool
 	// Check returns why a value cannot be read: it is corrupt, or a later build has written it. Such a value is never replaced.
 	// Nil means item.IsWhole.
 	Check func(key, value []byte) error

@@ -26,7 +26,8 @@ import (
 // Config configures a Writer. The fields without a comment are as in engine.Config and boltfile.Config.
 type Config struct {
 	view.Rules
-	LockTimeout, Grace                                    time.Duration
+	LockTimeout                                           time.Duration
+	Grace                                                 format.Grace
 	ReadOnly, Visitor, RequirePrivate, GiveUpLog, Scratch bool
 	Secret                                                []byte
 
@@ -128,10 +129,13 @@ func (w *Writer) load(found *Found) (err error) {
 		}
 	}
 	found.Newest = found.Journal.Newest(found.State)
-	by := found.Newest.StartClock(found.Machine, c.Source, c.Grace, c.Visitor)
+	by := found.Newest.StartClock(found.Machine, c.Source, found.Role(c.Grace, c.Visitor, c.ReadOnly))
 	w.Reader = view.NewReader(w.File, &found.Stored, found.Journal, by, c.Rules)
 	if w.savedMachine.Store(by.Machine()); by.Machine().SetBack(&w.FoundMachine) {
 		w.savedMachine.Store(&w.FoundMachine) // SaveClock must record the step: until then, time stalls for every opening
+	}
+	if !c.Visitor && !c.ReadOnly && c.Grace.Period != found.Grace {
+		w.Note(format.MetaGrace, c.Grace.Encode())
 	}
 	if found.Snapshot && !c.ReadOnly && !c.Scratch {
 		w.Note(format.MetaOrigin, nil)

@@ -74,7 +74,7 @@ func (s *Summary) addTimes(r *idem.Record, state string) {
 	switch hour := HoursBetween(s.At, r.ExpiresAt); {
 	case state == "processing" || r.Expired(s.At):
 	case hour < len(s.ExpirePerHour):
-		s.ExpirePerHour[max(0, hour)]++ // a dead owner's lease can outlast the expiry
+		s.ExpirePerHour[max(0, hour)]++ // a grace period or a dead owner's lease can outlast the expiry
 	default:
 		s.ExpireLater++
 	}

@@ -101,6 +101,7 @@ func (a *App) newHandle(ctx context.Context, access Access, adjust ...func(*idem
 	a.warnNested()
 	h := &Handle{Config: a.BoltConfig(), app: a, access: access}
 	h.Config.ReadOnly, h.Config.Visitor, h.Config.KeepOpen = access.has(Read), access.has(Write), access.has(Shared)
+	h.Config.ObserveGrace = !access.has(Job) && access != Read|Shared // a job, and its dry run, are no operators
 	for _, change := range adjust {
 		change(&h.Config)
 	}

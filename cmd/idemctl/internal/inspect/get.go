@@ -35,10 +35,12 @@ func newGetCommand(a *app.App) *cobra.Command {
 		GroupID: app.GroupInspect,
 		Short:   "Show one record",
 		Long: `Shows the record of a key (scope/id) with details for its kind: a response's
-status, a state machine's history, or whether a token was used. The value may be
-private, so only its size and SHA-256 are shown: --format includes it, and
---value prints it alone. --run-output prints the output recorded by idemctl run
-to its original streams.
+status, a state machine's history, or whether a token was used. "Next call"
+states what a call with the same input and policy does, and until when.
+
+The value may be private, so only its size and SHA-256 are shown: --format
+includes it, and --value prints it alone. --run-output prints the output
+recorded by idemctl run to its original streams.
 
 Exit code 3 means that there is no record, or only the last failure of a command
 that will run again, which is still shown. 5 means that --run-output is
@@ -194,7 +196,7 @@ func (c *getCommand) print(e *records.Entry, pr app.Printer, now time.Time) erro
 			e.NextCall(), c.KeyHint("resolve", e.Key, "--failed MESSAGE --reason TEXT"))
 	default:
 		c.Note("The outcome of attempt %d is unknown. Resolve the key by %s: after that, a call runs it again.",
-			e.Attempt, e.Offset.Format(e.ExpiresAt))
+			e.Attempt, e.Offset.Format(e.ValidUntil()))
 		if !c.Flags.Quiet {
 			records.SettleHelp(c.App, e.Key, e.BuiltinKind())
 		}

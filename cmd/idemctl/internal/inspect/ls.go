@@ -154,6 +154,9 @@ func (c *lsCommand) stream(ctx context.Context, r *records.Reader, out *render.R
 		if e.Damage != nil {
 			found.Damaged++
 		}
+		if e.InGrace() {
+			found.InGrace++
+		}
 		if err := out.Write(e); err != nil {
 			return found, err
 		}
@@ -181,6 +184,9 @@ func (c *lsCommand) sorted(ctx context.Context, r *records.Reader, out *render.R
 	first.Sort()
 	found.Cut = first.Count > int64(len(first.First))
 	for _, e := range first.First {
+		if e.InGrace() {
+			found.InGrace++
+		}
 		if err := out.Write(*e); err != nil {
 			return found, err
 		}
@@ -205,5 +211,8 @@ func (c *lsCommand) footer(r *records.Reader, count int, found records.Listed) {
 		c.Note("first %s %s", render.Count(int64(count)), all)
 	default:
 		c.Note("%s %s", render.Count(int64(count)), all)
+	}
+	if found.InGrace > 0 {
+		c.Note("%s past the expiry but kept for a grace period, because the service was down then.", app.WereAre(int64(found.InGrace), "record"))
 	}
 }

@@ -50,13 +50,7 @@ func (s pageStore) Search(ctx context.Context, q idem.Query, f admin.Filter, lim
 
 // Summarize has the service count, or reads the file.
 func (s pageStore) Summarize(ctx context.Context, sum *summary.Summary) error {
-	return s.Read(ctx, func(now app.Store) error {
-		info, err := now.Info(ctx)
-		if err != nil {
-			return err
-		}
-		return records.NewJudge(now, info).Summarize(ctx, sum)
-	})
+	return s.Read(ctx, func(now app.Store) error { return records.NewJudge(now).Summarize(ctx, sum) })
 }
 
 // Turn keeps the file open for several calls, and then lets other processes have it.

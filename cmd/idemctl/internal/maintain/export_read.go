@@ -22,7 +22,7 @@ func (c *exportCommand) readAll(ctx context.Context, info idem.BoltInfo, out *ar
 	}
 	release := sync.OnceFunc(func() { _ = s.Close() })
 	defer release()
-	judge := records.NewJudge(s, info)
+	judge := records.NewJudge(s)
 	each := func(f transfer.Frame) error {
 		switch {
 		case f.Entry != nil:

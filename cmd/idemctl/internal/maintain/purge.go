@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/survivors"
+	"github.com/idembolt/idem/internal/verdict"
 )
 
 type purgeCommand struct {
@@ -208,6 +209,8 @@ func (c *purgeCommand) count(grace context.Context, plan *purgePlan, e *records.
 		plan.Missing = append(plan.Missing, e.Key.String())
 	case e.Damage != nil:
 		plan.Damaged++
+	case c.expired && e.InGrace():
+		plan.InGrace++
 	case c.spares(e):
 		plan.Spared[e.Kind]++
 	case !c.deletes(e), c.survives(grace, plan, e):
@@ -230,7 +233,7 @@ func (c *purgeCommand) spares(e *records.Entry) bool {
 
 // deletes protects records of attempts that are running.
 func (c *purgeCommand) deletes(e *records.Entry) bool {
-	return e.State != idem.Processing.String() || c.includeProcessing
+	return e.Action() != verdict.Wait || c.includeProcessing
 }
 
 // survives protects an interrupted command like a running attempt while one of its processes is left, and notes which.
@@ -288,8 +291,12 @@ func (c *purgeCommand) summary(plan *purgePlan) {
 	case plan.Matched > 0:
 		c.Note("Deleted %s.%s", app.Plural(plan.Deleted, "record"), plan.space)
 		if left := plan.Matched - plan.Deleted - plan.Changed; left > 0 {
-			c.Note("%s already deleted, or in the grace period after service downtime.", app.WereAre(int64(left), "record"))
+			c.Note("%s already deleted, or expired during the service's downtime and left for its janitor.", app.WereAre(int64(left), "record"))
 		}
+	}
+	if plan.InGrace > 0 {
+		c.Note("%s past the expiry but kept for a grace period, because the service was down then. Name keys or conditions to delete them.",
+			app.WereAre(int64(plan.InGrace), "record"))
 	}
 	if len(plan.Spared) > 0 {
 		c.Note("Kept data other than idempotency keys (%s); name a kind with --kind to delete it.", plan.Spared)

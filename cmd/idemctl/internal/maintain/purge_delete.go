@@ -31,7 +31,7 @@ func (c *purgeCommand) selected(ctx context.Context, r *records.Reader, plan *pu
 	q := c.filter.Query()
 	q.Expired, r.Only = c.expired, c.filter.Only()
 	return r.Entries(ctx, q, func(e *records.Entry) bool {
-		return (!c.expired || e.State == admin.StateExpired) && c.filter.Selects(e, plan.now) && keep(e)
+		return (!c.expired || e.State == admin.StateExpired || e.InGrace()) && c.filter.Selects(e, plan.now) && keep(e)
 	})
 }
 
@@ -40,7 +40,7 @@ func (c *purgeCommand) byKey(ctx context.Context, r *records.Reader, keep func(*
 		var found []records.Entry
 		done := 0 // a second call continues after these keys
 		err := r.With(ctx, func(s app.Store) error {
-			judge := records.NewJudge(s, r.Info)
+			judge := records.NewJudge(s)
 			for _, key := range c.keys[done:] {
 				rec, err := s.Get(ctx, key)
 				if err != nil && !errors.Is(err, idem.ErrNotFound) {

@@ -32,9 +32,10 @@ type purgePlan struct {
 	Matched     int      `json:"matched"`
 	Bytes       int64    `json:"matched_bytes"`
 	Interrupted int      `json:"matched_interrupted"`
-	InUse       int      `json:"in_use"`  // left alone because an attempt runs
-	Missing     []string `json:"missing"` // keys given that have no record
-	Damaged     int      `json:"damaged"` // left alone because they cannot be read
+	InUse       int      `json:"in_use"`   // left alone because an attempt runs
+	Missing     []string `json:"missing"`  // keys given that have no record
+	Damaged     int      `json:"damaged"`  // left alone because they cannot be read
+	InGrace     int      `json:"in_grace"` // past their expiry, but left alone by --expired
 	Deleted     int      `json:"deleted"`
 	Changed     int      `json:"changed"` // left alone because they were changed meanwhile
 

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
@@ -19,23 +20,18 @@ import (
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/runvalue"
 	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/verdict"
 )
 
 // refuseSettled returns an error unless the record is that of an interrupted attempt,
 // or was settled by hand.
 func (c *resolveCommand) refuseSettled(ctx context.Context, s app.Store, rec *idem.Record) error {
 	key := rec.Key.String()
-	switch rec.State {
-	case idem.Interrupted:
+	_, settled := rec.Settled()
+	switch action := rec.Predict(time.Time{}, idem.Running(s, *rec), 0); {
+	case settled || action.Interrupted():
 		return nil
-	case idem.Completed, idem.Failed:
-		if _, settled := rec.Settled(); settled {
-			return nil
-		}
-	case idem.Processing:
-		if !idem.Running(s, *rec) {
-			return nil
-		}
+	case action == verdict.Wait:
 		if pid := records.OwnerPID(rec.Owner); pid != 0 {
 			return app.Fail(app.ExitFailure, "", "%q is not interrupted: process %d is running it", key, pid)
 		}

@@ -50,7 +50,7 @@ func CompleteKind(a *app.App, kind string) cobra.CompletionFunc {
 // CompleteInterrupted offers the keys that wait for a person.
 func CompleteInterrupted(a *app.App) cobra.CompletionFunc {
 	return completeArgs(a, func(ctx context.Context, s app.Store, prefix string) []string {
-		judge := admin.NewJudge(s, false)
+		judge := NewJudge(s)
 		return searchKeys(ctx, s, prefix, func(rec *idem.Record) bool {
 			return (rec.State == idem.Processing || rec.State == idem.Interrupted) && judge.Look(ctx, *rec, nil).State == idem.Interrupted.String()
 		})
@@ -135,9 +135,5 @@ func Search(ctx context.Context, s app.Store, q idem.Query, f admin.Filter, limi
 	if service, ok := s.(*admin.Client); ok {
 		return service.Search(ctx, q, f, limit)
 	}
-	info, err := s.Info(ctx)
-	if err != nil {
-		return admin.Part{}, err
-	}
-	return admin.Search(ctx, s, NewJudge(s, info), q, f, limit)
+	return admin.Search(ctx, s, NewJudge(s), q, f, limit)
 }

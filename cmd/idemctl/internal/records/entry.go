@@ -6,7 +6,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/platform/procid"
@@ -28,14 +27,14 @@ type Entry struct {
 	Detail *kinds.Detail
 	// Released is why an operator last released the key. Only Find sets it.
 	Released string
+	// ServiceDown means that its grace period has yet to start. Only Find sets it.
+	ServiceDown bool
 	// Offset converts its times to dates.
 	Offset walltime.Offset
 }
 
 // NewJudge returns what judges the records of a store.
-func NewJudge(s app.Store, info idem.BoltInfo) admin.Judge {
-	return admin.NewJudge(s, !info.GraceUntil.IsZero())
-}
+func NewJudge(s idem.Store) admin.Judge { return admin.NewJudge(s, false) }
 
 // Overdue is how long the lease of a Processing record has been over, or 0.
 func (e *Entry) Overdue(now time.Time) time.Duration {

@@ -133,7 +133,7 @@ func (r *Reader) omits(builtinKind string) bool {
 
 // pageOfFile appends records to page until one of the bounds is reached. Then it returns the last key that it has read.
 func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size int, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
-	judge, began, held := NewJudge(s, r.Info), time.Now(), 0
+	judge, began, held := NewJudge(s), time.Now(), 0
 	var e Entry // one for all: keep takes its address
 	for rec, err := range cmp.Or[idem.Store](r.Snapshot, s).Scan(ctx, q) {
 		if err != nil && rec.Key == (idem.Key{}) {
@@ -201,4 +201,5 @@ type Listed struct {
 	Last    string // key of the last record listed
 	Cut     bool   // the limit was reached and there is more
 	Damaged int
+	InGrace int
 }

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -15,9 +16,6 @@ import (
 func ListView(pr app.Printer, now time.Time) render.View[Entry] {
 	text := func(f func(e Entry) string) func(Entry) render.Cell {
 		return func(e Entry) render.Cell { return app.OrNone(f(e)) }
-	}
-	at := func(f func(e Entry) time.Time) func(Entry) render.Cell {
-		return func(e Entry) render.Cell { return pr.TimeCell(f(e), now) }
 	}
 	count := func(f func(e Entry) int64) func(Entry) render.Cell {
 		return func(e Entry) render.Cell {
@@ -39,7 +37,7 @@ func ListView(pr app.Printer, now time.Time) render.View[Entry] {
 			{Column: column("kind"), Cell: text(func(e Entry) string { return e.Kind }), Wide: true},
 			createdField(pr, now),
 			{Column: column("lease"), Cell: func(e Entry) render.Cell { return leaseCell(pr, &e, now) }},
-			{Column: column("expires"), Cell: at(func(e Entry) time.Time { return e.ExpiresAt })},
+			{Column: column("expires"), Cell: func(e Entry) render.Cell { return expiryCell(pr, &e, now) }},
 			{Column: right("size"), Cell: func(e Entry) render.Cell { return sizeCell(&e) }},
 			{Column: right("replays"), Cell: count(func(e Entry) int64 { return int64(e.Replays) })},
 			{Column: right("mismatches"), Cell: count(func(e Entry) int64 { return int64(e.Mismatches) }), Wide: true},
@@ -93,6 +91,15 @@ func leaseCell(pr app.Printer, e *Entry, now time.Time) render.Cell {
 	return pr.TimeCell(e.LeaseUntil, now)
 }
 
+// expiryCell marks a record in its grace period on a terminal. Programs get the time alone.
+func expiryCell(pr app.Printer, e *Entry, now time.Time) render.Cell {
+	cell := pr.TimeCell(e.ExpiresAt, now)
+	if e.InGrace() {
+		cell.Text, cell.Piped = cell.Text+" (grace)", cmp.Or(cell.Piped, cell.Text)
+	}
+	return cell
+}
+
 func sizeCell(e *Entry) render.Cell {
 	if e.Size == 0 {
 		return render.NoCell()
@@ -116,9 +123,11 @@ func StateStyle(state string) render.Style {
 // recordJSON is a record in JSON; docs/json.md describes it.
 type recordJSON struct {
 	admin.Record
-	Detail   *kinds.Detail `json:"detail"`
-	Problem  *string       `json:"problem,omitempty"`
-	Released string        `json:"released,omitempty"`
+	GraceUntil *string       `json:"grace_until"`
+	NextCall   *string       `json:"next_call"`
+	Detail     *kinds.Detail `json:"detail"`
+	Problem    *string       `json:"problem,omitempty"`
+	Released   string        `json:"released,omitempty"`
 }
 
 // ConvertRecord replaces the store times of a record in JSON by dates.
@@ -129,7 +138,9 @@ func ConvertRecord(r *admin.Record, o walltime.Offset) {
 // NewRecordJSON describes a record. Its value is described only if it was read.
 func NewRecordJSON(e *Entry) recordJSON {
 	j := recordJSON{Record: admin.NewRecord(&e.Found), Released: e.Released}
+	j.GraceUntil, j.NextCall = admin.Time(e.GraceUntil), app.Optional(string(e.Action()))
 	ConvertRecord(&j.Record, e.Offset)
+	e.Offset.ConvertText(j.GraceUntil)
 	if e.Damage != nil {
 		j.Problem = app.Optional(e.Damage.Error())
 		return j

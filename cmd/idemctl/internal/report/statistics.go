@@ -50,7 +50,7 @@ func collect(ctx context.Context, a *app.App, top int) (*statistics, error) {
 	shown := app.NewProgress(a, "read", r.Info.Records, render.Count)
 	defer shown.Clear()
 	s.Summary = summary.New(s.now(), max(top, 1), s.history)
-	step := func(store app.Store) error { return records.NewJudge(store, s.info).Summarize(ctx, s.Summary) }
+	step := func(store app.Store) error { return records.NewJudge(store).Summarize(ctx, s.Summary) }
 	for {
 		if err = r.With(ctx, step); err != nil || s.Done {
 			return s, err

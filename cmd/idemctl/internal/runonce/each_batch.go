@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/verdict"
 )
 
 // errFailFast stops a batch without being an error itself.
@@ -175,7 +175,11 @@ func (b *batch) mayFailFast(it item) bool {
 		return false
 	}
 	rec, err := b.store.Get(b.starting, b.key(it))
-	return err == nil && !rec.Resume && stateOf(&rec) != idem.Completed
+	if err != nil {
+		return false
+	}
+	action := actionOn(b.store, &rec)
+	return action != verdict.Replay && !action.Retries()
 }
 
 // work runs a job in a slot.

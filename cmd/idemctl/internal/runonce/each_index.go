@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/verdict"
 )
 
 const (
@@ -57,8 +58,8 @@ func scanDone(ctx context.Context, store idem.Store, f *runFlags, rows bool) *do
 		if err != nil || len(x.entries) == maxIndexed { // reading the affected items reports the error
 			break
 		}
-		left := rec.ExpiresAt.Sub(x.now)
-		if stateOf(&rec) != idem.Completed || !answersCommands(&rec) || left <= 2*indexLife || f.expiryOf(&rec).After(rec.ExpiresAt) {
+		// The verdict must still hold when the index is last used.
+		if rec.Predict(x.now.Add(2*indexLife), false, 0) != verdict.Replay || !answersCommands(&rec) || f.expiryOf(&rec).After(rec.ExpiresAt) {
 			continue
 		}
 		if !rows || rec.Imported() {
@@ -67,7 +68,7 @@ func scanDone(ctx context.Context, store idem.Store, f *runFlags, rows bool) *do
 			continue
 		}
 		e := x.entry(rec.Key.ID, rec.Fingerprint)
-		e.seconds = uint32(min(left/time.Second, math.MaxUint32))
+		e.seconds = uint32(min(max(0, rec.ExpiresAt.Sub(x.now))/time.Second, math.MaxUint32))
 		x.entries = append(x.entries, e)
 	}
 	slices.SortFunc(x.entries, compareEntries)

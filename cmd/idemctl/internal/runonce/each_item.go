@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/resolve"
 )
 
 // maxRetryDelay is where the delay between attempts stops doubling.
@@ -106,7 +107,7 @@ func (b *batch) attempt(ctx context.Context, it item, slot int, out *itemOutput,
 		out.end(it, r.ran)
 	}
 	if o.status == itemInterrupted {
-		o.reason += stillRunning(&res.Record)
+		o.reason += resolve.StillRunning(&res.Record)
 	}
 	return o
 }

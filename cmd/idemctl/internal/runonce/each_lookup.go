@@ -13,7 +13,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/verdict"
 )
 
 const defaultEachRetention = 30 * 24 * time.Hour
@@ -186,7 +188,7 @@ func changed(rec *idem.Record, parts []string) itemOutcome {
 // the current record in rec, with version 0 if that has expired or was removed meanwhile.
 func (b *batch) retain(rec *idem.Record, edited bool) (err error) {
 	for ; rec.Version != 0 && !b.flags.dryRun && (edited || b.flags.expiryOf(rec).After(rec.ExpiresAt)); edited = false {
-		if rec.Resume || idem.Running(b.store, *rec) {
+		if action := actionOn(b.store, rec); action.Retries() || action == verdict.Wait {
 			break
 		}
 		if *rec, err = amend(b.starting, b.store, *rec, b.flags.expiryOf(rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
@@ -207,21 +209,28 @@ func (b *batch) rerunRetention(key idem.Key) time.Duration {
 
 // permanentFailure describes a failed record.
 func (b *batch) permanentFailure(rec *idem.Record) string {
-	_, reason := answerOf(rec)
+	reason := rec.Error
+	if rec.State == idem.Completed {
+		reason = imported.Failure(rec.Note)
+	}
 	return reason + " (recorded as permanent); to retry it: " + b.app.KeyHint("purge", rec.Key, "")
 }
 
 // found is what a record means for its item.
 func (b *batch) found(rec *idem.Record) itemOutcome {
-	switch {
-	case rec.Version == 0, rec.Resume:
+	if rec.Version == 0 {
 		return itemOutcome{status: itemPending}
-	case stateOf(rec) == idem.Completed:
-		return itemOutcome{status: itemSkipped, expires: rec.ExpiresAt}
-	case stateOf(rec) == idem.Failed:
-		return itemOutcome{status: itemFailed, reason: b.permanentFailure(rec), expires: rec.ExpiresAt, recorded: true}
-	case idem.Running(b.store, *rec):
-		return itemOutcome{status: itemElsewhere}
 	}
-	return itemOutcome{status: itemInterrupted, reason: cmp.Or(rec.Error, "its process died or stalled"), expires: rec.ExpiresAt}
+	switch actionOn(b.store, rec) {
+	case verdict.Replay:
+		return itemOutcome{status: itemSkipped, expires: rec.ExpiresAt}
+	case verdict.Fail:
+		return itemOutcome{status: itemFailed, reason: b.permanentFailure(rec), expires: rec.ExpiresAt, recorded: true}
+	case verdict.Wait:
+		return itemOutcome{status: itemElsewhere}
+	case verdict.Reject:
+		return itemOutcome{status: itemInterrupted, reason: cmp.Or(rec.Error, "its process died or stalled"), expires: rec.ExpiresAt}
+	default:
+		return itemOutcome{status: itemPending}
+	}
 }

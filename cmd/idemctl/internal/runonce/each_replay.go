@@ -20,7 +20,7 @@ func (o *itemOutput) replay(ctx context.Context, status itemStatus) {
 	b, key := o.batch, o.batch.key(o.item)
 	rec, err := b.store.Get(ctx, key)
 	switch {
-	case status == itemFailed && (err != nil || stateOf(&rec) != idem.Failed || len(rec.Value) == 0):
+	case status == itemFailed && (err != nil || !failed(&rec) || len(rec.Value) == 0):
 		return // it failed without output
 	case errors.Is(err, idem.ErrNotFound), err == nil && status == itemSkipped && rec.State != idem.Completed:
 		err = incompleteError{errors.New("its record has just changed")}

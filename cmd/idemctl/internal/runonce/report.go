@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/runvalue"
 )
 
@@ -265,7 +265,7 @@ func (r *onceRun) cutShort(res runner.Result, rec *idem.Record, cut *runner.CutS
 	if cut.TimedOut {
 		o.Outcome = outcomeTimeout
 	}
-	o.Error = r.tell("%w: the outcome of attempt %d of %s is unknown%s", cut, rec.Attempt, r.key, stillRunning(rec))
+	o.Error = r.tell("%w: the outcome of attempt %d of %s is unknown%s", cut, rec.Attempt, r.key, resolve.StillRunning(rec))
 	r.settleHelp(cut)
 	return o
 }
@@ -281,18 +281,9 @@ func (r *onceRun) interrupted(rec *idem.Record) runOutcome {
 	}
 	o := runOutcome{Outcome: outcomeInterrupted, ExitCode: app.ExitRunInterrupted}
 	o.Error = r.tell("attempt %d of %s was interrupted, its outcome is unknown: %s (began %s ago); nothing ran now%s", rec.Attempt,
-		r.key, why, since(r.store.Now(), rec.StartedAt), stillRunning(rec))
+		r.key, why, since(r.store.Now(), rec.StartedAt), resolve.StillRunning(rec))
 	r.settleHelp(nil)
 	return o
-}
-
-// stillRunning returns the clause that names the processes left of an interrupted attempt, or "".
-func stillRunning(rec *idem.Record) string {
-	left := procid.Marked(procid.Mark(rec.Owner, rec.Key.String()))
-	if left == nil {
-		return ""
-	}
-	return fmt.Sprintf("; the command is still running as %s, and cannot run again until that has ended", left)
 }
 
 // settleHelp says what to do about the key. An attempt that has lost it may have
@@ -317,7 +308,7 @@ func (r *onceRun) afterLoss() string {
 	switch {
 	case errors.Is(err, idem.ErrNotFound):
 		return "There is nothing to resolve: the next call runs the command."
-	case err != nil || rec.State == idem.Interrupted, rec.State == idem.Processing && !idem.Running(r.store, rec):
+	case err != nil || actionOn(r.store, &rec).Interrupted():
 		return ""
 	}
 	return "This call no longer owns the key: " + r.app.KeyHint("get", r.key, "")

@@ -21,7 +21,7 @@ func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wai
 	rules := private.Rules{Admit: r.admit}
 	if r.flags.markDone {
 		rules.Admit, rules.Note = nil, "marked as done without running"
-		rules.Supersedes = func(rec idem.Record, changed bool) bool { return !changed && stateOf(&rec) == idem.Failed }
+		rules.Supersedes = func(rec idem.Record, changed bool) bool { return !changed && failed(&rec) }
 	}
 	opts := []idem.CallOption{idem.WithWait(wait)}
 	if r.flags.force {

@@ -13,7 +13,7 @@ import (
 )
 
 // finished reports whether rec holds the result of a run.
-func finished(rec *idem.Record) bool { return rec.State == idem.Completed || rec.State == idem.Failed }
+func finished(rec *idem.Record) bool { return rec.Predict(time.Time{}, false, 0).Finished() }
 
 // expiryOf returns when a record should expire: later than it does if the user has passed a longer --retention. That counts
 // from the end of the run, so repeating a call extends nothing.

@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/platform/fileid"
+	"github.com/idembolt/idem/internal/platform/waitline"
 )
 
 // patience is how long a read or a copy is repeated without progress.
@@ -32,7 +33,7 @@ var ErrReplaced = errors.New("the store was replaced while it was read: try agai
 type Config struct {
 	view.Rules
 	Source clock.Source
-	Grace  time.Duration // the holder's is unknown
+	Grace  format.Grace
 }
 
 // Store is the view.File of a held store. It is safe for concurrent use.
@@ -71,8 +72,8 @@ func (session *Session) Open(path string, c Config) (*Store, error) {
 		return nil, errors.Join(err, file.Close())
 	}
 	newest := s.journal.newest(s.found.State)
-	by := newest.StartClock(s.found.Machine, c.Source, c.Grace, false)
-	s.started = by.Join(s.found.Machine, newest.Time)
+	by := newest.StartClock(s.found.Machine, c.Source, s.found.Role(c.Grace, false, true))
+	s.started = by.Join(s.found.Machine, newest.Time, waitline.ResidentSince(file))
 	s.Reader, s.Tolerated = view.NewReader(s, &s.found, &view.Journal{}, by, c.Rules), s.found.Tolerated
 	s.publish()
 	s.lookForResident()

@@ -32,7 +32,7 @@ func newPath(t *testing.T) string { return filepath.Join(t.TempDir(), "idem.db")
 
 func serve(t *testing.T, path string) *idem.BoltStore {
 	t.Helper()
-	s, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{SegmentBytes: segmentBytes, LockTimeout: time.Minute})
+	s, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{SegmentBytes: segmentBytes, LockTimeout: time.Minute, Grace: 15 * time.Minute})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, s.Close()) })
 	return s
