@@ -100,7 +100,7 @@ func (c *Client) Get(ctx context.Context, key idem.Key) (idem.Record, error) {
 func (c *Client) Scan(ctx context.Context, q idem.Query) iter.Seq2[idem.Record, error] {
 	return func(yield func(idem.Record, error) bool) {
 		for {
-			part, err := c.page(ctx, q, Filter{}, pageRecords)
+			part, err := c.page(ctx, q, nil, pageRecords)
 			if err != nil {
 				yield(idem.Record{}, err)
 				return

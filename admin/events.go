@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -49,7 +50,7 @@ func newEventFilter(form url.Values) (f eventFilter, err error) {
 		}
 	}
 	for _, list := range form["kind"] {
-		f.recordKinds = append(f.recordKinds, kindsOf(list)...)
+		f.recordKinds = append(f.recordKinds, selector.Kinds(list)...)
 	}
 	f.scope, f.id, f.exact = strings.Cut(form.Get("prefix"), "/")
 	return f, nil

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"runtime"
@@ -165,12 +166,14 @@ func (p packedPage) write(w http.ResponseWriter) {
 	_, _ = w.Write(p) // there is nobody to tell
 }
 
-// page asks for a part of a list.
-func (c *Client) page(ctx context.Context, q idem.Query, f Filter, limit int) (Part, error) {
-	query := url.Values{
-		"packed": {"true"}, "prefix": {q.Prefix}, "after": {q.After}, "state": {f.State}, "kind": {f.Kind}, "id": {f.ID}, "limit": {strconv.Itoa(limit)},
+// page asks for a part of a list. conditions may be nil.
+func (c *Client) page(ctx context.Context, q idem.Query, conditions url.Values, limit int) (Part, error) {
+	query := url.Values{}
+	maps.Copy(query, conditions)
+	maps.Copy(query, url.Values{
+		"packed": {"true"}, "prefix": {q.Prefix}, "after": {q.After}, "limit": {strconv.Itoa(limit)},
 		"expired": {strconv.FormatBool(q.Expired)}, "values": {strconv.FormatBool(!q.OmitValues)},
-	}
+	})
 	resp, err := c.send(ctx, http.MethodGet, "v1/records", query, nil)
 	if err != nil {
 		return Part{}, err

@@ -5,12 +5,16 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/spelling"
@@ -35,6 +39,8 @@ type page struct {
 	Seen map[string]int `json:"seen"`
 	// Kinds counts them by kind. Those of no kind are under "".
 	Kinds map[string]int `json:"kinds"`
+	// Ignored names the parameters that are unknown or empty.
+	Ignored []string `json:"ignored"`
 }
 
 // written is the answer to a write.
@@ -49,15 +55,26 @@ func (h *Handler) list(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := idem.Query{Prefix: form.Get("prefix"), After: form.Get("after"), Expired: isSet(form, "expired"), OmitValues: !isSet(form, "values")}
-	part, err := Search(ctx, h.guard.Store(), h.judge(), q, Filter{form.Get("state"), form.Get("kind"), form.Get("id")}, limit)
+	s, ignored, err := selectorOf(form)
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "invalid_parameter", err.Error())
+	}
+	judge, offset := h.judge(), walltime.Offset(0)
+	if hasDate := s.OlderThan.IsDate() || s.Since.IsDate() || s.ExpiresWithin.IsDate(); hasDate && r.Header.Get(timesHeader) != storeTimes {
+		offset = walltime.OfStore(ctx, h.guard.Store())
+	}
+	q := idem.Query{After: form.Get("after"), Expired: isSet(form, "expired"), OmitValues: !isSet(form, "values")}
+	part, err := Search(ctx, h.guard.Store(), judge, q, Filter{Matcher: s.At(judge.Now(), offset)}, limit)
 	if err != nil {
 		return nil, err
+	}
+	if isSet(form, "listed") && !s.ListsParts() {
+		part.Found = slices.DeleteFunc(part.Found, func(f Found) bool { return kind.Unlisted(f.BuiltinKind()) })
 	}
 	if isSet(form, "packed") {
 		return newPackedPage(part)
 	}
-	p := page{Records: []item{}, Next: url.QueryEscape(part.Next), Seen: part.Seen, Kinds: part.Kinds}
+	p := page{Records: []item{}, Next: url.QueryEscape(part.Next), Seen: part.Seen, Kinds: part.Kinds, Ignored: ignored}
 	for _, found := range part.Found {
 		i, err := newItem(found, isSet(form, "stored"))
 		if err != nil {
@@ -66,6 +83,25 @@ func (h *Handler) list(r *http.Request) (any, error) {
 		p.Records = append(p.Records, i)
 	}
 	return p, nil
+}
+
+// selectorOf returns the selector of a list, and the parameters that have no effect. An empty condition would widen the selection, so
+// it is an error, except for those that clients of earlier releases send.
+func selectorOf(form url.Values) (s selector.Selector, ignored []string, err error) {
+	ignored = []string{}
+	for _, name := range slices.Sorted(maps.Keys(form)) {
+		isCondition := slices.ContainsFunc(s.All(), func(c selector.Condition) bool { return c.Name == name })
+		switch {
+		case slices.Contains([]string{"after", "limit", "expired", "values", "stored", "listed", "packed"}, name):
+		case isCondition && form.Get(name) != "":
+		case isCondition && !slices.Contains([]string{"prefix", "id", "kind", "state"}, name):
+			return s, nil, fmt.Errorf("%s is empty: give it a value, or omit it", name)
+		default:
+			ignored = append(ignored, name)
+		}
+	}
+	s, err = selector.Parse(form)
+	return s, ignored, err
 }
 
 // limitOf returns how many things a page may list.

@@ -2,14 +2,13 @@ package admin
 
 import (
 	"context"
+	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/keyid"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/kind"
-	"github.com/idembolt/idem/internal/spelling"
 )
 
 // searchTime is how long one part of a search reads: a file that no service holds is kept from others meanwhile.
@@ -20,20 +19,17 @@ type Filter struct {
 	State string // see Found; in any case, or several separated by commas
 	Kind  string // see idem.WithKind; or several separated by commas
 	ID    string // the id of a key in any scope, or its id_hash from a log line
+	// Matcher, unless nil, replaces the other fields. It serves idemctl and package ui; other programs find all of its conditions
+	// in GET /v1/records.
+	Matcher *selector.Matcher
 }
 
-func (f *Filter) selector() func(*Found) bool {
-	states := spelling.List(strings.ToLower(f.State))
-	kinds := kindsOf(f.Kind)
-	return func(found *Found) bool {
-		return (f.State == "" || slices.Contains(states, found.State)) && (f.Kind == "" || slices.Contains(kinds, found.Kind)) &&
-			keyid.Matches(f.ID, found.Key.ID)
+func (f *Filter) matcher() *selector.Matcher {
+	if f.Matcher != nil {
+		return f.Matcher
 	}
-}
-
-// kindsOf returns the kinds in a list, and text itself, since a kind may contain a comma.
-func kindsOf(text string) []string {
-	return append(slices.DeleteFunc(spelling.List(text), func(kind string) bool { return kind == "" }), text)
+	s, _ := selector.Parse(url.Values{"state": {f.State}, "kind": {f.Kind}, "id": {f.ID}}) // these cannot be malformed
+	return s.At(time.Time{}, 0)
 }
 
 // Part is what a search has met in a moment.
@@ -51,8 +47,8 @@ type Part struct {
 // Search looks for up to limit records. It may return before it has found one: go on from Next.
 func Search(ctx context.Context, s idem.Store, judge Judge, q idem.Query, f Filter, limit int) (Part, error) {
 	p, size, began := Part{Seen: make(map[string]int), Kinds: make(map[string]int)}, 0, time.Time{}
-	selects := f.selector()
-	for rec, err := range s.Scan(ctx, q) {
+	m := f.matcher()
+	for rec, err := range s.Scan(ctx, m.Narrow(q)) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return p, err
 		}
@@ -63,8 +59,10 @@ func Search(ctx context.Context, s idem.Store, judge Judge, q idem.Query, f Filt
 		if p.Kinds[found.Kind]++; !kind.Unlisted(found.BuiltinKind()) {
 			p.Seen[found.State]++
 		}
-		if selects(&found) {
-			p.Found, size = append(p.Found, found), size+held(&rec)
+		if selected, err := p.add(ctx, s, q, m, &found); err != nil {
+			return p, err
+		} else if selected {
+			size += held(&found.Record)
 		}
 		// Not after a damaged record, whose key may be none to go on from.
 		if err == nil && (len(p.Found) >= limit || size >= pageBytes || time.Since(began) > searchTime) {
@@ -73,6 +71,19 @@ func Search(ctx context.Context, s idem.Store, judge Judge, q idem.Query, f Filt
 		}
 	}
 	return p, nil
+}
+
+// add appends a record of the narrowed query if m selects it, with its value only if q asks for that.
+func (p *Part) add(ctx context.Context, s idem.Store, q idem.Query, m *selector.Matcher, found *Found) (bool, error) {
+	selected, err := m.Selects(ctx, s, &found.Record, found.State)
+	if !selected || err != nil {
+		return false, err
+	}
+	if q.OmitValues {
+		found.Value = nil
+	}
+	p.Found = append(p.Found, *found)
+	return true, nil
 }
 
 // held is how many bytes of results a record holds.
@@ -89,14 +100,18 @@ func (f *Found) IsPart() bool { return idem.IsPart(f.BuiltinKind()) }
 
 // Search is the function Search in the service: only what it has found is sent. Limit is at most 1000.
 func (c *Client) Search(ctx context.Context, q idem.Query, f Filter, limit int) (Part, error) {
-	part, err := c.page(ctx, q, f, limit)
-	// An older service ignores the id, and finds nothing for a list of states.
-	missed := Filter{ID: f.ID}
-	if states := spelling.List(f.State); len(states) > 1 && len(part.Found) == 0 && slices.ContainsFunc(states, func(s string) bool { return part.Seen[s] > 0 }) {
-		missed.State, f.State = f.State, ""
-		part, err = c.page(ctx, q, f, limit)
+	m := f.matcher()
+	form := m.Form()
+	part, err := c.page(ctx, m.Narrow(q), form, limit)
+	if len(m.States) > 1 && len(part.Found) == 0 && slices.ContainsFunc(m.States, func(s string) bool { return part.Seen[s] > 0 }) {
+		form.Del("state") // an older service finds nothing for a list of states
+		part, err = c.page(ctx, m.Narrow(q), form, limit)
 	}
-	selects := missed.selector()
-	part.Found = slices.DeleteFunc(part.Found, func(found Found) bool { return !selects(&found) })
+	// An older service ignores the conditions that it does not know, so the client applies them all.
+	sent := part.Found
+	part.Found = nil
+	for i := 0; i < len(sent) && err == nil; i++ {
+		_, err = part.add(ctx, c, q, m, &sent[i])
+	}
 	return part, err
 }

@@ -30,12 +30,16 @@ const scanStep = 32
 // scan adds records to sum until they end or more returns false.
 func (j Judge) scan(ctx context.Context, sum *summary.Summary, more func() bool) error {
 	read := 0
-	for rec, err := range j.store.Scan(ctx, idem.Query{After: sum.Next, Expired: true, OmitValues: true}) {
+	for rec, err := range j.store.Scan(ctx, sum.Query()) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return err
 		}
 		state, ownerAlive := j.state(&rec, err)
-		sum.Add(&rec, state, ownerAlive)
+		if selected, err := sum.Only.Selects(ctx, j.store, &rec, state); err != nil {
+			return err
+		} else if selected {
+			sum.Add(&rec, state, ownerAlive)
+		}
 		if read++; read%scanStep == 0 && err == nil && !more() { // a scan cannot resume after a damaged key
 			sum.Reached(rec.Key.String())
 			return nil
@@ -68,9 +72,10 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 	return sum, h.judge().scan(ctx, sum, func() bool { return !sum.Overdue() })
 }
 
-// summarize has the service count. If that fails, as with an older service or a gateway timeout, it fetches the records instead.
+// summarize has the service count. With a selector, or if that fails, as with an older service or a gateway timeout, it
+// fetches the records instead.
 func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
-	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords {
+	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords && sum.Only == nil {
 		query, told := url.Values{"limit": {strconv.Itoa(limit)}}, summary.Summary{Done: true}
 		told.Batches.Count = -1 // remains if the service predates batches
 		if !sum.Deadline.IsZero() {
@@ -81,7 +86,7 @@ func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
 		}
 	}
 	for began := time.Now(); !sum.Done && time.Since(began) < searchTime; {
-		part, err := c.page(ctx, idem.Query{After: sum.Next, Expired: true, OmitValues: true}, Filter{}, pageRecords)
+		part, err := c.Search(ctx, sum.Query(), Filter{Matcher: sum.Only}, pageRecords)
 		if err != nil {
 			return err
 		}

@@ -34,13 +34,13 @@ var layout = map[string]string{
 
 	// The families of commands share what is below them, and never each other.
 	"examine":  "app probe render spelling",
-	"inspect":  "admin app idem kind procid proxy records render runlog runner runvalue spell spelling summary ui walltime",
-	"maintain": "admin app archive backup chunks dump engine fileid format idem imported keylist kind outfile pagewalk procid proxy records recovery render resolve runlog runner runvalue scratch sheet spelling survivors table transfer verdict walltime",
+	"inspect":  "admin app idem procid proxy records render runlog runner runvalue spell spelling summary ui walltime",
+	"maintain": "admin app archive backup chunks dump engine fileid format idem imported keylist kind outfile pagewalk procid proxy records recovery render resolve runlog runner runvalue scratch selector sheet spelling survivors table transfer verdict walltime",
 	"patterns": "admin app fsm idem outbox records render spelling token walltime",
 	"report":   "admin app chart htmlreport idem outbox quantity records render summary traffic walltime",
 	"runonce":  "app housekeeping idem imported items outfile placeholder private procid records render resolve runlog runner runvalue sheet spelling verdict walltime",
 	"serve":    "admin app idem proxy render",
-	"records":  "admin app flockinfo idem keyid kind kinds procid released render resolve runlog runner spell spelling summary traffic verdict walltime",
+	"records":  "admin app flockinfo idem kind kinds procid released render resolve runlog runner selector spell summary traffic verdict walltime",
 	"runner":   "runvalue",
 	"runlog":   "admin chunks idem idemhttp kind kinds runner runvalue",
 	"app":      "admin boltfile capability engine format housekeeping idem live outfile render sleep spell spelling waitline wal walltime",
@@ -62,7 +62,7 @@ var layout = map[string]string{
 	"deadletter": "idem inbox",
 
 	// The patterns, idemhttp and admin use the exported API.
-	"admin":     "capability dump idem keyid kind outbox procid resolve scratch spelling summary transfer verdict walltime",
+	"admin":     "capability dump idem kind outbox procid resolve scratch selector spelling summary transfer verdict walltime",
 	"ui":        "admin capability chart idem idemhttp kind kinds outbox quantity released resolve runvalue spelling summary token traffic walltime",
 	"fields":    "canonjson",
 	"resolve":   "idem idemhttp kind released runvalue survivors",
@@ -71,7 +71,8 @@ var layout = map[string]string{
 	"released":  "idem kind",
 	"walltime":  "capability clock idem spelling",
 	"payload":   "fields",
-	"summary":   "idem kind",
+	"selector":  "chunks idem idemhttp keyid kind runvalue spelling walltime",
+	"summary":   "idem kind selector",
 	"kinds":     "admin chunks fsm idem idemhttp kind lock table token walltime",
 	"debounce":  "idem",
 	"fsm":       "idem",

@@ -6,14 +6,16 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
 // Summary is the result of one pass over the records, in constant memory. Its JSON is the response to GET /v1/summary.
 type Summary struct {
-	At       time.Time `json:"at"`
-	Next     string    `json:"next"` // the last key read if the counts are partial, otherwise ""
-	Deadline time.Time `json:"-"`    // if set, when to stop with partial counts
-	Done     bool      `json:"-"`
+	At       time.Time         `json:"at"`
+	Next     string            `json:"next"` // the last key read if the counts are partial, otherwise ""
+	Deadline time.Time         `json:"-"`    // if set, when to stop with partial counts
+	Done     bool              `json:"-"`
+	Only     *selector.Matcher `json:"-"` // if set, the records that count
 
 	Records           int64             `json:"records"`
 	Damaged           int64             `json:"damaged"`
@@ -87,6 +89,11 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 		}
 	}
 	return s
+}
+
+// Query returns the scan that continues the pass. A selector takes expired records only if it names their state, as it does everywhere.
+func (s *Summary) Query() idem.Query {
+	return s.Only.Narrow(idem.Query{After: s.Next, Expired: s.Only == nil, OmitValues: true})
 }
 
 func (s *Summary) lists() []*Top[Entry] {

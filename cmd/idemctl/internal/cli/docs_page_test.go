@@ -16,7 +16,7 @@ import (
 type reference struct {
 	strings.Builder
 	root    *cobra.Command
-	filters []manpage.Flag // listed once, and only named in each command
+	filters []manpage.Flag // described by their topic, and only named in each command
 }
 
 // commandsPage returns the text of docs/cli.md.
@@ -41,8 +41,6 @@ func commandsPage() string {
 
 	r.block("## Global flags")
 	r.flagTable(manpage.Flags(r.root.LocalFlags()))
-	r.block("## Filters")
-	r.flagTable(r.filters)
 	for _, cmd := range listed {
 		r.command("##", cmd)
 	}

@@ -15,6 +15,7 @@ func newTopicCommands() []*cobra.Command {
 		{Use: "exit-codes", Short: "What the exit codes mean", Long: exitCodesText()},
 		{Use: "environment", Short: "Environment variables", Long: environmentText},
 		{Use: "keys", Short: "Key syntax", Long: keysText},
+		{Use: "filters", Aliases: []string{"selector", "selectors"}, Short: "Filters of records", Long: filtersText},
 		{Use: "formatting", Short: "Output formats", Long: formattingText},
 		{Use: "spellings", Short: "Spellings of durations, dates and sizes", Long: spellingsText},
 		{Use: "stores", Short: "Stores in use", Long: storesText},
@@ -160,3 +161,34 @@ waiting for a pager, so they do not block idemctl run.
 only on this machine. run, each, proxy, snapshot, restore, salvage, reset-clock
 and reset-journal do not work remotely, because they need the store's secret or
 file. check and compact require a service with a file store.`
+
+const filtersText = `ls, purge, resolve, extend, export, stats and report take the same conditions. A
+record is selected if it satisfies all of them.
+
+  --scope SCOPE        The key has exactly this scope. charge:acme does not
+                       select charge:acme-eu.
+  --prefix PREFIX      The key (scope/id) begins with this text.
+  --match GLOB         The whole key matches the pattern. * also matches slashes.
+  --id ID              The id in any scope, with or without its @period suffix,
+                       or the id_hash from a log line.
+  --kind KINDS         One of these wrote the record, such as func, http or run.
+  --state STATES       The record is in one of these states. A failure that the
+                       next call retries is retryable, not failed. Expired
+                       records are selected only by --state expired.
+  --older-than AGE     The key was first claimed before this age or date.
+  --since AGE          Its last attempt began, ended or renewed its lease after
+                       this age or date.
+  --expires-within AGE The record expires within this time, or by this date.
+  --error TEXT         The recorded error contains the text. For a command, that
+                       includes the last line of its standard error.
+  --contains TEXT      The key or the stored result contains the text: a
+                       function's JSON, a response, or a command's output.
+                       Compressed and binary results are searched as stored.
+
+Text is case-sensitive. An age is a duration such as 12h or 30d, and a date is
+in the local time zone unless it names another. An empty value is an error,
+except that commands that only read accept an empty --prefix, --match, --kind or
+--state with a warning.
+
+--scope and --prefix read only their range of keys. The other conditions scan
+the store, so add one of the two if it is large.`

@@ -2,17 +2,19 @@ package inspect
 
 import (
 	"context"
+	"errors"
+	"iter"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -33,11 +35,13 @@ func newLsCommand(a *app.App) *cobra.Command {
 		Aliases: []string{"list"},
 		GroupID: app.GroupInspect,
 		Short:   "List records",
-		Long: `Lists all records, or those whose keys begin with PREFIX, in key order. Expired
-records are listed only with --state expired. An attempt with an unknown outcome
-is "interrupted" if an operator must resolve it, and "retryable" if the next
-call recovers automatically. -o wide also summarizes each value: a response's
-status, a state machine's state, or whether a token is open.
+		Long: `Lists all records, or those whose keys begin with PREFIX, in key order, and
+counts the matches. "idemctl help filters" describes the conditions.
+
+An attempt with an unknown outcome is "interrupted" if an operator must resolve
+it, and "retryable" if the next call recovers automatically. -o wide also
+summarizes each value: a response's status, a state machine's state, or whether
+a token is open.
 
 A failed command is "retryable" too, unless its failure is replayed. The record
 in which each remembers its command is listed only with --kind each.command.
@@ -45,27 +49,31 @@ Likewise, chunks of large responses and outputs need --kind http.chunk or
 run.chunk. Corrupt records are listed as "damaged", and the exit code is then 1.
 
 Sorting by anything but the key reads all matching records first and keeps the
-first --limit of them. --id scans the store, and finds an id with or without its
-@period suffix. Only -o wide reads values, so it is slower if they are large.`,
+first --limit of them. Only -o wide and --contains read values, so they are
+slower if those are large.`,
 		Example: `  idemctl ls charge/
   idemctl ls --id order-1042
+  idemctl ls --state failed,retryable --since 12h -o wide
   idemctl ls --state processing,interrupted --older-than 10m
   idemctl ls --sort size --limit 10 -o wide
   idemctl ls --kind fsm -o wide
   idemctl ls --state failed --limit 0 -o name | xargs -r -d '\n' -n 1 idemctl get --`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && cmd.Flags().Changed("prefix") {
+				return app.Usage("give PREFIX or --prefix, not both")
+			}
 			if len(args) > 0 {
-				c.filter.Prefix = args[0]
+				if err := cmd.Flags().Set("prefix", args[0]); err != nil {
+					return err
+				}
 			}
 			return c.run(cmd.Context())
 		},
 		ValidArgsFunction: records.CompleteKeys(a),
 	}
-	c.filter.AddFlags(cmd)
+	c.filter.AddFlags(a, cmd)
 	flags := cmd.Flags()
-	flags.Var(app.NewCutoffFlag(&c.filter.ExpiresWithin), "expires-within", "only records that expire within this time, or by this date")
-	flags.Var(app.NewTextFlag("id", &c.filter.ID), "id", "only keys with this `ID` in any scope, or with this id_hash from a log line")
 	app.AddChoice(cmd, "sort", &c.sort, "key", "`ORDER`: key, age (oldest first), size (largest first) or expires (soonest first)", "key", "age", "size", "expires")
 	flags.BoolVar(&c.reverse, "reverse", false, "reverse the order")
 	flags.Var(app.NewCountFlag("limit", &c.limit, 100), "limit", "list at most `N` records; 0 means all")
@@ -89,7 +97,7 @@ func (c *lsCommand) validate() (func(a, b *records.Entry) int, error) {
 		forward := order
 		order = func(a, b *records.Entry) int { return forward(b, a) }
 	}
-	return order, c.filter.Validate()
+	return order, c.filter.Validate(c.App)
 }
 
 func (c *lsCommand) run(ctx context.Context) error {
@@ -106,8 +114,8 @@ func (c *lsCommand) run(ctx context.Context) error {
 		return err
 	}
 	r.Details = pr.Format == render.FormatWide
-	r.ShowParts = slices.ContainsFunc(c.filter.Kinds, kind.Unlisted) || strings.HasPrefix(c.filter.Prefix, kind.EachCommand)
-	r.Only, pr.Offset = c.filter.Only(), r.Offset()
+	r.ShowParts, pr.Offset = c.filter.ListsParts(), r.Offset()
+	r.Select(&c.filter)
 	opts := pr.Options(c.App)
 	opts.NUL = c.nul
 	out, err := render.NewRecords(c.Out, opts, records.ListView(pr, r.Now()))
@@ -130,26 +138,23 @@ func (c *lsCommand) run(ctx context.Context) error {
 	}
 	r.WarnKinds(c.filter.Kinds)
 	c.footer(r, out.Count(), found)
-	return c.Unreadable(found.Damaged)
+	return errors.Join(c.noteRetryable(ctx, r), c.Unreadable(found.Damaged))
 }
 
-func (c *lsCommand) query(r *records.Reader) idem.Query {
-	q := c.filter.Query()
-	q.After, q.OmitValues = c.after, !r.Details
-	return q
+func (c *lsCommand) entries(ctx context.Context, r *records.Reader) iter.Seq2[records.Entry, error] {
+	return r.Entries(ctx, idem.Query{After: c.after, OmitValues: !r.Details}, func(*records.Entry) bool { return true })
 }
 
 // stream prints in key order while it reads.
 func (c *lsCommand) stream(ctx context.Context, r *records.Reader, out *render.Records[records.Entry]) (records.Listed, error) {
 	var found records.Listed
-	q, selects := c.query(r), func(e *records.Entry) bool { return c.filter.Selects(e, r.Now()) }
-	for e, err := range r.Entries(ctx, q, selects) {
+	for e, err := range c.entries(ctx, r) {
 		if err != nil {
 			return found, err
 		}
 		if c.limit > 0 && out.Count() == c.limit {
 			found.Cut = true
-			return found, nil
+			return found, c.countRest(ctx, r, out.Count(), &found)
 		}
 		if e.Damage != nil {
 			found.Damaged++
@@ -167,12 +172,49 @@ func (c *lsCommand) stream(ctx context.Context, r *records.Reader, out *render.R
 	return found, nil
 }
 
+// countRest counts the matches after the last listed one. Without conditions, the footer has the store's count instead.
+func (c *lsCommand) countRest(ctx context.Context, r *records.Reader, listed int, found *records.Listed) error {
+	if c.filter.Empty() || c.Flags.Quiet || found.Last == "" {
+		return nil
+	}
+	found.Matched, r.Details = int64(listed), false
+	count := func(*records.Entry) bool { found.Matched++; return false }
+	for _, err := range r.Entries(ctx, idem.Query{After: found.Last, OmitValues: true}, count) {
+		return err
+	}
+	return nil
+}
+
+// noteRetryable points to the failures that --state failed omits, because the next call retries them.
+func (c *lsCommand) noteRetryable(ctx context.Context, r *records.Reader) error {
+	states := c.filter.States
+	if c.Flags.Quiet || !slices.Contains(states, idem.Failed.String()) || slices.Contains(states, admin.StateRetryable) {
+		return nil
+	}
+	retryable, both, failures := c.filter, c.filter, int64(0)
+	retryable.States, both.States = []string{admin.StateRetryable}, append(slices.Clone(states), admin.StateRetryable)
+	r.Select(&retryable)
+	count := func(e *records.Entry) bool {
+		if summary.RetryableFailure(&e.Record, e.State) {
+			failures++
+		}
+		return false
+	}
+	for _, err := range r.Entries(ctx, idem.Query{OmitValues: true}, count) {
+		return err
+	}
+	if failures > 0 {
+		c.Note("%s retryable, because the next call runs the work again. To list all failures: %s",
+			app.WereAre(failures, "other failure"), c.Hint("ls "+both.String()))
+	}
+	return nil
+}
+
 // sorted keeps the first --limit records of the order while it reads all.
 func (c *lsCommand) sorted(ctx context.Context, r *records.Reader, out *render.Records[records.Entry], order func(a, b *records.Entry) int) (records.Listed, error) {
 	var found records.Listed
 	first := summary.Top[records.Entry]{Limit: c.limit, Order: order}
-	q, selects := c.query(r), func(e *records.Entry) bool { return c.filter.Selects(e, r.Now()) }
-	for e, err := range r.Entries(ctx, q, selects) {
+	for e, err := range c.entries(ctx, r) {
 		if err != nil {
 			return found, err
 		}
@@ -182,7 +224,7 @@ func (c *lsCommand) sorted(ctx context.Context, r *records.Reader, out *render.R
 		first.Add(&e)
 	}
 	first.Sort()
-	found.Cut = first.Count > int64(len(first.First))
+	found.Cut, found.Matched = first.Count > int64(len(first.First)), first.Count
 	for _, e := range first.First {
 		if e.InGrace() {
 			found.InGrace++
@@ -198,6 +240,9 @@ func (c *lsCommand) footer(r *records.Reader, count int, found records.Listed) {
 	all := "records in " + render.Escape(records.StoreName(&r.Info))
 	if records.HasFile(&r.Info) {
 		all = "of " + render.Count(r.Records()) + " " + all
+	}
+	if found.Matched > int64(count) && !c.filter.Empty() {
+		all = "of " + render.Count(found.Matched) + " matching records in " + render.Escape(records.StoreName(&r.Info))
 	}
 	switch {
 	case count == 0:

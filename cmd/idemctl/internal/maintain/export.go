@@ -56,10 +56,8 @@ the secret from an HTTP --addr, so the flag fails there.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), append(args, "-")[0]) },
 	}
-	c.filter.AddFlags(cmd)
+	c.filter.AddFlags(a, cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&c.filter.Prefix, "prefix", "", "only keys that begin with `PREFIX`")
-	flags.Var(app.NewCutoffFlag(&c.filter.ExpiresWithin), "expires-within", "only records that expire within this time, or by this date")
 	flags.BoolVar(&c.withSecret, "with-secret", false, "include the secret of the store")
 	flags.BoolVar(&c.recordsOnly, "records-only", false, "omit outbox events and application buckets")
 	return cmd
@@ -69,7 +67,7 @@ func (c *exportCommand) run(ctx context.Context, name string) error {
 	if _, err := c.NewPrinter("export"); err != nil {
 		return err
 	}
-	if err := c.filter.Validate(); err != nil {
+	if err := c.filter.Validate(c.App); err != nil {
 		return err
 	}
 	var end archive.End

@@ -54,7 +54,8 @@ func (c *exportCommand) readRecords(ctx context.Context, r *records.Reader, reco
 	}
 	selected := make(map[string]bool)
 	if !c.filter.Empty() {
-		for e, err := range r.Entries(ctx, c.filter.Query(), func(e *records.Entry) bool { return c.filter.Selects(e, r.Now()) }) {
+		r.Select(&c.filter)
+		for e, err := range r.Entries(ctx, idem.Query{OmitValues: true}, func(*records.Entry) bool { return true }) {
 			if err != nil {
 				return err
 			}
@@ -62,9 +63,10 @@ func (c *exportCommand) readRecords(ctx context.Context, r *records.Reader, reco
 		}
 	}
 	r.WarnKinds(c.filter.Kinds)
-	r.ShowParts = true
+	expired := r.Only.Narrow(idem.Query{}).Expired
+	r.ShowParts, r.Only = true, nil
 	keep := func(e *records.Entry) bool { return c.filter.Empty() || e.Damage != nil || selected[unitOf(&e.Record)] }
-	for e, err := range r.Entries(ctx, idem.Query{Expired: c.filter.Query().Expired}, keep) {
+	for e, err := range r.Entries(ctx, idem.Query{Expired: expired}, keep) {
 		if err != nil {
 			return err
 		}

@@ -66,22 +66,19 @@ The file does not shrink: the space is used for new records.`,
 
 		ValidArgsFunction: records.CompleteKeys(a),
 	}
-	c.filter.Sparing = true
-	c.filter.AddFlags(cmd)
+	c.filter.AddFlags(a, cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(&c.expired, "expired", false, "all expired records; excludes other conditions")
-	flags.StringVar(&c.filter.Prefix, "prefix", "", "only keys that begin with `PREFIX`")
 	flags.BoolVarP(&c.dryRun, "dry-run", "n", false, "show what would be deleted without deleting it")
 	flags.BoolVarP(&c.yes, "yes", "y", false, "do not prompt for confirmation")
 	flags.BoolVar(&c.includeProcessing, "include-processing", false, "also delete running attempts, which lose their keys")
 	flags.StringVar(&c.confirm, "confirm", "", "with --include-processing: the file's `NAME`, to skip the prompt")
 	flags.BoolVar(&c.damaged, "damaged", false, "delete the given keys only if their records are corrupt")
-	_ = cmd.RegisterFlagCompletionFunc("prefix", records.CompleteKeys(a))
 	return cmd
 }
 
 func (c *purgeCommand) validate(args []string) error {
-	if slices.Equal(c.filter.States, []string{admin.StateExpired}) && c.filter.Prefix+c.filter.Match == "" && c.filter.OlderThan.IsZero() {
+	if slices.Equal(c.filter.States, []string{admin.StateExpired}) && len(c.filter.Conditions()) == 1 {
 		c.expired, c.filter.States = true, nil
 	}
 	switch {
@@ -113,7 +110,7 @@ func (c *purgeCommand) validate(args []string) error {
 			return app.Usage("--kind %q: chunks are deleted with the record they belong to: purge that record", name)
 		}
 	}
-	return errors.Join(c.filter.Validate(), c.validateConsent())
+	return errors.Join(c.filter.Validate(c.App), c.validateConsent())
 }
 
 // validateConsent refuses before anything is read if nobody could agree later.
@@ -170,7 +167,9 @@ func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.SelectSparing(&c.filter)
 	plan := &purgePlan{
+		only: r.Only,
 		name: records.StoreName(&r.Info), byKey: len(c.keys) > 0, now: r.Now(), version: r.Info.Version, DryRun: c.dryRun,
 		Missing: []string{}, Kinds: kindCounts{}, Spared: kindCounts{}, running: map[idem.Key]bool{},
 	}
@@ -194,7 +193,6 @@ func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
 		c.Warn("%s", render.Printable(text))
 	}
 	r.WarnKinds(c.filter.Kinds)
-	r.WarnSparing(&c.filter)
 	plan.version, plan.Total = newest, r.Records()
 	if records.HasFile(&r.Info) {
 		plan.space = " The file does not shrink: its space is used again."

@@ -28,10 +28,9 @@ func (c *purgeCommand) selected(ctx context.Context, r *records.Reader, plan *pu
 	if len(c.keys) > 0 {
 		return c.byKey(ctx, r, keep)
 	}
-	q := c.filter.Query()
-	q.Expired, r.Only = c.expired, c.filter.Only()
-	return r.Entries(ctx, q, func(e *records.Entry) bool {
-		return (!c.expired || e.State == admin.StateExpired || e.InGrace()) && c.filter.Selects(e, plan.now) && keep(e)
+	r.Only = plan.only
+	return r.Entries(ctx, idem.Query{Expired: c.expired, OmitValues: true}, func(e *records.Entry) bool {
+		return (!c.expired || e.State == admin.StateExpired || e.InGrace()) && keep(e)
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
 // purgePlan is what a purge would do, and then what it has done.
@@ -22,7 +23,8 @@ type purgePlan struct {
 	size    int64  // of its file
 	byKey   bool   // the user named each record
 	now     time.Time
-	version uint64 // the store's at the preview: newer records are left alone
+	only    *selector.Matcher // fixed at now
+	version uint64            // the store's at the preview: newer records are left alone
 
 	running   map[idem.Key]bool // in use at the preview, so left alone even if their processes have ended since
 	survivors []string          // names each of them that is an interrupted command, and its processes

@@ -20,6 +20,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
 // newTestApp is an app on a new store with count completed records.
@@ -50,7 +51,7 @@ func testRecord(s app.Store, id string) idem.Record {
 }
 
 func newTestPurge(a *app.App) *purgeCommand {
-	return &purgeCommand{App: a, filter: records.Filter{Prefix: "charge/"}, yes: true}
+	return &purgeCommand{App: a, filter: records.Filter{Selector: selector.Selector{Prefix: "charge/"}}, yes: true}
 }
 
 func countRecords(t *testing.T, a *app.App) int64 {
@@ -146,6 +147,7 @@ func TestPurgeLeavesWhatBecomesOld(t *testing.T) {
 	plan, err := c.preview(t.Context())
 	require.NoError(t, err)
 	plan.now = plan.now.Add(-90 * time.Second) // it was asked then
+	plan.only = c.filter.SparingAt(plan.now, 0)
 	require.NoError(t, c.delete(t.Context(), plan))
 	require.Equal(t, 1, plan.Deleted)
 	require.EqualValues(t, 1, countRecords(t, a))

@@ -71,9 +71,10 @@ that the key's reader could not decode is rejected, but a function's value is
 checked only for JSON syntax, not for its type. A lock whose holder died is
 already free and has no result, so it accepts only --retry.
 
-Instead of a key, give conditions as for ls. They select interrupted keys, and
-retryable ones only with --state retryable. The keys are listed before a prompt;
-use --yes in scripts. Conditions cannot be combined with a value.
+Instead of a key, give conditions: see idemctl help filters. They select
+interrupted keys, and retryable ones only with --state retryable. The keys are
+listed before a prompt; use --yes in scripts. Conditions cannot be combined with
+a value.
 
 Exit code 1 means that the key cannot be resolved, 3 that there is no record,
 5 that some keys were skipped: they changed after the preview, or their command
@@ -98,14 +99,10 @@ is still running.`,
 	flags.StringArrayVar(&c.headers, "header", nil, "with --status: a `HEADER` of the response, 'Name: value'; may be repeated")
 	flags.StringVar(&c.reason, "reason", "", "the evidence for the outcome, as `TEXT` (required)")
 	flags.Var(app.NewDurationFlag(&c.retention, app.DefaultRetention), "retention", "how long to keep the record from now; never shortens its retention")
-	c.filter.Sparing = true
-	c.filter.AddFlags(cmd)
+	c.filter.AddFlags(a, cmd)
 	flags.Lookup("state").Usage = "only these `STATES`: interrupted (the default), retryable"
-	flags.StringVar(&c.filter.Prefix, "prefix", "", "only keys that begin with `PREFIX`")
-	flags.Var(app.NewCutoffFlag(&c.filter.ExpiresWithin), "expires-within", "only records that expire within this time, or by this date")
 	flags.BoolVarP(&c.dryRun, "dry-run", "n", false, "list the keys without resolving them")
 	flags.BoolVarP(&c.yes, "yes", "y", false, "do not prompt for confirmation")
-	_ = cmd.RegisterFlagCompletionFunc("prefix", records.CompleteKeys(a))
 	return cmd
 }
 

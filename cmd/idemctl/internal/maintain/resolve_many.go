@@ -33,7 +33,7 @@ func (c *resolveCommand) validateFilter() error {
 	case !c.dryRun && !c.yes && !c.MayAsk():
 		return app.Fail(app.ExitUsage, "--yes, or --dry-run to list the keys", "resolving keys by condition requires confirmation")
 	}
-	return c.filter.Validate()
+	return c.filter.Validate(c.App)
 }
 
 // resolveMatching previews the keys that match the filter, then resolves those that have not changed.
@@ -70,13 +70,13 @@ func (c *resolveCommand) preview(ctx context.Context) (plan []resolve.Target, er
 	if err != nil {
 		return nil, err
 	}
-	filter, now := c.filter, r.Now()
+	filter := c.filter
 	if len(filter.States) == 0 {
 		filter.States = []string{idem.Interrupted.String()}
 	}
-	r.Only = filter.Only()
-	for e, err := range r.Entries(ctx, filter.Query(), func(e *records.Entry) bool {
-		return filter.Selects(e, now) && e.LeftOpen() && (kind.IsKey(e.BuiltinKind()) || slices.Contains(filter.Kinds, e.Kind))
+	r.SelectSparing(&filter)
+	for e, err := range r.Entries(ctx, idem.Query{OmitValues: true}, func(e *records.Entry) bool {
+		return e.LeftOpen() && (kind.IsKey(e.BuiltinKind()) || slices.Contains(filter.Kinds, e.Kind))
 	}) {
 		if err != nil {
 			return nil, err
@@ -84,7 +84,6 @@ func (c *resolveCommand) preview(ctx context.Context) (plan []resolve.Target, er
 		plan = append(plan, resolve.Target{Key: e.Key, Version: e.Version})
 	}
 	r.WarnKinds(filter.Kinds)
-	r.WarnSparing(&filter)
 	return plan, nil
 }
 

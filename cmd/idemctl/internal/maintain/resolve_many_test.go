@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
 func TestResolveSkipsAttemptsAfterThePreview(t *testing.T) {
@@ -26,7 +27,7 @@ func TestResolveSkipsAttemptsAfterThePreview(t *testing.T) {
 	}
 	interrupt("0000")
 	stale := interrupt("0001")
-	c := &resolveCommand{App: a, filter: records.Filter{Prefix: "charge/"}, retry: true, reason: "checked", retention: time.Hour}
+	c := &resolveCommand{App: a, filter: records.Filter{Selector: selector.Selector{Prefix: "charge/"}}, retry: true, reason: "checked", retention: time.Hour}
 	plan, err := c.preview(t.Context())
 	require.NoError(t, err)
 	interrupt("0001")

@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/kind"
 )
@@ -39,8 +40,8 @@ type Reader struct {
 	kinds   map[string]bool // of the records read so far
 	// Most is how many records are kept at a time.
 	Most int
-	// Only is what keep selects at least. A service does not send the rest.
-	Only admin.Filter
+	// Only selects the records; nil selects all. A service does not send the rest.
+	Only *selector.Matcher
 	// Held reports that another process held the file at the first opening, and had no socket.
 	Held bool
 	// Snapshot, unless nil, is scanned instead of the store, which still judges the records.
@@ -85,7 +86,7 @@ func (r *Reader) Now() time.Time { return r.Info.Now }
 // Offset converts between that time and dates.
 func (r *Reader) Offset() walltime.Offset { return walltime.Of(&r.Info) }
 
-// Entries yields the records that q and keep select, in key order, judged as they were
+// Entries yields the records that q, Only and keep select, in key order, judged as they were
 // when they were read. A record that cannot be read is yielded as damaged. An
 // error ends the sequence.
 //
@@ -135,17 +136,24 @@ func (r *Reader) omits(builtinKind string) bool {
 func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size int, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
 	judge, began, held := NewJudge(s), time.Now(), 0
 	var e Entry // one for all: keep takes its address
-	for rec, err := range cmp.Or[idem.Store](r.Snapshot, s).Scan(ctx, q) {
+	source := cmp.Or[idem.Store](r.Snapshot, s)
+	for rec, err := range source.Scan(ctx, r.Only.Narrow(q)) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return page, "", err
 		}
 		e = Entry{Found: judge.Look(ctx, rec, err), Offset: r.Offset()}
-		r.sumUp(&e, judge.Now())
 		r.kinds[e.Kind] = true
 		if r.omits(e.BuiltinKind()) {
 			r.parts++
-		} else if keep(&e) {
-			page, held = append(page, e), held+len(e.Value)
+		} else if selected, err := r.Only.Selects(ctx, source, &e.Record, e.State); err != nil {
+			return page, "", err
+		} else if selected {
+			if q.OmitValues {
+				e.Value = nil
+			}
+			if r.sumUp(&e, judge.Now()); keep(&e) {
+				page, held = append(page, e), held+len(e.Value)
+			}
 		}
 		// Not after a damaged record, whose key may be none to go on from.
 		if err == nil && (len(page) >= size || held >= pageBytes || time.Since(began) > app.PageTime) {
@@ -157,7 +165,7 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 
 // pageOf is pageOfFile for the store of a running service, which searches by itself.
 func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
-	part, err := s.Search(ctx, q, r.Only, largePage)
+	part, err := s.Search(ctx, q, admin.Filter{Matcher: r.Only}, largePage)
 	if err != nil {
 		return page, "", err
 	}
@@ -200,6 +208,7 @@ func (r *Reader) sumUp(e *Entry, now time.Time) {
 type Listed struct {
 	Last    string // key of the last record listed
 	Cut     bool   // the limit was reached and there is more
+	Matched int64  // including those beyond the limit, if there are conditions
 	Damaged int
 	InGrace int
 }

@@ -1,0 +1,137 @@
+package selector
+
+import (
+	"context"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/keyid"
+	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/spelling"
+)
+
+// Matcher is a Selector whose ages and dates are fixed in store time, so that a preview and the action after it agree. A nil Matcher
+// selects every record. It is safe for concurrent use.
+type Matcher struct {
+	Selector
+	createdBy, activeSince, expiresBy time.Time // zero if not set
+	text                              search
+}
+
+// At fixes the selector at a time of the store, whose offset converts dates.
+func (s *Selector) At(now time.Time, o walltime.Offset) *Matcher {
+	return s.fix(now, o.Cutoff, o.Cutoff)
+}
+
+// SparingAt is At for a command that deletes or changes records. If the store's time and the clock differ, a date selects only the
+// records that satisfy it by both.
+func (s *Selector) SparingAt(now time.Time, o walltime.Offset) *Matcher {
+	return s.fix(now, o.SparingCutoff, min(0, o).Cutoff)
+}
+
+func (s *Selector) fix(now time.Time, upper, lower func(spelling.Cutoff) spelling.Cutoff) *Matcher {
+	m := &Matcher{Selector: *s, text: newSearch(s.Contains)}
+	if !s.OlderThan.IsZero() {
+		m.createdBy = upper(s.OlderThan).Ago(now)
+	}
+	if !s.Since.IsZero() {
+		m.activeSince = lower(s.Since).Ago(now)
+	}
+	if !s.ExpiresWithin.IsZero() {
+		m.expiresBy = upper(s.ExpiresWithin).Ahead(now)
+	}
+	return m
+}
+
+// Narrow returns the query that reads only the range of keys that the matcher can select, and everything that Selects needs of them.
+func (m *Matcher) Narrow(q idem.Query) idem.Query {
+	if m == nil {
+		return q
+	}
+	if len(m.Prefix) > len(q.Prefix) && strings.HasPrefix(m.Prefix, q.Prefix) {
+		q.Prefix = m.Prefix
+	}
+	if scope := m.Scope + "/"; m.Scope != "" && strings.HasPrefix(scope, q.Prefix) {
+		q.Prefix = scope
+	}
+	q.Expired = q.Expired || slices.Contains(m.States, expired)
+	q.OmitValues = q.OmitValues && m.Contains == ""
+	return q
+}
+
+// ListsParts reports whether the selector asks for records that lists otherwise omit: chunks, and the records that tools keep for themselves.
+func (s *Selector) ListsParts() bool {
+	return slices.ContainsFunc(s.Kinds, kind.Unlisted) || strings.HasPrefix(s.Prefix, kind.EachCommand) || s.Scope == kind.EachCommand
+}
+
+// Selects reports whether a record of a narrowed query satisfies every condition. state is its effective state. The store supplies the
+// chunks of a large result. A damaged record satisfies only conditions on its key.
+func (m *Matcher) Selects(ctx context.Context, store idem.Store, rec *idem.Record, state string) (bool, error) {
+	switch {
+	case m == nil:
+		return true, nil
+	case !m.selectsKey(rec.Key), len(m.States) > 0 && !slices.Contains(m.States, state), !m.selectsFields(rec, state):
+		return false, nil
+	case m.Contains == "" || strings.Contains(rec.Key.String(), m.Contains):
+		return true, nil
+	}
+	return m.text.inResult(ctx, store, rec)
+}
+
+func (m *Matcher) selectsKey(key idem.Key) bool {
+	switch {
+	case m.Scope != "" && key.Scope != m.Scope:
+	case m.Prefix != "" && !strings.HasPrefix(key.String(), m.Prefix):
+	case m.Match != "" && !matchGlob(m.Match, key.String()):
+	default:
+		return keyid.Matches(m.ID, key.ID)
+	}
+	return false
+}
+
+func (m *Matcher) selectsFields(rec *idem.Record, state string) bool {
+	switch {
+	case state == damaged:
+		return len(m.Kinds) == 0 && m.Error == "" && m.createdBy.IsZero() && m.activeSince.IsZero() && m.expiresBy.IsZero()
+	case len(m.Kinds) > 0 && !slices.Contains(m.Kinds, rec.Kind):
+	case !m.createdBy.IsZero() && rec.CreatedAt.After(m.createdBy):
+	case !m.activeSince.IsZero() && rec.StartedAt.Before(m.activeSince) && rec.UpdatedAt.Before(m.activeSince):
+	case !m.expiresBy.IsZero() && rec.ExpiresAt.After(m.expiresBy):
+	default:
+		return strings.Contains(rec.Error, m.Error)
+	}
+	return false
+}
+
+// Form returns the parameters with which a service selects at least the same records. Its dates are in store time. It omits a list of
+// kinds, which ad5e184 would take for one kind.
+func (m *Matcher) Form() url.Values {
+	form := url.Values{}
+	if m == nil {
+		return form
+	}
+	for _, c := range m.Conditions() {
+		form.Set(c.Name, c.Value)
+	}
+	for name, t := range map[string]time.Time{"older_than": m.createdBy, "since": m.activeSince, "expires_within": m.expiresBy} {
+		if form.Del(name); t.Year() >= 1970 && t.Year() <= 9999 {
+			form.Set(name, t.UTC().Format(time.RFC3339Nano))
+		}
+	}
+	if len(m.Kinds) > 1 {
+		form.Del("kind")
+	}
+	return form
+}
+
+// matchGlob reports whether a pattern of path.Match fits the whole key, slashes being like
+// any other character. The byte that takes their place cannot occur in a key.
+func matchGlob(pattern, key string) bool {
+	matched, err := path.Match(strings.ReplaceAll(pattern, "/", "\x01"), strings.ReplaceAll(key, "/", "\x01"))
+	return err == nil && matched
+}

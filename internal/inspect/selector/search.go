@@ -1,0 +1,96 @@
+package selector
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/runvalue"
+)
+
+// search is a text in the forms in which a result can hold it: as it is, and as encoding/json escapes it.
+type search [][]byte
+
+func newSearch(text string) search {
+	s := search{[]byte(text)}
+	if quoted, err := json.Marshal(text); err == nil && len(quoted) != len(text)+2 {
+		s = append(s, quoted[1:len(quoted)-1])
+	}
+	return s
+}
+
+func (s search) in(data []byte) bool {
+	return slices.ContainsFunc(s, func(form []byte) bool { return bytes.Contains(data, form) })
+}
+
+// inResult searches what a replay would return: a value, a response or a command's output. A missing chunk ends the search.
+func (s search) inResult(ctx context.Context, store idem.Store, rec *idem.Record) (bool, error) {
+	switch rec.BuiltinKind() {
+	case kind.Run:
+		return s.inOutput(ctx, store, rec)
+	case kind.HTTP:
+		if s.in(rec.Value) {
+			return true, nil
+		}
+		return s.inLargeBody(ctx, store, rec)
+	}
+	return s.in(rec.Value), nil
+}
+
+func (s search) inOutput(ctx context.Context, store idem.Store, rec *idem.Record) (bool, error) {
+	result, ok := runvalue.Of(rec)
+	if !ok {
+		return false, nil
+	}
+	stdout, stderr := stream{search: s}, stream{search: s}
+	err := result.ReadOutput(ctx, store, rec.Key, func(c runvalue.Chunk) {
+		if c.Stream == runvalue.Stderr {
+			stderr.add(c.Data)
+		} else {
+			stdout.add(c.Data)
+		}
+	})
+	if errors.Is(err, runvalue.ErrIncomplete) {
+		err = nil
+	}
+	return stdout.found || stderr.found, err
+}
+
+func (s search) inLargeBody(ctx context.Context, store idem.Store, rec *idem.Record) (bool, error) {
+	var response idemhttp.Response
+	if isLarge := response.UnmarshalBinary(rec.Value) == nil && response.Omitted == idemhttp.InChunks; !isLarge {
+		return false, nil
+	}
+	body := stream{search: s}
+	for part, err := range (chunks.Value{Kind: kind.HTTPChunk, Key: rec.Key, Version: response.ChunkSet}).Read(ctx, store) {
+		if errors.Is(err, chunks.ErrMissing) || errors.Is(err, idem.ErrCorrupt) {
+			break
+		}
+		if body.add(part); body.found || err != nil {
+			return body.found, err
+		}
+	}
+	return false, nil
+}
+
+// stream searches data that arrives in pieces.
+type stream struct {
+	search search
+	tail   []byte // enough of the end to find a text that spans two pieces
+	found  bool
+}
+
+func (s *stream) add(piece []byte) {
+	if s.found {
+		return
+	}
+	data := append(s.tail, piece...) //nolint:gocritic // the tail is replaced below
+	longest := len(s.search[len(s.search)-1])
+	s.found, s.tail = s.search.in(data), data[max(0, len(data)-longest):]
+}

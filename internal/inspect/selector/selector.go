@@ -1,0 +1,117 @@
+// Package selector selects records for idemctl, the admin API and the web UI. All three use one type, so they select the same records.
+package selector
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/spelling"
+)
+
+// Selector is a set of conditions, all of which must hold. The zero value selects every record.
+type Selector struct {
+	Scope, Prefix string
+	Match         string // a glob for the whole key
+	ID            string // see keyid.Matches
+	Kinds, States []string
+	// OlderThan bounds the first claim, Since the last activity, and ExpiresWithin the expiry.
+	OlderThan, Since, ExpiresWithin spelling.Cutoff
+	// Error is text in the recorded error, and Contains is text in the key or the result.
+	Error, Contains string
+}
+
+// States are the states that a record can be in, as admin.Found names them.
+func States() []string {
+	return []string{"processing", "completed", "failed", "interrupted", "retryable", expired, damaged}
+}
+
+const (
+	expired = "expired"
+	damaged = "damaged"
+)
+
+// Condition is one condition of a Selector as text.
+type Condition struct {
+	// Name is that of its parameter in a URL. Its flag has a hyphen instead of the underscore.
+	Name, Value string
+}
+
+// Flag returns the name of the condition's flag, without the dashes.
+func (c Condition) Flag() string { return strings.ReplaceAll(c.Name, "_", "-") }
+
+// All returns every condition. One that is not set has an empty value.
+func (s *Selector) All() []Condition {
+	return []Condition{
+		{"scope", s.Scope}, {"prefix", s.Prefix}, {"match", s.Match}, {"id", s.ID},
+		{"kind", strings.Join(s.Kinds, ",")}, {"state", strings.Join(s.States, ",")},
+		{"older_than", s.OlderThan.String()}, {"since", s.Since.String()}, {"expires_within", s.ExpiresWithin.String()},
+		{"error", s.Error}, {"contains", s.Contains},
+	}
+}
+
+// Conditions returns the conditions that are set.
+func (s *Selector) Conditions() []Condition {
+	return slices.DeleteFunc(s.All(), func(c Condition) bool { return c.Value == "" })
+}
+
+// Empty reports whether the selector selects every record.
+func (s *Selector) Empty() bool { return len(s.Conditions()) == 0 && len(s.Kinds)+len(s.States) == 0 }
+
+// Parse returns the selector of a URL's query. An empty parameter counts as absent, and a date without a zone is in UTC.
+func Parse(form url.Values) (Selector, error) {
+	s := Selector{
+		Scope: form.Get("scope"), Prefix: form.Get("prefix"), Match: form.Get("match"), ID: form.Get("id"),
+		Error: form.Get("error"), Contains: form.Get("contains"),
+	}
+	if text := form.Get("state"); text != "" {
+		s.States = spelling.List(strings.ToLower(text))
+	}
+	if text := form.Get("kind"); text != "" {
+		s.Kinds = Kinds(text)
+	}
+	for name, cutoff := range map[string]*spelling.Cutoff{"older_than": &s.OlderThan, "since": &s.Since, "expires_within": &s.ExpiresWithin} {
+		text := form.Get(name)
+		if text == "" {
+			continue
+		}
+		var err error
+		if *cutoff, err = spelling.ParseCutoff(text, time.UTC); err != nil {
+			return s, fmt.Errorf("%s: %w", name, err)
+		}
+		if cutoff.IsZero() && name != "older_than" { // every record is older than 0
+			return s, fmt.Errorf("%s: %w", name, ErrZero)
+		}
+	}
+	return s, s.Validate()
+}
+
+// Kinds returns the kinds in a list, and the list itself, since a kind may contain a comma.
+func Kinds(text string) []string {
+	kinds := slices.DeleteFunc(spelling.List(text), func(kind string) bool { return kind == "" })
+	if !slices.Contains(kinds, text) {
+		kinds = append(kinds, text)
+	}
+	return kinds
+}
+
+// ErrZero rejects a duration that would count as no condition at all.
+var ErrZero = errors.New("the duration must be positive")
+
+// Validate returns an error for a malformed condition. The error begins with the condition's name.
+func (s *Selector) Validate() error {
+	if s.Scope != "" {
+		if err := (idem.Key{Scope: s.Scope, ID: "id"}).Validate(); err != nil {
+			return fmt.Errorf("scope %q: %w", s.Scope, err)
+		}
+	}
+	if _, err := path.Match(s.Match, ""); err != nil {
+		return fmt.Errorf("match: %q is not a valid pattern", s.Match)
+	}
+	return nil
+}
