@@ -2,6 +2,7 @@ package idem
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -143,9 +144,9 @@ func (r *Record) Fence() uint64 {
 }
 
 // Carried returns the record for another store to take over. That one gives it another Version, but its Fence stays what the
-// function was told.
+// function was told. A grace period becomes a part of its retention.
 func (r Record) Carried() Record {
-	r.fence = r.Fence()
+	r.fence, r.ExpiresAt = r.Fence(), cmp.Or(r.GraceUntil, r.ExpiresAt)
 	return r
 }
 

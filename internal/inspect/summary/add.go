@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -46,6 +47,9 @@ func (s *Summary) Add(r *idem.Record, state string, ownerAlive *bool) {
 		Scope: r.Key.Scope, ID: r.Key.ID, State: state, OwnerAlive: ownerAlive, Error: r.Error,
 		StartedAt: r.StartedAt, UpdatedAt: r.UpdatedAt, LeaseUntil: r.LeaseUntil, ExpiresAt: r.ExpiresAt, LastReplayAt: r.LastReplayAt,
 		Size: r.Size, Replays: r.Replays, Mismatches: r.Mismatches, DistinctMismatches: r.DistinctMismatches,
+	}
+	if state == "interrupted" { // its expiry is the deadline for resolving it
+		s.entry.ExpiresAt = cmp.Or(r.GraceUntil, r.ExpiresAt)
 	}
 	s.addToLists(&s.entry, idem.StandsForWork(r.BuiltinKind()))
 	if state == "expired" && r.Unresolved() {
@@ -131,8 +135,8 @@ func (a *Attempts) Add(r *idem.Record, state string) {
 		if a.Oldest.IsZero() || r.StartedAt.Before(a.Oldest) {
 			a.Oldest = r.StartedAt
 		}
-		if a.SettleBy.IsZero() || r.ExpiresAt.Before(a.SettleBy) {
-			a.SettleBy = r.ExpiresAt
+		if by := cmp.Or(r.GraceUntil, r.ExpiresAt); a.SettleBy.IsZero() || by.Before(a.SettleBy) {
+			a.SettleBy = by
 		}
 	}
 }

@@ -4,6 +4,7 @@ package dump
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -90,6 +91,7 @@ func records(ctx context.Context, s idem.Store, each func(transfer.Frame) error)
 			Mismatches: rec.Mismatches, DistinctMismatches: rec.DistinctMismatches,
 		}
 		if err == nil {
+			rec.ExpiresAt = cmp.Or(rec.GraceUntil, rec.ExpiresAt) // the stored form has no grace period
 			if r.Stored, err = idem.MarshalRecord(rec); err != nil {
 				return err
 			}

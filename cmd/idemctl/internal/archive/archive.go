@@ -3,6 +3,7 @@
 package archive
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -114,6 +115,7 @@ func (w *Writer) Write(f *admin.Found) error {
 		}
 		return nil
 	}
+	f.ExpiresAt = cmp.Or(f.GraceUntil, f.ExpiresAt) // else an import would drop it
 	stored, err := idem.MarshalRecord(f.Record)
 	if err != nil {
 		return err

@@ -239,7 +239,7 @@ func (c *lsCommand) sorted(ctx context.Context, r *records.Reader, out *render.R
 func (c *lsCommand) footer(r *records.Reader, count int, found records.Listed) {
 	all := "records in " + render.Escape(records.StoreName(&r.Info))
 	if records.HasFile(&r.Info) {
-		all = "of " + render.Count(r.Records()) + " " + all
+		all = "of " + render.Count(max(r.Records(), int64(count))) + " " + all
 	}
 	if found.Matched > int64(count) && !c.filter.Empty() {
 		all = "of " + render.Count(found.Matched) + " matching records in " + render.Escape(records.StoreName(&r.Info))

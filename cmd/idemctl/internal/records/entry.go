@@ -27,8 +27,8 @@ type Entry struct {
 	Detail *kinds.Detail
 	// Released is why an operator last released the key. Only Find sets it.
 	Released string
-	// ServiceDown means that its grace period has yet to start. Only Find sets it.
-	ServiceDown bool
+	// PendingGrace is when the grace period would end if the service, which is down, started now. Only Find sets it.
+	PendingGrace time.Time
 	// Offset converts its times to dates.
 	Offset walltime.Offset
 }

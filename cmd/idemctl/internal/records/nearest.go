@@ -82,7 +82,9 @@ func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, 
 	}
 	e = Entry{Found: NewJudge(s).Look(ctx, rec, nil), Offset: walltime.Of(&info)}
 	_, atRest := s.(*idem.BoltStore)
-	e.ServiceDown = atRest && !app.IsHeld(s) && info.GraceUntil.Sub(rec.GraceUntil).Abs() < time.Microsecond
+	if atRest && !app.IsHeld(s) {
+		e.PendingGrace = info.GraceUntil
+	}
 	e.Detail, e.Released = describe(&e, info.Now), released.Reason(ctx, s, key)
 	return e, info.Now, nil
 }

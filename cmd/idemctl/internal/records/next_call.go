@@ -19,21 +19,26 @@ func (e *Entry) ValidUntil() time.Time { return cmp.Or(e.GraceUntil, e.ExpiresAt
 
 // nextCallText states what the next call does, and until when. It is "" for data such as a table row, which has no calls.
 func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
-	action, until := e.Action(), "until "+pr.Moment(e.ValidUntil(), now)
-	if e.ServiceDown {
-		until = "until " + render.Age(e.GraceUntil.Sub(now).Round(time.Second)) + " after the service starts"
-	}
+	action := e.Action()
+	does, until, after := action.Words(), pr.Moment(e.ValidUntil(), now), verdict.Run.Words()
 	switch builtin := e.BuiltinKind(); {
 	case !kind.IsKey(builtin) || kind.Unlisted(builtin):
 		return e.NextCall()
 	case action == verdict.Wait:
-		return action.Words() + ", until the attempt ends or its lease expires"
-	case action == verdict.Run:
-		return action.Words()
-	case action == verdict.Rerun:
-		return action.Words() + resolve.StillRunning(&e.Record)
+		return does + ", until the attempt ends or its lease expires"
+	case action == verdict.Run, action == verdict.Rerun:
+		return does + resolve.StillRunning(&e.Record)
+	case action == verdict.Replay && e.ValueOmitted > 0:
+		does = "reports that the work was done, without its result,"
 	}
-	return action.Words() + " " + until + "; after that, it " + verdict.Run.Words()
+	switch {
+	case e.PendingGrace.IsZero():
+	case e.PendingGrace.Sub(e.GraceUntil).Abs() < time.Microsecond:
+		until = render.Age(e.GraceUntil.Sub(now).Round(time.Second)) + " after the service starts"
+	case !e.InGrace() && e.BuiltinKind() != kind.Run:
+		after += ", unless the service is still down and has a grace period for it"
+	}
+	return does + " until " + until + "; after that, it " + after
 }
 
 func graceText(e *Entry) string {
