@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/idembolt/idem"
 )
 
 // App is what the commands share: the streams and the global flags.
@@ -18,6 +20,8 @@ type App struct {
 
 	// Connect is nil in the build without database drivers.
 	Connect Connector
+	// AdjustBolt is nil except in tests, which give every opening of the file a simulated clock.
+	AdjustBolt func(*idem.BoltConfig)
 
 	// Started is set once a command has begun to run: an error before that is
 	// one of usage.

@@ -73,6 +73,9 @@ func (a *App) BoltConfig() idem.BoltConfig {
 	if c.LockTimeout == 0 {
 		c.LockTimeout = -1 // once; its own 0 is a default
 	}
+	if a.AdjustBolt != nil {
+		a.AdjustBolt(&c)
+	}
 	return c
 }
 
