@@ -72,7 +72,7 @@ var layout = map[string]string{
 	"walltime":  "capability clock idem spelling",
 	"payload":   "fields",
 	"selector":  "chunks idem idemhttp keyid kind runvalue spelling walltime",
-	"summary":   "idem kind selector",
+	"summary":   "idem kind runvalue selector",
 	"kinds":     "admin chunks fsm idem idemhttp kind lock table token walltime",
 	"debounce":  "idem",
 	"fsm":       "idem",
