@@ -43,6 +43,7 @@ microbench: ## run the short benchmarks: read them as ratios within one run
 
 torture: ## crash, kill, model and end-to-end tests, ten minutes per package
 	IDEM_TORTURE=10m go test -run Torture -timeout 0 -parallel 8 -v ./tests/store ./tests/corruption ./tests/conformance ./internal/engine/wal ./migrate ./tiered ./tests/promise ./tests/sharing
+	IDEM_TORTURE=10m go test -run VerdictsAgainstCalls -timeout 0 -v ./cmd/idemctl/internal/cli
 	IDEM_TORTURE=10m go test -C examples/cluster -run Torture -timeout 0 -parallel 8 -v .
 	IDEM_TORTURE=10m go test -C examples/sql -run Torture -timeout 0 -v ./tests
 	IDEM_TORTURE=10m go test -C cmd/idemctl/idemctl-cluster -run Torture -timeout 0 -v .

@@ -144,7 +144,7 @@ func (s *scale) commands() [][]string {
 	copied, lines := filepath.Join(s.dir, "copy.db"), filepath.Join(s.dir, "lines.jsonl")
 	return [][]string{
 		{"ls", "--limit", "20"}, {"ls", "--state", "interrupted"}, {"ls", "--limit", "0", "-o", "name"}, {"info"}, {"stats"}, {"report"}, {"doctor"},
-		{"report", "--html", filepath.Join(s.dir, "report.html")},
+		{"ls", "--contains", "pi_777"}, {"ls", "--scope", "run"}, {"report", "--html", filepath.Join(s.dir, "report.html")},
 		{"metrics"}, {"top", "--once"}, {"check"}, {"snapshot", copied}, {"verify", copied}, {"export", lines}, {"verify", lines}, {"compact"},
 		{"purge", "--expired", "--yes"}, {"run", "--key", "nightly", "--", "true"}, {"get", "run/nightly"}, {"outbox", "stats"},
 	}

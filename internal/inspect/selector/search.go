@@ -44,6 +44,9 @@ func (s search) inResult(ctx context.Context, store idem.Store, rec *idem.Record
 }
 
 func (s search) inOutput(ctx context.Context, store idem.Store, rec *idem.Record) (bool, error) {
+	if output, short := runvalue.ShortOutput(rec.Value); short {
+		return s.in(output), nil
+	}
 	result, ok := runvalue.Of(rec)
 	if !ok {
 		return false, nil
