@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/verdict"
@@ -191,7 +192,7 @@ func (b *batch) retain(rec *idem.Record, edited bool) (err error) {
 		if action := actionOn(b.store, rec); action.Retries() || action == verdict.Wait {
 			break
 		}
-		if *rec, err = amend(b.starting, b.store, *rec, b.flags.expiryOf(rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
+		if *rec, err = runlog.Amend(b.starting, b.store, *rec, b.flags.expiryOf(rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
 			return fmt.Errorf("update the record of an item: %w", err)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
-	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // finished reports whether rec holds the result of a run.
@@ -24,23 +23,11 @@ func (f *runFlags) expiryOf(rec *idem.Record) time.Time {
 	return rec.ExpiresAt
 }
 
-// amend replaces a record by a copy that may expire later. Its large output is extended first, so that no record outlives
-// its output. The errors are those of Swap.
-func amend(ctx context.Context, store idem.Store, rec idem.Record, expires time.Time) (idem.Record, error) {
-	if version, large := runvalue.RefersToOutput(rec); large && expires.After(rec.ExpiresAt) {
-		if err := runlog.OutputOf(rec.Key, version).Extend(ctx, store, expires.Add(runlog.StoringTime)); err != nil {
-			return idem.Record{}, err
-		}
-	}
-	rec.ExpiresAt = expires
-	return store.Swap(ctx, rec.Version, rec)
-}
-
 // extendRetention applies a longer --retention to the record that run replays. The replay does not depend on it.
 func (r *onceRun) extendRetention(ctx context.Context, rec idem.Record) {
 	var err error
 	for finished(&rec) && r.flags.expiryOf(&rec).After(rec.ExpiresAt) {
-		if rec, err = amend(ctx, r.store, rec, r.flags.expiryOf(&rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
+		if rec, err = runlog.Amend(ctx, r.store, rec, r.flags.expiryOf(&rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
 			r.app.Warn("%s", render.Printable(fmt.Sprintf("the longer --retention was not applied to %s: %v", r.key, err)))
 			return
 		}
