@@ -8,6 +8,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -23,7 +24,8 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 	if err := (idem.Key{Scope: b.Scope, ID: "id"}).Validate(); err != nil {
 		return answer{}, err
 	}
-	next, err := h.walk(r.Context(), filter{Prefix: b.Scope + "/"}, countTime, func(f *admin.Found) bool {
+	scope := h.selection(r.Context(), &filter{Selector: selector.Selector{Scope: b.Scope}}, (*selector.Selector).At)
+	next, err := h.walk(r.Context(), scope, countTime, func(f *admin.Found) bool {
 		b.Add(&f.Record, f.State, f.OwnerAlive)
 		return true
 	})
@@ -37,13 +39,14 @@ func batchLink(scope string) string { return "batch?" + url.Values{"scope": {sco
 
 // itemsLink is the address of the records that a batch counts under a state and an error. Either may be "".
 func itemsLink(scope, state, cause string) string {
+	items := filter{form: url.Values{"scope": {scope}, paramItems: {"yes"}, paramCause: {cause}}}
 	if state == idem.Interrupted.String() {
-		state += "," + admin.StateRetryable
+		return items.ShownAs(state, admin.StateRetryable)
 	}
-	return filter{Prefix: scope + "/", State: state}.With("error", cause)
+	return items.ShownAs(state)
 }
 
-// shownState is the state of a record in the web UI, where a failed command is failed although the next call retries it.
+// shownState is the state under which the web UI counts a record: a failed command is failed although the next call retries it.
 func shownState(f *admin.Found) string {
 	if summary.RetryableFailure(&f.Record, f.State) {
 		return idem.Failed.String()

@@ -81,8 +81,8 @@ func TestBatchLinks(t *testing.T) {
 	overview := s.page(t, "")
 	require.Contains(t, overview, `href="batch?scope=order"`)
 	require.Contains(t, overview, `<strong>3</strong> <span class="state failed">`)
-	require.NotContains(t, overview, "retryable")
-	require.Empty(t, listed(t, s.page(t, "records?state=retryable")))
+	require.NotContains(t, overview, "state retryable")
+	require.Equal(t, []string{"order/2", "order/4"}, listed(t, s.page(t, "records?state=retryable")))
 	require.Contains(t, s.page(t, "record?key=order/2"), `<span class="state failed">failed</span> The command failed.`)
 
 	page := s.page(t, "batch?scope=order")

@@ -35,7 +35,7 @@ func (h *Handler) bulkOf(r *http.Request) (*bulk, error) {
 	form := r.Form
 	b := &bulk{Remove: form.Get("do") == "remove", Verdict: form.Get("verdict"), Message: form.Get("message"), Reason: strings.TrimSpace(form.Get("reason"))}
 	var err error
-	if b.Filter, err = filterOf(form); err != nil {
+	if b.Filter, err = h.filterOf(form); err != nil {
 		return nil, err
 	}
 	b.Picked, err = decodeTargets(form["pick"])

@@ -8,9 +8,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
-	"github.com/idembolt/idem/internal/spelling"
 )
 
 const (
@@ -56,9 +56,7 @@ func (b *bulk) from(key string) [][2]string {
 func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
 	p.States, p.Skipped = make(map[string]int), make(map[string]int)
 	if len(p.Picked) == 0 {
-		f := p.Filter
-		f.olderThan = h.offset(ctx).SparingCutoff(f.olderThan)
-		p.Next, err = h.walk(ctx, f, previewTime, func(found *admin.Found) bool {
+		p.Next, err = h.walk(ctx, h.selection(ctx, &p.Filter, (*selector.Selector).SparingAt), previewTime, func(found *admin.Found) bool {
 			p.add(ctx, h.guard.Store(), found)
 			return p.size < previewBytes
 		})
@@ -75,6 +73,7 @@ func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
 			return err
 		}
 		found := judge.Look(ctx, rec, nil)
+		h.conceal(&found)
 		p.add(ctx, h.guard.Store(), &found)
 	}
 	return nil
@@ -113,12 +112,12 @@ func (p *preview) exclusion(f *admin.Found) string {
 		return "expired already"
 	case f.IsPart():
 		return "part of another record's value"
-	case filtered && !kind.IsKey(f.BuiltinKind()) && !slices.Contains(spelling.List(p.Filter.Kind), f.Kind):
+	case filtered && (!kind.IsKey(f.BuiltinKind()) || kind.Unlisted(f.BuiltinKind())) && !slices.Contains(p.Filter.Kinds, f.Kind):
 		return "not an idempotency key: filter by its kind to include it"
 	case p.Remove:
 	case !canSettle(f):
 		return "nothing to resolve"
-	case filtered && p.Filter.State == "" && f.State != idem.Interrupted.String():
+	case filtered && len(p.Filter.States) == 0 && f.State != idem.Interrupted.String():
 		return "not interrupted: filter by its state to include it"
 	}
 	return ""

@@ -108,7 +108,7 @@ func TestBulkSkips(t *testing.T) {
 	require.NoError(t, err)
 
 	require.Equal(t, []string{"order/interrupted"}, listed(t, s.previewResolution(t, "prefix=order/", "completed")))
-	require.Equal(t, []string{"order/retryable"}, listed(t, s.previewResolution(t, "state=failed,processing,completed", "completed")))
+	require.Equal(t, []string{"order/retryable"}, listed(t, s.previewResolution(t, "state=retryable,processing,completed", "completed")))
 	page := s.page(t, "bulk?do=remove&all=yes&prefix=order/")
 	require.Equal(t, []string{"order/completed", "order/interrupted", "order/retryable"}, listed(t, page))
 	require.Contains(t, page, "the outcome of 1 key is unknown")

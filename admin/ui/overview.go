@@ -66,8 +66,37 @@ func (h *Handler) count(ctx context.Context) (*tally, error) {
 			return nil, err
 		}
 	}
+	if h.config.HideValues {
+		h.concealSummary(ctx, sum)
+	}
 	h.counted = &tally{sum, time.Now(), time.Since(began)}
 	return h.counted, nil
+}
+
+// concealSummary applies conceal to the errors that the overview shows. A summary does not name their kinds, so it reads the records.
+func (h *Handler) concealSummary(ctx context.Context, sum *summary.Summary) {
+	read := func(key idem.Key) *admin.Found {
+		rec, err := h.guard.Store().Get(ctx, key)
+		if err != nil {
+			return &admin.Found{} // its error stays blank
+		}
+		found := h.judge().Look(ctx, rec, nil)
+		h.conceal(&found)
+		return &found
+	}
+	for _, e := range sum.Interrupted.First {
+		if e.Error != "" {
+			e.Error = read(e.Key()).Error
+		}
+	}
+	for _, b := range sum.Batches.First {
+		if len(b.Errors) == 0 {
+			continue
+		}
+		b.Errors = b.Errors[:1]
+		key, _ := idem.ParseKey(b.Errors[0].Example) // read fails for an invalid key
+		b.Errors[0].Error = cause(read(key))
+	}
 }
 
 // overview is the first page.

@@ -31,6 +31,7 @@ type frame struct {
 	Page     string
 	Store    string // name of its file, or ""
 	Writes   bool
+	Values   bool // may be shown and searched
 	Body     any
 	Problems []string // what a person should know of the store
 
@@ -58,7 +59,7 @@ func (h *Handler) write(w http.ResponseWriter, r *http.Request, a answer, err er
 		w.WriteHeader(http.StatusSeeOther)
 		return
 	}
-	f := frame{Title: a.title, Page: a.page, Writes: h.config.AllowWrites, Body: a.body, offset: h.offset(r.Context())}
+	f := frame{Title: a.title, Page: a.page, Writes: h.config.AllowWrites, Values: !h.config.HideValues, Body: a.body, offset: h.offset(r.Context())}
 	if info, err := h.info(r.Context()); err == nil {
 		f.Store, f.Problems = info.Path, info.Warnings
 		if info.ID != "" { // it is a file, not the address of a service

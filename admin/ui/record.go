@@ -86,6 +86,7 @@ func (h *Handler) record(r *http.Request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	h.conceal(&found)
 	d := detail{Found: &found, Now: idem.StoreNow(h.guard.Store()), CanShow: !h.config.HideValues && found.Record.Value != nil}
 	if !h.config.HideValues {
 		d.Detail = kinds.Describe(&found, d.Now, h.offset(r.Context()))

@@ -7,6 +7,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // searchTime is how long a page searches before it shows what it has found.
@@ -36,17 +39,64 @@ func (h *Handler) search(ctx context.Context, q idem.Query, f admin.Filter, limi
 	}
 }
 
+// selection is a filter whose ages and dates are fixed.
+type selection struct {
+	*filter
+	after string
+	// The store applies inStore. It would find text in the part of an error that HideValues conceals, so inPage then has that condition.
+	inStore, inPage *selector.Matcher
+}
+
+// selection fixes a filter at the store's present time, with Selector.At or Selector.SparingAt.
+func (h *Handler) selection(ctx context.Context, f *filter, at func(*selector.Selector, time.Time, walltime.Offset) *selector.Matcher) selection {
+	inStore, inPage := f.Selector, selector.Selector{}
+	if h.config.HideValues {
+		inStore.Error, inPage.Error = "", f.Error
+	}
+	now, offset := idem.StoreNow(h.guard.Store()), h.offset(ctx)
+	return selection{filter: f, after: f.After, inStore: at(&inStore, now, offset), inPage: at(&inPage, now, offset)}
+}
+
+// selected is search for the records that a page may list, without their values.
+func (h *Handler) selected(ctx context.Context, s selection, limit int, see func(*admin.Part) bool) (string, error) {
+	var failed error
+	q := idem.Query{After: s.after, OmitValues: true}
+	next, err := h.search(ctx, q, admin.Filter{Matcher: s.inStore}, limit, func(part *admin.Part) bool {
+		listed := part.Found[:0]
+		for _, found := range part.Found {
+			h.conceal(&found)
+			var ok bool
+			if ok, failed = s.inPage.Selects(ctx, h.guard.Store(), &found.Record, found.State); failed != nil {
+				return false
+			}
+			if ok && s.lists(&found) {
+				listed = append(listed, found)
+			}
+		}
+		part.Found = listed
+		return see(part)
+	})
+	return next, cmp.Or(err, failed)
+}
+
+// conceal removes a command's output from its error if values are hidden.
+func (h *Handler) conceal(found *admin.Found) {
+	if h.config.HideValues {
+		found.Error = summary.PublicError(&found.Record)
+	}
+}
+
 // walkPage is how many records walk holds at a time.
 const walkPage = 1000
 
-// walk calls see for the records that match f, without their values, until see returns false or about limit has passed.
+// walk calls see for the records of a selection, without their values, until see returns false or about limit has passed.
 // It returns where to continue, or "" if there are no more.
-func (h *Handler) walk(ctx context.Context, f filter, limit time.Duration, see func(*admin.Found) bool) (next string, err error) {
-	now, stoppedAt := idem.StoreNow(h.guard.Store()), ""
-	for end := time.Now().Add(limit); ; f.After = next {
-		next, err = h.search(ctx, f.query(), f.only(), walkPage, func(part *admin.Part) bool {
+func (h *Handler) walk(ctx context.Context, s selection, limit time.Duration, see func(*admin.Found) bool) (next string, err error) {
+	stoppedAt := ""
+	for end := time.Now().Add(limit); ; s.after = next {
+		next, err = h.selected(ctx, s, walkPage, func(part *admin.Part) bool {
 			for i := range part.Found {
-				if found := &part.Found[i]; f.selects(found, now) && !see(found) {
+				if found := &part.Found[i]; !see(found) {
 					stoppedAt = found.Key.String()
 					return false
 				}

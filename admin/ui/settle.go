@@ -53,10 +53,11 @@ func (h *Handler) settleForm(r *http.Request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return settlePage(&finding{Found: &found}), nil
+	return h.settlePage(&finding{Found: &found}), nil
 }
 
-func settlePage(f *finding) answer {
+func (h *Handler) settlePage(f *finding) answer {
+	h.conceal(f.Found)
 	a := answer{page: "settle", title: "Resolve " + visible(f.Key.String()), body: f}
 	if f.Problem != "" {
 		a.status = http.StatusUnprocessableEntity
@@ -109,7 +110,7 @@ func (h *Handler) settle(r *http.Request) (answer, error) {
 	}
 	if err != nil {
 		f.Problem = err.Error()
-		return settlePage(f), nil
+		return h.settlePage(f), nil
 	}
 	if r.PostFormValue("sure") == "" {
 		return f.confirm(), nil
@@ -120,7 +121,7 @@ func (h *Handler) settle(r *http.Request) (answer, error) {
 	switch {
 	case errors.Is(err, idem.ErrInvalidInput):
 		f.Problem = err.Error()
-		return settlePage(f), nil
+		return h.settlePage(f), nil
 	case err != nil:
 		return answer{}, meanwhile(err, found.Key)
 	}

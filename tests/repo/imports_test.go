@@ -63,7 +63,7 @@ var layout = map[string]string{
 
 	// The patterns, idemhttp and admin use the exported API.
 	"admin":     "capability dump idem kind outbox procid resolve scratch selector spelling summary transfer verdict walltime",
-	"ui":        "admin capability chart idem idemhttp kind kinds outbox quantity released resolve runvalue spelling summary token traffic walltime",
+	"ui":        "admin capability chart idem idemhttp kind kinds outbox quantity released resolve runvalue selector spelling summary token traffic walltime",
 	"fields":    "canonjson",
 	"resolve":   "idem idemhttp kind released runvalue survivors",
 	"survivors": "kind procid sleep",

@@ -1,0 +1,176 @@
+package ui
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/kind"
+)
+
+// These parameters narrow a selection to one figure of the overview or of a batch.
+const (
+	paramItems = "items" // if set, only the records that a batch counts
+	paramShown = "shown" // results of shownState, separated by commas
+	paramCause = "cause" // one group of errors
+)
+
+// filter is what the address of a list specifies. All of its conditions must hold.
+type filter struct {
+	selector.Selector
+	After string
+
+	form url.Values // the conditions as they were typed, which links and forms pass on unchanged
+}
+
+var errSearchHidden = &problem{
+	status: http.StatusForbidden, title: "Results are hidden",
+	text: "This web UI hides stored results, so it cannot search them. Remove \"contains\" from the address, or search keys with \"match\".",
+}
+
+func (h *Handler) filterOf(request url.Values) (filter, error) {
+	invalid := func(text string) error {
+		return &problem{status: http.StatusBadRequest, title: "Invalid filter", text: text + "."}
+	}
+	f := filter{After: request.Get("after"), form: url.Values{}}
+	for _, name := range parameters() {
+		f.form.Set(name, request.Get(name))
+	}
+	if older := request.Get("older"); older != "" { // its name in earlier releases
+		if f.Get("older_than") != "" {
+			return f, invalid("Give older or older_than, not both")
+		}
+		f.form.Set("older_than", older)
+	}
+	var err error
+	if f.Selector, err = selector.Parse(f.form); err != nil {
+		return f, invalid(err.Error())
+	}
+	for _, state := range f.States {
+		if !slices.Contains(selector.States(), state) {
+			return f, invalid(fmt.Sprintf("Unknown state %q: use %s", state, strings.Join(selector.States(), ", ")))
+		}
+	}
+	if f.Contains != "" && h.config.HideValues {
+		return f, errSearchHidden
+	}
+	return f, nil
+}
+
+// parameters returns the names of all conditions.
+func parameters() (names []string) {
+	for _, c := range new(selector.Selector).All() {
+		names = append(names, c.Name)
+	}
+	return append(names, paramItems, paramShown, paramCause)
+}
+
+// lists reports whether a list includes a record that the selector has selected.
+func (f *filter) lists(found *admin.Found) bool {
+	shown, group := f.Get(paramShown), f.Get(paramCause)
+	switch {
+	case kind.Unlisted(found.BuiltinKind()) && !f.ListsParts():
+	case shown != "" && !slices.Contains(strings.Split(shown, ","), shownState(found)):
+	case group != "" && asSubmitted(group) != asSubmitted(cause(found)):
+	default:
+		return f.Get(paramItems) == "" || isItem(found)
+	}
+	return false
+}
+
+// asSubmitted removes the differences between line ends, which a browser changes in a form.
+func asSubmitted(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
+}
+
+// isItem reports whether a batch counts the record.
+func isItem(found *admin.Found) bool {
+	var b summary.Batch
+	b.Add(&found.Record, found.State, found.OwnerAlive)
+	return b.Total() > 0
+}
+
+// Get returns a condition as it was typed.
+func (f filter) Get(name string) string { return f.form.Get(name) }
+
+// HasState reports whether the filter names a state, or narrows to the figure of that name.
+func (f filter) HasState(state string) bool {
+	if shown := f.Get(paramShown); shown != "" {
+		first, _, _ := strings.Cut(shown, ",")
+		return first == state
+	}
+	return slices.Contains(f.States, state)
+}
+
+// Batch returns the scope to which the list is confined, or "".
+func (f filter) Batch() string {
+	if scope, _, ok := strings.Cut(f.Prefix, "/"); ok {
+		return cmp.Or(f.Scope, scope)
+	}
+	return f.Scope
+}
+
+// Fields returns the conditions that are set, by their names in a form.
+func (f filter) Fields() [][2]string { return f.Among(parameters()...) }
+
+// Among returns those of the named conditions that are set.
+func (f filter) Among(names ...string) (fields [][2]string) {
+	for _, name := range names {
+		if value := f.Get(name); value != "" {
+			fields = append(fields, [2]string{name, value})
+		}
+	}
+	return fields
+}
+
+// Bulk returns the address at which all matching records are resolved or removed.
+func (f filter) Bulk(do string) string {
+	return "bulk" + strings.TrimPrefix(f.With("do", do), "records") + "&all=yes"
+}
+
+// With returns the address of the list from its beginning, with pairs of a name and a value changed. An empty value removes a condition.
+func (f filter) With(pairs ...string) string { return "records?" + f.changed(pairs...).Encode() }
+
+func (f *filter) changed(pairs ...string) url.Values {
+	form := url.Values{}
+	maps.Copy(form, f.form)
+	for pair := range slices.Chunk(pairs, 2) {
+		form.Set(pair[0], pair[1])
+	}
+	maps.DeleteFunc(form, func(name string, _ []string) bool { return form.Get(name) == "" })
+	return form
+}
+
+// InState returns the address of the list with another state, or with all for "".
+func (f filter) InState(state string) string { return f.With("state", state, paramShown, "") }
+
+// ShownAs returns the address of the records for which shownState returns one of the states.
+func (f filter) ShownAs(states ...string) string {
+	shown := strings.Join(states, ",")
+	switch {
+	case slices.Contains(states, admin.StateRetryable):
+		return f.With("state", shown, paramShown, shown)
+	case slices.Contains(states, idem.Failed.String()):
+		return f.With("state", shown+","+admin.StateRetryable, paramShown, shown)
+	}
+	return f.InState(shown)
+}
+
+// Set reports whether the selector has a condition.
+func (f filter) Set() bool { return !f.Empty() }
+
+// Tabs returns the states of records, those that need an operator first.
+func (filter) Tabs() []string {
+	return []string{
+		idem.Interrupted.String(), admin.StateRetryable, idem.Processing.String(), idem.Failed.String(), idem.Completed.String(),
+		admin.StateExpired, admin.StateDamaged,
+	}
+}
