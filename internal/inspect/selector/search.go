@@ -5,7 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
+	"unicode/utf16"
+	"unicode/utf8"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
@@ -14,15 +17,41 @@ import (
 	"github.com/idembolt/idem/internal/runvalue"
 )
 
-// search is a text in the forms in which a result can hold it: as it is, and as encoding/json escapes it.
+// search is a text in the forms in which a result can hold it, the longest last: as it is, and as common JSON encoders escape it.
 type search [][]byte
 
 func newSearch(text string) search {
+	plain := escapeJSON(text, false) // JavaScript
+	ascii := escapeNonASCII(plain)   // Python
 	s := search{[]byte(text)}
-	if quoted, err := json.Marshal(text); err == nil && len(quoted) != len(text)+2 {
-		s = append(s, quoted[1:len(quoted)-1])
+	for _, form := range [][]byte{plain, ascii, escapeJSON(text, true) /* Go */, bytes.ReplaceAll(ascii, []byte("/"), []byte(`\/`)) /* PHP */} {
+		if !s.in(form) {
+			s = append(s, form)
+		}
 	}
+	slices.SortFunc(s, func(a, b []byte) int { return len(a) - len(b) })
 	return s
+}
+
+// escapeJSON returns a JSON string without its quotes.
+func escapeJSON(text string, html bool) []byte {
+	var quoted bytes.Buffer
+	e := json.NewEncoder(&quoted)
+	if e.SetEscapeHTML(html); e.Encode(text) != nil {
+		return []byte(text)
+	}
+	return quoted.Bytes()[len(`"`) : quoted.Len()-len("\"\n")]
+}
+
+func escapeNonASCII(text []byte) (ascii []byte) {
+	for _, unit := range utf16.Encode(bytes.Runes(text)) {
+		if unit < utf8.RuneSelf {
+			ascii = append(ascii, byte(unit))
+		} else {
+			ascii = fmt.Appendf(ascii, `\u%04x`, unit)
+		}
+	}
+	return ascii
 }
 
 func (s search) in(data []byte) bool {
