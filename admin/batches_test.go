@@ -17,13 +17,13 @@ import (
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
-// TestBatchesOfAService reads a batch from this service, and from an older one that knows neither batches nor lists of states.
+// TestBatchesOfAService reads a batch from this service, and from an older one that knows neither groups of errors nor lists of states.
 func TestBatchesOfAService(t *testing.T) {
 	t.Parallel()
 	store, now := idem.NewMemoryStore(idem.MemoryConfig{}), time.Now().UTC().Truncate(time.Second)
 	argv, err := idem.NewFingerprint(make([]byte, 32), idem.Parts{{Name: "argv", Data: []byte("true")}})
 	require.NoError(t, err)
-	for id, rec := range map[string]idem.Record{"1": {State: idem.Completed}, "2": {State: idem.Interrupted, Resume: true, Error: "exit 1"}} {
+	for id, rec := range map[string]idem.Record{"1": {State: idem.Completed}, "2": {State: idem.Interrupted, Resume: true, Error: "exit 1\nprivate"}} {
 		rec.Key, rec.Kind, rec.Fingerprint = idem.Key{Scope: "job", ID: id}, "run", argv
 		rec.CreatedAt, rec.UpdatedAt, rec.ExpiresAt = now, now, now.Add(time.Hour)
 		_, err := store.Create(t.Context(), rec)
@@ -41,7 +41,7 @@ func TestBatchesOfAService(t *testing.T) {
 		}
 		answer := httptest.NewRecorder()
 		api.ServeHTTP(answer, r)
-		_, _ = w.Write(bytes.Replace(answer.Body.Bytes(), []byte(`"batches"`), []byte(`"unknown"`), 1))
+		_, _ = w.Write(bytes.ReplaceAll(answer.Body.Bytes(), []byte(`"errors"`), []byte(`"unknown"`)))
 	})
 	for _, handler := range []http.Handler{api, older} {
 		service := httptest.NewServer(handler)
@@ -53,8 +53,14 @@ func TestBatchesOfAService(t *testing.T) {
 			require.NoError(t, admin.NewJudge(client, false).Summarize(t.Context(), sum))
 		}
 		require.Len(t, sum.Batches.First, 1)
+		require.Equal(t, sum.Batches.First[0].Errors, sum.Errors)
 		require.EqualValues(t, 1, sum.Batches.First[0].Done)
 		require.Equal(t, []*summary.ErrorGroup{{State: "failed", Error: "exit 1", Count: 1, Retryable: 1, Example: "job/2"}}, sum.Batches.First[0].Errors)
+		sum = summary.New(now, 3, nil)
+		for sum.LastLines = true; !sum.Done; {
+			require.NoError(t, admin.NewJudge(client, false).Summarize(t.Context(), sum))
+		}
+		require.Equal(t, "exit 1: private", sum.Errors[0].Text())
 		part, err := client.Search(t.Context(), idem.Query{}, admin.Filter{State: "failed,retryable"}, 10)
 		require.NoError(t, err)
 		require.Len(t, part.Found, 1)
@@ -66,6 +72,7 @@ func TestBatchesOfAService(t *testing.T) {
 	require.NoError(t, json.Unmarshal(text, &d))
 	answer := httptest.NewRecorder()
 	api.ServeHTTP(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/summary", nil))
+	require.NotContains(t, answer.Body.String(), "private")
 	var body any
 	require.NoError(t, json.Unmarshal(answer.Body.Bytes(), &body))
 	require.NoError(t, d.check(d.Components.Schemas["Summary"], body, "summary"))

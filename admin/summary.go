@@ -72,16 +72,15 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 	return sum, h.judge().scan(ctx, sum, func() bool { return !sum.Overdue() })
 }
 
-// summarize has the service count. With a selector, or if that fails, as with an older service or a gateway timeout, it
-// fetches the records instead.
+// summarize has the service count. With a selector or LastLines, or if that fails, as with an older service or a gateway
+// timeout, it fetches the records instead.
 func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
-	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords && sum.Only == nil {
+	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords && sum.Only == nil && !sum.LastLines {
 		query, told := url.Values{"limit": {strconv.Itoa(limit)}}, summary.Summary{Done: true}
-		told.Batches.Count = -1 // remains if the service predates batches
 		if !sum.Deadline.IsZero() {
 			query.Set("within", time.Until(sum.Deadline).String())
 		}
-		if c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told) == nil && told.Batches.Count >= 0 {
+		if c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told) == nil && told.Errors != nil { // an older service lists none
 			*sum = told
 		}
 	}

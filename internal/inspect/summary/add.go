@@ -33,6 +33,9 @@ func (s *Summary) Add(r *idem.Record, state string, ownerAlive *bool) {
 		s.beginScope(r.Key.Scope)
 	}
 	s.batch.Add(r, state, ownerAlive)
+	if state != "retryable" || idem.StandsForWork(r.BuiltinKind()) { // an abandoned lock is no failure
+		s.add(r, state, ownerAlive)
+	}
 	if RetryableFailure(r, state) {
 		s.RetryableFailures++
 	}
@@ -44,7 +47,7 @@ func (s *Summary) Add(r *idem.Record, state string, ownerAlive *bool) {
 	s.Attempts.Add(r, state)
 	s.addTimes(r, state)
 	s.entry = Entry{
-		Scope: r.Key.Scope, ID: r.Key.ID, State: state, OwnerAlive: ownerAlive, Error: r.Error,
+		Scope: r.Key.Scope, ID: r.Key.ID, State: state, OwnerAlive: ownerAlive, Error: PublicError(r),
 		StartedAt: r.StartedAt, UpdatedAt: r.UpdatedAt, LeaseUntil: r.LeaseUntil, ExpiresAt: r.ExpiresAt, LastReplayAt: r.LastReplayAt,
 		Size: r.Size, Replays: r.Replays, Mismatches: r.Mismatches, DistinctMismatches: r.DistinctMismatches,
 	}
@@ -65,7 +68,7 @@ func (s *Summary) beginScope(name string) {
 		s.batch.Finish()
 		s.Batches.Add(&s.batch)
 	}
-	s.scope, s.batch = Scope{Name: name}, Batch{Scope: name}
+	s.scope, s.batch = Scope{Name: name}, Batch{Scope: name, Causes: Causes{LastLines: s.LastLines}}
 }
 
 func (s *Summary) addTimes(r *idem.Record, state string) {

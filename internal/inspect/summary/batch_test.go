@@ -35,11 +35,11 @@ func TestBatchOutcomes(t *testing.T) {
 		b.Add(&c.rec, c.state, &dead)
 	}
 	b.Finish()
-	require.Equal(t, summary.Batch{Scope: "s", Done: 2, Failed: 2, Interrupted: 2, Running: 1, Retryable: 2, Errors: []*summary.ErrorGroup{
+	require.Equal(t, summary.Batch{Scope: "s", Done: 2, Failed: 2, Interrupted: 2, Running: 1, Retryable: 2, Causes: summary.Causes{Errors: []*summary.ErrorGroup{
 		{State: "failed", Error: "exit 1", Count: 2, Retryable: 1, Example: "s/3"},
 		{State: "interrupted", Error: "the owner process exited", Count: 1, Example: "s/5"},
 		{State: "interrupted", Error: "exit 1", Count: 1, Retryable: 1, Example: "s/6"},
-	}}, b)
+	}}}, b)
 }
 
 // TestBatchErrorsAreBounded hides a frequent error among unique ones, long after the groups are full.

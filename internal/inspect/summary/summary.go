@@ -32,6 +32,8 @@ type Summary struct {
 	ExpirePerHour     [14 * 24]int64    `json:"expire_per_hour"`  // starts with the current hour
 	ExpireLater       int64             `json:"expire_later"`
 
+	Causes // of all scopes
+
 	Scopes      Top[Scope] `json:"scopes"`
 	Batches     Top[Batch] `json:"batches"` // the scopes that have commands
 	Largest     Top[Entry] `json:"largest"`
@@ -104,6 +106,7 @@ func (s *Summary) lists() []*Top[Entry] {
 func (s *Summary) Reached(next string) {
 	if s.Next, s.Done = next, next == "" || s.Overdue(); s.Done {
 		s.beginScope("")
+		s.finish()
 		s.Scopes.Sort()
 		s.Batches.Sort()
 		for _, list := range s.lists() {

@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // Block is the record as labelled lines. What is not there is left out. format says how the value is shown: "auto", "hex" or
@@ -46,7 +47,9 @@ func Block(e *Entry, pr app.Printer, now time.Time, format string) *app.Block {
 	b.Line("Replays", replaysText(e, pr, now))
 	b.Line("Steps", stepsText(e))
 	b.Add("Value", valueCell(e, format))
-	b.Line("Error", e.Error)
+	failure, lastLine := runvalue.SplitError(&e.Record)
+	b.Line("Error", failure)
+	b.Line("Last line", lastLine)
 	b.Line("Note", e.Note)
 	b.Line("Released", e.Released)
 	b.Line("Version", fmt.Sprint(e.Version))

@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -46,6 +47,7 @@ func ListView(pr app.Printer, now time.Time) render.View[Entry] {
 			{Column: column("fingerprint"), Cell: text(func(e Entry) string { return e.Fingerprint.String() }), Wide: true},
 			{Column: flex("owner"), Cell: text(func(e Entry) string { return e.Owner }), Wide: true},
 			{Column: flex("trace"), Cell: text(func(e Entry) string { return e.TraceID }), Wide: true},
+			{Column: flex("error"), Cell: text(func(e Entry) string { return summary.FullError(&e.Record) }), Wide: true},
 			{Column: flex("next call"), Cell: text(func(e Entry) string { return e.NextCall() }), Wide: true, CSVName: "-"},
 			{Column: flex("detail"), Cell: func(e Entry) render.Cell {
 				if e.Detail == nil {

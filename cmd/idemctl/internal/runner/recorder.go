@@ -28,6 +28,8 @@ type recorder struct {
 	lost     error                      // why large could not be written
 	failed   [runvalue.Stderr + 1]error // what ended the handing on of each stream
 	taken    bool
+	errors   runvalue.Stream // the stream that carries standard error, or 0 to keep no line of it
+	last     lastLine
 }
 
 func (r *recorder) unwritable(s runvalue.Stream) bool {
@@ -47,6 +49,9 @@ func (r *recorder) add(s runvalue.Stream, data []byte) {
 	defer r.mu.Unlock()
 	if r.taken {
 		return
+	}
+	if s == r.errors {
+		r.last.add(data)
 	}
 	keep := min(int64(len(data)), r.room)
 	r.room, r.kept = r.room-keep, r.kept+keep
@@ -116,7 +121,7 @@ func (r *recorder) fill(res *Result) {
 		}
 	}
 	res.Chunks, res.Large, res.NotKept, res.Lost = r.head, r.large, r.notKept, r.lost
-	res.Unwritten = worst(r.failed)
+	res.Unwritten, res.LastLine = worst(r.failed), r.last.String()
 }
 
 // worst returns the error of a stream. That its reader has gone is the least of them.

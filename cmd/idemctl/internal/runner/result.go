@@ -16,6 +16,9 @@ type Result struct {
 	// Unwritten is why output could not be handed on while the command ran: the
 	// disk is full, or the reader has gone. It is not stored.
 	Unwritten error `json:"-"`
+	// LastLine is the last line of standard error that is not blank, or of all output if that is merged. It is empty if
+	// Command.Keep is 0. It is not stored with the result.
+	LastLine string `json:"-"`
 	// LeftBehind says that a process outlived the command and kept its output. It
 	// is not stored.
 	LeftBehind bool `json:"-"`

@@ -225,6 +225,10 @@ func (v *Supervisor) Run(ctx context.Context, c Command) (Result, error) {
 		streams = append(streams, errs)
 	}
 
+	if c.Keep > 0 {
+		rec.errors = errs.id
+	}
+
 	p := v.newProcess(&c, out.writeEnd, errs.writeEnd)
 	if err := v.signals.attach(p.handOn); err != nil {
 		return Result{}, err

@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/resolve"
 )
 
@@ -128,7 +129,7 @@ func (b *batch) ended(r *onceRun, rec *idem.Record, err error) itemOutcome {
 	case errors.As(err, &permanent):
 		o.reason, o.expires = b.permanentFailure(rec), rec.ExpiresAt
 	case errors.Is(err, idem.ErrInterrupted):
-		o.status, o.reason, o.expires = itemInterrupted, cmp.Or(rec.Error, o.reason), rec.ExpiresAt
+		o.status, o.reason, o.expires = itemInterrupted, cmp.Or(summary.PublicError(rec), o.reason), rec.ExpiresAt
 	case errors.As(err, &start) && b.list.command.fixedProgram() && !errors.Is(err, syscall.E2BIG):
 		o.status = itemPending
 		b.stop(app.Fail(start.Code, "", "%w", err))

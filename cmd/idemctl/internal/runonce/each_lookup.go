@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/verdict"
 )
@@ -210,7 +211,7 @@ func (b *batch) rerunRetention(key idem.Key) time.Duration {
 
 // permanentFailure describes a failed record.
 func (b *batch) permanentFailure(rec *idem.Record) string {
-	reason := rec.Error
+	reason := summary.PublicError(rec)
 	if rec.State == idem.Completed {
 		reason = imported.Failure(rec.Note)
 	}
@@ -230,7 +231,7 @@ func (b *batch) found(rec *idem.Record) itemOutcome {
 	case verdict.Wait:
 		return itemOutcome{status: itemElsewhere}
 	case verdict.Reject:
-		return itemOutcome{status: itemInterrupted, reason: cmp.Or(rec.Error, "its process died or stalled"), expires: rec.ExpiresAt}
+		return itemOutcome{status: itemInterrupted, reason: cmp.Or(summary.PublicError(rec), "its process died or stalled"), expires: rec.ExpiresAt}
 	default:
 		return itemOutcome{status: itemPending}
 	}

@@ -35,6 +35,10 @@ unless they use --on-interrupted rerun and no process of the command is left.
 idemctl get --run-output prints what it wrote. --done-codes, --retry-codes and
 --unknown-codes change what an exit code means.
 
+The error of a failed command includes the last line of its standard error,
+unless --max-output is 0. If both streams go to one place, such as a terminal,
+it is the last line of either. idemctl ls -o wide shows it.
+
 The store is not locked while the command runs, so commands can run
 concurrently. If it is locked afterwards, idemctl waits up to 30 seconds to
 store output over 64 KiB, which is buffered in a temporary file, and up to 30

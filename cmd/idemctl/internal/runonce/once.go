@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // onceRun is one call of run on its way to an outcome.
@@ -33,11 +34,12 @@ type onceRun struct {
 // commandError says that the command ended by itself with a code that is not 0.
 type commandError struct {
 	code      int
-	permanent bool // duplicates replay it
+	permanent bool   // duplicates replay it
+	lastLine  string // of its standard error, until the error is recorded
 }
 
 func (e *commandError) Error() string {
-	return fmt.Sprintf("the command ended with exit code %d", e.code)
+	return runvalue.JoinError(fmt.Sprintf("the command ended with exit code %d", e.code), e.lastLine)
 }
 
 // do runs or replays, prints what there is to print, and returns the outcome.

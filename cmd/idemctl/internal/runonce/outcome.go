@@ -57,7 +57,7 @@ func (f *outcomeFlags) check(res runner.Result, err error, replayFailures bool) 
 	case (code == exitWorkerKilled || code == exitWorkerTerminated) && !f.retry.has(code):
 		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, which reports a killed process", code)}
 	default:
-		return &commandError{code: code, permanent: replayFailures && !f.retry.has(code)}
+		return &commandError{code: code, permanent: replayFailures && !f.retry.has(code), lastLine: res.LastLine}
 	}
 }
 

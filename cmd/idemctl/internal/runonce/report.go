@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/runvalue"
 )
@@ -213,7 +214,9 @@ func (r *onceRun) replayFailure(rec *idem.Record) runOutcome {
 		err = idem.ErrValueNotKept
 	}
 	if err != nil {
-		return r.refuse(outcomeError, app.ExitRunFailure, fmt.Errorf("%w: %w", &idem.FailedError{Record: *rec}, err), "")
+		failed := &idem.FailedError{Record: *rec}
+		failed.Record.Error = summary.PublicError(rec)
+		return r.refuse(outcomeError, app.ExitRunFailure, fmt.Errorf("%w: %w", failed, err), "")
 	}
 	return r.replay(res, rec)
 }
@@ -275,7 +278,7 @@ func (r *onceRun) interrupted(rec *idem.Record) runOutcome {
 	why := "its process is gone"
 	switch {
 	case rec.Error != "":
-		why = rec.Error
+		why = summary.PublicError(rec)
 	case rec.State == idem.Processing && r.store.Now().After(rec.LeaseUntil):
 		why = "its lease expired"
 	}

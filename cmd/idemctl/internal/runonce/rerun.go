@@ -2,6 +2,7 @@ package runonce
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -52,6 +53,9 @@ func (r *onceRun) attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, 
 		}
 		return work(ctx, at)
 	}, append(opts, private.With(rules))...)
+	if failed := new(commandError); errors.As(err, &failed) {
+		failed.lastLine = "" // the command has printed it, so messages do not
+	}
 	if staleOutput {
 		_ = runvalue.SweepOutput(ctx, r.store, r.key) // tidy makes up for a failure
 	}
