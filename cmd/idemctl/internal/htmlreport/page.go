@@ -18,15 +18,26 @@ type Text string
 // String is called by the template.
 func (t Text) String() string { return render.Printable(string(t)) }
 
+// Short reports whether the text fits a table cell without a line break.
+func (t Text) Short() bool { return len(t) <= 24 }
+
 // Page is a report.
 type Page struct {
 	Title    Text
 	About    []Text // lines under the title
 	Figures  []Figure
-	Verdict  Text // sums up the findings
+	Lead     *Lead // before the findings
+	Verdict  Text  // sums up the findings
 	Findings []Finding
 	Sections []Section
 	Foot     Text
+}
+
+// Lead is the table that a page opens with.
+type Lead struct {
+	Title   Text
+	Table   Table
+	Command Text // that shows more
 }
 
 // Figure is a number that stands alone.

@@ -18,10 +18,7 @@ import (
 const errorsPerBatch = 3
 
 // scopeStats prints the keys of one scope as a batch.
-func scopeStats(ctx context.Context, a *app.App, scope string) error {
-	if err := (idem.Key{Scope: scope, ID: "id"}).Validate(); err != nil {
-		return app.Fail(app.ExitUsage, "idemctl help keys", "--scope %q: %w", scope, err)
-	}
+func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 	pr, err := a.NewPrinter("stats")
 	if err != nil {
 		return err
@@ -30,8 +27,9 @@ func scopeStats(ctx context.Context, a *app.App, scope string) error {
 	if err != nil {
 		return err
 	}
-	b, damaged := &summary.Batch{Scope: scope}, 0
-	for e, err := range r.Entries(ctx, idem.Query{Prefix: scope + "/", OmitValues: true}, func(*records.Entry) bool { return true }) {
+	r.Select(&of.filter)
+	b, damaged := &summary.Batch{Scope: of.filter.Scope, Causes: summary.Causes{LastLines: of.lastLines}}, 0
+	for e, err := range r.Entries(ctx, idem.Query{OmitValues: true}, func(*records.Entry) bool { return true }) {
 		if err != nil {
 			return err
 		}
@@ -44,19 +42,23 @@ func scopeStats(ctx context.Context, a *app.App, scope string) error {
 		err = pr.WriteJSON(a.Out, newBatchJSON(b, pr.Offset))
 	} else {
 		p := page{app.NewPage(a, pr)}
-		p.batch(b, r.Now())
+		p.batch(b, of, r.Now())
 		err = p.Err
 	}
 	if err != nil {
 		return err
 	}
-	if b.Total() == 0 && damaged == 0 {
+	switch {
+	case b.Total() > 0 || damaged > 0:
+	case len(of.filter.Conditions()) > 1:
+		a.Note("No keys match %s.", render.Printable(of.filter.String()))
+	default:
 		a.Note("The scope has no keys. %s lists the batches.", a.Hint("stats"))
 	}
 	return a.Unreadable(damaged)
 }
 
-func (p *page) batch(b *summary.Batch, now time.Time) {
+func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 	p.batchTables([]*summary.Batch{b}, len(b.Errors), now)
 	if b.Failed+b.Interrupted == 0 {
 		return
@@ -65,7 +67,11 @@ func (p *page) batch(b *summary.Batch, now time.Time) {
 	if b.Retryable > 0 {
 		p.Line("The next call retries %s.", app.Plural(int(b.Retryable), "key"))
 	}
-	p.Line("List them: %s", p.App.Hint("ls --state failed,retryable,interrupted -- "+render.ShellQuote(b.Scope+"/")))
+	hint := p.App.Hint("ls --state failed,retryable,interrupted -- " + render.ShellQuote(b.Scope+"/"))
+	if len(of.filter.Conditions()) > 1 {
+		hint = of.listHint(p.App, "", "failed", "retryable", "interrupted")
+	}
+	p.Line("List them: %s", hint)
 }
 
 func (p *page) batches(s *statistics, top int) {
@@ -90,24 +96,17 @@ func (p *page) batchTables(batches []*summary.Batch, most int, now time.Time) {
 	counts := render.Table{Columns: []render.Column{
 		{Name: "scope", Flex: true}, right("done"), right("failed"), right("interrupted"), right("running"), {Name: "updated"},
 	}}
-	causes := render.Table{Columns: []render.Column{right("count"), {Name: "state"}, {Name: "error", Flex: true}, {Name: "example", Flex: true}}}
+	causes := newErrorTable()
 	troubled := false
 	for _, b := range batches {
 		counts.AddRow(render.Text(b.Scope), render.CountCell(b.Done), render.CountCell(b.Failed), render.CountCell(b.Interrupted),
 			render.CountCell(b.Running), p.Printer.TimeCell(b.UpdatedAt, now))
-		other := b.Failed + b.Interrupted
-		troubled = troubled || other > 0
-		for _, g := range b.Errors[:min(most, len(b.Errors))] {
-			causes.AddRow(render.CountCell(g.Count), records.StateStyle(g.State).Text(g.State), render.Text(g.Error), render.Text(g.Example))
-			other -= g.Count
-		}
-		if other > 0 {
-			causes.AddRow(render.CountCell(other), render.NoCell(), render.Text("other errors in "+b.Scope), render.NoCell())
-		}
+		troubled = troubled || len(b.Errors) > 0
+		addErrors(causes, &b.Causes, most, "other errors in "+b.Scope)
 	}
 	if p.Table(&counts); troubled {
 		p.Line("")
-		p.Table(&causes)
+		p.Table(causes)
 	}
 }
 
@@ -122,11 +121,11 @@ func batchSections(s *statistics) []htmlreport.Section {
 	counts := htmlreport.Table{Title: "Items", Columns: []htmlreport.Column{
 		{Name: "scope"}, number("done"), number("failed"), number("interrupted"), number("running"),
 	}}
-	causes := htmlreport.Table{Title: "Most frequent errors", Columns: []htmlreport.Column{{Name: "scope"}, {Name: "state"}, {Name: "error"}, number("count")}}
+	causes := htmlreport.Table{Title: "Errors by batch", Columns: []htmlreport.Column{{Name: "scope"}, {Name: "state"}, {Name: "error"}, number("count")}}
 	for _, b := range s.Batches.First {
 		counts.Rows = append(counts.Rows, []htmlreport.Text{text(b.Scope), count(b.Done), count(b.Failed), count(b.Interrupted), count(b.Running)})
 		for _, g := range b.Errors[:min(errorsPerBatch, len(b.Errors))] {
-			causes.Rows = append(causes.Rows, []htmlreport.Text{text(b.Scope), text(g.State), text(g.Error), count(g.Count)})
+			causes.Rows = append(causes.Rows, []htmlreport.Text{text(b.Scope), text(g.State), text(g.Text()), count(g.Count)})
 		}
 	}
 	section := htmlreport.Section{Title: "Batches of commands", Tables: []htmlreport.Table{counts}}

@@ -20,7 +20,7 @@ func diagnoseAttempts(a *app.App, f *findings, s *statistics) {
 			advice{
 				why:      "The outcome is unknown. Duplicates are rejected until the record expires, then run the work again.",
 				fix:      "Determine the outcome and resolve each key before it expires; get prints the commands.",
-				commands: []string{a.Hint("ls --state interrupted"), a.KeyHint("get", first.Key(), "")},
+				commands: []string{s.listHint(a, "", "interrupted"), a.KeyHint("get", first.Key(), "")},
 			})
 	}
 	if s.Retryable.Count > 0 {
@@ -35,7 +35,7 @@ func diagnoseAttempts(a *app.App, f *findings, s *statistics) {
 			advice{
 				why:      "The next call recovers each key automatically. Until then, the work may be incomplete.",
 				fix:      "If the keys are old, check that clients are still retrying.",
-				commands: []string{a.Hint("ls --state retryable -o wide")},
+				commands: []string{s.listHint(a, "-o wide", "retryable")},
 			})
 	}
 	if stuck := s.Stuck.First; len(stuck) > 0 {

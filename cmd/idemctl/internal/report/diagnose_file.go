@@ -28,12 +28,7 @@ func diagnoseServer(f *findings, s *statistics) {
 // diagnoseFile looks at the file and at where it is.
 func diagnoseFile(a *app.App, f *findings, s *statistics) {
 	path, dir := render.ShellQuote(s.info.Path), filepath.Dir(s.info.Path)
-	if s.Damaged > 0 && s.info.Loss == "" { // a scan shows lost ranges as damaged records, and diagnoseLost reports them
-		f.add(severityProblem, "damaged", app.Plural(int(s.Damaged), "record")+" cannot be read", advice{
-			why: "Calls with these keys fail.", fix: "Check the file. purge --damaged deletes such a record, so that its key runs again.",
-			commands: []string{a.Hint("check")},
-		})
-	}
+	diagnoseDamage(a, f, s)
 	if s.volume.network != "" {
 		f.add(severityProblem, "network-file-system", fmt.Sprintf("The file is on %s", s.volume.network), advice{
 			why: "Locks cannot be relied on there: two services may use the file at once and run work twice.",
@@ -108,6 +103,15 @@ func diagnoseSpace(a *app.App, f *findings, s *statistics) {
 			render.Bytes(free), render.Bytes(s.info.FileBytes)), advice{
 			why: "The file does not shrink by itself. The space is used for new records.",
 			fix: "If it will not be needed, compact the file.", commands: []string{a.Hint("compact")},
+		})
+	}
+}
+
+func diagnoseDamage(a *app.App, f *findings, s *statistics) {
+	if s.Damaged > 0 && (s.info.Loss == "" || s.narrowed()) { // a scan shows lost ranges as damaged records, and diagnoseLost reports them
+		f.add(severityProblem, "damaged", app.Plural(int(s.Damaged), "record")+" cannot be read", advice{
+			why: "Calls with these keys fail.", fix: "Check the file. purge --damaged deletes such a record, so that its key runs again.",
+			commands: []string{a.Hint("check")},
 		})
 	}
 }

@@ -19,7 +19,7 @@ func diagnoseUnresolved(f *findings, s *statistics) {
 	for _, e := range s.Unresolved.First {
 		keys = append(keys, render.ShellQuote(e.Key().String()))
 	}
-	if removed := s.info.ExpiredUnresolved; s.now().Sub(removed.LastAt) < unresolvedShown {
+	if removed := s.info.ExpiredUnresolved; s.now().Sub(removed.LastAt) < unresolvedShown && !s.narrowed() {
 		count += int64(removed.Count)
 		for _, key := range removed.Keys {
 			keys = append(keys, render.ShellQuote(key))

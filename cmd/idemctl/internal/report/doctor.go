@@ -91,7 +91,7 @@ func doctor(ctx context.Context, a *app.App, strict bool) error {
 	if err != nil {
 		return err
 	}
-	s, err := collect(ctx, a, reportTop)
+	s, err := collect(ctx, a, &subject{}, reportTop)
 	if err != nil {
 		return err
 	}

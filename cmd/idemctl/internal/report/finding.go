@@ -53,12 +53,16 @@ func diagnose(a *app.App, s *statistics) []finding {
 	diagnoseAttempts(a, &f, s)
 	diagnoseUnresolved(&f, s)
 	diagnoseClients(a, &f, s)
-	diagnoseRoutes(a, &f, s)
-	diagnoseOutboxes(a, &f, s)
-	diagnoseServer(&f, s)
-	diagnoseLost(a, &f, s)
-	diagnoseFile(a, &f, s)
-	diagnoseSpace(a, &f, s)
+	if s.narrowed() {
+		diagnoseDamage(a, &f, s)
+	} else {
+		diagnoseRoutes(a, &f, s)
+		diagnoseOutboxes(a, &f, s)
+		diagnoseServer(&f, s)
+		diagnoseLost(a, &f, s)
+		diagnoseFile(a, &f, s)
+		diagnoseSpace(a, &f, s)
+	}
 	slices.SortStableFunc(f.list, func(a, b finding) int { return cmp.Compare(b.Severity, a.Severity) })
 	return f.list
 }

@@ -44,7 +44,7 @@ func metrics(ctx context.Context, a *app.App) error {
 	} else if service != nil {
 		return serviceMetrics(ctx, a, service)
 	}
-	found, err := collect(ctx, a, 1)
+	found, err := collect(ctx, a, &subject{}, 1)
 	if err != nil {
 		return err
 	}

@@ -19,27 +19,40 @@ import (
 
 func newReportCommand(a *app.App) *cobra.Command {
 	format, html := "", ""
+	var of subject
 	cmd := &cobra.Command{
 		Use:     "report",
 		GroupID: app.GroupInspect,
 		Short:   "Report a store's counts, trends and problems",
-		Long: `Reports statistics, trends in hit rate, conflicts and failures over 24 hours and
-14 days, interrupted attempts, file health and recommended actions.
+		Long: `Reports the most frequent errors, statistics, trends in hit rate, conflicts and
+failures over 24 hours and 14 days, interrupted attempts, file health and
+recommended actions.
+
+With filters it covers one tenant or period, and leaves out file health, routes
+and outboxes: see "idemctl help filters". Calls are counted by scope and hour,
+so only --scope, --prefix and --since narrow them.
+
+The output of a command may be private, so a report has only its exit code.
+--show-stderr adds the last line of its standard error.
 
 With --html it is one page with charts, which needs no network and no script. It
 shows keys but no stored results. An existing FILE is replaced atomically, and a
 new one is readable only by its owner.`,
-		Example: "  idemctl report\n  idemctl report --html report.html\n  idemctl report --format json > report.json",
+		Example: "  idemctl report\n  idemctl report --scope charge:acme --since 7d\n  idemctl report --html report.html\n  idemctl report --format json > report.json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if html != "" {
-				return reportPage(cmd.Context(), a, html)
+			if err := of.filter.Validate(a); err != nil {
+				return err
 			}
-			return reportStore(cmd.Context(), a, format)
+			if html != "" {
+				return reportPage(cmd.Context(), a, &of, html)
+			}
+			return reportStore(cmd.Context(), a, &of, format)
 		},
 	}
 	cmd.Flags().Var(app.NewTextFlag("html", &html), "html", "write an HTML report with charts to `FILE`; - is standard output")
 	app.AddChoice(cmd, "format", &format, "", "text or json (default by -o, else text)", "text", "json")
+	of.addFlags(a, cmd)
 	cmd.MarkFlagsMutuallyExclusive("html", "format")
 	return cmd
 }
@@ -47,7 +60,7 @@ new one is readable only by its owner.`,
 // reportTop bounds the lists of a report.
 const reportTop = 10
 
-func reportStore(ctx context.Context, a *app.App, format string) error {
+func reportStore(ctx context.Context, a *app.App, of *subject, format string) error {
 	pr, err := a.NewPrinter("report")
 	if err != nil {
 		return err
@@ -58,7 +71,7 @@ func reportStore(ctx context.Context, a *app.App, format string) error {
 	case "json":
 		pr.Format = render.FormatJSON
 	}
-	s, err := collect(ctx, a, reportTop)
+	s, err := collect(ctx, a, of, reportTop)
 	if err != nil {
 		return err
 	}
@@ -71,18 +84,28 @@ func reportStore(ctx context.Context, a *app.App, format string) error {
 }
 
 func (p *page) report(s *statistics) {
-	p.Line("Report of %s", s.offset().Format(s.now()))
+	title := "Report of " + s.offset().Format(s.now())
+	if s.narrowed() {
+		title += " for " + render.Printable(s.filter.String())
+	}
+	p.Line("%s", title)
+	p.errors(s)
 	p.stats(s, 5)
 	p.Heading("Last 24 hours, per hour")
 	p.trend(traffic.All(s.datedHistory(), traffic.Day(s.historyEnd())))
 	p.Heading("Last 14 days, per day")
 	p.trend(s.calls())
 	p.unsettled(s)
-	p.health(s.info)
+	if !s.narrowed() {
+		p.health(s.info)
+	}
 	p.Heading("What to do next")
 	found := diagnose(p.App, s)
 	p.findings(found)
 	p.Line("%s", verdict(found))
+	if s.narrowed() {
+		p.Line("%s", uncheckedNote(p.App))
+	}
 }
 
 // trend draws one line per figure, and one for each of the most frequent reasons why calls got no result.
@@ -157,7 +180,8 @@ func (p *page) health(info idem.BoltInfo) {
 
 // reportJSON is a report in JSON; docs/json.md describes it.
 type reportJSON struct {
-	At          *string          `json:"at"`
+	At *string `json:"at"`
+	summary.Causes
 	Stats       statsJSON        `json:"stats"`
 	Hours       []trendJSON      `json:"hours"`
 	Days        []trendJSON      `json:"days"`
@@ -187,7 +211,7 @@ type unsettledJSON struct {
 
 func newReportJSON(a *app.App, s *statistics) reportJSON {
 	j := reportJSON{
-		At: s.date(s.now()), Stats: newStatsJSON(s, reportTop),
+		At: s.date(s.now()), Causes: s.Causes, Stats: newStatsJSON(s, reportTop),
 		Hours: trendsJSON(traffic.All(s.datedHistory(), traffic.Day(s.historyEnd()))), Days: trendsJSON(s.calls()), Scopes: []scopeTrendJSON{},
 		Interrupted: []unsettledJSON{}, Findings: diagnose(a, s),
 	}

@@ -20,21 +20,24 @@ import (
 // does not depend on theirs.
 type statistics struct {
 	*summary.Summary
+	subject
 	info     idem.BoltInfo
 	history  []idem.HourCounts
 	outboxes []admin.OutboxStats
 	holder   *admin.Process // nil if no service has the store open
 	held     bool           // the holder has no socket
 	volume   volume
+	// callsIncomplete reports that the history may count calls of the selected scopes under idem.OtherScopes.
+	callsIncomplete bool
 }
 
 // collect reads everything once. top bounds the lists.
-func collect(ctx context.Context, a *app.App, top int) (*statistics, error) {
+func collect(ctx context.Context, a *app.App, of *subject, top int) (*statistics, error) {
 	r, err := records.NewReader(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	s := &statistics{info: r.Info, held: r.Held, volume: volumeOf(r.Info.Path)}
+	s := &statistics{subject: *of, info: r.Info, held: r.Held, volume: volumeOf(r.Info.Path)}
 	if err := r.With(ctx, func(store app.Store) (err error) {
 		s.holder = records.Holder(store)
 		if s.history, err = store.History(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {
@@ -50,6 +53,11 @@ func collect(ctx context.Context, a *app.App, top int) (*statistics, error) {
 	shown := app.NewProgress(a, "read", r.Info.Records, render.Count)
 	defer shown.Clear()
 	s.Summary = summary.New(s.now(), max(top, 1), s.history)
+	if s.LastLines = of.lastLines; of.narrowed() {
+		r.Select(&of.filter)
+		s.Only = r.Only
+		s.narrowHistory()
+	}
 	step := func(store app.Store) error { return records.NewJudge(store).Summarize(ctx, s.Summary) }
 	for {
 		if err = r.With(ctx, step); err != nil || s.Done {

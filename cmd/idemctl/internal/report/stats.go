@@ -19,7 +19,7 @@ import (
 
 func newStatsCommand(a *app.App) *cobra.Command {
 	var top int
-	var scope string
+	var of subject
 	cmd := &cobra.Command{
 		Use:     "stats",
 		GroupID: app.GroupInspect,
@@ -30,29 +30,36 @@ most mismatched keys.
 
 For each batch of commands it shows how many items are done, failed, interrupted
 and running, with the errors grouped. --scope shows this for any one scope.
+--show-stderr also groups them by the last line of their standard error.
+
+Filters narrow the counts: see "idemctl help filters". Calls are counted by
+scope and hour, so only --scope, --prefix and --since narrow them.
 
 It reads the file once and keeps only counts, whatever the size of the file.`,
-		Example: "  idemctl stats\n  idemctl stats --scope thumbnails\n  idemctl stats --top 3 -o json",
+		Example: "  idemctl stats\n  idemctl stats --scope thumbnails\n  idemctl stats --prefix charge: --since 12h\n  idemctl stats --top 3 -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if scope != "" {
-				return scopeStats(cmd.Context(), a, scope)
+			if err := of.filter.Validate(a); err != nil {
+				return err
 			}
-			return stats(cmd.Context(), a, top)
+			if of.filter.Scope != "" {
+				return scopeStats(cmd.Context(), a, &of)
+			}
+			return stats(cmd.Context(), a, &of, top)
 		},
 	}
 	cmd.Flags().Var(app.NewCountFlag("top", &top, 10), "top", "list `N` keys of each kind; 0 lists none")
-	cmd.Flags().Var(app.NewTextFlag("scope", &scope), "scope", "show only the items and errors of this `SCOPE`")
+	of.addFlags(a, cmd)
 	cmd.MarkFlagsMutuallyExclusive("scope", "top")
 	return cmd
 }
 
-func stats(ctx context.Context, a *app.App, top int) error {
+func stats(ctx context.Context, a *app.App, of *subject, top int) error {
 	pr, err := a.NewPrinter("stats")
 	if err != nil {
 		return err
 	}
-	s, err := collect(ctx, a, top)
+	s, err := collect(ctx, a, of, top)
 	if err != nil {
 		return err
 	}
@@ -76,14 +83,21 @@ func usedShare(info *idem.BoltInfo) string {
 
 func (p *page) stats(s *statistics, top int) {
 	info, file := s.info, ""
-	if records.HasFile(&info) {
+	if records.HasFile(&info) && !s.narrowed() {
 		share := usedShare(&info)
 		if info.UsedBytes > info.FileBytes {
 			share = "including the journal"
 		}
 		file = fmt.Sprintf("%s on disk, %s in use (%s), format %d, ", render.Bytes(info.FileBytes), render.Bytes(info.UsedBytes), share, info.Format)
 	}
-	p.Line("%s   %s%s", render.Escape(records.StoreName(&info)), file, app.Plural(int(s.Records), "record"))
+	count := app.Plural(int(s.Records), "record")
+	if s.narrowed() {
+		count += " selected by " + render.Printable(s.filter.String())
+	}
+	p.Line("%s   %s%s", render.Escape(records.StoreName(&info)), file, count)
+	for _, caveat := range s.caveats() {
+		p.Line("%s", caveat)
+	}
 	p.states(s)
 	p.created(s)
 	p.batches(s, top)
@@ -127,7 +141,7 @@ func (p *page) states(s *statistics) {
 	}
 	p.Table(&t)
 	if n := s.Attempts.Count; n > 0 {
-		p.Line("%s interrupted (%s): %s", render.Count(int64(n)), s.whyInterrupted(), p.App.Hint("ls --state interrupted"))
+		p.Line("%s interrupted (%s): %s", render.Count(int64(n)), s.whyInterrupted(), s.listHint(p.App, "", "interrupted"))
 	}
 }
 

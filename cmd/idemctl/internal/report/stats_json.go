@@ -8,6 +8,7 @@ import (
 // statsJSON is stats in JSON; docs/json.md describes it.
 type statsJSON struct {
 	File           records.FileJSON         `json:"file"`
+	Selection      *selectionJSON           `json:"selection,omitempty"`
 	Records        int64                    `json:"records"`
 	Damaged        int64                    `json:"damaged"`
 	States         map[string]stateJSON     `json:"states"`
@@ -51,7 +52,7 @@ type figureJSON struct {
 func newStatsJSON(s *statistics, top int) statsJSON {
 	j := statsJSON{
 		File: records.NewFileJSON(s.info, s.holder), Records: s.Records, Damaged: s.Damaged, States: make(map[string]stateJSON),
-		OwnerGone: s.OwnerGone, LeaseOver: s.LeaseOver, CreatedPerHour: s.CreatedPerHour[:],
+		Selection: newSelectionJSON(s), OwnerGone: s.OwnerGone, LeaseOver: s.LeaseOver, CreatedPerHour: s.CreatedPerHour[:],
 		Replays: s.Replays, Mismatches: s.Mismatches, HoldMS: records.NewPercentilesJSON(s.Hold),
 		Activity: records.NewActivityJSON(s.calls().Sum), Scopes: []scopeJSON{}, Batches: []batchJSON{},
 		Suspects: figures(&s.Suspects, top), Largest: figures(&s.Largest, top), MostReplayed: figures(&s.Replayed, top),
