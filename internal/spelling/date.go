@@ -80,5 +80,9 @@ func (c Cutoff) String() string {
 	if c.dated {
 		return c.date.Format(time.RFC3339Nano)
 	}
-	return strings.TrimPrefix(c.span.String(), "0s")
+	const day = 24 * time.Hour
+	if c.span > day && c.span%day == 0 {
+		return fmt.Sprintf("%dd", c.span/day)
+	}
+	return strings.TrimPrefix(strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(c.span.String()), "0s")
 }
