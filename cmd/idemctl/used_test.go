@@ -32,6 +32,7 @@ func TestUsedStore(t *testing.T) {
 	file := usedFile(t)
 	for name, scenario := range map[string]func(*usedStore){
 		"read": (*usedStore).read, "purge": (*usedStore).purge, "repair": (*usedStore).repair, "copy": (*usedStore).copy,
+		"undo": (*usedStore).undo, "extend": (*usedStore).extend,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -115,10 +116,7 @@ func (u *usedStore) copy() {
 	require.Equal(u.t, all, u.run(0, "ls --limit 0 -o name"))
 	u.compare(0, "import $DIR/all.jsonl -n --db $DIR/copy.db")
 	u.run(1, "import $DIR/all.jsonl --db $DIR/new.db") // its secret would differ
-	code, out, errOut := (&shop{u.t, u.dir}).run(largeRun()...)
-	require.Zero(u.t, code, errOut)
-	require.Equal(u.t, 1200000, len(out))
-	require.Contains(u.t, errOut, "replayed")
+	u.requireLargeReplay()
 }
 
 // usedStore runs idemctl on one store and collects the results to compare.

@@ -4,7 +4,10 @@
 // up its idem.Record.BuiltinKind, which checks the record against its entry, and not its Kind.
 package kind
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // The names are a stored format.
 const (
@@ -71,7 +74,7 @@ var table = map[string]Entry{
 	Run:         {Input: []string{"argv"}, replays: isResult, advice: "a key of idemctl run replays only the result of a command: use idemctl resolve"},
 	Inbox:       {Scope: "inbox:"},
 	Imported:    {Direct: true},
-	EachCommand: {Direct: true, Unlisted: true}, // but purged like the keys of its scope
+	EachCommand: {Direct: true, Unlisted: true}, // see PerScope
 	Lock:        {Role: Data},
 	Intent:      {Role: Data, Direct: true},
 	Token:       {Role: Data, Direct: true},
@@ -108,6 +111,18 @@ func Of(name string) Entry {
 
 // IsKey reports whether records of a kind are idempotency keys.
 func IsKey(name string) bool { return Of(name).Role == Key }
+
+// PerScope returns the kinds whose records belong to a whole scope and have the key KIND/SCOPE. Such a record is exported and
+// extended with any key of its scope, and purged with the last one.
+func PerScope() (names []string) {
+	for name, e := range table {
+		if e.Role == Key && e.Unlisted {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
 
 // Unlisted reports whether lists and counts omit the records of a kind.
 func Unlisted(name string) bool { return Of(name).Unlisted }

@@ -29,7 +29,11 @@ func OutputFormats(command string) []render.Format {
 		}
 	case "tail": // it has no end, as a document would need
 		return []render.Format{render.FormatTable, render.FormatJSONL}
-	case "run", "resolve", "reset-journal", "reset-clock", "proxy", "token consume", "snapshot", "export", "metrics", "ui": // what they print is the command's, or a sentence
+	case "purge", "extend":
+		return []render.Format{render.FormatTable, render.FormatWide, render.FormatJSON, render.FormatJSONL, render.FormatName}
+	case "resolve":
+		return []render.Format{render.FormatTable, render.FormatName}
+	case "run", "reset-journal", "reset-clock", "proxy", "token consume", "snapshot", "export", "metrics", "ui": // what they print is the command's, or a sentence
 		return []render.Format{render.FormatTable}
 	}
 	return []render.Format{render.FormatTable, render.FormatWide, render.FormatJSON, render.FormatJSONL}

@@ -69,7 +69,8 @@ func TestGeneratedPages(t *testing.T) {
 func TestOutputFormats(t *testing.T) {
 	t.Parallel()
 	calls := map[string][]string{
-		"get": {"a/b"}, "resolve": {"a/b", "--retry", "--reason", "x"}, "run": {"--key", "k", "--", "true"}, "purge": {"--expired", "--yes"},
+		"get": {"a/b"}, "resolve": {"a/b", "--retry", "--reason", "x", "-n"}, "run": {"--key", "k", "--", "true"}, "purge": {"--expired", "-n"},
+		"extend":        {"a/b", "--retention", "1d", "-n"},
 		"reset-journal": {"--yes"}, "reset-clock": {"--yes"}, "snapshot": {"-"}, "restore": {"none.db"}, "salvage": {"new.db"}, "import": {"none.jsonl"}, "verify": {"none.db"},
 		"proxy":       {"--to", "http://127.0.0.1:3000", "--scope", "shop", "--check"},
 		"probe":       {"--dry-run", "--", "http://127.0.0.1/charges", "-d", "amount=5"},

@@ -67,7 +67,7 @@ func families() []family {
 		{[]string{"version"}, func(a *app.App) []*cobra.Command { return []*cobra.Command{newVersionCommand(a)} }},
 		{[]string{"ls", "get", "info", "tail", "top", "ui"}, inspect.Commands},
 		{[]string{"stats", "report", "doctor", "metrics"}, report.Commands},
-		{[]string{"check", "purge", "resolve", "snapshot", "restore", "salvage", "export", "import", "verify", "compact", "reset-journal", "reset-clock"}, maintain.Commands},
+		{[]string{"check", "purge", "resolve", "extend", "snapshot", "restore", "salvage", "export", "import", "verify", "compact", "reset-journal", "reset-clock"}, maintain.Commands},
 		{[]string{"run", "each"}, runonce.Commands},
 		{[]string{"proxy"}, serve.Commands},
 		{[]string{"probe"}, examine.Commands},

@@ -63,10 +63,11 @@ COLUMNS            width of a terminal that does not report its own
 
 A flag overrides a variable.
 
-To catch unset shell variables, purge, resolve, import, restore, compact,
-reset-journal, reset-clock, outbox drop and outbox retry exit with 2 if a flag's
-value is empty or is another flag, or if an empty IDEM_DB or IDEM_ADDR would
-select the default store. Write --flag=VALUE for a value that looks like a flag.
+To catch unset shell variables, purge, resolve, extend, import, restore,
+compact, reset-journal, reset-clock, outbox drop and outbox retry exit with 2 if
+a flag's value is empty or is another flag, or if an empty IDEM_DB or IDEM_ADDR
+would select the default store. Write --flag=VALUE for a value that looks like a
+flag.
 --output, --color, --time, --confirm and the filters of purge --expired may be
 empty. An unset variable inside a longer value cannot be detected, so write
 

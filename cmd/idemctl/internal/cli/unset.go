@@ -12,7 +12,7 @@ import (
 
 // destructive lists the commands that delete or overwrite stored data.
 func destructive() []string {
-	return []string{"purge", "resolve", "import", "restore", "compact", "reset-journal", "reset-clock", "outbox drop", "outbox retry"}
+	return []string{"purge", "resolve", "extend", "import", "restore", "compact", "reset-journal", "reset-clock", "outbox drop", "outbox retry"}
 }
 
 // mayBeEmpty reports whether a command changes no more with an empty value for the flag than with any other value.

@@ -22,7 +22,7 @@ func TestUnsetVariables(t *testing.T) {
 	t.Setenv("IDEM_ADDR", "")
 	operands := map[string]string{
 		"purge": "--older-than 1s --yes", "resolve": "a/b --retry --reason checked", "import": "-", "restore": "backup.db",
-		"reset-journal": "--yes", "reset-clock": "--yes", "outbox drop": "id --yes", "outbox retry": "id",
+		"extend": "--older-than 1s --retention 1d --yes", "reset-journal": "--yes", "reset-clock": "--yes", "outbox drop": "id --yes", "outbox retry": "id",
 	}
 	for _, name := range destructive() {
 		valid := strings.Fields(name + " " + operands[name])

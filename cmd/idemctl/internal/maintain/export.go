@@ -28,7 +28,17 @@ type exportCommand struct {
 	filter      records.Filter
 	withSecret  bool
 	recordsOnly bool
+	backup      *backupOf // nil unless purge is exporting
 }
+
+// backupOf replaces the filter of an export by the records that a purge is about to delete.
+type backupOf struct {
+	entries func(*records.Reader) entrySeq
+	written func(*admin.Found)
+}
+
+// partial reports whether the export has only selected records.
+func (c *exportCommand) partial() bool { return c.backup != nil || !c.filter.Empty() }
 
 func newExportCommand(a *app.App) *cobra.Command {
 	c := &exportCommand{App: a}
@@ -41,10 +51,11 @@ output, for idemctl import. Keys that were lost to corruption stay blocked.
 Expired records are omitted unless --state selects them. Unreadable ones are
 omitted with exit code 5. FILE is replaced only when the export is complete.
 
-With a filter, only the matching records are written, each with its chunks and
-unique entries, and no buckets. Through an HTTP --addr, buckets and outbox
-events are written only if the service sets admin.Config.ServeBuckets. The
-export records what it omits, and export, import and verify warn of it.
+With a filter, only the matching records are written, each with its chunks, its
+unique entries and the command of its batch, and no buckets. Through an HTTP
+--addr, buckets and outbox events are written only if the service sets
+admin.Config.ServeBuckets. The export records what it omits, and export, import
+and verify warn of it.
 
 Fingerprints are keyed with the store's secret, which a new store needs to
 recognize duplicates. --with-secret writes it to the header. Anyone with the
@@ -71,11 +82,9 @@ func (c *exportCommand) run(ctx context.Context, name string) error {
 		return err
 	}
 	var end archive.End
-	err := c.WriteFile(ctx, name, func(w io.Writer) error {
-		buffered := bufio.NewWriterSize(w, 64<<10)
-		var err error
-		end, err = c.write(ctx, buffered)
-		return errors.Join(err, buffered.Flush())
+	err := c.WriteFile(ctx, name, func(w io.Writer) (err error) {
+		end, err = c.writeBuffered(ctx, w)
+		return err
 	})
 	if err != nil {
 		return err
@@ -107,6 +116,12 @@ func secretSHA256(s app.Store) string {
 	return archive.SecretSHA256(s.Secret())
 }
 
+func (c *exportCommand) writeBuffered(ctx context.Context, w io.Writer) (archive.End, error) {
+	buffered := bufio.NewWriterSize(w, 64<<10)
+	end, err := c.write(ctx, buffered)
+	return end, errors.Join(err, buffered.Flush())
+}
+
 func (c *exportCommand) write(ctx context.Context, w io.Writer) (end archive.End, err error) {
 	r, err := records.NewReader(ctx, c.App)
 	if err != nil {
@@ -128,6 +143,9 @@ func (c *exportCommand) write(ctx context.Context, w io.Writer) (end archive.End
 		newest = max(newest, f.Version)
 		done++
 		shown.Step(done)
+		if c.backup != nil {
+			c.backup.written(f)
+		}
 		return out.Write(f)
 	}
 	if header.Buckets {
@@ -159,6 +177,9 @@ func (c *exportCommand) describe(ctx context.Context, s app.Store, h *archive.He
 		if h.Secret = s.Secret(); h.Secret == nil {
 			return app.Fail(app.ExitFailure, "--db PATH on the service's host, or omit --with-secret", "a service reveals its secret only through its socket")
 		}
+	}
+	if c.backup != nil { // it omits nothing that the purge deletes
+		return nil
 	}
 	if !c.filter.Empty() {
 		h.Omits = append(h.Omits, "records that do not match its filter")

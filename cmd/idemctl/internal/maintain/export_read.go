@@ -3,6 +3,7 @@ package maintain
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/idembolt/idem"
@@ -10,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/archive"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/transfer"
 	"github.com/idembolt/idem/internal/transfer/dump"
 )
@@ -42,6 +44,38 @@ func (c *exportCommand) readAll(ctx context.Context, info idem.BoltInfo, out *ar
 	return dump.Read(ctx, s, release, each)
 }
 
+// selectUnits returns the names of the units that a partial export holds: the selected ones, and the records of their scopes.
+func (c *exportCommand) selectUnits(ctx context.Context, r *records.Reader) (map[string]bool, error) {
+	var entries entrySeq
+	switch {
+	case c.backup != nil:
+		entries = c.backup.entries(r)
+	case c.partial():
+		r.Select(&c.filter)
+		r.ShowParts = c.filter.ListsParts()
+		entries = r.Entries(ctx, idem.Query{OmitValues: !namesUnique(&c.filter)}, func(*records.Entry) bool { return true })
+		defer r.WarnKinds(c.filter.Kinds)
+	default:
+		return nil, nil
+	}
+	selected, scope := make(map[string]bool), ""
+	for e, err := range entries {
+		if err != nil {
+			return nil, err
+		}
+		if selected[unitOf(&e.Record)] = true; e.Key.Scope != scope {
+			scope = e.Key.Scope
+			for _, name := range kind.PerScope() {
+				selected[unitOf(&idem.Record{Key: idem.Key{Scope: name, ID: scope}})] = true
+			}
+		}
+	}
+	return selected, nil
+}
+
+// namesUnique reports whether a filter asks for unique entries, whose units only their values identify.
+func namesUnique(f *records.Filter) bool { return slices.Contains(f.Kinds, kind.TableUnique) }
+
 // readRecords exports the records that match the filter, with their parts. It reads a held file from a snapshot.
 func (c *exportCommand) readRecords(ctx context.Context, r *records.Reader, record func(*admin.Found) error) error {
 	if r.Held {
@@ -52,20 +86,18 @@ func (c *exportCommand) readRecords(ctx context.Context, r *records.Reader, reco
 		defer func() { _ = frozen.Close() }()
 		r.Snapshot = frozen
 	}
-	selected := make(map[string]bool)
-	if !c.filter.Empty() {
-		r.Select(&c.filter)
-		for e, err := range r.Entries(ctx, idem.Query{OmitValues: true}, func(*records.Entry) bool { return true }) {
-			if err != nil {
-				return err
-			}
-			selected[unitOf(&e.Record)] = true
-		}
+	selected, err := c.selectUnits(ctx, r)
+	if err != nil {
+		return err
 	}
-	r.WarnKinds(c.filter.Kinds)
 	expired := r.Only.Narrow(idem.Query{}).Expired
 	r.ShowParts, r.Only = true, nil
-	keep := func(e *records.Entry) bool { return c.filter.Empty() || e.Damage != nil || selected[unitOf(&e.Record)] }
+	keep := func(e *records.Entry) bool {
+		if e.Damage != nil {
+			return c.backup == nil // a purge does not delete it
+		}
+		return !c.partial() || selected[unitOf(&e.Record)]
+	}
 	for e, err := range r.Entries(ctx, idem.Query{Expired: expired}, keep) {
 		if err != nil {
 			return err

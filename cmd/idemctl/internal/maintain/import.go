@@ -18,6 +18,9 @@ const (
 	conflictReplace = "replace"
 )
 
+// extendHint is for a user who passes --retention for records that the store has already. Replacing them would discard their results.
+const extendHint = "idemctl extend --retention DURATION, to keep the records of the store and their results for longer"
+
 type importCommand struct {
 	*app.App
 	onConflict  string

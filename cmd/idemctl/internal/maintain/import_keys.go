@@ -76,6 +76,9 @@ func (k *keyFlags) check() (err error) {
 	}
 	for _, name := range []string{"format", "column", "date-order", "tz", "retention", "status", "lower-uuids", "map-status", "encoding", "clean-keys"} {
 		if k.set.Changed(name) && !isDefault[name] && !k.given() {
+			if name == "retention" {
+				return app.Fail(app.ExitUsage, extendHint, "--retention requires --scope, and is only for another system's keys")
+			}
 			return app.Usage("--%s requires --scope", name)
 		}
 	}

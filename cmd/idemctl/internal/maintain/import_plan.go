@@ -103,9 +103,13 @@ func (p *importPlan) describe() string {
 }
 
 // conflictError is the result of --on-conflict fail.
-func (p *importPlan) conflictError() error {
+func (p *importPlan) conflictError(hasRetention bool) error {
 	if n := p.Skipped + p.InUse; n > 0 {
-		return app.Fail(app.ExitFailure, "--on-conflict skip, or replace", "%s another record here, %s for instance: nothing was imported",
+		try := "--on-conflict skip, or replace"
+		if hasRetention {
+			try = "--on-conflict skip; or " + extendHint
+		}
+		return app.Fail(app.ExitFailure, try, "%s another record here, %s for instance: nothing was imported",
 			hasHave(n, "key"), app.QuoteAll(p.Conflict)[0])
 	}
 	if n := p.Buckets.Skipped; n > 0 {

@@ -13,6 +13,7 @@ func Commands(a *app.App) []*cobra.Command {
 		newCheckCommand(a),
 		newPurgeCommand(a),
 		newResolveCommand(a),
+		newExtendCommand(a),
 		newSnapshotCommand(a),
 		newRestoreCommand(a),
 		newSalvageCommand(a),

@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,39 +14,40 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/survivors"
 	"github.com/idembolt/idem/internal/verdict"
 )
 
 type purgeCommand struct {
-	*app.App
-	filter            records.Filter
-	keys              []idem.Key
+	selection
+	backup            string
 	expired           bool
-	dryRun            bool
-	yes               bool
 	includeProcessing bool
 	confirm           string
 	damaged           bool
 }
 
 func newPurgeCommand(a *app.App) *cobra.Command {
-	c := &purgeCommand{App: a}
+	c := &purgeCommand{selection: selection{App: a}}
 	cmd := &cobra.Command{
 		Use:     "purge [KEY…]",
 		GroupID: app.GroupMaintain,
 		Short:   "Delete records",
 		Long: `Deletes the given keys, or the records that match all conditions. A deleted key
-runs again if it is retried, so purge shows a summary and prompts first. Use
---yes in scripts.
+runs again if it is retried, so purge shows the scopes with a few of their keys
+and prompts first. Use --yes in scripts; --dry-run -o name lists every key.
+
+--backup exports the records to a new file before it deletes any, deletes only
+what that file holds, and prints the import command that undoes the purge. The
+file holds the stored results, and only its owner can read it.
 
 Conditions select idempotency keys only. Table rows, state machines, locks,
 tokens, migration markers and other data are kept unless --kind names their
 kind. --expired deletes expired records of every kind. To empty a table, name
 both table and table.unique. Chunks are deleted with their record, never
-separately.
+separately. The record in which each remembers its command is deleted with the
+last item of its scope, or if you name it, and is otherwise not counted.
 
 Records written after the summary are skipped; changed ones give exit code 5.
 Running attempts are skipped unless you pass --include-processing and confirm
@@ -56,11 +58,13 @@ purge can be stopped and rerun at any time.
 A corrupt record blocks its key until you delete it with --damaged. Passing the
 key idem.lost/… that idemctl check prints accepts a whole loss.
 
-The file does not shrink: the space is used for new records.`,
+The file does not shrink: the space is used for new records. idemctl compact
+erases the deleted results, but the names of their keys can remain in the file.`,
 		SuggestFor: []string{"rm", "delete", "remove"},
 		Example: `  idemctl purge --expired
   idemctl purge --state failed --older-than 30d --dry-run
   idemctl purge charge/order-1042 --yes
+  idemctl purge --scope charge:acme --backup acme.jsonl
   idemctl purge --kind fsm --prefix order/ --older-than 90d`,
 		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), args) },
 
@@ -69,7 +73,8 @@ The file does not shrink: the space is used for new records.`,
 	c.filter.AddFlags(a, cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(&c.expired, "expired", false, "all expired records; excludes other conditions")
-	flags.BoolVarP(&c.dryRun, "dry-run", "n", false, "show what would be deleted without deleting it")
+	flags.BoolVarP(&c.dryRun, "dry-run", "n", false, "show what would be deleted; with -o name, list every key")
+	flags.StringVar(&c.backup, "backup", "", "first export the records to `FILE`, which must not exist")
 	flags.BoolVarP(&c.yes, "yes", "y", false, "do not prompt for confirmation")
 	flags.BoolVar(&c.includeProcessing, "include-processing", false, "also delete running attempts, which lose their keys")
 	flags.StringVar(&c.confirm, "confirm", "", "with --include-processing: the file's `NAME`, to skip the prompt")
@@ -93,22 +98,8 @@ func (c *purgeCommand) validate(args []string) error {
 	case c.confirm != "" && !c.includeProcessing:
 		return app.Usage("--confirm requires --include-processing")
 	}
-	for _, text := range args {
-		key, err := idem.ParseKey(text)
-		if err != nil {
-			return app.Fail(app.ExitUsage, "idemctl help keys", "%q: %w", text, err)
-		}
-		if !slices.Contains(c.keys, key) {
-			c.keys = append(c.keys, key)
-		}
-	}
-	for _, name := range c.filter.Kinds {
-		if name == "" {
-			return app.Usage("--kind contains an empty name")
-		}
-		if e, named := kind.Lookup(name); named && e.Role == kind.Part {
-			return app.Usage("--kind %q: chunks are deleted with the record they belong to: purge that record", name)
-		}
+	if err := cmp.Or(c.parseKeys(args), c.validateKinds("purge", "deleted"), c.validateBackup()); err != nil {
+		return err
 	}
 	return errors.Join(c.filter.Validate(c.App), c.validateConsent())
 }
@@ -132,20 +123,25 @@ func (c *purgeCommand) run(ctx context.Context, args []string) error {
 	if err := c.validate(args); err != nil {
 		return err
 	}
-	pr, err := c.NewPrinter("purge")
+	pr, err := c.printer("purge")
 	if err != nil {
 		return err
 	}
 	if c.damaged {
 		return c.discard(ctx, pr)
 	}
-	plan, err := c.preview(ctx)
+	plan, err := c.preview(ctx, pr)
 	if err != nil {
 		return err
 	}
 	if !c.dryRun && plan.Matched > 0 {
 		if err := c.consent(ctx, plan); err != nil {
 			return err
+		}
+		if c.backup != "" {
+			if err := c.writeBackup(ctx, plan); err != nil {
+				return err
+			}
 		}
 		err = plan.stopped(ctx, c.delete(ctx, plan))
 	}
@@ -162,8 +158,8 @@ func (c *purgeCommand) run(ctx context.Context, args []string) error {
 }
 
 // preview counts what would be deleted.
-func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
-	r, err := records.NewLockedReader(ctx, c.App)
+func (c *purgeCommand) preview(ctx context.Context, pr app.Printer) (*purgePlan, error) {
+	r, err := c.reader(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +167,10 @@ func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
 	plan := &purgePlan{
 		only: r.Only,
 		name: records.StoreName(&r.Info), byKey: len(c.keys) > 0, now: r.Now(), version: r.Info.Version, DryRun: c.dryRun,
-		Missing: []string{}, Kinds: kindCounts{}, Spared: kindCounts{}, running: map[idem.Key]bool{},
+		preview: newPreview(), skipped: newSkipped(), running: map[idem.Key]bool{},
+	}
+	if err := plan.scopes.load(ctx, r); err != nil {
+		return nil, err
 	}
 	grace, cancel := context.WithTimeout(ctx, survivors.Grace) // one wait for all records
 	defer cancel()
@@ -183,10 +182,9 @@ func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
 		case !plan.byKey && e.Version > plan.version:
 			return false
 		}
-		c.count(grace, plan, e)
-		return false
+		return c.count(grace, plan, e)
 	}
-	for _, err := range c.selected(ctx, r, plan, count) {
+	if err := c.survey(pr, c.selected(ctx, r, plan, count)); err != nil {
 		return nil, err
 	}
 	for _, text := range plan.survivors {
@@ -201,12 +199,11 @@ func (c *purgeCommand) preview(ctx context.Context) (*purgePlan, error) {
 	return plan, nil
 }
 
-func (c *purgeCommand) count(grace context.Context, plan *purgePlan, e *records.Entry) {
+// count adds a record to the plan, and reports whether it would be deleted.
+func (c *purgeCommand) count(grace context.Context, plan *purgePlan, e *records.Entry) bool {
 	switch {
-	case errors.Is(e.Damage, idem.ErrNotFound):
-		plan.Missing = append(plan.Missing, e.Key.String())
 	case e.Damage != nil:
-		plan.Damaged++
+		plan.addUnreadable(e)
 	case c.expired && e.InGrace():
 		plan.InGrace++
 	case c.spares(e):
@@ -215,18 +212,20 @@ func (c *purgeCommand) count(grace context.Context, plan *purgePlan, e *records.
 		plan.InUse++
 		plan.running[e.Key] = true
 	default:
-		plan.Matched++
-		plan.Kinds[e.Kind]++
+		plan.add(&e.Record)
+		plan.scopes.meet(e.Key)
 		plan.Bytes += int64(e.Size)
 		if e.LeftOpen() || c.expired && e.Unresolved() {
 			plan.Interrupted++
 		}
+		return true
 	}
+	return false
 }
 
 // spares protects live data other than idempotency keys, unless the user named its key or its kind.
 func (c *purgeCommand) spares(e *records.Entry) bool {
-	return !kind.IsKey(e.BuiltinKind()) && !c.expired && len(c.keys) == 0 && !slices.Contains(c.filter.Kinds, e.Kind)
+	return !c.expired && c.selection.spares(e)
 }
 
 // deletes protects records of attempts that are running.
@@ -251,12 +250,7 @@ func (c *purgeCommand) consent(ctx context.Context, plan *purgePlan) error {
 	if c.includeProcessing {
 		return c.consentByName(ctx, plan)
 	}
-	if c.yes {
-		return nil
-	}
-	c.describe(plan)
-	agreed, err := render.Confirm(ctx, c.In, c.Err, "A deleted key runs again if it is retried. Delete?")
-	return app.Agreement(ctx, agreed, err, "nothing was deleted")
+	return c.ask(ctx, plan.describe(), "A deleted key runs again if it is retried. Delete?", "nothing was deleted")
 }
 
 func (c *purgeCommand) consentByName(ctx context.Context, plan *purgePlan) error {
@@ -266,15 +260,11 @@ func (c *purgeCommand) consentByName(ctx context.Context, plan *purgePlan) error
 		}
 		return nil
 	}
-	c.describe(plan)
+	fmt.Fprintln(c.Err, plan.describe())
 	agreed, err := render.ConfirmPhrase(ctx, c.In, c.Err, fmt.Sprintf(
 		"Attempts that are running lose their keys and may run twice. Type the file's name, %s, to delete:",
 		render.Escape(plan.name)), plan.name)
 	return app.Agreement(ctx, agreed, err, "nothing was deleted")
-}
-
-func (c *purgeCommand) describe(plan *purgePlan) {
-	fmt.Fprintf(c.Err, "%s\n", plan.describe())
 }
 
 // summary says what has become of the plan.
@@ -291,6 +281,9 @@ func (c *purgeCommand) summary(plan *purgePlan) {
 		if left := plan.Matched - plan.Deleted - plan.Changed; left > 0 {
 			c.Note("%s already deleted, or expired during the service's downtime and left for its janitor.", app.WereAre(int64(left), "record"))
 		}
+	}
+	if c.backup != "" && plan.Backup == "" {
+		c.Note("No backup was written.")
 	}
 	if plan.InGrace > 0 {
 		c.Note("%s past the expiry but kept for a grace period, because the service was down then. Name keys or conditions to delete them.",

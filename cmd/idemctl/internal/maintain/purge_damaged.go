@@ -3,6 +3,7 @@ package maintain
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
@@ -21,7 +22,7 @@ func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 	}
 	result := damagedResult{DryRun: c.dryRun, Deleted: []string{}, Readable: []string{}, Missing: []string{}}
 	var info idem.BoltInfo
-	if err := c.Use(ctx, app.Write, func(s app.Store) error {
+	if err := c.Use(ctx, c.access(), func(s app.Store) error {
 		info, _ = s.Info(ctx) // only for the wording
 		for _, key := range c.keys {
 			if err := result.discard(ctx, s, key); err != nil {
@@ -40,6 +41,8 @@ func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 	}
 	for _, key := range result.Deleted {
 		switch {
+		case pr.Format == render.FormatName:
+			fmt.Fprintln(c.Out, render.Printable(key))
 		case c.dryRun:
 			c.Note("%s: would be deleted", render.Escape(key))
 		case key == info.Loss:

@@ -29,20 +29,25 @@ type purgePlan struct {
 	running   map[idem.Key]bool // in use at the preview, so left alone even if their processes have ended since
 	survivors []string          // names each of them that is an interrupted command, and its processes
 
-	DryRun      bool     `json:"dry_run"`
-	Total       int64    `json:"records"`
-	Matched     int      `json:"matched"`
-	Bytes       int64    `json:"matched_bytes"`
-	Interrupted int      `json:"matched_interrupted"`
-	InUse       int      `json:"in_use"`   // left alone because an attempt runs
-	Missing     []string `json:"missing"`  // keys given that have no record
-	Damaged     int      `json:"damaged"`  // left alone because they cannot be read
-	InGrace     int      `json:"in_grace"` // past their expiry, but left alone by --expired
-	Deleted     int      `json:"deleted"`
-	Changed     int      `json:"changed"` // left alone because they were changed meanwhile
+	scopes scopeRecords
+	saved  map[idem.Key]uint64 // the versions in the backup; nil without one
 
-	Kinds  kindCounts `json:"matched_kinds"`
-	Spared kindCounts `json:"spared_kinds"` // kept because --kind does not name them
+	DryRun bool  `json:"dry_run"`
+	Total  int64 `json:"records"`
+	preview
+	skipped
+	Bytes       int64  `json:"matched_bytes"`
+	Interrupted int    `json:"matched_interrupted"`
+	InGrace     int    `json:"in_grace"` // past their expiry, but left alone by --expired
+	Deleted     int    `json:"deleted"`
+	Changed     int    `json:"changed"` // left alone because they were changed meanwhile
+	Backup      string `json:"backup,omitempty"`
+	Restore     string `json:"restore,omitempty"` // the command that imports Backup
+}
+
+// mayLose reports whether the backup, if there is one, holds this version of a record.
+func (p *purgePlan) mayLose(rec *idem.Record) bool {
+	return p.saved == nil || p.saved[rec.Key] == rec.Version
 }
 
 // kindCounts is the number of records of each kind.
@@ -62,9 +67,7 @@ func (p *purgePlan) describe() string {
 		matched = render.Count(int64(p.Matched)) + " of " + app.Plural(int(p.Total), "record")
 	}
 	text := fmt.Sprintf("%s in %s would be deleted (about %s).", matched, render.Escape(p.name), render.Bytes(p.Bytes))
-	if p.Matched > 0 {
-		text += fmt.Sprintf("\nBy kind: %s.", p.Kinds)
-	}
+	text += p.details()
 	if p.Interrupted > 0 {
 		text += fmt.Sprintf("\n%s interrupted: the outcome is unknown.", app.WereAre(int64(p.Interrupted), "attempt"))
 	}
@@ -90,16 +93,10 @@ func stoppedAfter(ctx context.Context, err error, done string) error {
 
 // err is the exit code of a purge that has come to its end.
 func (p *purgePlan) err() error {
-	var reasons []string
-	e := &app.ExitError{Code: app.ExitPartial}
-	if len(p.Missing) > 0 {
-		reasons = append(reasons, "no record for "+strings.Join(app.QuoteAll(p.Missing), ", "))
-		if p.Matched+p.InUse == 0 {
-			e.Code = app.ExitNotFound
-		}
-	}
+	code, reasons := p.failure(p.Matched, p.byKey)
+	e := &app.ExitError{Code: code}
 	if p.InUse > 0 && p.byKey {
-		reasons, e.Try = append(reasons, app.WereAre(int64(p.InUse), "record")+" in progress and skipped"), "--include-processing"
+		e.Try = "--include-processing"
 	}
 	if p.Changed > 0 {
 		reasons, e.Try = append(reasons, app.WereAre(int64(p.Changed), "record")+" changed concurrently and skipped"), "run it again"

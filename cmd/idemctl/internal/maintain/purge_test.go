@@ -51,7 +51,7 @@ func testRecord(s app.Store, id string) idem.Record {
 }
 
 func newTestPurge(a *app.App) *purgeCommand {
-	return &purgeCommand{App: a, filter: records.Filter{Selector: selector.Selector{Prefix: "charge/"}}, yes: true}
+	return &purgeCommand{selection: selection{App: a, filter: records.Filter{Selector: selector.Selector{Prefix: "charge/"}}, yes: true}}
 }
 
 func countRecords(t *testing.T, a *app.App) int64 {
@@ -107,7 +107,7 @@ func TestPurgeLeavesChangedRecords(t *testing.T) {
 	t.Parallel()
 	a, errOut := newTestApp(t, 3)
 	c := newTestPurge(a)
-	plan, err := c.preview(t.Context())
+	plan, err := c.preview(t.Context(), app.Printer{})
 	require.NoError(t, err)
 	require.Equal(t, 3, plan.Matched)
 
@@ -144,7 +144,7 @@ func TestPurgeLeavesWhatBecomesOld(t *testing.T) {
 	require.NoError(t, s.Close())
 	c := newTestPurge(a)
 	require.NoError(t, app.NewCutoffFlag(&c.filter.OlderThan).Set("1m"))
-	plan, err := c.preview(t.Context())
+	plan, err := c.preview(t.Context(), app.Printer{})
 	require.NoError(t, err)
 	plan.now = plan.now.Add(-90 * time.Second) // it was asked then
 	plan.only = c.filter.SparingAt(plan.now, 0)
@@ -173,7 +173,7 @@ func TestPurgeAsks(t *testing.T) {
 			a.In = strings.NewReader(tt.answer)
 			c := newTestPurge(a)
 			c.yes, c.includeProcessing = false, tt.includeLive
-			plan, err := c.preview(t.Context())
+			plan, err := c.preview(t.Context(), app.Printer{})
 			require.NoError(t, err)
 			err = c.consent(t.Context(), plan)
 			require.Contains(t, errOut.String(), "2 of 2 records in idem.db would be deleted")
@@ -198,7 +198,7 @@ func TestPurgeQuestionIsInterrupted(t *testing.T) {
 		a.In = in
 		c := newTestPurge(a)
 		c.yes, c.includeProcessing = false, includeLive
-		plan, err := c.preview(t.Context())
+		plan, err := c.preview(t.Context(), app.Printer{})
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(&app.SignalError{Signal: syscall.SIGINT})
@@ -218,4 +218,21 @@ func TestToolsAreNoService(t *testing.T) {
 	r, err := records.NewReader(t.Context(), a)
 	require.NoError(t, err)
 	require.Zero(t, r.Info.GraceUntil)
+}
+
+func TestPurgeDeletesOnlyWhatTheBackupHolds(t *testing.T) {
+	t.Parallel()
+	a, _ := newTestApp(t, 3)
+	c := newTestPurge(a)
+	c.backup = filepath.Join(t.TempDir(), "backup.jsonl")
+	plan, err := c.preview(t.Context(), app.Printer{})
+	require.NoError(t, err)
+	require.NoError(t, c.writeBackup(t.Context(), plan))
+	require.Len(t, plan.saved, 3)
+	require.ErrorContains(t, c.writeBackup(t.Context(), plan), "never overwritten", "it appeared during the prompt")
+
+	delete(plan.saved, idem.Key{Scope: "charge", ID: "0001"})
+	require.NoError(t, c.delete(t.Context(), plan))
+	require.Equal(t, 1, plan.Changed)
+	require.EqualValues(t, 1, countRecords(t, a))
 }

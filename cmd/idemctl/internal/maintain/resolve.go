@@ -15,12 +15,11 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
-	"github.com/idembolt/idem/internal/resolve"
 )
 
 // resolveCommand settles keys by what a person has found out.
 type resolveCommand struct {
-	*app.App
+	selection
 	completed, retry bool
 	failed           string
 	valueFile        string
@@ -29,8 +28,6 @@ type resolveCommand struct {
 	headers          []string
 	reason           string
 	retention        time.Duration
-	filter           records.Filter
-	dryRun, yes      bool
 	warnOnce         sync.Once // keys are resolved concurrently
 }
 
@@ -41,7 +38,7 @@ const maxReason = 900
 const maxMessage = 4 << 10
 
 func newResolveCommand(a *app.App) *cobra.Command {
-	c := &resolveCommand{App: a}
+	c := &resolveCommand{selection: selection{App: a}}
 	cmd := &cobra.Command{
 		Use:     "resolve [KEY] {--completed | --failed MESSAGE | --retry} --reason TEXT",
 		GroupID: app.GroupMaintain,
@@ -72,9 +69,9 @@ checked only for JSON syntax, not for its type. A lock whose holder died is
 already free and has no result, so it accepts only --retry.
 
 Instead of a key, give conditions: see idemctl help filters. They select
-interrupted keys, and retryable ones only with --state retryable. The keys are
-listed before a prompt; use --yes in scripts. Conditions cannot be combined with
-a value.
+interrupted keys, and retryable ones only with --state retryable. A prompt shows
+the scopes with a few of their keys, and --dry-run lists every key; use --yes in
+scripts. Conditions cannot be combined with a value.
 
 Exit code 1 means that the key cannot be resolved, 3 that there is no record,
 5 that some keys were skipped: they changed after the preview, or their command
@@ -119,7 +116,7 @@ func (c *resolveCommand) run(cmd *cobra.Command, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	if _, err := c.NewPrinter("resolve"); err != nil {
+	if _, err := c.printer("resolve"); err != nil {
 		return err
 	}
 	if err := c.validate(cmd); err != nil {
@@ -134,7 +131,7 @@ func (c *resolveCommand) run(cmd *cobra.Command, args []string) (err error) {
 			return fmt.Errorf("value file: %w", err)
 		}
 	}
-	return c.Use(cmd.Context(), app.Write, func(s app.Store) error { return c.resolve(cmd.Context(), s, key, value) })
+	return c.Use(cmd.Context(), c.access(), func(s app.Store) error { return c.resolve(cmd.Context(), s, key, value) })
 }
 
 func (c *resolveCommand) validate(cmd *cobra.Command) error {
@@ -205,7 +202,9 @@ func (c *resolveCommand) resolve(ctx context.Context, s app.Store, key idem.Key,
 		return err
 	}
 	if c.dryRun {
-		return c.showPlan([]resolve.Target{{Key: key, Version: rec.Version}})
+		plan := &resolvePlan{preview: newPreview()}
+		plan.add(&rec)
+		return c.showPlan(plan)
 	}
 	return c.settle(ctx, s, &rec, value)
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
 	"sync"
 
 	"github.com/idembolt/idem"
@@ -13,13 +11,20 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/runvalue"
 )
 
-// promptKeys is how many keys are listed before the prompt.
-const promptKeys = 20
+// resolvePlan is the keys to resolve, in the versions that the preview showed.
+type resolvePlan struct {
+	preview
+	targets []resolve.Target
+}
+
+func (p *resolvePlan) add(rec *idem.Record) {
+	p.preview.add(rec)
+	p.targets = append(p.targets, resolve.Target{Key: rec.Key, Version: rec.Version})
+}
 
 func (c *resolveCommand) validateFilter() error {
 	for _, state := range c.filter.States {
@@ -45,64 +50,52 @@ func (c *resolveCommand) resolveMatching(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case len(plan) == 0:
+	case plan.Matched == 0:
 		c.Note("No keys to resolve.")
 		return nil
 	case c.dryRun:
 		return c.showPlan(plan)
-	case !c.yes:
-		if err := listKeys(c.Err, plan[:min(len(plan), promptKeys)]); err != nil {
-			return err
-		}
-		if len(plan) > promptKeys {
-			_, _ = fmt.Fprintf(c.Err, "and %d more; --dry-run lists all\n", len(plan)-promptKeys)
-		}
-		agreed, err := render.Confirm(ctx, c.In, c.Err, c.describe(plan)+" Resolve?")
-		if err := app.Agreement(ctx, agreed, err, "nothing was resolved"); err != nil {
-			return err
-		}
 	}
-	return c.apply(ctx, plan)
+	if err := c.ask(ctx, c.describe(plan), "Resolve?", "nothing was resolved"); err != nil {
+		return err
+	}
+	return c.apply(ctx, plan.targets)
 }
 
-func (c *resolveCommand) preview(ctx context.Context) (plan []resolve.Target, err error) {
-	r, err := records.NewLockedReader(ctx, c.App)
+func (c *resolveCommand) preview(ctx context.Context) (*resolvePlan, error) {
+	r, err := c.reader(ctx)
 	if err != nil {
 		return nil, err
 	}
+	plan := &resolvePlan{preview: newPreview()}
 	filter := c.filter
 	if len(filter.States) == 0 {
 		filter.States = []string{idem.Interrupted.String()}
 	}
 	r.SelectSparing(&filter)
 	for e, err := range r.Entries(ctx, idem.Query{OmitValues: true}, func(e *records.Entry) bool {
-		return e.LeftOpen() && (kind.IsKey(e.BuiltinKind()) || slices.Contains(filter.Kinds, e.Kind))
+		return e.LeftOpen() && !c.spares(e)
 	}) {
 		if err != nil {
 			return nil, err
 		}
-		plan = append(plan, resolve.Target{Key: e.Key, Version: e.Version})
+		plan.add(&e.Record)
 	}
 	r.WarnKinds(filter.Kinds)
 	return plan, nil
 }
 
-func (c *resolveCommand) showPlan(plan []resolve.Target) error {
-	err := listKeys(c.Out, plan)
-	c.Note("%s", c.describe(plan))
-	return err
-}
-
-func listKeys(w io.Writer, plan []resolve.Target) error {
-	for _, p := range plan {
-		if _, err := fmt.Fprintln(w, render.Printable(p.Key.String())); err != nil {
+func (c *resolveCommand) showPlan(plan *resolvePlan) error {
+	for _, t := range plan.targets {
+		if _, err := fmt.Fprintln(c.Out, render.Printable(t.Key.String())); err != nil {
 			return err
 		}
 	}
+	c.Note("%s", c.describe(plan))
 	return nil
 }
 
-func (c *resolveCommand) describe(plan []resolve.Target) string {
+func (c *resolveCommand) describe(plan *resolvePlan) string {
 	effect := "recorded as failed: the work will not run again."
 	switch {
 	case c.retry:
@@ -110,7 +103,7 @@ func (c *resolveCommand) describe(plan []resolve.Target) string {
 	case c.completed:
 		effect = "recorded as completed: the work will not run again."
 	}
-	return app.Plural(len(plan), "key") + " would be " + effect
+	return app.Plural(plan.Matched, "key") + " would be " + effect + plan.details()
 }
 
 func (c *resolveCommand) apply(ctx context.Context, plan []resolve.Target) error {

@@ -27,14 +27,14 @@ func TestResolveSkipsAttemptsAfterThePreview(t *testing.T) {
 	}
 	interrupt("0000")
 	stale := interrupt("0001")
-	c := &resolveCommand{App: a, filter: records.Filter{Selector: selector.Selector{Prefix: "charge/"}}, retry: true, reason: "checked", retention: time.Hour}
+	c := &resolveCommand{selection: selection{App: a, filter: records.Filter{Selector: selector.Selector{Prefix: "charge/"}}}, retry: true, reason: "checked", retention: time.Hour}
 	plan, err := c.preview(t.Context())
 	require.NoError(t, err)
 	interrupt("0001")
 	interrupt("0002")
 
 	var exit *app.ExitError
-	require.ErrorAs(t, c.apply(t.Context(), plan), &exit)
+	require.ErrorAs(t, c.apply(t.Context(), plan.targets), &exit)
 	require.Equal(t, app.ExitPartial, exit.Code)
 	require.ErrorIs(t, a.Turns(t.Context(), func(s app.Store) (bool, error) {
 		_, err := c.resolution().Apply(t.Context(), s, &stale)

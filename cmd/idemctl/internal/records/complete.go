@@ -87,7 +87,7 @@ func CompleteScopes(a *app.App) cobra.CompletionFunc {
 // completeArgs completes the argument of a command, or every one of purge.
 func completeArgs(a *app.App, find func(ctx context.Context, s app.Store, prefix string) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		if len(args) > 0 && cmd.Name() != "purge" {
+		if len(args) > 0 && cmd.Name() != "purge" && cmd.Name() != "extend" {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		return Complete(a, cmd, func(ctx context.Context, s app.Store) []string {

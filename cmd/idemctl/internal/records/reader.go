@@ -35,9 +35,7 @@ type Reader struct {
 	// one. They are no keys and are yielded only if ShowParts is set.
 	parts     int64
 	ShowParts bool
-	// changes is set for commands that go on to write. They see every key, including those that lists omit.
-	changes bool
-	kinds   map[string]bool // of the records read so far
+	kinds     map[string]bool // of the records read so far
 	// Most is how many records are kept at a time.
 	Most int
 	// Only selects the records; nil selects all. A service does not send the rest.
@@ -66,7 +64,7 @@ func newReader(ctx context.Context, a *app.App, access app.Access) (*Reader, err
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{app: a, store: store, Most: largePage, kinds: make(map[string]bool), changes: access&app.Locked != 0}
+	r := &Reader{app: a, store: store, Most: largePage, kinds: make(map[string]bool)}
 	err = r.With(ctx, func(s app.Store) (err error) {
 		r.Held = app.IsHeld(s)
 		r.Info, err = s.Info(ctx)
@@ -129,7 +127,7 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 }
 
 func (r *Reader) omits(builtinKind string) bool {
-	return kind.Unlisted(builtinKind) && !r.ShowParts && (!r.changes || !kind.IsKey(builtinKind))
+	return kind.Unlisted(builtinKind) && !r.ShowParts
 }
 
 // pageOfFile appends records to page until one of the bounds is reached. Then it returns the last key that it has read.
@@ -177,9 +175,6 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep
 	}
 	for _, n := range part.Seen {
 		unlisted -= n
-	}
-	if r.changes {
-		unlisted = max(0, unlisted-part.Kinds[kind.EachCommand])
 	}
 	if !r.ShowParts {
 		r.parts += int64(unlisted)
