@@ -30,6 +30,9 @@ var layout = map[string]string{
 	// The command and the examples.
 	"idemctl": "cli",
 	"manual":  "cli",
+
+	// The model against which idemctl and idemctl-cluster test the selector.
+	"selection": "chunks idem idemhttp runvalue",
 	"cli":     "app examine inspect maintain manpage patterns render report runonce serve spell",
 
 	// The families of commands share what is below them, and never each other.

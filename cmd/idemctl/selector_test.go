@@ -1,0 +1,68 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
+	"github.com/idembolt/idem/cmd/idemctl/internal/selection"
+	"github.com/idembolt/idem/internal/engine"
+)
+
+// TestOneSelector runs on a file with records in runs and, while it is open, in the journal. idemctl-cluster runs it on the servers.
+func TestOneSelector(t *testing.T) {
+	t.Parallel()
+	for i, how := range []string{"file", "held", "socket"} {
+		t.Run(how, func(t *testing.T) {
+			t.Parallel()
+			path := filepath.Join(t.TempDir(), "idem.db")
+			store, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{SegmentBytes: 64 << 10})
+			require.NoError(t, err)
+			model := selection.Begin(t, store, uint64(i))
+			require.NoError(t, store.Close())
+			requireRuns(t, path)
+
+			store, err = idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})
+			require.NoError(t, err)
+			model.Finish(t, store)
+			access := selection.Access{Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
+				return cli.Run(ctx, append(args, "--db", path), strings.NewReader(""), out, errOut, func(string) string { return "" })
+			}}
+			if how == "file" {
+				require.NoError(t, store.Close())
+				model.Check(t, access)
+				return
+			}
+			options := []idem.Option{idem.WithJanitor(idem.JanitorConfig{Interval: time.Hour})} // expired records stay
+			if how == "socket" {
+				options = append(options, admin.Socket(admin.Config{}))
+			}
+			g, err := idem.Start(store, options...)
+			require.NoError(t, err)
+			api := admin.New(g, admin.Config{})
+			t.Cleanup(func() { require.NoError(t, errors.Join(api.Close(), g.Close())) })
+			access.API = api
+			model.Check(t, access)
+		})
+	}
+}
+
+func requireRuns(t *testing.T, path string) {
+	t.Helper()
+	db, err := engine.Open(t.Context(), path, engine.Config{ReadOnly: true, SegmentBytes: 64 << 10})
+	require.NoError(t, err)
+	info, err := db.Info(t.Context())
+	require.NoError(t, errors.Join(err, db.Close()))
+	require.Positive(t, info.Runs)
+}
