@@ -59,3 +59,12 @@ func briefly(cause string) string { return strings.TrimPrefix(cause, "the comman
 
 // cause is the error by which a batch groups a record, or "".
 func cause(f *admin.Found) string { return summary.Cause(&f.Record, f.State, f.OwnerAlive) }
+
+// causeAndLine adds the last line of a command's standard error to its cause, unless conceal has removed it.
+func causeAndLine(f *admin.Found) string {
+	text := cause(f)
+	if text != "" && f.Error != summary.PublicError(&f.Record) {
+		return summary.FullError(&f.Record)
+	}
+	return text
+}

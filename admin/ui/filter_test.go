@@ -114,6 +114,7 @@ func TestHideValuesHidesStandardError(t *testing.T) {
 			require.Equal(t, both, listed(t, page))
 			require.Equal(t, both, listed(t, s.page(t, "records?error=s3cret")))
 			require.Contains(t, s.page(t, "record?key=order/1"), "s3cret")
+			require.Contains(t, page, "code 3: s3cret")
 			continue
 		}
 		require.Equal(t, http.StatusForbidden, status)
