@@ -204,8 +204,8 @@ func (c *lsCommand) noteRetryable(ctx context.Context, r *records.Reader) error 
 		return err
 	}
 	if failures > 0 {
-		c.Note("%s retryable, because the next call runs the work again. To list all failures: %s",
-			app.WereAre(failures, "other failure"), c.Hint("ls "+both.String()))
+		c.Note("The state retryable has %s, which the next call runs again. To list all failures: %s",
+			app.Plural(int(failures), "more failure"), c.Hint("ls "+both.String()))
 	}
 	return nil
 }
