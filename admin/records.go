@@ -39,7 +39,7 @@ type page struct {
 	Seen map[string]int `json:"seen"`
 	// Kinds counts them by kind. Those of no kind are under "".
 	Kinds map[string]int `json:"kinds"`
-	// Ignored names the parameters that are unknown or empty.
+	// Ignored names the parameters that are unknown or empty, or of which only the first value counts.
 	Ignored []string `json:"ignored"`
 }
 
@@ -55,7 +55,7 @@ func (h *Handler) list(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, ignored, err := selectorOf(form)
+	s, ignored, err := selectorOf(r.URL.RawQuery)
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "invalid_parameter", err.Error())
 	}
@@ -87,15 +87,19 @@ func (h *Handler) list(r *http.Request) (any, error) {
 
 // selectorOf returns the selector of a list, and the parameters that have no effect. An empty condition would widen the selection, so
 // it is an error, except for those that clients of earlier releases send.
-func selectorOf(form url.Values) (s selector.Selector, ignored []string, err error) {
+func selectorOf(query string) (s selector.Selector, ignored []string, err error) {
+	form, err := url.ParseQuery(query) // URL.Query would drop a malformed condition
+	if err != nil {
+		return s, nil, fmt.Errorf("the query is malformed: %w", err)
+	}
 	ignored = []string{}
 	for _, name := range slices.Sorted(maps.Keys(form)) {
 		isCondition := slices.ContainsFunc(s.All(), func(c selector.Condition) bool { return c.Name == name })
 		switch {
 		case slices.Contains([]string{"after", "limit", "expired", "values", "stored", "listed", "packed"}, name):
-		case isCondition && form.Get(name) != "":
+		case isCondition && form.Get(name) != "" && len(form[name]) == 1:
 		case isCondition && !slices.Contains([]string{"prefix", "id", "kind", "state"}, name):
-			return s, nil, fmt.Errorf("%s is empty: give it a value, or omit it", name)
+			return s, nil, fmt.Errorf("%s is empty or repeated: give it one value, or omit it", name)
 		default:
 			ignored = append(ignored, name)
 		}

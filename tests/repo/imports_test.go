@@ -33,12 +33,12 @@ var layout = map[string]string{
 
 	// The model against which idemctl and idemctl-cluster test the selector.
 	"selection": "chunks idem idemhttp runvalue",
-	"cli":     "app examine inspect maintain manpage patterns render report runonce serve spell",
+	"cli":       "app examine inspect maintain manpage patterns render report runonce serve spell",
 
 	// The families of commands share what is below them, and never each other.
 	"examine":  "app probe render spelling",
 	"inspect":  "admin app idem procid proxy records render runlog runner runvalue spell spelling summary ui walltime",
-	"maintain": "admin app archive backup chunks dump engine fileid format idem imported keylist kind outfile pagewalk procid proxy records recovery render resolve runlog runner runvalue scratch selector sheet spelling survivors table transfer verdict walltime",
+	"maintain": "admin app archive backup chunks dump engine fileid format idem imported keylist kind outfile pagewalk procid proxy records recovery render resolve runlog runner runvalue scratch selector sheet spelling summary survivors table transfer verdict walltime",
 	"patterns": "admin app fsm idem outbox records render spelling token walltime",
 	"report":   "admin app chart htmlreport idem outbox quantity records render selector summary traffic walltime",
 	"runonce":  "app housekeeping idem imported items outfile placeholder private procid records render resolve runlog runner runvalue sheet spelling summary verdict walltime",

@@ -169,9 +169,10 @@ record is selected if it satisfies all of them.
   --scope SCOPE        The key has exactly this scope. charge:acme does not
                        select charge:acme-eu.
   --prefix PREFIX      The key (scope/id) begins with this text.
-  --match GLOB         The whole key matches the pattern. * also matches slashes.
-  --id ID              The id in any scope, with or without its @period suffix,
-                       or the id_hash from a log line.
+  --match GLOB         The whole key matches the pattern, in which *, ? and [a-z]
+                       are special. * also matches slashes.
+  --id ID              The id in any scope, with or without a suffix that
+                       begins with @, or the id_hash from a log line.
   --kind KINDS         One of these wrote the record, such as func, http or run.
   --state STATES       The record is in one of these states. A failure that the
                        next call retries is retryable, not failed. Expired
@@ -189,7 +190,8 @@ record is selected if it satisfies all of them.
 Text is case-sensitive. An age is a duration such as 12h or 30d, and a date is
 in the local time zone unless it names another. An empty value is an error,
 except that commands that only read accept an empty --prefix, --match, --kind or
---state with a warning.
+--state with a warning. --kind and --state take lists and may be repeated; every
+other filter takes one value.
 
 --scope and --prefix read only their range of keys. The other conditions scan
 the store, so add one of the two if it is large.`

@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/survivors"
 	"github.com/idembolt/idem/internal/verdict"
@@ -215,7 +216,7 @@ func (c *purgeCommand) count(grace context.Context, plan *purgePlan, e *records.
 		plan.add(&e.Record)
 		plan.scopes.meet(e.Key)
 		plan.Bytes += int64(e.Size)
-		if e.LeftOpen() || c.expired && e.Unresolved() {
+		if e.LeftOpen() && !summary.RetryableFailure(&e.Record, e.State) || c.expired && e.Unresolved() {
 			plan.Interrupted++
 		}
 		return true

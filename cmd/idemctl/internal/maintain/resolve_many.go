@@ -51,7 +51,7 @@ func (c *resolveCommand) resolveMatching(ctx context.Context) error {
 	case err != nil:
 		return err
 	case plan.Matched == 0:
-		c.Note("No keys to resolve.")
+		c.Note("No keys to resolve. Conditions select retryable keys only with --state retryable.")
 		return nil
 	case c.dryRun:
 		return c.showPlan(plan)

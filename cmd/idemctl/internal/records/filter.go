@@ -16,13 +16,24 @@ import (
 // Filter is the selector as the flags of a command.
 type Filter struct {
 	selector.Selector
-	flags *pflag.FlagSet
+	given map[string]int // how often each flag was given
+}
+
+// countedFlag counts how often a flag is given.
+type countedFlag struct {
+	pflag.Value
+	count func()
+}
+
+// Set implements pflag.Value.
+func (f countedFlag) Set(text string) error {
+	f.count()
+	return f.Value.Set(text)
 }
 
 // AddFlags adds every condition. "idemctl help filters" describes them.
 func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 	flags := cmd.Flags()
-	f.flags = flags
 	flags.Var(app.NewTextFlag("scope", &f.Scope), "scope", "only keys of exactly this `SCOPE`")
 	flags.StringVar(&f.Prefix, "prefix", "", "only keys that begin with `PREFIX`")
 	flags.StringVar(&f.Match, "match", "", "only keys that match `GLOB`; * matches anything, slashes too")
@@ -34,13 +45,18 @@ func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 	flags.Var(app.NewCutoffFlag(&f.ExpiresWithin), "expires-within", "only records that expire within this time, or by this date")
 	flags.Var(app.NewTextFlag("error", &f.Error), "error", "only records whose error contains `TEXT`")
 	flags.Var(app.NewTextFlag("contains", &f.Contains), "contains", "only records whose key or stored result contains `TEXT`")
+	f.given = make(map[string]int)
+	for _, c := range f.All() {
+		flag := flags.Lookup(c.Flag())
+		flag.Value = countedFlag{flag.Value, func() { f.given[c.Name]++ }}
+	}
 	_ = cmd.RegisterFlagCompletionFunc("prefix", CompleteKeys(a))
 	_ = cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(KindNames(), cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("state", cobra.FixedCompletions(selector.States(), cobra.ShellCompDirectiveNoFileComp))
 }
 
-// Validate returns an error of usage for a condition that nothing could fulfil. It warns of a flag whose value makes it no condition,
-// which the flags of earlier releases allow.
+// Validate returns an error of usage for a condition that nothing could fulfil. It warns of a flag that is repeated or whose value
+// makes it no condition, which the flags of earlier releases allow.
 func (f *Filter) Validate(a *app.App) error {
 	for _, state := range f.States {
 		if !slices.Contains(selector.States(), state) {
@@ -54,8 +70,13 @@ func (f *Filter) Validate(a *app.App) error {
 		return app.Fail(app.ExitUsage, "idemctl help filters", "--%w", err)
 	}
 	for _, c := range f.All() {
+		repeated := f.given[c.Name] > 1 && c.Name != "kind" && c.Name != "state" // lists add up
 		switch {
-		case c.Value != "" || f.flags == nil || !f.flags.Changed(c.Flag()):
+		case repeated && slices.Contains([]string{"since", "error", "contains"}, c.Name):
+			return app.Usage("--%s is given more than once, but takes one value", c.Flag())
+		case repeated && c.Value != "":
+			a.Warn("--%s is given more than once, and only the last value counts", c.Flag())
+		case c.Value != "" || f.given[c.Name] == 0:
 		case c.Name == "since" || c.Name == "expires_within":
 			return app.Usage("--%s: %v", c.Flag(), selector.ErrZero)
 		default:
