@@ -69,7 +69,6 @@ func newEachCommand(a *app.App) *cobra.Command {
 }
 
 func (f *eachFlags) register(a *app.App, cmd *cobra.Command) {
-	f.lease = defaultRunLease
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.SetInterspersed(false)
@@ -77,6 +76,14 @@ func (f *eachFlags) register(a *app.App, cmd *cobra.Command) {
 	f.registerList(cmd)
 	f.registerSchedule(cmd)
 	f.registerAttempt(cmd)
+	f.registerShared(cmd, flagVariant{
+		retention:      defaultEachRetention,
+		retentionUsage: "how long to remember an item after it ran; also extends existing records",
+		changed:        "about a completed item whose --input or row has changed",
+		onChange:       []string{rerunChange},
+	})
+	flags.Lookup("retention").DefValue = "30d"
+	flags.Lookup("input").Usage += ", and may contain placeholders such as {}"
 	f.registerSkip(cmd)
 	f.registerOutput(cmd)
 	_ = cmd.RegisterFlagCompletionFunc("scope", records.CompleteScopes(a))

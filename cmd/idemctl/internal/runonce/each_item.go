@@ -31,12 +31,6 @@ func (f *eachFlags) registerAttempt(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Var(app.NewCountFlag("retries", &f.retries, 0), "retries", "retry a failed item up to `N` times")
 	flags.Var(app.NewDurationFlag(&f.retryDelay, time.Second), "retry-delay", "delay before the first retry; it doubles up to 5m")
-	flags.Var(app.NewDurationFlag(&f.timeout, 0), "timeout", "send an item SIGTERM after this time, then SIGKILL 5s later")
-	app.AddChoice(cmd, "on-failure", &f.onFailure, retryFailure, "`WHAT` later calls do about an item whose last attempt failed: retry, or replay the failure",
-		retryFailure, replayFailure)
-	app.AddChoice(cmd, "on-interrupted", &f.onInterrupted, failInterrupted, "`WHAT` to do about an interrupted item: fail, or rerun if running twice does no harm",
-		failInterrupted, rerunInterrupted)
-	f.outcomes.register(cmd)
 }
 
 type itemStatus int

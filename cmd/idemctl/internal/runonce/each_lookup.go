@@ -28,10 +28,6 @@ type skipFlags struct{ acceptCommand bool }
 func (f *eachFlags) registerSkip(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.acceptCommand, "accept-command", false, "continue the scope with a changed command; completed items stay completed")
-	flags.StringArrayVar(&f.inputs, "input", nil, "a `FILE` or directory, such as {}, whose content is part of the item; may be repeated")
-	app.AddChoice(cmd, "on-change", &f.onChange, failChange, "`WHAT` to do about a completed item whose --input or row has changed: fail or rerun", failChange, rerunChange)
-	flags.Var(app.NewDurationFlag(&f.retention, defaultEachRetention), "retention", "how long to remember an item after it ran; also extends existing records")
-	flags.Lookup("retention").DefValue = "30d"
 }
 
 // finder is the state of a batch's search for earlier work.

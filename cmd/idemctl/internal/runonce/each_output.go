@@ -25,7 +25,6 @@ func (f *eachFlags) registerOutput(cmd *cobra.Command) {
 	flags.BoolVar(&f.lineBuffer, "lb", false, "same as --line-buffer")
 	flags.Lookup("lb").Hidden = true
 	flags.BoolVar(&f.replayOutput, "replay-output", false, "print the stored output of skipped items too")
-	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per item, up to 1GiB")
 }
 
 // batchOutput is what the outputs of all items share.

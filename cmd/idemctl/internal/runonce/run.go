@@ -103,23 +103,19 @@ func (f *runFlags) register(a *app.App, cmd *cobra.Command) {
 	app.AddChoice(cmd, "once-per", &f.oncePer, "", "add the current `PERIOD` to the key: hour, day, week, month or boot",
 		string(perHour), string(perDay), string(perWeek), string(perMonth), perBoot)
 	flags.StringVar(&f.tz, "tz", "", "time `ZONE` of --once-per (default $TZ, else the system's)")
-	flags.StringArrayVar(&f.inputs, "input", nil, "a `FILE` or directory whose content must be the same in duplicates; may be repeated")
 	flags.StringArrayVar(&f.envs, "env", nil, "`NAME` of a variable whose value must be the same in duplicates; may be repeated")
-	flags.Var(app.NewDurationFlag(&f.retention, app.DefaultRetention), "retention", "how long to keep the result after the run; with --once-per, defaults to 24h past the end of the period; with --once-per boot or --on-change rerun, to 5 years")
-	flags.Var(app.NewDurationFlag(&f.timeout, 0), "timeout", "send SIGTERM after this time, then SIGKILL 5s later")
 	flags.Var(app.NewDurationFlag(&f.wait, 0), "wait", "wait this long for a run in progress elsewhere, and replay its result; for the run of another period, defaults to the end of this period")
-	app.AddChoice(cmd, "on-failure", &f.onFailure, retryFailure, "`WHAT` a duplicate of a failed command does: retry or replay", retryFailure, replayFailure)
-	app.AddChoice(cmd, "on-interrupted", &f.onInterrupted, failInterrupted, "`WHAT` to do about an interrupted run: fail, or rerun if running twice does no harm",
-		failInterrupted, rerunInterrupted)
-	f.outcomes.register(cmd)
-	app.AddChoice(cmd, "on-change", &f.onChange, failChange, "`WHAT` to do if the arguments, --input or --env differ from the last run: fail or rerun", failChange, rerunChange)
+	f.registerShared(cmd, flagVariant{
+		retention:      app.DefaultRetention,
+		retentionUsage: "how long to keep the result after the run; with --once-per, defaults to 24h past the end of the period; with --once-per boot or --on-change rerun, to 5 years",
+		changed:        "if the arguments, --input or --env differ from the last run",
+		onChange:       []string{rerunChange},
+	})
 	flags.BoolVar(&f.force, "force", false, "run even if the key has a result, and replace it")
 	flags.BoolVar(&f.markDone, "mark-done", false, "record success without running the command")
 	flags.BoolVar(&f.silentReplay, "silent-replay", false, "replay only the exit code and print nothing")
-	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store for replay, up to 1GiB")
 	flags.BoolVar(&f.incomplete, "allow-incomplete", false, "replay the command's exit code even if the stored output is incomplete")
 	flags.Var(app.NewTextFlag("result-file", &a.ResultFile), "result-file", "write the outcome to `FILE`, as JSON; it is replaced")
-	flags.Var(app.NewDurationFlag(&f.lease, defaultRunLease), "lease", "lease duration, used when the owner's process cannot be checked")
 	_ = cmd.RegisterFlagCompletionFunc("scope", records.CompleteScopes(a))
 }
 
