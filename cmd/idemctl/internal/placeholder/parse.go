@@ -8,7 +8,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
+
+// Default is the placeholder for the whole item.
+const Default = "{}"
 
 const afterScript = `sh -c 'COMMAND "$1"' sh `
 
@@ -28,11 +33,31 @@ func mistake(try, format string, args ...any) error {
 // Parser parses the templates of one batch.
 type Parser struct {
 	Lists    int      // how many lists are combined; 0 for the rows of a table
+	Only     string   // the value of -I: if not empty, it replaces Default, and nothing else is a placeholder; not for rows
 	Columns  []Column // every mention of a column so far, in the order of the values that Expand takes
 	Warnings []string
 }
 
-// Command parses a command. It returns the arguments with {} appended if a list's command has no placeholder.
+// item returns the placeholder for the whole item.
+func (p *Parser) item() string { return cmp.Or(p.Only, Default) }
+
+// typedItem is item as a user types it.
+func (p *Parser) typedItem() string {
+	if p.item() == Default {
+		return Default
+	}
+	return render.ShellQuote(p.Only)
+}
+
+// ifText ends a message about braces. Rows have no -I.
+func (p *Parser) ifText() string {
+	if p.Lists == 0 {
+		return ""
+	}
+	return "; if the braces are text, pass -I {}, which makes {} the only placeholder"
+}
+
+// Command parses a command. It returns the arguments with {} appended if a list's command has no placeholder, and {} is one.
 func (p *Parser) Command(args []string) ([]string, Template, error) {
 	if p.Lists == 0 {
 		if err := checkSplitNames(args); err != nil {
@@ -51,20 +76,36 @@ func (p *Parser) Command(args []string) ([]string, Template, error) {
 	}
 	switch {
 	case !t.Fixed(0) && strings.HasSuffix(t[0][0].text, " "): // as parallel accepts it
-		return nil, nil, mistake("COMMAND {} without quotes, or "+afterScript+"{}", "%q is a command line, but each uses no shell", args[0])
-	case slices.Contains(args, "{=") && slices.Contains(args, "=}"):
-		return nil, nil, unsupported("{= =}")
+		return nil, nil, mistake("COMMAND "+p.typedItem()+" without quotes, or "+afterScript+p.typedItem(),
+			"%q is a command line, but each uses no shell", args[0])
+	case p.Only == "" && slices.Contains(args, "{=") && slices.Contains(args, "=}"):
+		return nil, nil, p.unsupported("{= =}")
 	case pastedInto:
 		p.warn("%s runs the item as part of its code, so quotes and other special characters in it take effect: use only trusted items", program)
 	case used:
 	case p.Lists == 0:
 		return nil, nil, mistake("COMMAND {name}, or "+afterScript+"{name}", "no argument of the command is a column")
-	case slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "{}") }), shellScript(append(slices.Clip(args), "{}")) == len(args):
-		return nil, nil, mistake(afterScript+"{}", "the shell would run the item as code: pass {} after the script")
+	case slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, p.item()) }), shellScript(append(slices.Clip(args), Default)) == len(args):
+		return nil, nil, mistake(afterScript+p.typedItem(),
+			"the shell would run the item as code, with or without -I: pass %s after the script", p.typedItem())
+	case p.item() != Default:
+		return nil, nil, mistake("COMMAND "+p.typedItem(), "no argument of the command contains %s, the placeholder that -I specifies", p.typedItem())
 	default:
-		return p.Command(append(slices.Clip(args), "{}"))
+		return p.Command(append(slices.Clip(args), Default))
 	}
+	p.checkSynonyms(t)
 	return args, t, cmp.Or(p.checkParameters(args, t), p.checkOperators(args, roles, t))
+}
+
+// checkSynonyms warns if a command for one list has both {} and {1}: one of them is probably meant as text.
+func (p *Parser) checkSynonyms(t Template) {
+	pieces := slices.Concat(t...)
+	all := slices.IndexFunc(pieces, func(p piece) bool { return p.kind == allValues })
+	one := slices.IndexFunc(pieces, func(p piece) bool { return p.kind == oneValue })
+	if p.Lists == 1 && all >= 0 && one >= 0 {
+		p.warn("both %s and %s are replaced with the item: if %[2]s is text, pass -I {}, which makes {} the only placeholder",
+			pieces[all].text, pieces[one].text)
+	}
 }
 
 // Paths parses file names, which must not depend on the order of the items.
@@ -76,7 +117,7 @@ func (p *Parser) Paths(paths []string) (Template, error) {
 			return nil, err
 		}
 		if slices.ContainsFunc(t[i], func(p piece) bool { return p.kind == jobNumber || p.kind == jobSlot }) {
-			return nil, mistake("", "%q depends on the order of the items: {#} and {%%} can be used only in the command", path)
+			return nil, mistake("", "%q depends on the order of the items: {#} and {%%} can be used only in the command%s", path, p.ifText())
 		}
 	}
 	return t, nil
@@ -93,7 +134,25 @@ func (p *Parser) warn(format string, args ...any) {
 // braces matches parallel's Perl expressions, and innermost pairs of braces.
 var braces = pattern(`\{-?\d*=(?:[^{}]|\{[^{}]+\})*?=\}|\{[^{}]*\}`)
 
+// split is word for -I, which needs no guessing.
+func (p *Parser) split(arg string, r role) word {
+	if r == script {
+		if strings.Contains(arg, p.Only) {
+			p.warn(`-I does not replace %s in the script of a shell: to use the item there, read it as "$1"`, p.typedItem())
+		}
+		return word{{text: arg}}
+	}
+	var w word
+	for text := range strings.SplitSeq(arg, p.Only) {
+		w = append(w, piece{text: text}, piece{kind: allValues, text: p.Only})
+	}
+	return w[:len(w)-1]
+}
+
 func (p *Parser) word(arg string, r role) (word, error) {
+	if p.Only != "" {
+		return p.split(arg, r), nil
+	}
 	if !strings.Contains(arg, "{") {
 		return word{{text: arg}}, nil
 	}
@@ -127,7 +186,7 @@ func (p *Parser) piece(s spot) (found piece, err error) {
 	case name == "":
 		found = piece{kind: allValues, modifier: modifier}
 	case s.isUnsupported():
-		return piece{}, unsupported(s.text())
+		return piece{}, p.unsupported(s.text())
 	case p.Lists == 0:
 		return p.column(s), nil
 	case notNumber != nil, position == 0, modifier == "" && !s.isPosition(position, p.Lists):
@@ -140,10 +199,11 @@ func (p *Parser) piece(s spot) (found piece, err error) {
 	switch {
 	case s.isCode():
 		return piece{}, nil
+	case found.kind == oneValue && (found.index < 0 || found.index >= p.Lists):
+		p.warn("there is no list for %s, so it is passed as it is: add a --file for each list, or use --format csv for columns%s", s.text(), p.ifText())
+		return piece{}, nil
 	case s.role == script:
 		return piece{}, p.inScript(s)
-	case found.kind == oneValue && (found.index < 0 || found.index >= p.Lists):
-		return piece{}, mistake("one --file for each list, or --format csv and the names of the columns", "there is no list for %s", s.text())
 	case found.kind == allValues && p.Lists == 0 && (s.role == source || strings.Contains(s.arg, `"`)): // an empty object
 		return piece{}, nil
 	case found.kind == allValues && p.Lists == 0:
@@ -152,9 +212,9 @@ func (p *Parser) piece(s spot) (found piece, err error) {
 	return found, nil
 }
 
-func unsupported(text string) error {
+func (p *Parser) unsupported(text string) error {
 	return mistake(`a shell's own expansions, as in sh -c 'COMMAND "${1%.tar.gz}"' sh {}`,
-		"the placeholder %s is not supported: use {}, {.}, {/}, {//}, {/.}, {#} or {%%}", text)
+		"the placeholder %s is not supported: use {}, {.}, {/}, {//}, {/.}, {#} or {%%}%s", text, p.ifText())
 }
 
 // pattern compiles an expression when it is first used, which keeps that out of every command's start.

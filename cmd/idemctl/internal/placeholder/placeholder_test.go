@@ -89,8 +89,6 @@ func TestRejected(t *testing.T) {
 			`mv  {}  {0#}.png`, `mv  {}  {%.txt}.md`, `mv  {}  {/a/b}`, `mv  {}  {#in/}`, `mv  {}  {%.}.md`, `mv  {}  {:}`, `mv  {}  {^.gz}`,
 			`mv  {}  --target-directory={+/}`, `mv  {}  my files/{..}`, `ssh  h  mv {} {..}`, `sh  -c  mv "$1" {..}  sh  {}`,
 		}},
-		{1, "no list for", []string{`mv  {1}  {2}`, `mv  {}  out/{2}`, `mv  {}  x{2.}`, `mv  {}  {1}-{2}`, `mv  {-2}`}},
-		{2, "no list for", []string{`mv  {1}  {3}`}},
 		{1, "not replaced in the script", []string{`sh  -c  mv "$1" {.}.md  sh  {}`, `bash  -ec  mv "$1" "{/}"  sh`, `sh  -c  rm {1}`, `sh  -c  rm '{.}'`}},
 		{1, "as code", []string{`sh  -c  echo {}`, `sh  -c`}},
 		{1, "uses no shell", []string{`gzip -9 {}`, `touch {.}.md`}},

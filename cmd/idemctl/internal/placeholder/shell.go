@@ -67,12 +67,17 @@ var fileSuffix = pattern(`^\.\w`)
 
 // inScript rejects a placeholder in the script of a shell. It tolerates {}, and single quotes, which may hold another program's code.
 func (p *Parser) inScript(s spot) error {
+	hint := p.ifText()
+	if s.name == "" && p.Lists > 0 {
+		hint = "; if the braces are text, choose another placeholder with -I"
+	}
 	switch {
 	case s.name == "" && (!fileSuffix().MatchString(s.after) || strings.Contains(s.before, "xargs") || strings.Contains(s.before, "-exec")):
 	case s.name == "", s.quoted() && strings.Contains(s.arg, "$"):
-		p.warn(`%s is not replaced in the script of a shell: to use the item, pass %[1]s after the script and read it as "$1"`, s.text())
+		p.warn(`%s is not replaced in the script of a shell: to use the item, pass %[1]s after the script and read it as "$1"%s`, s.text(), hint)
 	default:
-		return mistake(afterScript+s.text(), "%s is not replaced in the script of a shell, which would run the item as code: pass it after the script", s.text())
+		return mistake(afterScript+s.text(),
+			"%s is not replaced in the script of a shell, which would run the item as code: pass it after the script%s", s.text(), hint)
 	}
 	return nil
 }

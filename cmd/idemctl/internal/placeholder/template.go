@@ -61,6 +61,28 @@ func (t Template) Expand(values []string, number int64, slot int) []string {
 	return args
 }
 
+// Meaning returns a text that two templates share if they expand to the same arguments, however their placeholders are spelled.
+// lists is that of the Parser. Stores keep a digest of the text, so its format must not change.
+func (t Template) Meaning(lists int) string {
+	var b strings.Builder
+	for _, w := range t {
+		for _, p := range w {
+			switch {
+			case p.kind == literal:
+				b.WriteString(strings.ReplaceAll(p.text, "\x00", "\x00\x00"))
+			case p.kind == allValues, p.kind == oneValue && lists == 1:
+				b.WriteString("\x00{" + p.modifier + "}")
+			case p.kind == oneValue && lists > 1:
+				b.WriteString("\x00{" + strconv.Itoa(p.index+1) + p.modifier + "}")
+			default:
+				b.WriteString("\x00" + p.text)
+			}
+		}
+		b.WriteString("\x00;")
+	}
+	return b.String()
+}
+
 // Fixed reports whether argument i is the same for all items.
 func (t Template) Fixed(i int) bool {
 	for _, p := range t[i] {
