@@ -37,8 +37,8 @@ func (c idemctl) batch(r *stored.Run, files map[string]string, items string, fla
 }
 
 // halfFinished leaves two items completed, one failed and two not started. A replay resumes the batch.
-func (c idemctl) halfFinished(r *stored.Run, args ...string) (code int, ran []string) {
-	code, ran = c.batch(r, nil, "done/a.txt\ndone/b c.tar.gz\nstop\nleft/d.txt\nleft/e f.tar.gz\n", []string{"--fail-fast"}, args...)
+func (c idemctl) halfFinished(r *stored.Run, flags []string, args ...string) (code int, ran []string) {
+	code, ran = c.batch(r, nil, "done/a.txt\ndone/b c.tar.gz\nstop\nleft/d.txt\nleft/e f.tar.gz\n", append(flags, "--fail-fast"), args...)
 	if r.Writing {
 		require.Equal(r, 1, code)
 		require.Len(r, ran, 3)
@@ -46,11 +46,11 @@ func (c idemctl) halfFinished(r *stored.Run, args ...string) (code int, ran []st
 	return code, ran
 }
 
-func (c idemctl) resumed(r *stored.Run) { r.Observe(c.halfFinished(r, "{}", "--out={}.bak")) }
+func (c idemctl) resumed(r *stored.Run) { r.Observe(c.halfFinished(r, nil, "{}", "--out={}.bak")) }
 
-// resumedWithBraces has arguments that 92833ef passed literally and 2157fa0 expands, so it does not compare the command lines.
+// resumedWithBraces has arguments that 92833ef passed literally and 2157fa0 expands, so TestBracesKeepTheirMeaning compares the command lines.
 func (c idemctl) resumedWithBraces(r *stored.Run) {
-	_, ran := c.halfFinished(r, "{}", "{.}", "{1}")
+	_, ran := c.halfFinished(r, nil, "{}", "{.}", "{1}")
 	for _, item := range []string{"done/a.txt", "done/b c.tar.gz"} {
 		succeed(r.T, c.command("get", r.Key.ID+"/"+item))
 		r.Observe(item, "ran:", slices.ContainsFunc(ran, func(line string) bool { return strings.HasPrefix(line, "<"+item+">") }))

@@ -31,6 +31,7 @@ type listFlags struct {
 	null           bool
 	format, rowKey string
 	encoding       string
+	replace        string
 }
 
 // fileFlag collects the values of --file.
@@ -54,6 +55,7 @@ func (f *fileFlag) Type() string { return "string" }
 func (f *eachFlags) registerList(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.VarP(&f.files, "file", "a", "read the items from `FILE` instead of standard input; repeat it to combine lists")
+	flags.VarP(app.NewTextFlag("replace", &f.replace), "replace", "I", "make `STRING` the only placeholder, as in xargs; all other braces are text")
 	flags.BoolVarP(&f.null, "null", "0", false, "items are separated by NUL, as from find -print0")
 	app.AddChoice(cmd, "format", &f.format, listFormat, "`FORMAT` of the items: list, or csv or jsonl for rows, in which {name} is a column",
 		listFormat, csvFormat, jsonlFormat)

@@ -3,6 +3,7 @@ package runonce
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -42,30 +43,27 @@ func (b *batch) admitItem(context.Context) error {
 // checkCommand compares the command with the scope's previous one, and remembers it. The items' own fingerprints would show a change
 // only after the new items before them had run.
 func (b *batch) checkCommand(ctx context.Context) error {
-	command := argvInput(b.list.command.args)
-	if identity := b.list.identity(); identity != "" {
-		command = append(command, idem.Part{Name: keyPart, Data: []byte(identity)})
-	}
-	fp, err := idem.NewFingerprint(b.store.Secret(), command)
+	fp, err := b.commandFingerprint(b.list.command)
 	if err != nil {
 		return err
 	}
+	note := b.meaningNote(b.list.command)
 	key := idem.Key{Scope: commandKind, ID: b.flags.scope}
 	old, err := b.store.Get(ctx, key)
 	for err == nil || errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrConflict) {
-		same := old.Fingerprint.Equal(fp)
-		if old.Version != 0 && !same {
-			if err := b.admitChange(ctx, slices.Contains(old.Fingerprint.Diff(fp), keyPart)); err != nil {
+		if old.Version != 0 {
+			if err := b.admitAfter(ctx, &old, fp); err != nil {
 				return err
 			}
 		}
+		same := old.Fingerprint.Equal(fp) && old.Note == note
 		now := idem.StoreNow(b.store)
 		needed := now.Add(b.flags.retention).Add(commandMargin)
 		if b.flags.dryRun || same && old.ExpiresAt.After(needed) {
 			return nil
 		}
 		rec := idem.Record{
-			Key: key, State: idem.Completed, Kind: commandKind, Attempt: 1, Fingerprint: fp,
+			Key: key, State: idem.Completed, Kind: commandKind, Attempt: 1, Fingerprint: fp, Note: note, Value: old.Value,
 			CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: needed.Add(commandMargin),
 		}
 		if old.ExpiresAt.After(rec.ExpiresAt) {
@@ -83,22 +81,62 @@ func (b *batch) checkCommand(ctx context.Context) error {
 	return err
 }
 
-// admitChange rejects a changed command unless the user accepts it or the previous one achieved nothing, as after a typing error.
-func (b *batch) admitChange(ctx context.Context, otherKeys bool) error {
+// commandFingerprint identifies a command as it is spelled, which is all that the releases up to 2157fa0 compare.
+func (b *batch) commandFingerprint(t template) (idem.Fingerprint, error) {
+	command := argvInput(t.args)
+	if identity := b.list.identity(); identity != "" {
+		command = append(command, idem.Part{Name: keyPart, Data: []byte(identity)})
+	}
+	return idem.NewFingerprint(b.store.Secret(), command)
+}
+
+// admitAfter returns why the command, whose fingerprint is fp, may not follow the one in old, or nil.
+func (b *batch) admitAfter(ctx context.Context, old *idem.Record, fp idem.Fingerprint) error {
+	if slices.Contains(old.Fingerprint.Diff(fp), keyPart) {
+		return b.admitChange(ctx, app.Fail(app.ExitRunFailure,
+			"the previous --key, or --accept-command --dry-run to see which items would run under their new keys",
+			"the keys of scope %s are derived differently now, so completed items could run again; nothing ran", b.flags.scope))
+	}
+	meant, err := b.recordedReadings(ctx, old)
+	if err != nil {
+		return err
+	}
+	current := b.list.command
+	reread := slices.IndexFunc(meant, func(t template) bool { return slices.Equal(t.given, current.given) })
+	switch {
+	case slices.ContainsFunc(meant, current.sameLines):
+		if len(meant) > 1 && b.rememberCommand == nil { // otherwise, this is the second check
+			b.report.warn(fmt.Sprintf("an earlier release began scope %s, and its records do not show whether braces other than {} were replaced: "+
+				"they are replaced without -I, and are text with -I {}", b.flags.scope))
+		}
+		return nil
+	case reread >= 0:
+		was, try := "with {} as its only placeholder", "-I {}"
+		if meant[reread].replace == "" {
+			was, try = "without -I", "the same command without -I"
+		}
+		if b.flags.acceptCommand && b.rememberCommand == nil {
+			b.report.warn(fmt.Sprintf("scope %s began %s, so the remaining items get other command lines", b.flags.scope, was))
+		}
+		return b.admitChange(ctx, app.Fail(app.ExitRunFailure, try+" to resume with the same command lines, or --accept-command to change them",
+			"scope %s began %s, so the remaining items would get other command lines; nothing ran", b.flags.scope, was))
+	default:
+		return b.admitChange(ctx, app.Fail(app.ExitRunFailure,
+			"--accept-command to run the remaining items with it, or another --scope to run all items again",
+			"the command of scope %s has changed; nothing ran", b.flags.scope))
+	}
+}
+
+// admitChange returns the rejection of a changed command, unless the user accepts the command or the previous one achieved nothing,
+// as after a typing error.
+func (b *batch) admitChange(ctx context.Context, rejection error) error {
 	if b.flags.acceptCommand {
 		return nil
 	}
-	used, err := b.scopeIsUsed(ctx)
-	switch {
-	case err != nil || !used:
+	if used, err := b.scopeIsUsed(ctx); err != nil || !used {
 		return err
-	case otherKeys:
-		return app.Fail(app.ExitRunFailure, "the previous --key, or --accept-command --dry-run to see which items would run under their new keys",
-			"the keys of scope %s are derived differently now, so completed items could run again; nothing ran", b.flags.scope)
-	default:
-		return app.Fail(app.ExitRunFailure, "--accept-command to run the remaining items with it, or another --scope to run all items again",
-			"the command of scope %s has changed; nothing ran", b.flags.scope)
 	}
+	return rejection
 }
 
 // scopeIsUsed reports whether a command has done work in the scope, or may have.

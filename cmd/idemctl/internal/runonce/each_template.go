@@ -18,9 +18,22 @@ import (
 type template struct {
 	args  []string // as given, with {} appended if there is no placeholder
 	words placeholder.Template
+	lists int // 0 for rows
+
+	given   []string // the arguments of each
+	replace string   // the value of -I, or ""
 
 	inlineList error // the command ends like "::: a b", which is a mistake if standard input has no items
 }
+
+func parseCommand(p *placeholder.Parser, argv []string) (t template, err error) {
+	t = template{lists: p.Lists, given: argv, replace: p.Only}
+	t.args, t.words, err = p.Command(argv)
+	return t, err
+}
+
+// meaning is equal for two commands that give every item the same command line.
+func (t template) meaning() string { return t.words.Meaning(t.lists) }
 
 // expand returns the command of an item that runs in the given one of the --jobs slots, from 1. Slot 0 is for fingerprints: it
 // leaves {#} and {%}, which depend on the order of the items.
@@ -33,11 +46,13 @@ func (t template) fixedProgram() bool { return t.words.Fixed(0) }
 
 // parseTemplates parses the command, --input and --key, and prints the warnings about them.
 func (l *list) parseTemplates(a *app.App, f *eachFlags, argv []string) (err error) {
-	var p placeholder.Parser
+	p := placeholder.Parser{Only: f.replace}
 	if f.format == listFormat {
 		p.Lists = max(1, len(f.files))
+	} else if f.replace != "" {
+		return app.Usage("-I does not apply to --format %s, whose placeholders are columns: remove it, and write { name } for braces that are text", f.format)
 	}
-	if l.command.args, l.command.words, err = p.Command(argv); err != nil {
+	if l.command, err = parseCommand(&p, argv); err != nil {
 		return templateError("", err)
 	}
 	if l.command.inlineList = placeholder.InlineList(argv); l.command.inlineList != nil {
@@ -54,13 +69,13 @@ func (l *list) parseTemplates(a *app.App, f *eachFlags, argv []string) (err erro
 		l.table, l.keyTemplate = &items.Table{JSON: f.format == jsonlFormat, Key: key, Columns: p.Columns, Encoding: f.encoding}, f.rowKey
 	} else if p.Lists > 1 {
 		l.keyTemplate = fmt.Sprint(p.Lists, " lists")
-	} else if len(f.files) == 1 && slices.Contains([]string{".csv", ".tsv", ".jsonl"}, strings.ToLower(filepath.Ext(f.files[0]))) {
+	} else if f.replace == "" && len(f.files) == 1 && slices.Contains([]string{".csv", ".tsv", ".jsonl"}, strings.ToLower(filepath.Ext(f.files[0]))) {
 		if name := placeholder.LoneName(argv); name != "" {
 			if appended := len(l.command.args) > len(argv); appended && hasColumn(f.files[0], name) {
-				return app.Fail(app.ExitUsage, "--format csv or jsonl with --key, or {} in the command to pass whole lines",
+				return app.Fail(app.ExitUsage, "--format csv or jsonl with --key, or -I {} to pass whole lines and keep the braces as text",
 					"%s is a column of %s, which is read as a list of lines", name, f.files[0])
 			}
-			p.Warnings = append(p.Warnings, name+" is passed as it is: it names a column only with --format csv or jsonl")
+			p.Warnings = append(p.Warnings, name+" is passed as it is: it names a column only with --format csv or jsonl; if it is text, pass -I {}")
 		}
 	}
 	for _, warning := range p.Warnings {

@@ -21,8 +21,6 @@ func equivalent(name string) string {
 		return "the same command without it: --scope records the items, and every call resumes and retries the failed ones"
 	case "halt":
 		return "--fail-fast"
-	case "I":
-		return "{} in the command, without -I"
 	case "P":
 		return "-j N"
 	case "bar":
