@@ -185,6 +185,9 @@ func (v *Supervisor) command(args []string) *exec.Cmd {
 		return &exec.Cmd{Path: last.path, Args: args}
 	}
 	cmd := exec.Command(args[0], args[1:]...)
+	if errors.Is(cmd.Err, exec.ErrNotFound) {
+		cmd.Path, cmd.Err = LookPath(args[0])
+	}
 	if cmd.Err == nil {
 		v.last.Store(&program{args[0], cmd.Path})
 	}

@@ -2,7 +2,6 @@ package runonce
 
 import (
 	"errors"
-	"os/exec"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 )
 
 // equivalent returns what replaces a flag of GNU parallel or xargs, or "".
@@ -50,7 +50,7 @@ func warnMisplaced(a *app.App, cmd *cobra.Command, argv []string) {
 		return
 	}
 	if len(argv) > 1 && argv[1] == "--" && !strings.Contains(argv[0], "{") {
-		if _, err := exec.LookPath(argv[0]); err != nil {
+		if _, err := runner.LookPath(argv[0]); err != nil {
 			a.Note("idemctl: %q is taken as the program, because the flag before it takes no value: remove it (-n is --dry-run, and --format csv reads a header)", argv[0])
 			return
 		}
