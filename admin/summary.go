@@ -17,6 +17,7 @@ import (
 // Summarize adds the next records of the store to sum, and is called until sum.Done. A file may be released between calls.
 // It serves idemctl and package ui; other programs use GET /v1/summary.
 func (j Judge) Summarize(ctx context.Context, sum *summary.Summary) error {
+	defer sum.ReadLists(ctx, j.store)
 	if c, ok := j.store.(*Client); ok {
 		return c.summarize(ctx, sum)
 	}
@@ -69,6 +70,7 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 		}
 		sum.Deadline = time.Now().Add(within)
 	}
+	defer sum.ReadLists(ctx, h.guard.Store())
 	return sum, h.judge().scan(ctx, sum, func() bool { return !sum.Overdue() })
 }
 

@@ -30,6 +30,7 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 		return true
 	})
 	b.Finish()
+	b.ReadList(r.Context(), h.guard.Store())
 	b.Partly = next != ""
 	return answer{page: "batch", title: visible(b.Scope), body: b}, err
 }

@@ -144,3 +144,23 @@ func TestLargeOutput(t *testing.T) {
 	require.Equal(t, []string{"what is left"}, passages)
 	require.Contains(t, page, "missing from the store")
 }
+
+func TestBatchShowsItsList(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[string]string{
+		`{"items":40,"not_started":34}`:     "The last list had 40 items; not started: 34.",
+		`{"items":40,"not_started":null}`:   "The last list had 40 items; not started: about 39.",
+		`{"items":0,"not_started":0}`:       "The last list had 0 items; not started: 0.",
+		`{"items":null,"not_started":null}`: "The last list was not read to its end",
+		``:                                  "have no record and are not counted",
+	} {
+		s := newSite(t, ui.Config{})
+		s.item(t, "1", "completed", "", nil)
+		rec, err := s.guard.Store().Get(t.Context(), key("1"))
+		require.NoError(t, err)
+		rec.Key, rec.Kind, rec.Value = idem.Key{Scope: "each.command", ID: "order"}, "each.command", []byte(value)
+		_, err = s.guard.Store().Create(t.Context(), rec)
+		require.NoError(t, err)
+		require.Contains(t, s.page(t, "batch?scope=order"), want)
+	}
+}

@@ -21,6 +21,7 @@ type Batch struct {
 	Running     int64     `json:"running"`
 	Retryable   int64     `json:"retryable"` // failed or interrupted, and the next call runs them again
 	UpdatedAt   time.Time `json:"updated_at,omitzero"`
+	List        *List     `json:"list,omitempty"` // see ReadList
 	Causes
 
 	Commands bool `json:"-"` // it has a key of idemctl run or each
@@ -92,5 +93,5 @@ func (b *Batch) Total() int64 { return b.Done + b.Failed + b.Interrupted + b.Run
 
 // compareBatches puts unfinished batches first, and then the most recent.
 func compareBatches(x, y *Batch) int {
-	return cmp.Or(cmp.Compare(min(1, y.Total()-y.Done), min(1, x.Total()-x.Done)), y.UpdatedAt.Compare(x.UpdatedAt))
+	return cmp.Or(cmp.Compare(min(1, y.unfinished()), min(1, x.unfinished())), y.UpdatedAt.Compare(x.UpdatedAt))
 }

@@ -2,6 +2,7 @@ package report
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -37,7 +38,11 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 			damaged++
 		}
 	}
-	b.Finish()
+	if b.Finish(); len(of.filter.Conditions()) == 1 { // other filters may omit items
+		if err := r.With(ctx, func(s app.Store) error { b.ReadList(ctx, s); return nil }); err != nil {
+			return err
+		}
+	}
 	if pr.Offset = r.Offset(); pr.IsJSON() {
 		err = pr.WriteJSON(a.Out, newBatchJSON(b, pr.Offset))
 	} else {
@@ -49,7 +54,7 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 		return err
 	}
 	switch {
-	case b.Total() > 0 || damaged > 0:
+	case b.Total() > 0 || damaged > 0 || b.List != nil:
 	case len(of.filter.Conditions()) > 1:
 		a.Note("No keys match %s.", render.Printable(of.filter.String()))
 	default:
@@ -94,13 +99,14 @@ func (s *statistics) batches(top int) []*summary.Batch {
 func (p *page) batchTables(batches []*summary.Batch, most int, now time.Time) {
 	right := func(name string) render.Column { return render.Column{Name: name, Right: true} }
 	counts := render.Table{Columns: []render.Column{
-		{Name: "scope", Flex: true}, right("done"), right("failed"), right("interrupted"), right("running"), {Name: "updated"},
+		{Name: "scope", Flex: true}, right("done"), right("failed"), right("interrupted"), right("running"), right("not started"), right("list"), {Name: "updated"},
 	}}
 	causes := newErrorTable()
 	troubled := false
 	for _, b := range batches {
+		notStarted, size := listTexts(b.List)
 		counts.AddRow(render.Text(b.Scope), render.CountCell(b.Done), render.CountCell(b.Failed), render.CountCell(b.Interrupted),
-			render.CountCell(b.Running), p.Printer.TimeCell(b.UpdatedAt, now))
+			render.CountCell(b.Running), render.Text(notStarted), render.Text(size), p.Printer.TimeCell(b.UpdatedAt, now))
 		troubled = troubled || len(b.Errors) > 0
 		addErrors(causes, &b.Causes, most, "other errors in "+b.Scope)
 	}
@@ -108,6 +114,20 @@ func (p *page) batchTables(batches []*summary.Batch, most int, now time.Time) {
 		p.Line("")
 		p.Table(causes)
 	}
+}
+
+// listTexts are the cells for the last list of a batch. The numbers have no separators, so that scripts can read them.
+func listTexts(l *summary.List) (notStarted, size string) {
+	switch {
+	case l == nil:
+		return "-", "-"
+	case l.Items == nil:
+		return "-", "not read to its end"
+	}
+	if notStarted = strconv.FormatInt(*l.NotStarted, 10); l.Estimated {
+		notStarted = "about " + notStarted
+	}
+	return notStarted, strconv.FormatInt(*l.Items, 10)
 }
 
 // batchSections are the batches in the HTML report.
@@ -119,11 +139,14 @@ func batchSections(s *statistics) []htmlreport.Section {
 	text := func(s string) htmlreport.Text { return htmlreport.Text(render.Escape(s)) }
 	count := func(n int64) htmlreport.Text { return text(render.Count(n)) }
 	counts := htmlreport.Table{Title: "Items", Columns: []htmlreport.Column{
-		{Name: "scope"}, number("done"), number("failed"), number("interrupted"), number("running"),
+		{Name: "scope"}, number("done"), number("failed"), number("interrupted"), number("running"), number("not started"), number("list"),
 	}}
 	causes := htmlreport.Table{Title: "Errors by batch", Columns: []htmlreport.Column{{Name: "scope"}, {Name: "state"}, {Name: "error"}, number("count")}}
 	for _, b := range s.Batches.First {
-		counts.Rows = append(counts.Rows, []htmlreport.Text{text(b.Scope), count(b.Done), count(b.Failed), count(b.Interrupted), count(b.Running)})
+		notStarted, size := listTexts(b.List)
+		counts.Rows = append(counts.Rows, []htmlreport.Text{
+			text(b.Scope), count(b.Done), count(b.Failed), count(b.Interrupted), count(b.Running), text(notStarted), text(size),
+		})
 		for _, g := range b.Errors[:min(errorsPerBatch, len(b.Errors))] {
 			causes.Rows = append(causes.Rows, []htmlreport.Text{text(b.Scope), text(g.State), text(g.Text()), count(g.Count)})
 		}
