@@ -127,24 +127,51 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	}
 	b.starting, b.stop = context.WithCancelCause(signals.Context())
 	defer b.stop(nil)
+	b.report.signalled = signals.Context().Done()
 	stopExplaining := b.explainSignal(signals)
 	owner := &onceRun{app: a, flags: f.runFlags}
 	if err := b.open(b.starting, owner); err != nil {
 		b.stop(err)
 	} else {
+		b.report.sum.firstRun = b.isFirstRun()
+		b.queue = readAhead(signals.Context(), b.list, wantsProgress(a))
+		defer b.queue.close()
 		b.runner = runner.NewSupervisor(signals)
 		b.process(signals.Rest())
 		b.runner.Close()
 	}
 	stopExplaining()
+	if b.queue != nil {
+		b.account(signals.Context())
+	}
 	owner.tidy()
 	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
 		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught))))
 	}
-	if err := b.list.command.inlineList; err != nil && b.report.sum.Items == 0 && len(f.files) == 0 {
-		b.stop(templateError("", err))
-	}
 	return b.conclude(pr, context.Cause(b.starting))
+}
+
+// isFirstRun reports whether no command has done work in the scope yet.
+func (b *batch) isFirstRun() bool {
+	if b.flags.dryRun {
+		return false
+	}
+	used, err := b.scopeIsUsed(b.starting)
+	return err == nil && !used
+}
+
+// account finds out what remains after the last item has ended, and stores that. signalled ends with a signal.
+func (b *batch) account(signalled context.Context) {
+	sum := &b.report.sum
+	b.countRest(signalled)
+	if err := b.list.command.inlineList; err != nil && sum.listIsEmpty() && len(b.flags.files) == 0 {
+		b.stop(templateError("", err))
+		return
+	}
+	if b.portion.full() && !sum.reachedAll {
+		b.stop(errLimit)
+	}
+	b.rememberSize()
 }
 
 // open gets the store and the guard, and checks the command. A dry run only reads, and creates no store.
@@ -172,7 +199,7 @@ func (b *batch) conclude(pr app.Printer, cause error) error {
 	exit := &app.ExitError{Code: app.ExitRunFailure, Err: cause}
 	var locked *idem.LockedError
 	switch {
-	case cause == nil || errors.Is(cause, errFailFast):
+	case cause == nil || isPlanned(cause):
 		exit = &app.ExitError{Code: s.exitCode()}
 	case errors.As(cause, &exit):
 	case errors.As(cause, &locked):
@@ -184,7 +211,13 @@ func (b *batch) conclude(pr app.Printer, cause error) error {
 	if exit.Err != nil {
 		s.Error = exit.Error()
 	}
+	if errors.Is(cause, errLimit) || errors.Is(cause, errMaxFailures) {
+		s.stoppedBy = cause.Error()
+	}
+	b.report.warnUnnamed()
+	b.warnNoProgress()
 	if s.FirstExpiry != nil {
+		s.showsExpiry = s.firstRun && !b.report.isSignalled() || s.FirstExpiry.Sub(idem.StoreNow(b.store)) < min(soon, b.flags.retention/4)
 		walltime.Measure(b.store).Convert(s.FirstExpiry)
 	}
 	if !pr.IsJSON() {

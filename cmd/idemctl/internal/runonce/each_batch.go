@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
-	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -15,18 +13,18 @@ import (
 	"github.com/idembolt/idem/internal/verdict"
 )
 
-// errFailFast stops a batch without being an error itself.
-var errFailFast = errors.New("an item did not complete")
-
 // dispatcher is the state of the items that a batch has taken.
 type dispatcher struct {
+	queue     *itemQueue
+	portion   portion
 	output    batchOutput
 	nextStart time.Time // with --delay
 
 	mu sync.Mutex
 	// taken recognizes duplicates. The store knows the completed items, but not whether --replay-output has printed them.
 	taken     map[itemDigest]struct{}
-	elsewhere []job // that another process was running
+	elsewhere []job  // that another process was running
+	left      []item // taken from the queue, but without an outcome when the batch stopped
 }
 
 // itemDigest stands for an item of any length in memory. Among a billion items, the chance of a collision is below 1e-11.
@@ -48,75 +46,44 @@ type job struct {
 // process works through the list. The end of ctx stops the running items.
 func (b *batch) process(ctx context.Context) {
 	b.taken = map[itemDigest]struct{}{}
+	b.portion.limit, b.portion.maxFailures = b.flags.limit, b.flags.maxFailures
 	defer b.openOutput()()
-	ahead := 1024
+	defer b.publishSize()()
 	if wantsProgress(b.app) {
-		defer b.report.showProgress()()
-		b.report.total.Store(b.list.count())
-		if b.report.total.Load() == 0 {
-			ahead = 1 << 17 // to find the end of a pipe early
-		}
+		defer b.report.showProgress(b.queue)()
 	}
 	var listErr error
-	b.dispatch(ctx, b.read(ahead, &listErr))
+	b.dispatch(ctx, func() (job, bool) {
+		it, ok, ended := b.queue.next(b.starting, nil)
+		if ended {
+			listErr = b.queue.err
+		}
+		return job{item: it}, ok
+	})
 	if listErr != nil {
 		b.stop(listErr)
 	}
 	b.awaitOthers(ctx)
 }
 
-// read yields the items until the batch stops, even if the list stalls. A read of standard input cannot be cancelled, so the
-// goroutine then ends with that read or with the process.
-func (b *batch) read(ahead int, failure *error) iter.Seq[job] {
-	queue, stopped := make(chan item, ahead), b.starting.Done()
-	var readErr error
-	go func() {
-		defer close(queue)
-		var n int64
-		for it, err := range b.list.items {
-			if readErr = err; err != nil {
-				return
-			}
-			select {
-			case queue <- it:
-				n++
-			case <-stopped:
-				return
-			}
-		}
-		b.report.total.Store(n)
-	}()
-	return func(yield func(job) bool) {
-		for {
-			select {
-			case it, ok := <-queue:
-				if !ok {
-					*failure = readErr
-				}
-				if !ok || !yield(job{item: it}) {
-					return
-				}
-			case <-stopped:
-				return
-			}
-		}
-	}
-}
-
 // dispatch runs the pending items, --jobs at a time. An item holds its slot from before its claim until its outcome is durable, which
 // bounds the number of items that a crash interrupts.
-func (b *batch) dispatch(ctx context.Context, list iter.Seq[job]) {
+func (b *batch) dispatch(ctx context.Context, next func() (job, bool)) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	work, slots := make(chan job), 0
 	defer close(work)
-	for j := range list {
-		if b.starting.Err() != nil {
+	for b.starting.Err() == nil && !b.portion.full() {
+		j, ok := next()
+		if !ok {
 			return
 		}
 		o, err := b.lookUp(j.item)
 		if err != nil {
 			b.stop(err)
+		}
+		if b.starting.Err() != nil {
+			b.leaveUnlessTaken(j)
 			return
 		}
 		if j.out == nil {
@@ -134,6 +101,7 @@ func (b *batch) dispatch(ctx context.Context, list iter.Seq[job]) {
 		case o.status != itemPending:
 			b.finish(ctx, j, o)
 		case b.flags.dryRun:
+			b.portion.taken.Add(1)
 			j.out.preview()
 			b.finish(ctx, j, o)
 		default:
@@ -155,13 +123,16 @@ func (b *batch) dispatch(ctx context.Context, list iter.Seq[job]) {
 // depends on it.
 func (b *batch) start(j job, work chan<- job) {
 	if b.flags.delay == 0 && !b.mayFailFast(j.item) {
+		b.portion.reserve()
 		work <- j
 		return
 	}
 	if !app.Sleep(b.starting, time.Until(b.nextStart)) {
+		b.leave(j)
 		return
 	}
 	j.started = make(chan bool, 1)
+	b.portion.reserve()
 	work <- j
 	if <-j.started {
 		b.nextStart = time.Now().Add(b.flags.delay)
@@ -184,12 +155,15 @@ func (b *batch) mayFailFast(it item) bool {
 
 // work runs a job in a slot.
 func (b *batch) work(ctx context.Context, j job, slot int) {
-	started := j.started
+	started, announced := j.started, false
 	j.started = nil
 	announce := func(runs bool) {
-		if started != nil {
+		if announced {
+			return
+		}
+		announced = true
+		if b.portion.decide(runs); started != nil {
 			started <- runs
-			started = nil
 		}
 	}
 	defer announce(false)
@@ -205,6 +179,7 @@ func (b *batch) work(ctx context.Context, j job, slot int) {
 	}
 	if o.status == itemPending {
 		j.out.close()
+		b.leave(j)
 		return
 	}
 	b.finish(ctx, j, o)
@@ -220,10 +195,27 @@ func (b *batch) take(it item) bool {
 	return !duplicate
 }
 
+// leave sets aside a taken job that this call will not finish.
+func (b *batch) leave(j job) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.left = append(b.left, j.item)
+}
+
+// leaveUnlessTaken is leave for a job that may be a duplicate of a taken one.
+func (b *batch) leaveUnlessTaken(j job) {
+	if j.out != nil || b.take(j.item) {
+		b.leave(j)
+	}
+}
+
 // finish counts a taken item, or sets it aside while another process runs it.
 func (b *batch) finish(ctx context.Context, j job, o itemOutcome) {
 	if b.flags.failFast && b.failsFast(o) {
 		b.stop(errFailFast)
+	}
+	if b.portion.exhausts(o) {
+		b.stop(errMaxFailures)
 	}
 	b.mu.Lock()
 	if o.status == itemElsewhere {
@@ -248,11 +240,12 @@ func (b *batch) failsFast(o itemOutcome) bool {
 	return o.status == itemInterrupted || o.status == itemFailed && (!o.recorded || b.flags.onFailure == replayFailure)
 }
 
-// awaitOthers follows the items that other processes were running, so that success means that the whole list is done.
+// awaitOthers follows the items that other processes were running, so that success means that the whole list is done. A call that
+// has reached --limit leaves them to those processes.
 func (b *batch) awaitOthers(ctx context.Context) {
 	const poll, quietRounds = 100 * time.Millisecond, 10
 	began := time.Now()
-	for round := 0; len(b.elsewhere) > 0 && b.starting.Err() == nil; round++ {
+	for round := 0; len(b.elsewhere) > 0 && b.starting.Err() == nil && !b.portion.full(); round++ {
 		if round > 0 && (b.flags.dryRun || b.flags.waitSet && time.Since(began) >= b.flags.waitOthers || !app.Sleep(b.starting, poll)) {
 			break
 		}
@@ -262,9 +255,19 @@ func (b *batch) awaitOthers(ctx context.Context) {
 		again := b.elsewhere
 		b.elsewhere = nil
 		slices.SortFunc(again, func(x, y job) int { return cmp.Compare(x.number, y.number) })
-		b.dispatch(ctx, slices.Values(again))
+		b.dispatch(ctx, func() (j job, ok bool) {
+			if ok = len(again) > 0; ok {
+				j, again = again[0], again[1:]
+			}
+			return j, ok
+		})
+		b.elsewhere = append(b.elsewhere, again...)
 	}
 	for _, j := range b.elsewhere {
-		b.report.count(b.key(j.item), itemOutcome{status: itemElsewhere})
+		if b.portion.full() {
+			b.leave(j)
+		} else {
+			b.report.count(b.key(j.item), itemOutcome{status: itemElsewhere})
+		}
 	}
 }

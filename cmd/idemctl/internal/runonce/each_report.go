@@ -11,6 +11,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
+// soon is how near the first expiry must be for every summary to show it, unless a quarter of --retention is less.
+const soon = 7 * 24 * time.Hour
+
 // eachSummary is what each prints with -o json.
 type eachSummary struct {
 	Scope       string     `json:"scope"`
@@ -21,25 +24,34 @@ type eachSummary struct {
 	Interrupted int64      `json:"interrupted"`
 	InProgress  int64      `json:"in_progress"`
 	WouldRun    int64      `json:"would_run"`
+	ListItems   *int64     `json:"list_items"`  // nil if the list was not read to its end
+	Remaining   *int64     `json:"remaining"`   // distinct items that are neither counted above nor done; nil if unknown
+	NotStarted  *int64     `json:"not_started"` // those of them without a record
 	Stopped     bool       `json:"stopped"`
 	FirstExpiry *time.Time `json:"first_expires_at"`
 	ExitCode    int        `json:"exit_code"`
 	Error       string     `json:"error,omitempty"`
 
-	incomplete int // items whose output --replay-output could not print in full
+	incomplete            int    // items whose output --replay-output could not print in full
+	reachedAll            bool   // every item of the list has an outcome
+	stoppedBy             string // the flag that ended a portion
+	firstRun, showsExpiry bool
 }
+
+func (s *eachSummary) listIsEmpty() bool { return s.ListItems != nil && *s.ListItems == 0 }
 
 // eachReport counts the items of a batch and serializes all that it prints.
 type eachReport struct {
-	total   atomic.Int64 // 0 until the length of the list is known
-	ran     atomic.Int64
-	running runningItems
-	json    bool // the items' output goes to standard error
+	signalled <-chan struct{}
+	ran       atomic.Int64
+	running   runningItems
+	json      bool // the items' output goes to standard error
 
 	mu   sync.Mutex
 	app  app.App // its streams keep clear of line
 	line progressLine
 	sum  eachSummary
+	late int // items that failed or were interrupted after a signal
 }
 
 func newEachReport(a *app.App, scope string, json bool) *eachReport {
@@ -90,10 +102,10 @@ func (r *eachReport) count(key idem.Key, o itemOutcome) {
 		s.Skipped++
 	case itemFailed:
 		s.Failed++
-		r.app.Warn("%s failed: %s", render.Printable(key.String()), render.Printable(o.reason))
+		r.warnOf(key, "failed", o.reason)
 	case itemInterrupted:
 		s.Interrupted++
-		r.app.Warn("%s is interrupted: %s", render.Printable(key.String()), render.Printable(o.reason))
+		r.warnOf(key, "is interrupted", o.reason)
 	case itemElsewhere:
 		s.InProgress++
 	}
@@ -103,8 +115,34 @@ func (r *eachReport) count(key idem.Key, o itemOutcome) {
 	}
 }
 
+func (r *eachReport) isSignalled() bool {
+	select {
+	case <-r.signalled:
+		return true
+	default:
+		return false
+	}
+}
+
+// warnOf names an item that did not complete. After a signal, which may hit all running items alike, it names only the first.
+func (r *eachReport) warnOf(key idem.Key, what, reason string) {
+	if r.isSignalled() {
+		r.late++
+	}
+	if r.late <= 1 {
+		r.app.Warn("%s %s: %s", render.Printable(key.String()), what, render.Printable(reason))
+	}
+}
+
+// warnUnnamed stands for the items that warnOf has omitted.
+func (r *eachReport) warnUnnamed() {
+	if r.late > 1 {
+		r.warn(app.Plural(r.late-1, "more item") + " did not complete: " + r.app.Hint("stats "+app.FlagHint("--scope", r.sum.Scope)))
+	}
+}
+
 // showProgress redraws the progress line until the returned function is called.
-func (r *eachReport) showProgress() (stop func()) {
+func (r *eachReport) showProgress(q *itemQueue) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var done sync.WaitGroup
 	done.Go(func() {
@@ -118,7 +156,11 @@ func (r *eachReport) showProgress() (stop func()) {
 				if term, err := render.Detect(r.line.terminal, a.Getenv, "never"); err == nil && term.Width > 1 {
 					width = term.Width
 				}
-				r.line.draw(withRunning(progressText(&r.sum, r.total.Load(), r.ran.Load(), time.Since(began)), running, width-1))
+				var total int64
+				if size := q.size.Load(); size != nil {
+					total = *size
+				}
+				r.line.draw(withRunning(progressText(&r.sum, total, r.ran.Load(), time.Since(began)), running, width-1))
 			})
 		}
 		r.print(func(*app.App) { r.line.clear() })
@@ -146,7 +188,7 @@ func (s *eachSummary) exitCode() int {
 
 // describe prints the summary as text.
 func (s *eachSummary) describe(a *app.App, pr app.Printer) {
-	if s.Items == 0 && s.Stopped {
+	if s.Items == 0 && s.Stopped && s.stoppedBy == "" {
 		return
 	}
 	text, separator := app.Plural(int(s.Items), "item"), ": "
@@ -165,15 +207,36 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 	if s.incomplete > 0 {
 		text += "; the output of " + app.Plural(s.incomplete, "item") + " is incomplete"
 	}
-	if s.Stopped {
-		text += "; stopped early"
+	if s.stoppedBy != "" {
+		text += "; stopped at " + s.stoppedBy + s.describeRest()
+	} else if s.Stopped {
+		text += "; stopped early" + s.describeRest()
 	}
 	a.Note("idemctl: %s", text)
-	if s.FirstExpiry != nil {
+	if s.listIsEmpty() {
+		a.Note("The list is empty, so nothing ran.")
+	}
+	if s.showsExpiry {
 		a.Note("The first record expires %s; its item can then run again.", pr.Moment(*s.FirstExpiry, time.Now()))
 	}
 	if s.Interrupted > 0 {
 		a.Note("Check whether the interrupted items did their work, then resolve them with --completed or --retry:\n  %s\n  %s",
 			a.KeyHint("ls", idem.Key{Scope: s.Scope}, "--state interrupted"), a.Hint("resolve "+app.FlagHint("--prefix", s.Scope+"/")+" --retry --reason TEXT"))
 	}
+}
+
+// describeRest ends the summary of a batch that has stopped.
+func (s *eachSummary) describeRest() string {
+	if s.ListItems == nil {
+		return "; the list was not read to its end"
+	}
+	text := "; the list has " + app.Plural(int(*s.ListItems), "item")
+	if s.NotStarted == nil {
+		return text
+	}
+	text += ", " + render.Count(*s.NotStarted) + " not started"
+	if n := *s.Remaining - *s.NotStarted; n > 0 {
+		text += ", " + render.Count(n) + " more unfinished"
+	}
+	return text
 }

@@ -18,9 +18,10 @@ const maxJobs = 4096
 
 // scheduleFlags specify when items start.
 type scheduleFlags struct {
-	jobs              int
-	delay, waitOthers time.Duration
-	dryRun, failFast  bool
+	jobs               int
+	limit, maxFailures int
+	delay, waitOthers  time.Duration
+	dryRun, failFast   bool
 }
 
 func (f *eachFlags) registerSchedule(cmd *cobra.Command) {
@@ -29,6 +30,9 @@ func (f *eachFlags) registerSchedule(cmd *cobra.Command) {
 	flags.Var(secondsFlag{app.NewDurationFlag(&f.delay, 0)}, "delay", "minimum time between the starts of two items; a plain number is seconds")
 	flags.BoolVarP(&f.dryRun, "dry-run", "n", false, "print the commands that would run, and change nothing")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "start no more items after one fails or is interrupted")
+	flags.Var(app.NewCountFlag("limit", &f.limit, noLimit), "limit", "start at most `N` items; 0 starts none and reports what remains (default no limit)")
+	flags.Lookup("limit").DefValue = ""
+	flags.Var(app.NewCountFlag("max-failures", &f.maxFailures, 0), "max-failures", "start no more items after `N` have failed or were interrupted in this call (default 0, no limit)")
 	flags.Var(app.NewDurationFlag(&f.waitOthers, 0), "wait", "wait at most this long for items in progress elsewhere (default no limit)")
 }
 
