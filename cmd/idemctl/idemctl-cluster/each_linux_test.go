@@ -64,3 +64,10 @@ func TestTortureEachKilled(t *testing.T) {
 		}
 	}
 }
+
+func TestEachStoresItsSizeOnAServer(t *testing.T) {
+	db, list := startPostgres(t)+"size", filepath.Join(t.TempDir(), "list")
+	require.NoError(t, os.WriteFile(list, []byte("a\nb\nc\n"), 0o600))
+	run(t, 0, db, "each", "--scope", "job", "--file", list, "--limit", "1", "--", "true")
+	require.Contains(t, run(t, 0, db, "stats", "--scope", "job"), "job\t1\t0\t0\t0\t2\t3\t")
+}
