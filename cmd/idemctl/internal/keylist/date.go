@@ -2,34 +2,21 @@ package keylist
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
-)
 
-// The values of Options.DateOrder.
-const (
-	DayFirst   = "dmy"
-	MonthFirst = "mdy"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
 var (
 	// Dates are clamped to a range that every store accepts.
 	earliest, latest = time.Unix(1, 0), time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
 
-	unixTime    = lazyRegexp(`^(\d{10})(?:\.(\d{1,9})|((?:\d{3}){0,3}))$`)
-	timeOfDay   = lazyRegexp(`^(.+?)(?:T|,? )(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)? ?([AP]M)? ?(Z|UTC|GMT)?(?:([+-]\d\d):?(\d\d)?(?: [A-Z]+)?)?$`)
-	numericDate = lazyRegexp(`^(\d\d?)([-/.])(\d\d?)[-/.](\d\d|\d{4})$`)
-	dayLayouts  = []string{
-		"2006-1-2", "2006/1/2", "2006.1.2", "20060102", "2006年1月2日", "2 Jan 2006", "2 January 2006", "2-Jan-2006", "2-Jan-06",
-		"Jan 2 2006", "January 2 2006", "Mon 2 Jan 2006", "Monday January 2 2006",
-	}
-
-	errDate = errors.New("is not recognized: write it as 2026-01-31 15:04:05+00")
+	unixTime = lazyRegexp(`^(\d{10})(?:\.(\d{1,9})|((?:\d{3}){0,3}))$`)
 )
 
 // lazyRegexp compiles on first use, so that other commands do not pay for it when they start.
@@ -71,45 +58,9 @@ func (p *parser) parseDate(text string) (time.Time, error) {
 		nanos, _ := strconv.ParseInt((m[2] + m[3] + "000000000")[:9], 10, 64)
 		return time.Unix(seconds, nanos), nil
 	}
-	clock, layout, zoned := "", "", false
-	if m := timeOfDay().FindStringSubmatch(text); m != nil {
-		text, clock, layout = m[1], m[2]+cmp.Or(m[3], ":00")+m[4], "15:04:05"
-		if m[4] != "" {
-			layout = "3:04:05PM"
-		}
-		if zoned = m[5]+m[6] != ""; zoned {
-			clock, layout = clock+cmp.Or(m[6], "+00")+cmp.Or(m[7], "00"), layout+"-0700"
-		}
+	t, zoned, err := sheet.ParseDate(text, p.DateOrder, cmp.Or(p.Zone, time.UTC))
+	if err == nil && !zoned && p.Zone == nil {
+		p.warn("a date without a time zone is read as UTC: pass --tz for another zone")
 	}
-	days, err := p.layoutsFor(text)
-	if err != nil {
-		return time.Time{}, err
-	}
-	for _, day := range days {
-		if t, err := time.ParseInLocation(day+" "+layout, strings.ReplaceAll(text, ",", "")+" "+clock, cmp.Or(p.Zone, time.UTC)); err == nil {
-			if !zoned && p.Zone == nil {
-				p.warn("a date without a time zone is read as UTC: pass --tz for another zone")
-			}
-			return t, nil
-		}
-	}
-	return time.Time{}, errDate
-}
-
-// layoutsFor returns the layouts that a date without its time may have.
-func (p *parser) layoutsFor(day string) ([]string, error) {
-	m := numericDate().FindStringSubmatch(day)
-	if m == nil {
-		return dayLayouts, nil
-	}
-	first, _ := strconv.Atoi(m[1])
-	second, _ := strconv.Atoi(m[3])
-	separator, year := m[2], "2006"[4-len(m[4]):]
-	switch {
-	case p.DateOrder == "" && (year == "06" || first != second && max(first, second) <= 12):
-		return nil, errors.New("is ambiguous: pass --date-order dmy or mdy")
-	case p.DateOrder == DayFirst, p.DateOrder == "" && first > 12:
-		return []string{"2" + separator + "1" + separator + year}, nil
-	}
-	return []string{"1" + separator + "2" + separator + year}, nil
+	return t, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
 const bom = "\uFEFF"
@@ -88,7 +89,7 @@ func TestDates(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got, text)
 	}
-	for order, want := range map[string]string{DayFirst: "2027-02-01 09:00:00", MonthFirst: "2027-01-02 09:00:00"} {
+	for order, want := range map[string]string{sheet.DayFirst: "2027-02-01 09:00:00", sheet.MonthFirst: "2027-01-02 09:00:00"} {
 		got, told := load(t, "key,expires\na,1/2/27 10:00", Options{DateOrder: order, Zone: time.FixedZone("", 3600)})
 		require.Empty(t, told)
 		require.Equal(t, want, got[0].ExpiresAt.Format(time.DateTime))

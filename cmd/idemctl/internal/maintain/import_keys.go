@@ -40,7 +40,7 @@ func (k *keyFlags) add(cmd *cobra.Command) {
 	k.set.Lookup("map-status").DefValue = ""
 	app.AddChoice(cmd, "encoding", &k.Encoding, "", "`ENCODING` of keys without a byte order mark: utf-8 or gb18030", sheet.EncodingUTF8, sheet.EncodingGB18030)
 	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `remove what spreadsheets and statements add to keys, as in ="007", '007 and 7.0`)
-	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "`ORDER` of dates such as 01/02/2026: dmy or mdy", keylist.DayFirst, keylist.MonthFirst)
+	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "`ORDER` of dates such as 01/02/2026: dmy or mdy", sheet.DayFirst, sheet.MonthFirst)
 	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "time `ZONE` of dates without one (default UTC)")
 	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "keep every key at least this long from now; without it, keys that have no expiry are kept for 30d")
 	k.set.IntVar(&k.HTTPStatus, "status", 0, "HTTP status `CODE` of completed keys that have none")
