@@ -105,7 +105,14 @@ func (r *rowReader) bind(names []string) error {
 			bindings[i] = binding{cell: cells[0], modifier: modifier, part: partName(strings.TrimSuffix(c.Name, modifier))}
 		}
 	}
-	r.bindings = bindings
+	r.bindings, r.keyParts = bindings, nil
+	for i, key := range bindings {
+		for j, b := range bindings {
+			if r.Columns[i].Use == placeholder.InKey && r.Columns[j].Use != placeholder.InKey && b.cell == key.cell {
+				r.keyParts = append(r.keyParts, b.part)
+			}
+		}
+	}
 	return nil
 }
 

@@ -35,6 +35,8 @@ type Row struct {
 	Used   idem.Parts // the cells that templates other than the key use, sorted by name
 	Line   int
 
+	KeyParts []string // the names in Used of cells that are also in the key; shared between rows
+
 	Decoration string // what a spreadsheet or statement has probably added to a cell of the key, or ""
 }
 
@@ -91,6 +93,7 @@ type rowReader struct {
 	line     int // where the current row begins
 	header   sheet.Header
 	bindings []binding // for the header, or for the fields of the previous object
+	keyParts []string
 }
 
 // next returns io.EOF after the last row.
@@ -182,7 +185,7 @@ func (r *rowReader) fields(line string) ([]string, error) {
 }
 
 func (r *rowReader) row(cells []string) (Row, error) {
-	row := Row{Values: make([]string, len(r.Columns)), Line: r.line}
+	row := Row{Values: make([]string, len(r.Columns)), Line: r.line, KeyParts: r.keyParts}
 	for i, b := range r.bindings {
 		if b.cell < 0 {
 			row.Values[i] = "{" + r.Columns[i].Name + "}"

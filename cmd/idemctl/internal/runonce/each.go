@@ -80,7 +80,7 @@ func (f *eachFlags) register(a *app.App, cmd *cobra.Command) {
 		retention:      defaultEachRetention,
 		retentionUsage: "how long to remember an item after it ran; also extends existing records",
 		changed:        "about a completed item whose --input or row has changed",
-		onChange:       []string{rerunChange},
+		onChange:       []string{rerunChange, acceptChange},
 	})
 	flags.Lookup("retention").DefValue = "30d"
 	flags.Lookup("input").Usage += ", and may contain placeholders such as {}"

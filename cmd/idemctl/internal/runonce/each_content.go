@@ -102,6 +102,11 @@ func (c content) uncompared(rec idem.Record, part string) bool {
 		!slices.ContainsFunc(c.parts, func(p idem.Part) bool { return p.Name == part })
 }
 
+// changes returns the parts in which the content, whose fingerprint is fp, differs from a record.
+func (c content) changes(rec idem.Record, fp idem.Fingerprint) []string {
+	return slices.DeleteFunc(rec.Fingerprint.Diff(fp), func(part string) bool { return c.uncompared(rec, part) })
+}
+
 // unknownTo reports whether the content is complete and has columns or inputs that rec lacks.
 func (c content) unknownTo(rec *idem.Record) bool {
 	recorded := rec.Fingerprint.Names()

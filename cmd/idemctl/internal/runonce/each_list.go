@@ -32,6 +32,7 @@ type listFlags struct {
 	format, rowKey string
 	encoding       string
 	replace        string
+	onRespelled    string
 }
 
 // fileFlag collects the values of --file.
@@ -61,6 +62,9 @@ func (f *eachFlags) registerList(cmd *cobra.Command) {
 		listFormat, csvFormat, jsonlFormat)
 	flags.Var(app.NewTextFlag("key", &f.rowKey), "key", "`TEMPLATE` that identifies a row, such as '{id}' (required for rows)")
 	app.AddChoice(cmd, "encoding", &f.encoding, "", "`ENCODING` of rows without a byte order mark: utf-8 or gb18030", sheet.EncodingUTF8, sheet.EncodingGB18030)
+	app.AddChoice(cmd, "on-respelled", &f.onRespelled, failRespelled,
+		"`WHAT` a row is whose key looks like a respelled earlier one, as 123 after 00123: fail, same (keep it done) or new (run it)",
+		failRespelled, sameRespelled, newRespelled)
 }
 
 func (f *listFlags) validateList() error {
@@ -70,6 +74,8 @@ func (f *listFlags) validateList() error {
 		return app.Usage("only one --file can be standard input")
 	case !rows && f.rowKey != "":
 		return app.Usage("--key requires --format csv or jsonl: the key of a line is the line itself")
+	case !rows && f.onRespelled != failRespelled:
+		return app.Usage("--on-respelled requires --format csv or jsonl: lines are compared byte for byte")
 	case !rows && f.encoding == sheet.EncodingGB18030:
 		return app.Usage("--encoding requires --format csv or jsonl: lines are passed byte for byte, so convert a list with iconv")
 	case rows && f.rowKey == "":
@@ -89,6 +95,8 @@ type item struct {
 	number  int64      // its position in the list, from 1
 	values  []string   // for the placeholders; nil for a line
 	columns idem.Parts // the values of a row that the command or --input uses; nil for a line
+
+	keyParts []string // the names of the columns that are also in the key
 }
 
 func (it item) listValues() []string {
@@ -111,6 +119,9 @@ type list struct {
 	table  *items.Table // nil for lines
 	rows   int64        // of a table that has been checked
 
+	checked *io.SectionReader // a table in a regular file, to read it again
+	gone    *items.Spellings  // nil until a row needs it: see respellings
+
 	warn   func(text string)
 	warned bool // of a decorated key
 }
@@ -126,6 +137,11 @@ func openList(a *app.App, f *eachFlags, argv []string, warn func(string)) (*list
 	if err := l.openFiles(a, f.files); err != nil {
 		l.close()
 		return nil, err
+	}
+	if f.onRespelled == sameRespelled && l.checked == nil {
+		l.close()
+		return nil, app.Fail(app.ExitUsage, "saving the table, and --file",
+			"--on-respelled same requires a regular file: in a pipe, the earlier key may still follow as another row")
 	}
 	return l, nil
 }
@@ -173,6 +189,9 @@ func (l *list) open(a *app.App, name string) (io.Reader, error) {
 }
 
 func (l *list) close() {
+	if l.gone != nil {
+		l.gone.Close()
+	}
 	for _, file := range l.files {
 		_ = file.Close()
 	}
@@ -204,6 +223,7 @@ func (l *list) checkRows() error {
 	if file == nil {
 		return nil
 	}
+	l.checked = file
 	checking := *l.table
 	checking.Checking = true
 	for row, err := range items.Distinct(checking.Rows(file)) {
@@ -223,7 +243,7 @@ func (l *list) checkRows() error {
 func (l *list) checkKey(row items.Row) {
 	if row.Decoration != "" && !l.warned {
 		l.warned = true
-		l.warn(fmt.Sprintf("line %d: the key %.60q has %s, so it differs from the plain id and both would run: save the column as plain text",
+		l.warn(fmt.Sprintf("line %d: the key %.60q has %s, so it differs from the plain id: save the column as plain text",
 			row.Line, row.Key, row.Decoration))
 	}
 }
@@ -265,7 +285,7 @@ func (l *list) tableRows(yield func(item, error) bool) {
 	}
 	for row, err := range rows {
 		l.checkKey(row)
-		if !yield(item{id: items.ID(row.Key), text: row.Key, values: row.Values, columns: row.Used}, err) {
+		if !yield(item{id: items.ID(row.Key), text: row.Key, values: row.Values, columns: row.Used, keyParts: row.KeyParts}, err) {
 			return
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/items"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/inspect/summary"
@@ -21,6 +21,9 @@ import (
 )
 
 const defaultEachRetention = 30 * 24 * time.Hour
+
+// acceptChange is the value of --on-change that only each has. run has --mark-done --force.
+const acceptChange = "accept"
 
 // skipFlags specify which earlier work still counts.
 type skipFlags struct{ acceptCommand bool }
@@ -35,6 +38,7 @@ type finder struct {
 	skipped int // by reading their records
 	done    *doneIndex
 	common  commonInputs
+	listed  items.IDSet // the rows known to be in the table: see respellings
 
 	rememberCommand func() error // nil unless admitCommand has postponed that
 }
@@ -70,7 +74,7 @@ func (b *batch) claimOf(it item) (itemClaim, error) {
 }
 
 // refused is the outcome of an item whose claim the guard refused with err and the given record.
-func (b *batch) refused(_ item, rec *idem.Record, err error) itemOutcome {
+func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
 	var mismatch *idem.MismatchError
 	var missing *missingInputError
 	switch {
@@ -81,6 +85,12 @@ func (b *batch) refused(_ item, rec *idem.Record, err error) itemOutcome {
 	case !answersCommands(rec) || rec.Resume:
 		b.stop(err)
 		return itemOutcome{}
+	case errors.As(err, &mismatch) && finished(rec) && b.flags.onChange == acceptChange:
+		o, err := b.compareContent(it, *rec)
+		if err != nil {
+			b.stop(err)
+		}
+		return o
 	case errors.As(err, &mismatch) && finished(rec):
 		return changed(rec, mismatch.Parts)
 	}
@@ -101,6 +111,9 @@ func (b *batch) lookUp(it item) (itemOutcome, error) {
 	if b.store == nil {
 		return itemOutcome{}, nil
 	}
+	if b.list.table != nil && b.list.checked == nil {
+		b.listed.Add(it.id)
+	}
 	if expires, ok := b.indexed(it); ok {
 		return itemOutcome{status: itemSkipped, expires: expires}, nil
 	}
@@ -108,13 +121,15 @@ func (b *batch) lookUp(it item) (itemOutcome, error) {
 	rec, err := b.store.Get(b.starting, key)
 	switch {
 	case errors.Is(err, idem.ErrNotFound):
-		return itemOutcome{}, nil
+		return b.lookUpRespelled(it, 0)
 	case errors.Is(err, idem.ErrCorrupt):
 		return itemOutcome{status: itemFailed, reason: fmt.Sprintf("%v: see %s", err, b.app.Hint("check"))}, nil
 	case err != nil:
 		return itemOutcome{}, err
 	case !answersCommands(&rec):
 		return itemOutcome{}, app.Fail(app.ExitRunFailure, "another --scope", "%s is not the record of a command", key)
+	case actionOn(b.store, &rec).Retries():
+		return b.lookUpRespelled(it, rec.Version)
 	}
 	if err := b.retain(&rec, false); err != nil {
 		return itemOutcome{}, err
@@ -153,6 +168,11 @@ func (b *batch) compare(it item, rec idem.Record) (itemOutcome, error) {
 	if !b.flags.dryRun && b.slowToCompare(it, &rec) {
 		return itemOutcome{}, nil
 	}
+	return b.compareContent(it, rec)
+}
+
+// compareContent is compare for a finished record, however long reading the inputs takes.
+func (b *batch) compareContent(it item, rec idem.Record) (itemOutcome, error) {
 	c, err := b.contentOf(it)
 	if err != nil {
 		return itemOutcome{status: itemFailed, reason: err.Error(), expires: rec.ExpiresAt}, nil //nolint:nilerr // only this item is affected
@@ -161,12 +181,16 @@ func (b *batch) compare(it item, rec idem.Record) (itemOutcome, error) {
 	if err != nil {
 		return itemOutcome{}, err
 	}
-	changes := slices.DeleteFunc(rec.Fingerprint.Diff(fp), func(part string) bool { return c.uncompared(rec, part) })
+	changes := c.changes(rec, fp)
 	switch {
 	case len(changes) > 0 && b.flags.onChange == rerunChange:
 		return itemOutcome{}, nil
-	case len(changes) > 0:
+	case len(changes) > 0 && b.flags.onChange != acceptChange:
 		return changed(&rec, changes), nil
+	case len(changes) > 0 && failed(&rec): // it stays a failure of the old content, so that rerun still runs the new one
+	case len(changes) > 0:
+		b.report.note(fmt.Sprintf("%s: %s changed; accepted without running", rec.Key, strings.Join(changes, ", ")))
+		fallthrough
 	case c.unknownTo(&rec): // from now on, a change is noticed
 		rec.Fingerprint = fp
 		err = b.retain(&rec, true)
@@ -176,10 +200,11 @@ func (b *batch) compare(it item, rec idem.Record) (itemOutcome, error) {
 
 // changed is the outcome of an item that differs from its finished record in the given parts.
 func changed(rec *idem.Record, parts []string) itemOutcome {
-	return itemOutcome{
-		status: itemFailed, expires: rec.ExpiresAt,
-		reason: strings.Join(parts, ", ") + " changed since it ran: pass --on-change rerun to run it again",
+	reason := strings.Join(parts, ", ") + " changed since it ran: pass --on-change rerun to run it again"
+	if !failed(rec) {
+		reason += ", or --on-change accept to keep it done"
 	}
+	return itemOutcome{status: itemFailed, expires: rec.ExpiresAt, reason: reason}
 }
 
 // retain stores a record that keeps its item from running, if the caller has edited it or a longer --retention applies. It leaves

@@ -240,7 +240,7 @@ func (r *onceRun) mismatch(err error) runOutcome {
 	errors.As(err, &m)
 	return r.refuse(outcomeMismatch, app.ExitRunFailure,
 		fmt.Errorf("%s was used before with different input: %s", r.key, strings.Join(m.Parts, ", ")),
-		"a different --key for a different operation, or --on-change rerun")
+		"a different --key for a different operation, or --on-change rerun, or --mark-done --force to record it as done without running")
 }
 
 func (r *onceRun) locked(err error) runOutcome {

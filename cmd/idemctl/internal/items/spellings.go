@@ -1,0 +1,146 @@
+package items
+
+import (
+	"hash/maphash"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
+)
+
+// These bound the work for a key with many ambiguous cells, or with cells that contain the text between them.
+const (
+	maxGuesses = 64
+	maxCuts    = 1024
+)
+
+// Spellings finds the ids of which the key of a row may be another spelling, cell by cell, as sheet.Meaning defines that.
+type Spellings struct {
+	columns  []int    // of the key's cells, in Row.Values
+	literals []string // before, between and after the cells
+
+	forms sortedWords // 32 bits of the hash of a form, then the position of its id
+	ids   idLog
+}
+
+// form is a key with its cells replaced by what they mean.
+type form struct {
+	text    string
+	guessed bool
+}
+
+func (f form) hash() uint64 { return maphash.Comparable(seed, f) &^ math.MaxUint32 }
+
+// NewSpellings returns an empty index for the keys of a table.
+func (t *Table) NewSpellings() *Spellings {
+	marks := make([]string, len(t.Columns))
+	for i := range marks {
+		marks[i] = "\x00" + strconv.Itoa(i) + "\x00" // a template is an argument, so it has no NUL
+	}
+	s := &Spellings{}
+	for i, piece := range strings.Split(t.Key.Expand(marks, 0, 0)[0], "\x00") {
+		if i%2 == 0 {
+			s.literals = append(s.literals, piece)
+		} else {
+			column, _ := strconv.Atoi(piece)
+			s.columns = append(s.columns, column)
+		}
+	}
+	return s
+}
+
+// Close removes the temporary file of a large index.
+func (s *Spellings) Close() { s.ids.close() }
+
+// Add indexes an id. It ignores one that ID has hashed, whose cells are lost.
+func (s *Spellings) Add(id string) error {
+	if ID(id) != id {
+		return nil
+	}
+	at, err := s.ids.add(id)
+	if err != nil {
+		return err
+	}
+	for _, f := range s.formsOfID(id) {
+		s.forms.add(f.hash() | uint64(at))
+	}
+	return nil
+}
+
+// Like returns the ids that may be the key of the row with the given values.
+func (s *Spellings) Like(values []string) (ids []string, err error) {
+	if s.forms == nil {
+		return nil, nil
+	}
+	cells := make([]string, len(s.columns))
+	for i, column := range s.columns {
+		cells[i] = values[column]
+	}
+	own := s.formsOf(cells)
+	wanted := []form{{text: own[0].text, guessed: true}}
+	for _, f := range own {
+		wanted = append(wanted, form{text: f.text})
+	}
+	for _, f := range wanted {
+		hash := f.hash()
+		for _, word := range s.forms.from(hash) {
+			if word&^math.MaxUint32 != hash {
+				break
+			}
+			id, err := s.ids.get(uint32(word))
+			if err != nil {
+				return nil, err
+			}
+			if !slices.Contains(ids, id) && slices.Contains(s.formsOfID(id), f) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids, nil
+}
+
+// formsOf returns the plain form of a key, followed by the guessed ones.
+func (s *Spellings) formsOf(cells []string) []form {
+	forms := []form{{text: s.literals[0]}}
+	for i, cell := range cells {
+		m := sheet.MeaningOf(cell)
+		for j, f := range forms {
+			forms[j].text = f.text + m.Plain + s.literals[i+1]
+			for _, guess := range m.Guesses {
+				if len(forms) <= maxGuesses {
+					forms = append(forms, form{text: f.text + guess + s.literals[i+1], guessed: true})
+				}
+			}
+		}
+	}
+	return forms
+}
+
+// formsOfID returns the forms of every way in which the template can have produced an id: its cells are not stored.
+func (s *Spellings) formsOfID(id string) (forms []form) {
+	id, prefixed := strings.CutPrefix(id, s.literals[0])
+	id, suffixed := strings.CutSuffix(id, s.literals[len(s.columns)])
+	if !prefixed || !suffixed {
+		return nil
+	}
+	cells, cuts := make([]string, len(s.columns)), 0
+	var split func(i int, rest string)
+	split = func(i int, rest string) {
+		if i == len(cells)-1 {
+			cells[i] = rest
+			forms = append(forms, s.formsOf(cells)...)
+			return
+		}
+		for end := 1; end < len(rest) && cuts < maxCuts; end++ {
+			if after, ok := strings.CutPrefix(rest[end:], s.literals[i+1]); ok {
+				cells[i] = rest[:end]
+				cuts++
+				split(i+1, after)
+			}
+		}
+	}
+	split(0, id)
+	return forms
+}

@@ -1,0 +1,184 @@
+package sheet
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// Meaning is a value apart from how a program has spelled it. Two values may be the same if they have the same Plain, or if the Plain
+// of one is among the Guesses of the other. A common guess means nothing: neighbouring long numbers round alike.
+type Meaning struct {
+	Plain   string
+	Guesses []string // a number after it has lost digits, a date as a number, or the readings of an ambiguous value
+}
+
+// keptDigits is the precision of Excel and LibreOffice.
+const keptDigits = 15
+
+var (
+	decimal = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\d*)(?:[.,](\d*))?(?:[Ee]([+-]?\d{1,3}))?$`) })
+	grouped = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^[1-9]\d{0,2}(?:(?:,\d{3})+(?:\.\d+)?|(?:\.\d{3})+(?:,\d+)?|(?:[ ']\d{3})+(?:[.,]\d+)?)$`)
+	})
+	// dateLike spares most ids the attempts of ParseDate.
+	dateLike = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(?:(?:\d{4}|\d\d?)[-/.年]\d\d?[-/.月]\d{1,4}日?|(?:\pL+,? )?(?:\d\d?[- ]\pL+|\pL+ \d\d?),?[- ]\d{2,4})(?:[T, ].*:.*)?$`)
+	})
+)
+
+// MeaningOf disregards what Undecorate removes, the formatting of numbers, dates, times and truth values, the Unicode form, and the case
+// of an email address. Any other case is kept.
+func MeaningOf(cell string) Meaning {
+	text := strings.TrimSpace(norm.NFKC.String(cell))
+	for {
+		if m, ok := numberMeaning(text); ok {
+			return m
+		}
+		plain, decoration := Undecorate(text)
+		if decoration == "" {
+			break
+		}
+		text = strings.TrimSpace(plain)
+	}
+	if strings.Index(text, "@") > 0 || strings.EqualFold(text, "true") || strings.EqualFold(text, "false") {
+		return Meaning{Plain: strings.ToLower(text)}
+	}
+	if m, ok := dateMeaning(text); ok {
+		return m
+	}
+	if colon := strings.Index(text, ":"); colon == 1 || colon == 2 {
+		if t, _, err := ParseDate("2000-1-1 "+text, "", time.UTC); err == nil {
+			return Meaning{Plain: t.UTC().Format("15:04:05.999999999")}
+		}
+	}
+	return Meaning{Plain: text}
+}
+
+func numberMeaning(text string) (Meaning, bool) {
+	if IsDigits(text) && len(text) <= keptDigits {
+		return Meaning{Plain: plainNumber(text, len(text))}, true
+	}
+	sign, text := cutSign(text)
+	text = strings.Trim(text, "$€£¥% ")
+	if !strings.ContainsAny(text[:min(2, len(text))], "0123456789") || strings.Trim(text, "0123456789.,' Ee+-") != "" {
+		return Meaning{}, false
+	}
+	var readings []string
+	if m := decimal().FindStringSubmatch(text); m != nil && m[1]+m[2] != "" {
+		exponent, _ := strconv.Atoi(m[3])
+		readings = withLostDigits(m[1]+m[2], len(m[1])+exponent)
+	}
+	if grouped().MatchString(text) {
+		separator := text[strings.IndexAny(text, ",. '"):][:1]
+		whole, fraction, _ := strings.Cut(strings.ReplaceAll(strings.ReplaceAll(text, separator, ""), ",", "."), ".")
+		readings = append(readings, withLostDigits(whole+fraction, len(whole))...)
+	}
+	if readings == nil {
+		return Meaning{}, false
+	}
+	for i := range readings {
+		readings[i] = sign + readings[i]
+	}
+	return Meaning{Plain: readings[0], Guesses: readings[1:]}, true
+}
+
+// cutSign returns "-" or "", and the rest. Accountants put negative numbers in parentheses.
+func cutSign(text string) (sign, rest string) {
+	if rest, ok := strings.CutPrefix(text, "-"); ok {
+		return "-", rest
+	}
+	if strings.HasPrefix(text, "(") && strings.HasSuffix(text, ")") {
+		return "-", text[1 : len(text)-1]
+	}
+	return "", strings.TrimPrefix(text, "+")
+}
+
+// withLostDigits returns a number, followed by what spreadsheets and float64 turn it into. point is the count of digits before the
+// decimal point, and may lie outside them.
+func withLostDigits(digits string, point int) []string {
+	all := []string{plainNumber(digits, point)}
+	significant := strings.TrimLeft(digits, "0")
+	point -= len(digits) - len(significant)
+	if len(strings.TrimRight(significant, "0")) <= keptDigits {
+		return all
+	}
+	add := func(digits string, point int) {
+		if number := plainNumber(digits, point); !slices.Contains(all, number) {
+			all = append(all, number)
+		}
+	}
+	add(significant[:keptDigits], point)
+	if kept, _ := strconv.ParseInt(significant[:keptDigits], 10, 64); significant[keptDigits] >= '5' {
+		up := strconv.FormatInt(kept+1, 10)
+		add(up, point+len(up)-keptDigits)
+	}
+	if f, err := strconv.ParseFloat(all[0], 64); err == nil {
+		for _, precision := range []int{-1, 0} { // as JavaScript prints it, and as %.0f does
+			if whole, fraction, _ := strings.Cut(strconv.FormatFloat(f, 'f', precision, 64), "."); precision < 0 || point > keptDigits {
+				add(whole+fraction, len(whole))
+			}
+		}
+	}
+	return all
+}
+
+// plainNumber writes a number without an exponent and without needless zeros.
+func plainNumber(digits string, point int) string {
+	if point < 0 {
+		digits, point = strings.Repeat("0", -point)+digits, 0
+	}
+	digits += strings.Repeat("0", max(0, point-len(digits)))
+	whole, fraction := strings.TrimLeft(digits[:point], "0"), strings.TrimRight(digits[point:], "0")
+	if whole == "" {
+		whole = "0"
+	}
+	if fraction == "" {
+		return whole
+	}
+	return whole + "." + fraction
+}
+
+func dateMeaning(text string) (Meaning, bool) {
+	if len(text) < len("1/2/26") || !dateLike().MatchString(text) {
+		return Meaning{}, false
+	}
+	t, _, err := ParseDate(text, "", time.UTC)
+	if !errors.Is(err, errDateOrder) {
+		return Meaning{Plain: plainDate(t, time.DateOnly), Guesses: dayNumbers(t)}, err == nil
+	}
+	var m Meaning
+	var last time.Time
+	for _, order := range []struct{ name, layout string }{{MonthFirst, "1/2"}, {DayFirst, "2/1"}} {
+		if t, _, err := ParseDate(text, order.name, time.UTC); err == nil {
+			m.Plain = plainDate(t, order.layout+"/2006") // in the order of the text
+			// A spreadsheet adds the year to 1/2.
+			m.Guesses = append(m.Guesses, plainDate(t, time.DateOnly), plainDate(t, order.layout))
+			m.Guesses, last = append(m.Guesses, dayNumbers(t)...), t
+		}
+	}
+	if dotted := strings.Contains(text[:3], "."); dotted && m.Plain != "" { // the day is first wherever dates have dots
+		m = Meaning{Plain: plainDate(last, time.DateOnly), Guesses: append(dayNumbers(last), m.Plain)}
+	}
+	return m, m.Plain != ""
+}
+
+// plainDate writes the day in the given layout, and the time unless it is midnight.
+func plainDate(t time.Time, day string) string {
+	return strings.TrimSuffix(t.UTC().Format(day+" 15:04:05.999999999"), " 00:00:00")
+}
+
+// dayNumbers returns the numbers that stand for a date without a time: a spreadsheet's serial number, and the form 20260131.
+func dayNumbers(t time.Time) []string {
+	const day, serialOf1970 = 24 * 60 * 60, 25569
+	if t.Unix()%day != 0 {
+		return nil
+	}
+	return []string{strconv.FormatInt(t.Unix()/day+serialOf1970, 10), t.UTC().Format("20060102")}
+}
