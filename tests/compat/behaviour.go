@@ -19,7 +19,7 @@ import (
 )
 
 // notBehaviour matches the directories of a release whose tests are about its repository, its tools, its fixtures or its wording.
-var notBehaviour = regexp.MustCompile(`(^|/)internal/|^(bench|docs|clients|tests/(compat|manual|repo|senders|upgrade))`)
+var notBehaviour = regexp.MustCompile(`(^|/)internal/|^(bench|docs|clients|tests/(compat|manual|repo|upgrade))`)
 
 // notBlackBox names the tests that use only public names and yet cannot judge another version of the product.
 var notBlackBox = []string{

@@ -63,21 +63,22 @@ func graft(tree, root string, tests suite) (map[string][]string, error) {
 	tested := make(map[string][]string)
 	for _, s := range kept {
 		s.dropUnusedImports()
-		if err := writeFile(tree, s.name, []byte(markLogs(ignoreWordingInGo(string(s.text))))); err != nil {
+		dir := path.Dir(s.name)
+		module := dir
+		for !exists(filepath.Join(tree, module, "go.mod")) {
+			module = path.Dir(module)
+		}
+		text := markLogs(ignoreWordingInGo(string(s.text), module))
+		if err := errors.Join(writeFile(tree, s.name, []byte(text)), writeFile(tree, path.Join(module, wordingDir, "wording.go"), wordingSource)); err != nil {
 			return nil, err
 		}
-		if dir := path.Dir(s.name); strings.HasSuffix(s.name, "_test.go") && !notBehaviour.MatchString(dir) && tests.isIn(s) {
-			module := dir
-			for !exists(filepath.Join(tree, module, "go.mod")) {
-				module = path.Dir(module)
-			}
+		if strings.HasSuffix(s.name, "_test.go") && !notBehaviour.MatchString(dir) && tests.isIn(s) {
 			if pkg := filepath.Join(tree, dir); !slices.Contains(tested[module], pkg) {
 				tested[module] = append(tested[module], pkg)
 			}
 		}
 	}
-	return tested, errors.Join(writeFile(tree, wordingDir+"/wording.go", wordingSource), rewriteScripts(tree),
-		replaceProduct(tree, root, released, product))
+	return tested, errors.Join(rewriteScripts(tree), replaceProduct(tree, root, released, product))
 }
 
 // isIn reports whether a test file has something to run. An Example runs only if it states its output.

@@ -2,6 +2,7 @@ package main
 
 import (
 	_ "embed"
+	"path"
 	"regexp"
 	"strings"
 
@@ -23,7 +24,7 @@ var (
 	wordingSource []byte
 )
 
-// wordingDir is where a release's tests find package wording.
+// wordingDir is where a release's tests find package wording in each module, since not all of them require the root module.
 const wordingDir = "internal/wording"
 
 // ignoreWordingInScript removes the lines of a testscript that match text for people. What remains checks exit codes,
@@ -66,7 +67,7 @@ func ignoreWordingInScript(script string) string {
 
 // ignoreWordingInGo passes a file's testify assertions through wording.Ignored and its synctest bubbles through wording.Contained.
 // It keeps its line numbers.
-func ignoreWordingInGo(text string) string {
+func ignoreWordingInGo(text, module string) string {
 	edited := assertion.ReplaceAllStringFunc(text, func(call string) string {
 		name := assertion.FindStringSubmatch(call)[1]
 		if wording.Rules[name] == nil {
@@ -79,5 +80,5 @@ func ignoreWordingInGo(text string) string {
 		return text
 	}
 	end := packageClause.FindStringIndex(edited)[1]
-	return edited[:end] + `; import compatwording "` + modulePath + "/" + wordingDir + `"` + edited[end:]
+	return edited[:end] + `; import compatwording "` + path.Join(modulePath, module, wordingDir) + `"` + edited[end:]
 }
