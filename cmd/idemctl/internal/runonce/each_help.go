@@ -16,14 +16,21 @@ Placeholders are those of GNU parallel. If there is none, {} is appended.
   {}    dir/a.txt     {/}   a.txt     {//}  dir     {#}  the item's number
   {.}   dir/a         {/.}  a                       {%}  its job slot
 Several --file lists give every combination, with {1}, {2}, {2.} and so on. With
---format csv or jsonl, {name} is a column and --key identifies a row.
+--format csv or jsonl, {name} is a column and --key identifies a row. If the command
+has braces of its own, -I STRING makes STRING the only placeholder.
 
 each uses no shell and never splits a value. Nothing is replaced in the script
 of sh -c: write sh -c 'COMMAND "$1"' sh {}. Programs such as ssh, su -c and
 flock -c run their arguments as code, so give them only trusted items.
 
-A completed item whose --input or row has changed is reported as failed, or runs
-again with --on-change rerun. A longer --retention extends existing records.
+A completed item whose --input or row has changed is reported as failed. It
+runs again with --on-change rerun, and stays done with --on-change accept. A new
+row does not run if its key looks like a spreadsheet's respelling of a key that
+has left the file, such as 123 for 00123: decide with --on-respelled. A longer
+--retention extends existing records.
+
+--limit and --max-failures stop a batch early, and its summary states what
+remains. The same command continues it.
 
 An item's output is printed when the item ends, and stored for idemctl get.
 Standard output carries only its last attempt. --replay-output also prints the
