@@ -16,8 +16,8 @@ Placeholders are those of GNU parallel. If there is none, {} is appended.
   {}    dir/a.txt     {/}   a.txt     {//}  dir     {#}  the item's number
   {.}   dir/a         {/.}  a                       {%}  its job slot
 Several --file lists give every combination, with {1}, {2}, {2.} and so on. With
---format csv or jsonl, {name} is a column and --key identifies a row. If the command
-has braces of its own, -I STRING makes STRING the only placeholder.
+--format csv or jsonl, {name} is a column and --key identifies a row. If the
+command has literal braces, -I STRING makes STRING the only placeholder.
 
 each uses no shell and never splits a value. Nothing is replaced in the script
 of sh -c: write sh -c 'COMMAND "$1"' sh {}. Programs such as ssh, su -c and
