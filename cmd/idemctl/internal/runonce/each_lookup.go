@@ -35,10 +35,11 @@ func (f *eachFlags) registerSkip(cmd *cobra.Command) {
 
 // finder is the state of a batch's search for earlier work.
 type finder struct {
-	skipped int // by reading their records
-	done    *doneIndex
-	common  commonInputs
-	listed  items.IDSet // the rows known to be in the table: see respellings
+	skipped   int // by reading their records
+	done      *doneIndex
+	common    commonInputs
+	listed    items.IDSet // the rows known to be in the table: see respellings
+	inherited items.IDSet // the earlier keys whose records this call has given to a row
 
 	rememberCommand func() error // nil unless admitCommand has postponed that
 }

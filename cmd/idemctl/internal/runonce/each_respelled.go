@@ -36,6 +36,9 @@ func (b *batch) lookUpRespelled(it item, version uint64) (itemOutcome, error) {
 		return itemOutcome{}, nil
 	case b.flags.onRespelled == failRespelled:
 		return itemOutcome{status: itemFailed, reason: b.describeRespelled(it, earlier), expires: earlier.ExpiresAt}, nil
+	case b.inherited.Has(earlier.Key.ID):
+		return itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, reason: fmt.Sprintf(
+			"not run, because another row of the file is already taken as the same row as %q: pass --on-respelled new to run it", earlier.Key.ID)}, nil
 	case actionOn(b.store, earlier) == verdict.Replay:
 		return b.inherit(it, version, *earlier)
 	}
@@ -180,6 +183,7 @@ func (b *batch) inherit(it item, version uint64, earlier idem.Record) (itemOutco
 	} else if err != nil {
 		return itemOutcome{}, fmt.Errorf("copy the record of %s: %w", earlier.Key, err)
 	}
+	b.inherited.Add(earlier.Key.ID)
 	b.report.note(fmt.Sprintf("%s is taken as the same row as %s", rec.Key, earlier.Key))
 	if err := b.retain(&rec, false); err != nil {
 		return itemOutcome{}, err

@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -26,6 +27,10 @@ var (
 	decimal = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\d*)(?:[.,](\d*))?(?:[Ee]([+-]?\d{1,3}))?$`) })
 	grouped = sync.OnceValue(func() *regexp.Regexp {
 		return regexp.MustCompile(`^[1-9]\d{0,2}(?:(?:,\d{3})+(?:\.\d+)?|(?:\.\d{3})+(?:,\d+)?|(?:[ ']\d{3})+(?:[.,]\d+)?)$`)
+	})
+	clockLike = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\d+)(:\d\d.*?)?( ?(?i:[AP]M))?$`) })
+	monthLike = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(?:[A-Za-z]{3,9}[- ]\d{1,4}|\d\d?[- ][A-Za-z]{3,9})$`)
 	})
 	// dateLike spares most ids the attempts of ParseDate.
 	dateLike = sync.OnceValue(func() *regexp.Regexp {
@@ -53,12 +58,49 @@ func MeaningOf(cell string) Meaning {
 	if m, ok := dateMeaning(text); ok {
 		return m
 	}
-	if colon := strings.Index(text, ":"); colon == 1 || colon == 2 {
-		if t, _, err := ParseDate("2000-1-1 "+text, "", time.UTC); err == nil {
-			return Meaning{Plain: t.UTC().Format("15:04:05.999999999")}
+	if m, ok := monthMeaning(text); ok {
+		return m
+	}
+	return Meaning{Plain: plainTime(text)}
+}
+
+// plainTime writes a time of day or a duration with its seconds, and returns other text unchanged.
+func plainTime(text string) string {
+	m := clockLike().FindStringSubmatch(text)
+	if m == nil || m[2]+m[3] == "" {
+		return text
+	}
+	full := m[1] + cmp.Or(m[2], ":00") + m[3]
+	if t, _, err := ParseDate("2000-1-1 "+full, "", time.UTC); err == nil {
+		return t.UTC().Format("15:04:05.999999999")
+	}
+	if m[3] == "" && strings.Count(full, ":") == 1 { // 24 hours or more
+		return full + ":00"
+	}
+	return text
+}
+
+// monthMeaning reads a month's name with a number, such as Sep-26, which a spreadsheet takes for a day of this year or for a year.
+func monthMeaning(text string) (m Meaning, ok bool) {
+	if !monthLike().MatchString(text) {
+		return m, false
+	}
+	text = strings.ReplaceAll(text, " ", "-")
+	for _, layout := range []string{"Jan-06", "January-06", "Jan-2006", "January-2006"} {
+		if t, err := time.Parse(layout, text); err == nil {
+			m.Plain = t.Format(time.DateOnly)
 		}
 	}
-	return Meaning{Plain: text}
+	for _, layout := range []string{"Jan-2", "January-2", "2-Jan", "2-January"} {
+		if t, err := time.Parse(layout, text); err == nil {
+			day := Meaning{Plain: t.Format("1/2")}
+			if m.Plain != "" {
+				day.Guesses = []string{m.Plain}
+			}
+			return day, true
+		}
+	}
+	return m, m.Plain != ""
 }
 
 func numberMeaning(text string) (Meaning, bool) {
@@ -89,8 +131,11 @@ func numberMeaning(text string) (Meaning, bool) {
 	return Meaning{Plain: readings[0], Guesses: readings[1:]}, true
 }
 
-// cutSign returns "-" or "", and the rest. Accountants put negative numbers in parentheses.
+// cutSign returns "-" or "", and the rest. Accountants put negative numbers in parentheses, or end them with the sign.
 func cutSign(text string) (sign, rest string) {
+	if rest, ok := strings.CutSuffix(text, "-"); ok {
+		return "-", rest
+	}
 	if rest, ok := strings.CutPrefix(text, "-"); ok {
 		return "-", rest
 	}
