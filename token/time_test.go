@@ -68,7 +68,7 @@ func TestDowntime(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "idem.db")
 	synctest.Test(t, func(t *testing.T) {
 		open := func() *idem.BoltStore {
-			s, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})
+			s, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{Grace: 15 * time.Minute})
 			require.NoError(t, err)
 			return s
 		}
