@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261226193941-79c2d966bd38
+	github.com/idembolt/idem v0.0.0-20261227042830-595b10690200
 	github.com/idembolt/idem/idempg v0.0.0-20261226194136-2497c86ffad2
 	github.com/idembolt/idem/idemredis v0.0.0-20261226194136-679ee5f0d030
 	github.com/jackc/pgx/v5 v5.13.0

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/hashicorp/go-retryablehttp v0.7.8
-	github.com/idembolt/idem v0.0.0-20261226193941-79c2d966bd38
+	github.com/idembolt/idem v0.0.0-20261227042830-595b10690200
 	github.com/stretchr/testify v1.12.1
 )
 
