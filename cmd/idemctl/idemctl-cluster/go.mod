@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261227042830-595b10690200
-	github.com/idembolt/idem/idempg v0.0.0-20261226194136-2497c86ffad2
+	github.com/idembolt/idem/idempg v0.0.0-20261227042830-ef345d560a55
 	github.com/idembolt/idem/idemredis v0.0.0-20261227042830-19904c7923cb
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
