@@ -1,7 +1,6 @@
 package idempg
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/inbox"
 	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/verdict"
 )
 
 // Inbox knows the messages of one source that were handled. The mark of a message commits with what its handler writes to the
@@ -49,6 +49,7 @@ func NewInbox(store *Store, source string, retention time.Duration) (*Inbox, err
 }
 
 // markStatement returns whether nobody else is at the message, whether it was not handled before, and otherwise its record.
+// The mark replaces a record that has expired or has the version $4.
 var markStatement = `WITH held AS MATERIALIZED (
 	SELECT ` + lockOf("pg_try_advisory_xact_lock", "$1::bytea") + ` AS free
 ), made AS (
@@ -56,12 +57,12 @@ var markStatement = `WITH held AS MATERIALIZED (
 	SELECT $1::bytea, nextval('idem.versions'), $2::timestamptz, $2::timestamptz, $3::bytea FROM held WHERE free
 	ON CONFLICT (key) DO UPDATE
 	SET version = nextval('idem.versions'), expires_at = EXCLUDED.expires_at, sweep_at = EXCLUDED.sweep_at, data = EXCLUDED.data
-	WHERE r.expires_at <= clock_timestamp()
+	WHERE r.expires_at <= clock_timestamp() OR r.version = $4::bigint
 	RETURNING version
 )
-SELECT free, EXISTS (SELECT FROM made), (
-	SELECT data FROM idem.records WHERE key = $1::bytea AND expires_at > clock_timestamp() AND NOT EXISTS (SELECT FROM made)
-) FROM held`
+SELECT free, EXISTS (SELECT FROM made), coalesce(found.version, 0), found.data FROM held LEFT JOIN (
+	SELECT version, data FROM idem.records WHERE key = $1::bytea AND expires_at > clock_timestamp() AND NOT EXISTS (SELECT FROM made)
+) AS found ON true`
 
 // Mark marks a message as handled in a transaction of the caller's, that of DoTx or any other in the same database. If first is
 // false it was handled before: the caller does nothing and acknowledges it. Else the mark stands when the transaction has committed,
@@ -70,7 +71,8 @@ SELECT free, EXISTS (SELECT FROM made), (
 // While another transaction has marked the message and is still open the error is inbox.ErrBusy: the message is to be delivered again
 // later. The id follows the rules of an idem.Key's ID; see inbox.ID for those that do not.
 //
-// For a message that was imported or migrated as failed the error is an *idem.FailedError, as in package inbox.
+// As in package inbox, the error is an *idem.FailedError for a message that was imported or migrated as failed, and an
+// *idem.InterruptedError for one without an outcome, until an operator resolves it.
 func (in *Inbox) Mark(ctx context.Context, tx pgx.Tx, messageID string) (first bool, err error) {
 	key, now := idem.Key{Scope: in.scope, ID: messageID}, in.store.Now()
 	r, err := rowOf(&idem.Record{
@@ -83,36 +85,54 @@ func (in *Inbox) Mark(ctx context.Context, tx pgx.Tx, messageID string) (first b
 	if marked, err := in.markedFormerly(ctx, tx, messageID); err != nil || marked {
 		return false, err
 	}
-	var free bool
-	var data []byte
-	err = tx.QueryRow(ctx, in.mark, r.key, r.expires, r.data).Scan(&free, &first, &data)
-	if err != nil {
-		return false, fmt.Errorf("mark message %q: %w", messageID, in.store.explain(err, true))
+	for replace := int64(0); ; {
+		var free bool
+		var version int64
+		var data []byte
+		err = tx.QueryRow(ctx, in.mark, r.key, r.expires, r.data, replace).Scan(&free, &first, &version, &data)
+		switch {
+		case err != nil:
+			return false, fmt.Errorf("mark message %q: %w", messageID, in.store.explain(err, true))
+		case !free:
+			return false, fmt.Errorf("%w: %q", inbox.ErrBusy, messageID)
+		case first:
+			return true, nil
+		case data == nil: // the record is newer than the statement's snapshot, or has just expired
+			continue
+		}
+		rec, err := recordOf(key, uint64(version), data)
+		if err != nil {
+			return false, err
+		}
+		if again, err := in.judge(rec); !again {
+			return false, err
+		}
+		replace = version
 	}
-	if !free {
-		return false, fmt.Errorf("%w: %q", inbox.ErrBusy, messageID)
-	}
-	return first, recordedFailure(key, data)
 }
 
-// recordedFailure returns the failure that a stored record holds. data is nil if there is no record.
-func recordedFailure(key idem.Key, data []byte) error {
-	if data == nil {
-		return nil
+// judge applies the guard's verdict to the record of a message. again is true if the handler is to run despite the record.
+// Otherwise a nil error means that the message was handled.
+func (in *Inbox) judge(rec idem.Record) (again bool, err error) {
+	switch action := rec.Predict(time.Time{}, idem.Running(in.store, rec), 0); {
+	case action == verdict.Replay:
+		return false, nil
+	case action == verdict.Fail:
+		if rec.State != idem.Failed { // an imported response with an error status
+			rec.State, rec.Error = idem.Failed, imported.Failure(rec.Note)
+		}
+		return false, &idem.FailedError{Record: rec}
+	case action == verdict.Wait:
+		return false, fmt.Errorf("%w: %q", inbox.ErrBusy, rec.Key.ID)
+	case action.Retries():
+		return true, nil
 	}
-	rec, err := idem.UnmarshalRecord(key, data)
-	if failure := imported.Failure(rec.Note); failure != "" && rec.Imported() {
-		rec.State, rec.Error = idem.Failed, cmp.Or(rec.Error, failure)
-	}
-	if err == nil && rec.State == idem.Failed {
-		return &idem.FailedError{Record: rec}
-	}
-	return err
+	return false, &idem.InterruptedError{Record: rec}
 }
 
 // Handle runs fn for a message unless it was handled before, in a transaction that it begins and commits with the mark. Acknowledge
 // the message if the error is nil. After any error nothing was kept, or it is open whether it was: have the message delivered again,
-// unless the error matches idem.ErrFailed: see Mark.
+// unless the error matches idem.ErrFailed or idem.ErrInterrupted: see Mark.
 // If PostgreSQL gives no connection it matches idem.ErrUnavailable. For failures that are to be remembered use DoTx.
 func (in *Inbox) Handle(ctx context.Context, messageID string, fn func(context.Context, pgx.Tx) error) (inbox.Outcome, error) {
 	if fn == nil {

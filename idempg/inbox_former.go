@@ -39,5 +39,9 @@ func (in *Inbox) markedFormerly(ctx context.Context, tx pgx.Tx, messageID string
 		return false, nil
 	}
 	rec, err := idem.UnmarshalRecord(key, data)
-	return err == nil && message.Owns(rec.CreatedAt), err
+	if err != nil || !message.Owns(rec.CreatedAt) {
+		return false, err
+	}
+	again, err := in.judge(rec)
+	return !again, err
 }
