@@ -11,8 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/idembolt/idem"
 )
 
 //go:embed schema/*.sql
@@ -114,6 +112,9 @@ const migrateLock = 7234017283807667301
 // Migrate creates the tables in a schema, or brings them up to date, in one transaction. "" means DefaultSchema.
 // Processes may call it at the same time, and every time they start: where all is up to date it changes nothing. It returns a
 // *SchemaError if the tables are too new for this program.
+//
+// It waits up to 30 seconds for a connection, and then for as long as the server is working or another process is migrating. If it
+// gets no connection, or finds that its connection is half open, the error matches idem.ErrUnavailable: call it again.
 func Migrate(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 	if pool == nil {
 		return errors.New("idempg: Migrate needs a pool")
@@ -123,15 +124,7 @@ func Migrate(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 	}
 	server := findPrimary(ctx, pool, Config{Timeout: defaultTimeout})
 	defer server.close()
-	conn, err := server.acquire(ctx)
-	if err == nil {
-		defer conn.Release()
-		// A stricter isolation would hide what the previous holder of the lock has committed.
-		err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error { return migrate(ctx, tx, schema) })
-	} else if ctx.Err() == nil && (codeOf(err) == "" || passes(err)) {
-		err = fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
-	}
-	if err != nil {
+	if err := inWatchedTx(ctx, server, func(ctx context.Context, tx pgx.Tx) error { return migrate(ctx, tx, schema) }); err != nil {
 		return fmt.Errorf("idempg: migrate schema %q: %w", schema, withSetting(err))
 	}
 	return nil
