@@ -89,6 +89,9 @@ func runMarked[T any](ctx context.Context, a *Attempt, m *markedCall, fn func(co
 	case err != nil && mismatch != nil:
 		return Result[T]{Record: mismatch.Record}, a.rejectMarked(mismatch)
 	case err != nil:
+		if errors.Is(err, rules.ErrPartial) {
+			outcome = OutcomeUnknown
+		}
 		rec, err := a.fail(nil, err, outcome)
 		return Result[T]{Record: rec}, err
 	}

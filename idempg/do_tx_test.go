@@ -98,6 +98,19 @@ func TestDoTxFails(t *testing.T) {
 	require.Zero(t, l.amount(t, "a"))
 }
 
+func TestDoTxPartialCommit(t *testing.T) {
+	l := newLedger(t)
+	for range 2 {
+		_, err := idempg.DoTx(t.Context(), l.Guard, order, nil, func(ctx context.Context, tx pgx.Tx) (int, error) {
+			require.NoError(t, l.add(ctx, tx, "a"))
+			_, err := tx.Exec(ctx, "COMMIT")
+			return 0, errors.Join(err, errors.New("oops"))
+		})
+		require.ErrorIs(t, err, idem.ErrInterrupted)
+	}
+	require.Equal(t, 1, l.amount(t, "a"))
+}
+
 // TestDoTxAgain: two transactions of which the server lets only one commit.
 func TestDoTxAgain(t *testing.T) {
 	for name, first := range map[string]string{

@@ -30,6 +30,8 @@ import (
 // A duplicate gets the first result with Replayed set. If the guard has that result, DoTx does not use db.
 // The retention is that of the call that did the work: a replay extends neither the marker nor the record.
 //
+// To call it from a handler behind package idemhttp, follow the recipe in docs/sql.md.
+//
 // A key names one effect, so use a separate scope for each database that a guard serves.
 //
 // fn must use only tx, return every error of a statement, and neither commit nor roll back. After a deadlock, a
@@ -38,6 +40,9 @@ import (
 // If fn fails, its writes are rolled back. An error marked with idem.Permanent is stored in the marker and replayed. One
 // marked with idem.Unknown leaves the key interrupted, because it reports an effect outside the transaction. Any other
 // error, a panic, an ended context and a result that cannot be stored free the key. No crash needs an operator.
+//
+// If a statement commits, as DDL does in MySQL, and fn then fails or the process dies, part of the work remains. The key is
+// interrupted on every host, and fn does not run again under any policy until the marker expires or [Forget] removes it.
 //
 // If the commit fails, DoTx reads the marker and replays the result if it is there. If db cannot be reached, the error
 // states that the outcome is unknown. Calling again with the same key is always safe, and reveals the outcome.
@@ -65,7 +70,7 @@ func DoTx[T any](ctx context.Context, g *idem.Guard, db *sql.DB, key idem.Key, i
 		value, err := fn(ctx, t.tx)
 		switch { // these must not reach the caller's classifier, which may take every error for permanent or unknown
 		case transient(err):
-			err = idem.Retryable(fmt.Errorf("the function of %q met a lock (it must use tx, not db): %w", key.String(), err))
+			err = idem.Retryable(fmt.Errorf("the function of %q %s: %w", key.String(), contention(err), err))
 		case err != nil && ctx.Err() != nil && idem.Classify(err) == idem.OutcomeNothing:
 			err = idem.Retryable(fmt.Errorf("%w: %w", ctx.Err(), err))
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"time"
 
@@ -30,26 +29,39 @@ func retry(ctx context.Context, again func(error) bool, try func() error) error 
 	}
 }
 
+// What a transient error reports. Only a wait can be for the function's own transaction.
+const (
+	conflicted = "conflicted with a concurrent transaction"
+	blocked    = "waited too long for a lock, held by another transaction or, if it uses db instead of tx, by its own"
+)
+
 // transientStates are PostgreSQL's serialization_failure, deadlock_detected and lock_not_available.
-var transientStates = []string{"40001", "40P01", "55P03"}
+var transientStates = map[string]string{"40001": conflicted, "40P01": conflicted, "55P03": blocked}
 
 // transientTexts serve the drivers whose errors have no common method. A false match costs only a bounded number of retries.
-var transientTexts = []string{
-	"Error 1213",               // MySQL: deadlock
-	"Error 1205",               // MySQL: lock wait timeout
-	"Error 1020",               // MariaDB: write conflict under innodb_snapshot_isolation
-	"database is locked",       // SQLITE_BUSY
-	"database table is locked", // SQLITE_LOCKED
+var transientTexts = []struct{ text, meaning string }{
+	{"Error 1213", conflicted},            // MySQL: deadlock
+	{"Error 1020", conflicted},            // MariaDB: write conflict under innodb_snapshot_isolation
+	{"Error 1205", blocked},               // MySQL: lock wait timeout
+	{"database is locked", blocked},       // SQLITE_BUSY
+	{"database table is locked", blocked}, // SQLITE_LOCKED
 }
 
-// transient reports whether err is a conflict with another transaction, and is not marked as permanent or unknown.
+// transient reports whether err is caused by another transaction, and is not marked as permanent or unknown.
 func transient(err error) bool {
-	if err == nil || idem.Classify(err) != idem.OutcomeNothing {
-		return false
-	}
+	return err != nil && idem.Classify(err) == idem.OutcomeNothing && contention(err) != ""
+}
+
+// contention returns conflicted or blocked if err reports that, and otherwise "".
+func contention(err error) string {
 	var state interface{ SQLState() string }
-	if errors.As(err, &state) && slices.Contains(transientStates, state.SQLState()) {
-		return true
+	if errors.As(err, &state) && transientStates[state.SQLState()] != "" {
+		return transientStates[state.SQLState()]
 	}
-	return slices.ContainsFunc(transientTexts, func(text string) bool { return strings.Contains(err.Error(), text) })
+	for _, known := range transientTexts {
+		if strings.Contains(err.Error(), known.text) {
+			return known.meaning
+		}
+	}
+	return ""
 }

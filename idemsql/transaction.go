@@ -18,6 +18,9 @@ const askLimit = 5 * time.Second
 
 var errEnded = errors.New("the transaction ended inside the function, which must not commit, roll back or ignore the error of a statement")
 
+var errPartial = fmt.Errorf("%w: finish the work and resolve the key as completed, "+
+	"or undo it, resolve the key for a retry and call idemsql.Forget", rules.ErrPartial)
+
 type attempt = rules.Marked[idem.Record]
 
 // transaction is the work of one call on the marker of its key.
@@ -27,9 +30,10 @@ type transaction struct {
 	options sql.TxOptions
 
 	// Of the current try:
-	sql   *dialect
-	tx    *sql.Tx
-	token []byte // distinguishes the marker that this try inserted from an existing one
+	sql     *dialect
+	tx      *sql.Tx
+	token   []byte // distinguishes the marker that this try inserted from an existing one
+	failing bool   // its work returned an error
 }
 
 // marker is a row of the table.
@@ -48,10 +52,37 @@ func (e commitError) Unwrap() error { return e.error }
 // Decide implements rules.Decider.
 func (t *transaction) Decide(ctx context.Context, a *attempt) error {
 	err := t.decide(ctx, a, a.Run)
-	if !errors.As(err, new(commitError)) || transient(err) {
-		return err
+	switch {
+	case t.failing && t.committedEarly(ctx):
+		return fmt.Errorf("%w: %w", errPartial, err)
+	case !t.failing && errors.Is(err, errEnded):
+		return errors.Join(err, t.completeEarlyCommit(ctx, a))
+	case errors.As(err, new(commitError)) && !transient(err):
+		return t.findOutcome(ctx, a, err)
 	}
-	// Claiming the marker again waits until the database has finished with the commit.
+	return err
+}
+
+// committedEarly reports whether the marker of the latest try has outlived its rollback. If the database cannot be asked, the
+// next call finds that marker.
+func (t *transaction) committedEarly(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	query := t.sql.bind("SELECT 1 FROM idem_markers WHERE idem_key = ? AND token = ?")
+	return t.db.QueryRowContext(ctx, query, t.id(), t.token).Scan(new(int)) == nil
+}
+
+// completeEarlyCommit records that a function succeeded after it had committed. After a rollback there is no marker to change.
+func (t *transaction) completeEarlyCommit(ctx context.Context, a *attempt) error {
+	record, err := idem.MarshalRecord(a.Pending)
+	if err == nil {
+		_, err = t.db.ExecContext(ctx, t.sql.update, t.token, record, keepFor(a), t.id(), t.token)
+	}
+	return err
+}
+
+// findOutcome follows a commit that failed with err. Claiming the marker again waits until the database has finished with it.
+func (t *transaction) findOutcome(ctx context.Context, a *attempt, err error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askLimit)
 	defer cancel()
 	absent := false
@@ -87,11 +118,14 @@ func (t *transaction) decide(ctx context.Context, a *attempt, work func(context.
 
 // try is one transaction.
 func (t *transaction) try(ctx context.Context, a *attempt, work func(context.Context) (idem.Record, error)) error {
-	pending, err := idem.MarshalRecord(a.Pending)
+	t.failing = false
+	unfinished := a.Pending
+	unfinished.State = idem.Interrupted // others see it only if the function commits
+	pending, err := idem.MarshalRecord(unfinished)
 	if err != nil {
 		return err
 	}
-	keep := int64(a.Retention/time.Second) + 2 // both this division and the database's clock round down
+	keep := keepFor(a)
 	found, err := t.begin(ctx, pending, keep)
 	if err != nil {
 		if !transient(err) {
@@ -111,6 +145,7 @@ func (t *transaction) try(ctx context.Context, a *attempt, work func(context.Con
 	}
 	end, err := work(ctx)
 	if err != nil {
+		t.failing = true
 		return err
 	}
 	record, err := idem.MarshalRecord(end)
@@ -122,6 +157,9 @@ func (t *transaction) try(ctx context.Context, a *attempt, work func(context.Con
 	}
 	return t.commit(ctx)
 }
+
+// keepFor returns the lifetime of a marker in seconds. Both this division and the database's clock round down.
+func keepFor(a *attempt) int64 { return int64(a.Retention/time.Second) + 2 }
 
 // wrote reports whether a marker is from an attempt of the guard's current record, which all share its creation time. Such a marker
 // decides even if it has expired, because the record still promises one effect.
@@ -168,6 +206,9 @@ func (t *transaction) adopt(ctx context.Context, a *attempt, found marker) error
 	}
 	if err := a.Adopt(rec); err != nil {
 		return err
+	}
+	if rec.State == idem.Interrupted {
+		return errPartial
 	}
 	return t.commit(ctx)
 }

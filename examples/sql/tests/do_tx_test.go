@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -160,6 +162,79 @@ func TestFunctionThatCommitsDoesNotRunAgain(t *testing.T) {
 		}
 		require.Equal(t, 1, d.count("orders"))
 	})
+}
+
+func TestPartialCommitIsNeverDone(t *testing.T) {
+	onEach(t, func(t *testing.T, d *database) {
+		commit := "COMMIT"
+		if d.driver == "mysql" {
+			commit = "CREATE TABLE IF NOT EXISTS audit (n INT)"
+		}
+		commitThen := func(id string, end func() error) work {
+			return insertThen(id, func(tx *sql.Tx) error {
+				_, err := tx.Exec(commit)
+				require.NoError(t, err)
+				return end()
+			})
+		}
+		rerun := idem.API
+		rerun.OnInterrupted = idem.Rerun()
+		g := host(t)
+		for id, end := range map[string]func() error{
+			"error":     func() error { return assert.AnError },
+			"permanent": func() error { return idem.Permanent(assert.AnError) },
+			"transient": func() error { return errors.New("Error 1213") },
+			"panic":     func() error { panic("boom") }, // leaves the marker that a kill leaves
+		} {
+			if id == "panic" {
+				require.Panics(t, func() { _, _ = d.do(g, id, commitThen(id, end)) })
+			} else {
+				_, err := d.do(g, id, commitThen(id, end))
+				require.ErrorIs(t, err, idem.ErrInterrupted, id)
+			}
+			for _, g := range []*idem.Guard{g, g, host(t), host(t, idem.WithPolicy(rerun))} {
+				_, err := d.do(g, id, mustNotRun(t))
+				require.ErrorIs(t, err, idem.ErrInterrupted, id)
+				require.ErrorContains(t, err, "committed part of its work", id)
+			}
+		}
+
+		// The error's advice works.
+		_, err := g.Settle(t.Context(), keyOf("error"), idem.NotDone(), "undone")
+		require.NoError(t, err)
+		require.NoError(t, idemsql.Forget(t.Context(), g, d.DB, keyOf("error")))
+		d.place(g, "error", false)
+
+		if d.driver != "sqlite" { // which reports that no transaction is left to commit
+			res, err := d.do(g, "success", commitThen("success", func() error { return nil }))
+			require.NoError(t, err)
+			require.Equal(t, res.Value, d.place(host(t), "success", true))
+		}
+	})
+}
+
+func TestOnlyALockWaitMentionsDB(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name    string
+		err     error
+		mention bool
+	}{
+		{"serialization", &pgconn.PgError{Code: "40001"}, false},
+		{"deadlock", &pgconn.PgError{Code: "40P01"}, false},
+		{"lock_timeout", &pgconn.PgError{Code: "55P03"}, true},
+		{"MySQL deadlock", &mysql.MySQLError{Number: 1213}, false},
+		{"MariaDB snapshot", &mysql.MySQLError{Number: 1020}, false},
+		{"MySQL lock wait", &mysql.MySQLError{Number: 1205}, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			_, err := newDatabase(t, "sqlite").do(host(t), "k", insertThen("k", func(*sql.Tx) error { return c.err }))
+			require.ErrorIs(t, err, c.err)
+			require.ErrorContains(t, err, "gave up after 10 tries")
+			require.Equal(t, c.mention, strings.Contains(err.Error(), "db instead of tx"), err)
+		})
+	}
 }
 
 func TestUnknownEffectOutsideTheTransactionNeedsAnOperator(t *testing.T) {

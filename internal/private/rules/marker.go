@@ -2,8 +2,12 @@ package rules
 
 import (
 	"context"
+	"errors"
 	"time"
 )
+
+// ErrPartial is matched by an error of Decide if the work committed before its function returned. It interrupts the key.
+var ErrPartial = errors.New("the function committed part of its work, for example with a statement that commits implicitly")
 
 // Decider runs work that commits with a marker in a SQL database. The marker decides the outcome of the key.
 type Decider[Record any] interface {
@@ -16,8 +20,7 @@ type Decider[Record any] interface {
 type Marked[Record any] struct {
 	// Retention is the least time for which to keep a marker that this call writes.
 	Retention time.Duration
-	// Pending is the marker's content until Run returns: completed, without a result. Its UpdatedAt is the store's
-	// time before Decide.
+	// Pending is the attempt's record as completed, without a result. Its UpdatedAt is the store's time before Decide.
 	Pending Record
 	// Run calls the function. It returns a completed or permanently failed record, or any other error.
 	Run func(context.Context) (Record, error)
