@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/examples/sql/orders"
 	"github.com/idembolt/idem/idemsql"
 )
 
@@ -25,7 +26,7 @@ func Example_orderService() {
 		defer func() { _ = g.Close() }()
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/orders", strings.NewReader(body))
 		r.Header.Set("Idempotency-Key", key)
-		placeOrder(g, db)(w, r)
+		must(orders.Handler(g, db, scopeOf)).ServeHTTP(w, r)
 		fmt.Print(w.Code, " ", w.Body)
 	}
 	post("idem.db", "a", `{"item": "book"}`)
@@ -36,7 +37,7 @@ func Example_orderService() {
 	// Output:
 	// 200 {"number":1}
 	// 200 {"number":1}
-	// 422 "order/a" was used with different input: ["item"]
+	// 422 the key was used for another order
 	// 200 {"number":1}
 	// 200 {"number":2}
 }

@@ -1,10 +1,9 @@
-// Command sql is an order service on SQLite. Whenever it is killed, a retried request creates no second order.
+// Command sql is an order service on SQLite. Whenever it is killed, a retried request gets its one order.
 package main
 
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"log"
 	"net/http"
@@ -12,16 +11,9 @@ import (
 	_ "modernc.org/sqlite"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/examples/sql/orders"
 	"github.com/idembolt/idem/idemsql"
 )
-
-type order struct {
-	Item string `json:"item"`
-}
-
-type receipt struct {
-	Number int64 `json:"number"`
-}
 
 func main() {
 	g, err := idem.Open("idem.db")
@@ -32,9 +24,16 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	http.Handle("POST /orders", placeOrder(g, db))
+	handler, err := orders.Handler(g, db, scopeOf)
+	if err != nil {
+		log.Fatal(err)
+	}
+	http.Handle("POST /orders", handler)
 	log.Fatal(http.ListenAndServe("localhost:8080", nil))
 }
+
+// scopeOf serves a single client. With several, add the authenticated tenant, as in "orders:" + tenant.
+func scopeOf(*http.Request) (string, error) { return "orders", nil }
 
 func openShop(ctx context.Context, path string) (*sql.DB, error) {
 	db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(5000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)")
@@ -43,28 +42,4 @@ func openShop(ctx context.Context, path string) (*sql.DB, error) {
 	}
 	_, err = db.ExecContext(ctx, "CREATE TABLE IF NOT EXISTS orders (number INTEGER PRIMARY KEY, item TEXT)")
 	return db, errors.Join(err, idemsql.CreateTable(ctx, db))
-}
-
-func placeOrder(g *idem.Guard, db *sql.DB) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		var o order
-		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<20)).Decode(&o); err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-			return
-		}
-		key := idem.Key{Scope: "order", ID: r.Header.Get("Idempotency-Key")}
-		res, err := idemsql.DoTx(r.Context(), g, db, key, o, func(ctx context.Context, tx *sql.Tx) (rc receipt, err error) {
-			err = tx.QueryRowContext(ctx, "INSERT INTO orders (item) VALUES (?) RETURNING number", o.Item).Scan(&rc.Number)
-			return rc, err
-		})
-		switch {
-		case errors.Is(err, idem.ErrInvalidKey), errors.Is(err, idem.ErrMismatch):
-			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
-		case err != nil:
-			log.Print(err)
-			http.Error(w, "retry with the same key", http.StatusServiceUnavailable)
-		default:
-			_ = json.NewEncoder(w).Encode(res.Value) // a client that has left retries
-		}
-	}
 }

@@ -27,9 +27,11 @@ import (
 const victimVariable = "IDEM_SQL_VICTIM"
 
 // victimJob makes a process place an order, and kill itself Delay after it reaches the step that begins with At.
+// With a Socket, the process serves orders there instead.
 type victimJob struct {
 	Driver, Address, File, ID, At string
 	Delay                         time.Duration
+	Socket                        string
 }
 
 func victim(encoded string) {
@@ -58,6 +60,9 @@ func victim(encoded string) {
 	plain, err := sql.Open(job.Driver, job.Address)
 	check(err)
 	db := sql.OpenDB(hooked{plain.Driver(), job.Address, at})
+	if job.Socket != "" {
+		log.Fatal(serveOrders(job, g, db, at))
+	}
 	_, err = idemsql.DoTx(context.Background(), g, db, keyOf(job.ID), order{Amount: 5}, insert(job.ID))
 	check(err)
 	check(at("returned"))
@@ -65,7 +70,7 @@ func victim(encoded string) {
 	log.Fatal("the process was not killed")
 }
 
-// kill returns when the job's process has been killed. It calls reached when the process has reached its step.
+// kill returns when the job's process has been killed. It calls reached when the process has reached its step, or is listening.
 func kill(t *testing.T, job victimJob, reached func()) {
 	encoded, err := json.Marshal(job)
 	require.NoError(t, err)
@@ -115,7 +120,7 @@ func TestTortureKillAtEveryStep(t *testing.T) {
 							})
 						}
 					}
-					kill(t, victimJob{d.driver, d.address, file, id, step.at, step.delay}, func() {
+					kill(t, victimJob{d.driver, d.address, file, id, step.at, step.delay, ""}, func() {
 						if racing {
 							duplicates(others...)
 						}

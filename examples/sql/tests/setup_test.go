@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	_ "github.com/go-sql-driver/mysql"
-	_ "github.com/jackc/pgx/v5/stdlib"
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 	_ "modernc.org/sqlite"
 
@@ -218,6 +218,9 @@ type hookedConn struct {
 func (c hookedConn) Prepare(query string) (driver.Stmt, error) {
 	if err := c.at(query); err != nil {
 		return nil, err
+	}
+	if _, postgres := c.Conn.(*stdlib.Conn); postgres {
+		query = strings.Replace(query, "?", "$1", 1) // for the statement of package orders
 	}
 	return c.Conn.Prepare(query)
 }
