@@ -34,6 +34,9 @@ var limits = map[string]string{
 	"57P05": "idle_session_timeout expired",
 	"42P05": poolerHint,
 	"26000": poolerHint,
+
+	codeStarting:    "the server is starting or stopping: try again when it accepts connections",
+	codeNoPrivilege: "the role lacks a privilege: grant those in the README of idempg",
 }
 
 const poolerHint = "a pooler may be mixing up prepared statements: add default_query_exec_mode=exec to the connection string, " +
@@ -81,7 +84,7 @@ func (s *Store) explain(err error, sent bool) error {
 	case !sent && (code == "" || passes(err)):
 		return fmt.Errorf("%w: PostgreSQL has given no connection within %s, see Config.Timeout: %w", idem.ErrUnavailable, s.config.Timeout, err)
 	case code == codeReadOnly:
-		err = fmt.Errorf("%w: the server is a standby, or default_transaction_read_only is on: %w", idem.ErrReadOnly, err)
+		err = fmt.Errorf("%w: the server is a standby, or default_transaction_read_only is on: connect to the primary, or turn that setting off: %w", idem.ErrReadOnly, err)
 		if s.primary.leaveDemoted(err) {
 			return fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
 		}
@@ -89,7 +92,7 @@ func (s *Store) explain(err error, sent bool) error {
 	case code == codeNoPrivilege, code == codeNoTable:
 		return retry.Never(err)
 	case code == codeDiskFull:
-		return fmt.Errorf("%w: the disk of the server: %w", idem.ErrFull, err)
+		return fmt.Errorf("%w: the disk of the server has no room: enlarge it, or purge records and run VACUUM: %w", idem.ErrFull, err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return fmt.Errorf("PostgreSQL has not answered within %s, see Config.Timeout: %w", s.config.Timeout, err)
 	case code == "", isDismissal(code):

@@ -60,6 +60,7 @@ func (s *Store) create(ctx context.Context, rec idem.Record) (idem.Record, error
 	for {
 		deadline := s.deadline()
 		made := s.write(ctx, &change{sql: s.sql.create, key: r.key, args: []any{r.expires, r.data, deadline}, data: r.data})
+		made = s.orCurrent(ctx, r.key, made)
 		switch {
 		case made.err == nil && made.current != nil:
 			current, err := recordOf(rec.Key, made.version, made.current)

@@ -63,6 +63,9 @@ type Config struct {
 	// Secret keys the fingerprints of a new schema, for records that come from another store: it is that one's, of 32 bytes. Nil
 	// makes a random one. Open refuses it for a schema that has another.
 	Secret []byte
+	// RequirePrimary makes Open fail with idem.ErrReadOnly on a standby, and on a read-only host among several. Without it Open warns,
+	// and Get and Scan return that server's records, which may be stale.
+	RequirePrimary bool
 	// Logger is told when the session is lost. Nil logs nothing.
 	Logger slog.Handler
 }
@@ -138,12 +141,20 @@ func Open(ctx context.Context, pool *pgxpool.Pool, c Config) (*Store, error) {
 	s.others = liveness.NewJudge(s.askAlive)
 	s.orphans = orphans.New(s.removeOrphans)
 	s.results = resultcache.New[uint64](c.CacheBytes, c.MaxAge, s.Now)
-	if err := s.prepare(ctx); err != nil {
+	stale, err := s.checkRole(ctx)
+	if err == nil {
+		err = s.prepare(ctx)
+	}
+	if err != nil {
 		s.primary.close()
 		return nil, fmt.Errorf("idempg: open schema %q: %w", c.Schema, err)
 	}
 	s.watch.Store(new(watch.Keys[uint64]))
 	s.session = newSession(s)
+	if stale {
+		s.session.log.Warn("idempg: the server " + staleWarning)
+		s.session.warned = true // that explains why there is no session
+	}
 	s.session.start()
 	return s, nil
 }

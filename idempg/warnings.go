@@ -11,6 +11,7 @@ import (
 // health is what the server says of itself and of the table of records.
 type health struct {
 	Fsync, Autovacuum string
+	Standby, ReadOnly bool
 	Behind            int64    // bytes, of the standby that is furthest behind
 	Hidden            bool     // there is a standby, and this role may not see how far it has come
 	Unindexed         []string // columns that need an index and have no valid one
@@ -18,6 +19,7 @@ type health struct {
 }
 
 const healthQuery = `SELECT current_setting('fsync'), current_setting('autovacuum'),
+	pg_is_in_recovery(), current_setting('transaction_read_only')::boolean,
 	CASE WHEN pg_is_in_recovery() THEN 0 ELSE (
 		SELECT coalesce(max(pg_wal_lsn_diff(pg_current_wal_lsn(), flush_lsn)), 0)::bigint FROM pg_stat_replication
 	) END,
@@ -47,13 +49,18 @@ func (s *Store) Warnings(ctx context.Context) []string {
 		return []string{fmt.Sprintf("PostgreSQL does not answer: %v", err)}
 	}
 	found := now.warnings()
-	if !s.session.connected.Load() {
+	if !s.session.connected.Load() && !now.ReadOnly {
 		found = append(found, "this process has no session at PostgreSQL, as behind a pooler: only leases can detect that it died. See Config.Session")
 	}
 	return found
 }
 
 func (h *health) warnings() (found []string) {
+	if h.Standby {
+		found = append(found, "PostgreSQL "+staleWarning)
+	} else if h.ReadOnly {
+		found = append(found, "PostgreSQL has default_transaction_read_only on: it accepts no claims or changes. Turn it off, or connect to the primary")
+	}
 	if h.Fsync == "off" {
 		found = append(found, "PostgreSQL has fsync off: a crash of its machine can lose keys that were used, or the whole database. Set it to on")
 	}

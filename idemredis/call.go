@@ -30,12 +30,16 @@ func (s *Store) within(ctx context.Context, attempt func(context.Context) error)
 	}
 	limited, cancel := context.WithTimeout(ctx, s.config.Timeout)
 	defer cancel()
+	var rejection error // the latest, which explains a last try that had no time
 	for {
 		err := attempt(limited)
 		if err == nil || rueidis.IsRedisNil(err) {
 			return resent, err
 		}
 		refused := notExecuted(err)
+		if refused {
+			rejection = err
+		}
 		// The client breaks a connection for the deadline of one call. It gives others the same error.
 		broke := connectionBroke(err) || errors.Is(err, context.DeadlineExceeded) && limited.Err() == nil
 		// It closes the connections to a primary that was replaced. With a single server, only the application closes them.
@@ -50,6 +54,8 @@ func (s *Store) within(ctx context.Context, attempt func(context.Context) error)
 			return resent, fmt.Errorf("%w: %v", ctx.Err(), err)
 		case refused:
 			return resent, fmt.Errorf("%w: %w", idem.ErrUnavailable, s.withFailoverHint(err))
+		case limited.Err() != nil && rejection != nil:
+			return resent, fmt.Errorf("%w: the limit is %s: %v, after: %v", errSilent, s.config.Timeout, err, withRemedy(rejection))
 		case limited.Err() != nil:
 			return resent, fmt.Errorf("%w: the limit is %s: %v", errSilent, s.config.Timeout, err)
 		}
@@ -62,7 +68,7 @@ func unanswered(err error) error {
 	if errors.Is(err, errSilent) || errors.Is(err, rueidis.ErrClosing) {
 		return fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
 	}
-	return err
+	return withRemedy(err)
 }
 
 // reply is the answer to one command.

@@ -40,6 +40,9 @@ type Config struct {
 	// them. It is for a store in front of another one, see package tiered. Without it writes are refused with ErrLost until the
 	// store is opened again.
 	AcceptLoss bool
+	// RequirePrimary makes Open fail on a replica, with an error that matches idem.ErrUnavailable, unless the client reaches a primary
+	// within Timeout. Without it Open warns, and Get and Scan return the replica's records, which may be stale.
+	RequirePrimary bool
 	// Secret keys the fingerprints of a new store, for records that come from another one: it is that one's, of 32 bytes. Nil makes
 	// a random one. Open refuses it for a store that has another.
 	Secret []byte

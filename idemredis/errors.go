@@ -3,11 +3,14 @@ package idemredis
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strings"
 
 	"github.com/redis/rueidis"
+
+	"github.com/idembolt/idem"
 )
 
 var (
@@ -49,4 +52,34 @@ func connectionBroke(err error) bool {
 func answerBegins(err error, code string) bool {
 	answer, ok := rueidis.IsRedisErr(err)
 	return ok && strings.HasPrefix(answer.Error(), code)
+}
+
+// remedies gives the cause and the next step for the codes with which a server rejects commands.
+var remedies = map[string]string{
+	"OOM":        "redis has reached maxmemory: raise it, or purge records",
+	"MISCONF":    "redis cannot write to its disk: free space or repair the disk",
+	"READONLY":   "the server is a replica: connect to the primary",
+	"MASTERDOWN": "the server is a replica that has lost its primary: connect to the primary",
+	"NOREPLICAS": "redis has fewer replicas than min-replicas-to-write: restore them",
+	"LOADING":    "redis is starting: try again when it has loaded its data",
+	"NOPERM":     "the user lacks a permission: grant the ACL rules in the README of idemredis",
+}
+
+// withRemedy explains an error that comes directly from the server. It returns any other unchanged, so none is explained twice.
+func withRemedy(err error) error {
+	answer, ok := rueidis.IsRedisErr(err)
+	if !ok {
+		return err
+	}
+	code, _, _ := strings.Cut(answer.Error(), " ")
+	switch remedy := remedies[code]; {
+	case remedy == "":
+		return err
+	case code == "OOM", code == "MISCONF" && strings.Contains(answer.Error(), "No space left"):
+		return fmt.Errorf("%w: %s: %w", idem.ErrFull, remedy, err)
+	case code == "READONLY":
+		return fmt.Errorf("%w: %s: %w", idem.ErrReadOnly, remedy, err)
+	default:
+		return fmt.Errorf("%s: %w", remedy, err)
+	}
 }

@@ -3,10 +3,13 @@ package idemredis
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/idembolt/idem"
 )
 
 const (
@@ -20,19 +23,28 @@ const (
 // for the primary every 2 seconds (Sentinel.TopologyRefreshInterval) and a Cluster for its shards every 5 seconds
 // (ClusterOption.ShardsRefreshInterval). Without them, a client that misses Sentinel's one announcement stays with the old primary.
 // Sentinel.Dialer gets the timeout and keep-alive of Dialer, without which the client would keep waiting for a silent Sentinel.
+//
+// It does not wait for a server that is unreachable or still loading its data; the error then matches idem.ErrUnavailable.
 func NewClient(options rueidis.ClientOption) (rueidis.Client, error) {
 	options.Sentinel.TopologyRefreshInterval = cmp.Or(options.Sentinel.TopologyRefreshInterval, askSentinelEvery)
 	options.ClusterOption.ShardsRefreshInterval = cmp.Or(options.ClusterOption.ShardsRefreshInterval, askClusterEvery)
 	sentinel := &options.Sentinel.Dialer
 	sentinel.Timeout = cmp.Or(sentinel.Timeout, options.Dialer.Timeout, rueidis.DefaultDialTimeout)
 	sentinel.KeepAlive = cmp.Or(sentinel.KeepAlive, options.Dialer.KeepAlive, rueidis.DefaultTCPKeepAlive)
-	return rueidis.NewClient(options)
+	client, err := rueidis.NewClient(options)
+	if notExecuted(err) || connectionBroke(err) || errors.Is(err, context.DeadlineExceeded) {
+		return client, fmt.Errorf("%w: %w", idem.ErrUnavailable, withRemedy(err))
+	}
+	return client, withRemedy(err)
 }
 
 // leaveDemoted closes one of the client's shared connections if err shows that its single server has become a replica. An address that has
 // moved to the new primary takes effect only for new connections.
 func (s *Store) leaveDemoted(ctx context.Context, err error) {
-	if !answerBegins(err, "READONLY") || s.client.Mode() != rueidis.ClientModeStandalone {
+	if !answerBegins(err, "READONLY") {
+		return
+	}
+	if s.demoted.Store(true); s.client.Mode() != rueidis.ClientModeStandalone {
 		return
 	}
 	last, now := s.hungUp.Load(), time.Now()
@@ -42,10 +54,10 @@ func (s *Store) leaveDemoted(ctx context.Context, err error) {
 	}
 }
 
-// withFailoverHint names the remedy if a Sentinel client is still on a demoted primary.
+// withFailoverHint is withRemedy, and adds another if a Sentinel client is still on a demoted primary.
 func (s *Store) withFailoverHint(err error) error {
 	if answerBegins(err, "READONLY") && s.client.Mode() == rueidis.ClientModeSentinel {
-		return fmt.Errorf("%w (if this outlasts the failover, create the client with idemredis.NewClient)", err)
+		return fmt.Errorf("%w (if this outlasts the failover, create the client with idemredis.NewClient)", withRemedy(err))
 	}
-	return err
+	return withRemedy(err)
 }

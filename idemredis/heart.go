@@ -25,11 +25,12 @@ var errCutOff = fmt.Errorf("%w: this process could not confirm its session with 
 
 // Owner returns the identity of this process while it is connected. See idem.Liveness.
 func (s *Store) Owner() string {
-	if s.keeper == nil {
-		return s.leaseOwner
+	if s.keeper != nil {
+		if owner, _ := s.keeper.Current(); owner != s.noSession {
+			return owner
+		}
 	}
-	owner, _ := s.keeper.Current()
-	return owner
+	return s.leaseOwner
 }
 
 // canClaim returns why no attempt may begin or go on under the owner that it has stamped its record with, or nil.
@@ -46,10 +47,10 @@ func (s *Store) canClaim(rec *idem.Record) error {
 // OwnerContext ends after seven tenths of Config.SessionTimeout without a confirmation. See idem.OwnerContext.
 func (s *Store) OwnerContext(owner string) context.Context {
 	switch {
-	case s.keeper != nil:
-		return s.keeper.Context(owner)
 	case owner == s.leaseOwner:
 		return context.Background()
+	case s.keeper != nil:
+		return s.keeper.Context(owner)
 	}
 	over, end := context.WithCancelCause(context.Background())
 	end(errCutOff)
@@ -64,10 +65,11 @@ func (s *Store) closedKey(owner string) string {
 	return "{" + s.config.Prefix + ":" + owner + "}closed"
 }
 
-// startSession begins the first session, unless only leases count.
-func (s *Store) startSession(ctx context.Context) error {
+// startSession begins the first session, unless only leases count. On a server that only reads, it begins in the background once that
+// changes. Until then claims carry the lease owner, so that the server decides on them and names the reason.
+func (s *Store) startSession(ctx context.Context, readOnly bool) error {
+	s.leaseOwner = leaseOwnerPrefix + randomHex(16)
 	if s.config.SessionTimeout < 0 {
-		s.leaseOwner = leaseOwnerPrefix + randomHex(16)
 		return nil
 	}
 	s.others = liveness.NewJudge(s.askAlive)
@@ -77,8 +79,11 @@ func (s *Store) startSession(ctx context.Context) error {
 			s.config.Logger.Warn("idemredis: others may consider this process dead, its running attempts are canceled", "error", cause)
 		},
 	})
-	if err := s.keeper.Begin(ctx); err != nil {
-		return err
+	s.noSession, _ = s.keeper.Current()
+	if !readOnly {
+		if err := s.keeper.Begin(ctx); err != nil {
+			return err
+		}
 	}
 	s.background.start(func(ctx context.Context) {
 		s.keeper.Run(ctx)
@@ -94,12 +99,17 @@ type heart struct {
 	failed bool // the last confirmation failed
 }
 
+// beginSessionScript writes an owner's key even if the memory is full. The key is small, and expires.
+const beginSessionScript = `#!lua flags=allow-oom
+return redis.call('SET', KEYS[1], '1', 'PX', ARGV[1])
+`
+
 // Begin implements liveness.Link.
 func (h *heart) Begin(ctx context.Context, owner string) (sent time.Time, err error) {
 	s, key := h.store, h.store.aliveKey(owner)
 	_, err = s.ask(ctx, key, func() rueidis.Completed {
 		sent = time.Now()
-		return s.client.B().Set().Key(key).Value("1").Px(s.config.SessionTimeout).Build()
+		return s.client.B().Eval().Script(beginSessionScript).Numkeys(1).Key(key).Arg(strconv.FormatInt(s.config.SessionTimeout.Milliseconds(), 10)).Build()
 	})
 	return sent, err
 }
@@ -134,6 +144,7 @@ func (h *heart) Confirm(ctx context.Context, owner string) (sent time.Time, err 
 
 // Idle implements liveness.Link.
 func (h *heart) Idle(ctx context.Context, until time.Time) {
+	h.store.demoted.Store(false)
 	for i := range h.store.parts {
 		h.store.parts[i].listener.results.TrustUntil(until)
 	}

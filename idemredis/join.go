@@ -42,9 +42,11 @@ redis.call('SET', KEYS[1], ARGV[1] .. string.sub(redis.call('GET', KEYS[1]) or '
 return 1
 `)
 
+func (s *Store) aboutKey() string { return "{" + s.config.Prefix + "}about" }
+
 // join learns what there is to know of the store, and begins what of it is not there. secret is for a new one.
 func (s *Store) join(ctx context.Context, secret string) (*membership, error) {
-	about := "{" + s.config.Prefix + "}about"
+	about := s.aboutKey()
 	sent := time.Now()
 	answer, err := s.run(ctx, joinScript, []string{about}, []string{randomHex(8), secret, strconv.Itoa(partitionCount(s.client))})
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 // stays the caller's, who closes it after the store. It may be one for a single server, for Sentinel or for a Cluster.
 // Create it with NewClient, so that it follows a failover.
 //
-// Open returns ErrUnsafe for a server that evicts records, and ErrLost for one that has lost some.
+// Open returns ErrUnsafe for a server that evicts records or is a writable replica, and ErrLost for one that has lost some. It opens
+// an existing store on a server that is full or read-only, so that its records can be read.
 func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) {
 	c, err := c.withDefaults()
 	if err != nil {
@@ -32,6 +33,10 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 	if err := s.checkSettings(ctx); err != nil {
 		return nil, openError(c, err)
 	}
+	readOnly, err := s.checkRole(ctx)
+	if err != nil {
+		return nil, openError(c, err)
+	}
 	secret := randomHex(secretBytes / 2)
 	if c.Secret != nil {
 		secret = string(c.Secret)
@@ -44,7 +49,7 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 		return nil, openError(c, err)
 	}
 	s.joined.Store(member)
-	if err := s.startSession(ctx); err != nil {
+	if err := s.startSession(ctx, readOnly); err != nil {
 		return nil, openError(c, err)
 	}
 	return s, nil

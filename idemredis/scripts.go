@@ -39,6 +39,8 @@ const statusLate = 1
 // every byte of a string that it makes. All changes of a script have the same version, since none of them can know that of another. Versions are
 // whole numbers below 2^53 until the year 2255, which Lua keeps exactly.
 //
+// A primary that rejects writes still shows the record that is in the way of a claim. A replica does not, because its copy may be stale.
+//
 // A server without memory refuses what takes some, until a script has written: new records come first, so that they are
 // refused, and an attempt that was let in may always record its end. The script has no functions, which Lua would make anew
 // for every call.
@@ -66,7 +68,10 @@ for i = 3, #ARGV / 6 + 1 do
     answers[i] = 1
   elseif held == '' then
     local found = redis.pcall('SET', key, value, 'NX', 'GET', 'PXAT', expires)
-    if type(found) == 'table' then found = redis.pcall('GET', key) or found end
+    if type(found) == 'table' then
+      if string.sub(found.err, 1, 8) == 'READONLY' then return found end
+      found = redis.pcall('GET', key) or found
+    end
     answers[i] = found or version
     if not found then listed = '' end
   else

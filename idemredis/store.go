@@ -44,6 +44,7 @@ type Store struct {
 	clock   *servertime.Clock
 	closed  atomic.Bool
 	hungUp  atomic.Pointer[time.Time] // see leaveDemoted
+	demoted atomic.Bool               // a replica has rejected a write since the last heartbeat
 
 	joining sync.Mutex // held while the store is joined
 	joined  atomic.Pointer[membership]
@@ -53,7 +54,8 @@ type Store struct {
 	connecting chan struct{}    // has an element for each call that is getting a connection of its own
 	stepping   chan struct{}    // has an element for each call in writeInSteps
 	keeper     *liveness.Keeper // nil if only leases count
-	leaseOwner string           // the owner in that case
+	leaseOwner string           // the owner in that case, and before the first session
+	noSession  string           // what keeper names as the owner before the first session
 	others     *liveness.Judge
 }
 
@@ -97,7 +99,7 @@ func (s *Store) put(ctx context.Context, held string, rec idem.Record) (idem.Rec
 		return idem.Record{}, err
 	}
 	if err := s.canClaim(&rec); err != nil {
-		if held == "" { // a server that rejects heartbeats, as on a full disk, can still serve replays
+		if held == "" && !s.demoted.Load() { // a primary that rejects heartbeats, as on a full disk, can still serve replays
 			if current, err := s.Get(ctx, rec.Key); err == nil {
 				return current, idem.ErrConflict
 			}

@@ -24,6 +24,9 @@ func (s *Store) Warnings(ctx context.Context) []string {
 			found = append(found, fmt.Sprintf("redis %s %s", address, warning))
 		}
 	}
+	if replica, _ := s.role(ctx); replica {
+		found = append(found, "redis "+replicaWarning)
+	}
 	slices.Sort(found) // the nodes come in any order
 	return found
 }
@@ -35,7 +38,7 @@ func (s *Store) warningsOf(ctx context.Context, node rueidis.Client, info string
 	if warning := s.persistenceWarning(ctx, node, info); warning != "" {
 		found = append(found, warning)
 	}
-	if infoField(info, "aof_last_write_status") == "err" {
+	if infoField(info, "aof_last_write_status") == "err" || infoField(info, "rdb_last_bgsave_status") == "err" {
 		found = append(found, "cannot write its file: see its log, and the space on its disk")
 	}
 	used, limit := infoNumber(info, "used_memory"), infoNumber(info, "maxmemory")
@@ -47,6 +50,12 @@ func (s *Store) warningsOf(ctx context.Context, node rueidis.Client, info string
 	}
 	if there := infoNumber(info, "connected_slaves"); there < int64(s.config.Replicas) {
 		found = append(found, fmt.Sprintf("has %d replicas, and Config.Replicas waits for %d: calls fail", there, s.config.Replicas))
+	}
+	if good := infoField(info, "min_slaves_good_slaves"); good != "" { // present only with min-replicas-to-write
+		value, _ := s.setting(ctx, node, "min-replicas-to-write")
+		if needed, _ := strconv.ParseInt(value, 10, 64); infoNumber(info, "min_slaves_good_slaves") < max(needed, 1) {
+			found = append(found, "has "+good+" usable replicas, fewer than min-replicas-to-write: writes fail. Restore the replicas")
+		}
 	}
 	for n := range infoNumber(info, "connected_slaves") {
 		replica := infoField(info, fmt.Sprintf("slave%d", n)) // ip=10.0.0.7,port=6379,state=online,offset=5,lag=1

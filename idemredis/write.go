@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -85,19 +84,18 @@ func (s *Store) deadline(ctx context.Context) int64 {
 // been made then, whatever the server says now.
 func writeError(ctx context.Context, err error, resent bool) error {
 	_, refused := rueidis.IsRedisErr(err)
+	explained := withRemedy(err)
 	switch {
 	case errors.Is(err, ErrOutcomeUnknown), ctx.Err() != nil && errors.Is(err, ctx.Err()):
 		return err
 	case resent:
-		return fmt.Errorf("%w: %v", ErrOutcomeUnknown, err)
-	case answerBegins(err, "OOM"):
-		return fmt.Errorf("%w: redis has reached maxmemory: %w", idem.ErrFull, err)
-	case answerBegins(err, "MISCONF") && strings.Contains(err.Error(), "No space left"):
-		return fmt.Errorf("%w: the disk of redis: %w", idem.ErrFull, err)
+		return fmt.Errorf("%w: %v", ErrOutcomeUnknown, explained)
+	case refused && errors.Is(explained, idem.ErrFull):
+		return explained
 	case answerBegins(err, "NOPERM"), answerBegins(err, "WRONGTYPE"):
-		return retry.Never(err)
+		return retry.Never(explained)
 	case refused && notExecuted(err), answerBegins(err, "MISCONF"), answerBegins(err, "TRYAGAIN"):
-		return fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
+		return fmt.Errorf("%w: %w", idem.ErrUnavailable, explained)
 	case refused, errors.Is(err, idem.ErrUnavailable), errors.Is(err, idem.ErrClosed), errors.Is(err, ErrLost):
 		return err
 	}

@@ -32,7 +32,7 @@ func connectPostgres(ctx context.Context, u url.URL, c app.ServerConfig, session
 	}
 	config := idempg.Config{
 		Schema: u.Query().Get("schema"), SessionTimeout: sessionTimeout, Timeout: callTimeout(sessionTimeout),
-		Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log.Handler(),
+		RequirePrimary: c.Job, Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log.Handler(),
 	}
 	store, err := openPostgres(ctx, pool, config, c.Create)
 	if err != nil {

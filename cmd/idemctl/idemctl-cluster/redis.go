@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/url"
 	"os"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
 // redisParameters are checked because rueidis ignores others: a misspelt prefix would select another store.
@@ -48,19 +48,19 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTim
 	if options.Username == "" && options.Password != "" { // a Sentinel without a password accepts any for this user
 		options.Sentinel.Username, options.Sentinel.Password = "default", options.Password
 	}
-	client, err := idemredis.NewClient(options)
+	client, err := awaitRedis(ctx, options, callTimeout(sessionTimeout))
 	if err != nil {
-		if errors.As(err, new(net.Error)) {
-			return nil, nil, fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
-		}
 		return nil, nil, explainRedis(err)
 	}
 	store, err := openRedis(ctx, client, idemredis.Config{
 		Prefix: cmp.Or(query.Get("prefix"), "idem"), Replicas: replicas, SessionTimeout: sessionTimeout, Timeout: callTimeout(sessionTimeout),
-		Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log,
+		RequirePrimary: c.Job, Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log,
 	}, c.Create)
 	if err != nil {
 		client.Close()
+		if replicas > 0 && (errors.Is(err, idemredis.ErrOutcomeUnknown) || errors.Is(err, idem.ErrUnavailable)) {
+			err = fmt.Errorf("%w (to inspect a server that cannot replicate, use replicas=0 in the URL)", err)
+		}
 		return nil, nil, explainRedis(err)
 	}
 	if c.Create && query.Has("master_set") && !query.Has("replicas") {
@@ -68,6 +68,21 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTim
 			"add replicas=N to the URL to wait for all N replicas, or replicas=0 to accept that")
 	}
 	return store, client.Close, nil
+}
+
+// awaitRedis connects, and waits like any call for a server that is unreachable or starting.
+func awaitRedis(ctx context.Context, options rueidis.ClientOption, limit time.Duration) (rueidis.Client, error) {
+	waiting, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for {
+		client, err := idemredis.NewClient(options)
+		if !errors.Is(err, idem.ErrUnavailable) || !sleep.For(waiting, 100*time.Millisecond) {
+			if err != nil {
+				return nil, cmp.Or(ctx.Err(), err)
+			}
+			return client, nil
+		}
+	}
 }
 
 // explainRedis handles a server that lacks a command. Redis then quotes its arguments, which may be a password.
@@ -82,10 +97,15 @@ func explainRedis(err error) error {
 // openRedis checks for the store first: Open would create one, with a secret that makes a later import fail.
 func openRedis(ctx context.Context, client rueidis.Client, config idemredis.Config, create bool) (*idemredis.Store, error) {
 	if !create {
-		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+		ctx, cancel := context.WithTimeout(ctx, config.Timeout) // the client retries while the server loads its data
 		defer cancel()
 		exists, err := client.Do(ctx, client.B().Exists().Key("{"+config.Prefix+"}about").Build()).AsBool()
-		if !exists {
+		answer, rejected := rueidis.IsRedisErr(err)
+		switch {
+		case rejected && strings.HasPrefix(answer.Error(), "NOPERM"): // Open fails likewise, and explains it
+		case rejected && answer.IsLoading(), errors.Is(err, context.DeadlineExceeded):
+			return nil, fmt.Errorf("%w: redis is starting or does not answer: try again when it has loaded its data: %w", idem.ErrUnavailable, err)
+		case !exists:
 			return nil, cmp.Or(err, app.ErrNoStore)
 		}
 	}

@@ -121,7 +121,7 @@ func (a *App) newHandle(ctx context.Context, access Access, adjust ...func(*idem
 	switch {
 	case err != nil:
 	case a.OnServer():
-		h.server, err = a.openServer(ctx, ServerConfig{Create: access.has(Create), Secret: h.Config.Secret, Cache: h.Config.CacheBytes >= 0})
+		h.server, err = a.openServer(ctx, ServerConfig{Create: access.has(Create), Job: access.has(Job), Secret: h.Config.Secret, Cache: h.Config.CacheBytes >= 0})
 		h.last = h.server
 	case access == Read|Shared && h.sharesNothing(ctx):
 	case access.has(Transient | Shared):

@@ -34,6 +34,7 @@ type Server interface {
 // ServerConfig specifies how a command opens a Server.
 type ServerConfig struct {
 	Create bool   // create the store if it is missing
+	Job    bool   // reject a replica: a job must not be skipped because of a stale record
 	Secret []byte // of a new store; nil for a random one
 	Cache  bool   // replay results from memory
 }

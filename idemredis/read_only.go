@@ -1,0 +1,53 @@
+package idemredis
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redis/rueidis"
+)
+
+// replicaWarning describes what reading from a replica means.
+const replicaWarning = "is a replica: its records may be stale, and it accepts no claims or changes. Connect to the primary"
+
+// probeScript does nothing. Its first line declares that it may write, so a server that rejects all writes rejects it too.
+var probeScript = newScript(`#!lua flags=allow-oom
+return 1
+`)
+
+// checkRole reports whether the server only answers reads for now, and warns if it is a replica. It rejects a writable replica, whose
+// claims the primary would never see.
+func (s *Store) checkRole(ctx context.Context) (readOnly bool, err error) {
+	switch replica, writable := s.role(ctx); {
+	case !replica, writable && s.config.AcceptLoss:
+		return s.rejectsWrites(ctx), nil
+	case writable:
+		return false, fmt.Errorf("%w: the server is a replica with replica-read-only no, so that keys claimed there would run again: "+
+			"connect to the primary", ErrUnsafe)
+	case s.config.RequirePrimary:
+		_, err := s.run(ctx, probeScript, []string{s.aboutKey()}, nil) // it waits for a failover
+		return false, err
+	}
+	s.config.Logger.Warn("idemredis: the server " + replicaWarning)
+	return true, nil
+}
+
+// role describes the server that receives the store's commands. One that withholds its role counts as a primary, and so does a Cluster,
+// whose replicas redirect them.
+func (s *Store) role(ctx context.Context) (replica, writable bool) {
+	if s.client.Mode() == rueidis.ClientModeCluster {
+		return false, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.config.Timeout)
+	defer cancel()
+	info, _ := s.client.Do(ctx, s.client.B().Arbitrary("INFO", "replication").Build()).ToString() // Arbitrary: see read
+	return infoField(info, "role") == "slave", infoField(info, "slave_read_only") == "0"
+}
+
+// rejectsWrites reports whether a primary cannot write to its disk, or lacks the replicas that it requires.
+func (s *Store) rejectsWrites(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, s.config.Timeout)
+	defer cancel()
+	err := s.client.Do(ctx, s.client.B().Eval().Script(probeScript.text).Numkeys(1).Key(s.aboutKey()).Build()).Error()
+	return answerBegins(err, "MISCONF") || answerBegins(err, "NOREPLICAS")
+}
