@@ -197,6 +197,7 @@ func (c *eventCounts) AddHour(sum, delta []byte) []byte {
 		return delta
 	}
 	for scope, counts := range added {
+		total.endSeries(scope, counts.Events[EventReleased] > 0)
 		sum := total.of(scope)
 		sum.Add(counts)
 	}

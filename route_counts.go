@@ -23,6 +23,9 @@ type RouteCounts struct {
 	Keyless uint64 `json:"keyless"`
 	// Mismatches is the number of webhook deliveries that were rejected because their key was used with other content.
 	Mismatches uint64 `json:"mismatches"`
+	// BadSignatures is the number of signed requests that the proxy has rejected since the last one that it accepted in this hour.
+	// They are not in the counts of calls.
+	BadSignatures uint64 `json:"bad_signatures,omitempty"`
 }
 
 const (
@@ -49,7 +52,15 @@ func (g *Guard) countRoute(e Event) {
 func (h hourCounts) recordRoute(e *Event) {
 	name := routePrefix + e.Key.ID
 	if _, known := h[name]; known || len(h) < 2*countedScopes { // scopes take at most half
+		h.endSeries(name, e.Kind == EventReleased)
 		h.of(name).Events[e.Kind]++
+	}
+}
+
+// endSeries forgets the bad signatures of a route if a later request has passed.
+func (h hourCounts) endSeries(name string, passed bool) {
+	if passed && isRoute(name) {
+		delete(h[name].Events, EventRejected)
 	}
 }
 
@@ -61,7 +72,10 @@ func (h hourCounts) appendRoutes(b []byte) []byte {
 			names = append(names, name)
 		}
 	}
-	weight := func(name string) uint64 { return h[name].Events[EventUnprotected] + h[name].Events[EventMismatch] }
+	weight := func(name string) uint64 {
+		events := h[name].Events
+		return events[EventUnprotected] + events[EventMismatch] + events[EventRejected]
+	}
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(weight(b), weight(a)), strings.Compare(a, b)) })
 	for _, name := range names {
 		marked := make(map[EventKind]uint64)
@@ -88,6 +102,7 @@ func (h hourCounts) takeRoutes() (routes []RouteCounts) {
 			routes = append(routes, RouteCounts{
 				Route: route, KeySource: source,
 				KeyFound: events[EventExecuted] > 0, Keyless: events[EventUnprotected], Mismatches: events[EventMismatch],
+				BadSignatures: events[EventRejected],
 			})
 		}
 	}

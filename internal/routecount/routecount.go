@@ -1,5 +1,5 @@
-// Package routecount defines the events by which idemhttp adds to the counts of a route. They go to the store's history only:
-// each describes a request that has its own event. The form of their ID is a stored format (docs/format.md).
+// Package routecount defines the events by which idemhttp and the proxy add to the counts of a route. They go to the store's history only:
+// they are not calls. The form of their ID is a stored format (docs/format.md).
 package routecount
 
 import (
@@ -9,7 +9,8 @@ import (
 )
 
 // Scope is the scope of the events' keys. Their kind is EventExecuted if the key was found, EventUnprotected if it was
-// not, and EventMismatch for a webhook's mismatch.
+// not, and EventMismatch for a webhook's mismatch. EventRejected counts a signature that was not accepted, and EventReleased
+// ends a series of those.
 const Scope = "idem.route"
 
 // maxPart is the most bytes of either part of an ID.

@@ -9,7 +9,7 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// Route is the sum of the counts of a route with one key source.
+// Route is the sum of the counts of a route with one key source. BadSignatures counts only those since the last accepted request.
 type Route struct {
 	idem.RouteCounts
 	Last time.Time // the latest hour with counts
@@ -24,6 +24,11 @@ func ByRoute(history []idem.HourCounts, span Span) []Route {
 			continue
 		}
 		for _, counts := range hour.Routes {
+			if counts.BadSignatures == 0 || counts.KeyFound || counts.Keyless > 0 { // a request has passed the proxy's check
+				endBadSignatures(routes, counts.Route)
+			}
+		}
+		for _, counts := range hour.Routes {
 			name := [2]string{counts.Route, counts.KeySource}
 			if _, known := index[name]; !known {
 				index[name] = len(routes)
@@ -33,6 +38,7 @@ func ByRoute(history []idem.HourCounts, span Span) []Route {
 			sum.KeyFound = sum.KeyFound || counts.KeyFound
 			sum.Keyless += counts.Keyless
 			sum.Mismatches += counts.Mismatches
+			sum.BadSignatures += counts.BadSignatures
 			sum.Last = hour.Hour
 		}
 	}
@@ -40,6 +46,14 @@ func ByRoute(history []idem.HourCounts, span Span) []Route {
 		return cmp.Or(strings.Compare(a.Route, b.Route), strings.Compare(a.KeySource, b.KeySource))
 	})
 	return routes
+}
+
+func endBadSignatures(routes []Route, name string) {
+	for i := range routes {
+		if routes[i].Route == name {
+			routes[i].BadSignatures = 0
+		}
+	}
 }
 
 // NeverKeyed reports whether no request had the key, and the route has not found one in another source since. Routes without

@@ -26,6 +26,9 @@ func diagnoseRoutes(a *app.App, f *findings, s *statistics) {
 		if r.Mismatches > 0 {
 			reportMismatches(a, f, r)
 		}
+		if r.BadSignatures >= persistentRequests || r.BadSignatures > 0 && !r.KeyFound { // a working route also gets forgeries
+			reportBadSignatures(f, r)
+		}
 	}
 }
 
@@ -52,6 +55,16 @@ func reportMismatches(a *app.App, f *findings, r traffic.Route) {
 				"If the path or host differs, the event arrived at two URLs: use one URL per endpoint, " +
 				"and give each endpoint a separate scope or add its path parameter to key-fields.",
 			commands: []string{a.Hint("stats")},
+		})
+}
+
+func reportBadSignatures(f *findings, r traffic.Route) {
+	f.add(severityOfCount(r.BadSignatures), "bad-signatures",
+		fmt.Sprintf("%s rejected the signature of its last %s", routeTitle(r), app.Plural(int(r.BadSignatures), "signed request")),
+		advice{
+			why: "Unless these requests were forged, the sender's events are not reaching the service.",
+			fix: "The proxy's log has the reason. Compare secret-file and signature with the sender's settings, and check the clock. " +
+				"Then restart the proxy and have the sender redeliver. The finding ends when the route accepts a request.",
 		})
 }
 

@@ -50,6 +50,8 @@ Warnings, of which those about calls cover the last 14 days:
                        below 5 requests, or if the key is Idempotency-Key
   webhook-mismatches   deliveries reused an id with other content; a note below
                        5 requests
+  bad-signatures       a route of the proxy rejects every signed request; a note
+                       below 5 requests
   wide-mode            other users can read the file
   wide-folder          other users can replace the file
   clock                store time and the system clock are over a minute apart
