@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/protocol/proxied"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 )
 
@@ -22,6 +23,8 @@ type exchange struct {
 	next  http.Handler
 	body  *spooled
 	route string
+	// proxied is what idemctl's proxy knows about the request.
+	proxied proxied.Request
 	// detach takes the attempt's context off the client's connection. It reports
 	// false if that is gone already.
 	detach   func() bool
@@ -38,9 +41,6 @@ var errGone = errors.New("the client disconnected before the handler began")
 // run is the guarded function: it calls the handler and returns the response in
 // its stored form. The error says by its kind what becomes of the key.
 func (x *exchange) run(ctx context.Context, a *idem.Attempt) (value []byte, err error) {
-	if !x.detach() {
-		return nil, errGone
-	}
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, exchangeKey{}, x), x.m.handlerTimeout)
 	defer cancel()
 	r := x.r.WithContext(ctx)
@@ -158,6 +158,7 @@ func (x *exchange) answer(ctx context.Context, res idem.Result[[]byte], err erro
 	case x.rec != nil:
 		return x.executed(res.Record, err)
 	case err == nil, errors.Is(err, idem.ErrFailed), errors.Is(err, idem.ErrValueNotKept):
+		x.logMoved(ctx, &res.Record)
 		return x.replay(ctx, res.Record)
 	}
 	if x.m.webhook && errors.Is(err, idem.ErrMismatch) {

@@ -7,7 +7,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/protocol/refusal"
-	"github.com/idembolt/idem/internal/revised"
 )
 
 // These parts have no data. They record how a fingerprint was made.
@@ -50,12 +49,12 @@ func (x *exchange) input(ctx context.Context) (idem.Parts, private.Rules, error)
 		parts = append(parts, idem.Part{Name: spelledPart})
 		in.Others = append(in.Others, func(rec idem.Record) idem.Parts { return x.asWritten(ctx, rec) })
 	}
-	if revised.AllWasField(ctx) {
+	if x.proxied.CompareAll {
 		parts = append(parts, idem.Part{Name: allFieldsPart})
 		in.Others = append(in.Others, func(rec idem.Record) idem.Parts { return x.allAsField(ctx, rec) })
 	}
 	if x.m.webhook {
-		in.Unverified = true
+		in.Unverified, in.Others = true, append(in.Others, x.redeliveredForms(ctx)...)
 		in.Supersedes = func(rec idem.Record, _ bool) bool { return rec.Imported() && x.m.importedFailure(rec) }
 	}
 	return parts, in, nil
@@ -124,9 +123,11 @@ func (x *exchange) asWritten(ctx context.Context, rec idem.Record) idem.Parts {
 func (x *exchange) uncompared(rec idem.Record, part string) bool {
 	switch part {
 	case "method", "route", "host", refusal.Credentials, "path", "query":
-		return false
+		return x.m.webhook && x.mayChange(&rec, part)
+	case overridesPart:
+		return !hasPart(rec, part)
 	case allFieldsPart, spelledPart:
 		return true
 	}
-	return x.body.consumed || hasPart(rec, consumedPart)
+	return x.body.consumed || hasPart(rec, consumedPart) || x.m.webhook && x.mayChange(&rec, part)
 }

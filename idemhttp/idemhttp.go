@@ -117,7 +117,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/protocol/proxied"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
@@ -260,7 +260,7 @@ func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, key idem.Key
 
 // protect runs the request under its key and answers it.
 func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.Handler, key idem.Key, body *spooled) {
-	x := &exchange{m: m, w: w, r: r, key: key, next: next, body: body, route: m.route(r)}
+	x := &exchange{m: m, w: w, r: r, key: key, next: next, body: body, route: m.route(r), proxied: proxied.From(r.Context())}
 	if m.missing == Allow || m.webhook {
 		m.countKeyed(x.route)
 	}
@@ -290,10 +290,14 @@ func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.H
 		m.refuse(w, r, key, bodyProblem(err), err)
 		return
 	}
-	res, err := idem.Do(ctx, m.guard, key, input, x.run, append(opts, private.With(rules))...)
+	res, err := x.do(ctx, input, rules, opts)
+	if x.rec == nil && errors.Is(err, errSpool) {
+		m.refuse(w, r, key, bodyProblem(err), err)
+		return
+	}
 	m.onAnswer(r, x.answer(ctx, res, err))
 	if x.broken != nil {
-		logBroken(m.logger, r, x.route, key, x.rec.status, x.broken)
+		logBroken(m.logger, r, x.route, x.key, x.rec.status, x.broken)
 		panic(http.ErrAbortHandler) // so that the client does not take it for a whole response
 	}
 }

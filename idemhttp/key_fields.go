@@ -87,8 +87,9 @@ func (s *keySpec) needsBody(r *http.Request) bool {
 // headerKey reads KeyHeader. A webhook's sender cannot correct an id, so an optional one is never rejected: a
 // malformed one is used as it is written, and an empty one is missing.
 func (m *middleware) headerKey(h http.Header) (id string, absent bool, err error) {
-	lines := h.Values(m.keyHeader)
-	id, err = reqheader.Key(h, m.keyHeader, m.requireUUID)
+	name := reqheader.SentAs(h, m.keyHeader)
+	lines := h.Values(name)
+	id, err = reqheader.Key(h, name, m.requireUUID)
 	if err == nil || !m.webhook || m.missing != Allow || m.requireUUID {
 		return id, len(lines) == 0, err
 	}

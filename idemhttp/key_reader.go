@@ -25,6 +25,8 @@ type keyReader struct {
 	r     *http.Request
 	body  loadedBody // empty if the key does not need it
 	slack bool       // the request may be one of Slack's probes
+	// equivalents means that a header may also be read under its other name.
+	equivalents bool
 
 	doc    *fields.Field // see document
 	docErr error
@@ -51,7 +53,15 @@ func (k *keyReader) id() (string, error) {
 			return id, nil
 		}
 	}
-	return k.join(k.spec.parts)
+	id, err := k.join(k.spec.parts)
+	if isMissing(err) { // only then: an id that the request has as it is must not change
+		k.equivalents = true
+		defer func() { k.equivalents = false }()
+		if id, err := k.join(k.spec.parts); err == nil {
+			return id, nil
+		}
+	}
+	return id, err
 }
 
 // join derives an id that no other values of the same parts have.
@@ -102,6 +112,9 @@ func isAmbiguous(err error) bool {
 func (k *keyReader) value(from source) (string, error) {
 	switch from.origin {
 	case inHeader:
+		if k.equivalents {
+			from.name = reqheader.SentAs(k.r.Header, from.name)
+		}
 		if len(k.r.Header.Values(from.name)) > 1 {
 			return "", fmt.Errorf("%w: the header is given more than once", fields.ErrAmbiguous)
 		}

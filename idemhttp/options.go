@@ -64,7 +64,8 @@ func Methods(names ...string) Option {
 }
 
 // KeyHeader replaces the name of the header that carries the key, for instance
-// by X-Idempotency-Key. The default is Idempotency-Key.
+// by X-Idempotency-Key. The default is Idempotency-Key. Webhook-Id and Svix-Id
+// stand in for each other, as do Shopify's headers with and without "X-".
 func KeyHeader(name string) Option { return func(c *config) { c.keyHeader = name } }
 
 // RequireUUID refuses keys that are not UUIDs. The default is false.

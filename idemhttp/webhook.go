@@ -19,6 +19,9 @@ import (
 // A duplicate waits up to MaxWait for a running attempt, even if its sender disconnects, and runs if that attempt
 // fails. It is compared only with a finished record. A completed key without a stored response gets an empty 200.
 // An event that was imported as a failure reaches the handler.
+//
+// A redelivery may have another Content-Type. What the options exclude from comparison is also excluded for records that
+// were stored under other options.
 func Webhook(accepted func(status int, body []byte) bool) Option {
 	return func(c *config) { c.webhook, c.accepted = true, accepted }
 }

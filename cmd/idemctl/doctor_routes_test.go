@@ -3,10 +3,14 @@
 package main
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,7 +28,7 @@ func routeFindings(t *testing.T, s *shop) (found []string) {
 	}
 	require.NoError(t, json.Unmarshal([]byte(out), &report))
 	for _, f := range report.Findings {
-		if f.Name == "keyless-route" || f.Name == "webhook-mismatches" {
+		if f.Name == "keyless-route" || f.Name == "webhook-mismatches" || f.Name == "bad-signatures" {
 			found = append(found, f.Severity+": "+f.Seen)
 		}
 	}
@@ -79,4 +83,55 @@ func TestDoctorReportsRoutesThatDoNotProtect(t *testing.T) {
 	f = s.proxy(service.URL, "--scope", "hooks", "--route", "/typo webhook=true key-fields=event")
 	deliver(t, f.url+"/typo", keyless, 1)
 	require.NotContains(t, routeFindings(t, s), typo, "corrected")
+}
+
+func TestDoctorReportsARouteThatRejectsEverySignature(t *testing.T) {
+	t.Parallel()
+	s, service := newShop(t), httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(service.Close)
+	const event = `{"id":"evt_1"}`
+	secretFile := filepath.Join(t.TempDir(), "secret")
+	start := func(secret string) (url string, stop func()) {
+		require.NoError(t, os.WriteFile(secretFile, []byte(secret), 0o600))
+		f := s.proxy(service.URL, "--scope", "hooks", "--route", "/h key-fields=id signature=github secret-file="+secretFile)
+		return f.url + "/h", func() {
+			require.NoError(t, f.Process.Signal(syscall.SIGTERM))
+			f.end(t)
+		}
+	}
+	sign := func(url, header, secret string, times int) {
+		mac := hmac.New(sha256.New, []byte(secret))
+		mac.Write([]byte(event))
+		for range times {
+			r := request(t, http.MethodPost, url, "", event)
+			r.Header.Set(header, fmt.Sprintf("sha256=%x", mac.Sum(nil)))
+			_, err := send(r)
+			require.NoError(t, err)
+		}
+	}
+	const github = "X-Hub-Signature-256"
+	warning := []string{"warning: Route /h rejected the signature of its last 5 signed requests"}
+
+	url, stop := start("wrong")
+	deliver(t, url, event, 20)
+	require.Empty(t, routeFindings(t, s), "scanners")
+	sign(url, github, "right", 1)
+	require.Equal(t, []string{"note: Route /h rejected the signature of its last 1 signed request"}, routeFindings(t, s))
+	sign(url, "Stripe-Signature", "right", 4)
+	require.Equal(t, warning, routeFindings(t, s), "wrong secret or scheme")
+	stop()
+	require.Equal(t, warning, routeFindings(t, s), "stopped")
+
+	url, stop = start("right")
+	sign(url, github, "right", 1)
+	require.Empty(t, routeFindings(t, s), "corrected")
+	deliver(t, url, event, 20)
+	sign(url, github, "forged", 4)
+	require.Empty(t, routeFindings(t, s), "scanners and a few forgeries")
+	sign(url, github, "rotated", 1)
+	require.Equal(t, warning, routeFindings(t, s), "rotated at the sender only")
+	sign(url, github, "right", 1)
+	require.Empty(t, routeFindings(t, s), "accepted again")
+	stop()
+	require.Empty(t, routeFindings(t, s), "stopped")
 }

@@ -21,6 +21,9 @@ func (c Choice) All() bool { return !c.Limited && len(c.Ignore) == 0 }
 // None reports whether no field is selected.
 func (c Choice) None() bool { return c.Limited && len(c.Only) == 0 }
 
+// Excludes reports whether nothing is selected under a top-level name of an object.
+func (c Choice) Excludes(name string) bool { return c.within(name, false, false).None() }
+
 // Select returns the canonical encoding of what is selected under each name in f, sorted by name. The order of
 // fields matters only among those of one name. The text of f itself has the empty name.
 func (c Choice) Select(f *Field) ([]canonjson.Member, error) {

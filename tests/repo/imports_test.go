@@ -48,7 +48,7 @@ var layout = map[string]string{
 	"runlog":   "admin chunks idem idemhttp kind kinds runner runvalue",
 	"app":      "admin boltfile capability engine format housekeeping idem live outfile render sleep spell spelling waitline wal walltime",
 
-	"proxy":       "capability fields idem idemhttp payload refusal reqheader revised sleep spell spelling",
+	"proxy":       "capability fields idem idemhttp payload proxied refusal reqheader routecount sleep spell spelling",
 	"archive":     "admin format idem render sheet transfer txn",
 	"keylist":     "idem imported items sheet",
 	"items":       "idem placeholder sheet spell",
@@ -91,7 +91,7 @@ var layout = map[string]string{
 	"table":     "canonjson idem jsontype sleep",
 	"tiered":    "idem passthrough",
 	"token":     "idem idemhttp",
-	"idemhttp":  "canonjson chunks fields housekeeping idem imported payload private refusal reqheader revised routecount",
+	"idemhttp":  "canonjson chunks fields housekeeping idem imported payload private proxied refusal reqheader routecount",
 	"private":   "idem rules",
 	"chunks":    "idem procid retry",
 	"traffic":   "chart idem quantity",
@@ -99,6 +99,7 @@ var layout = map[string]string{
 	// What the adapters for HTTP and for RPC share.
 	"refusal":   "idem",
 	"reqheader": "idem",
+	"proxied":   "idem",
 
 	// What stands before a store has its optional interfaces; the models of tests run such code over small stores.
 	"capability":  "idem",

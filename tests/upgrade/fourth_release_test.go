@@ -100,6 +100,9 @@ func (c idemctl) verified(r *stored.Run) {
 	r.Redeliver(proxy, "/stripe", "application/json", webhookEvent)
 
 	r.Observe("# a verified detour occupies its id")
+	r.Corrected("NOW 422 mismatch [path] false", "NOW 201 replayed true") // the sender kept failing after its URL was corrected
+	r.Corrected("LATER 422 mismatch [path] false", "LATER 201 replayed true")
+	r.Corrected("5 422 mismatch [field data path] false", "5 422 mismatch [field data] false")
 	for _, path := range []string{"/stripe/", "/stripe"} {
 		r.Redeliver(signed(r, proxy), path, "application/json", strings.Replace(webhookEvent, "evt_1", "evt_2", 1))
 	}

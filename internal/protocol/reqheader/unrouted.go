@@ -14,7 +14,7 @@ func CountUnrouted(g *idem.Guard, r *http.Request, keyHeaders ...string) bool {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
 		return false
 	}
-	if !slices.ContainsFunc(keyHeaders, func(name string) bool { return len(r.Header.Values(name)) > 0 }) {
+	if !slices.ContainsFunc(keyHeaders, func(name string) bool { return len(r.Header.Values(SentAs(r.Header, name))) > 0 }) {
 		return false
 	}
 	g.RecordEvent(idem.Event{Kind: idem.EventUnprotected, RecordKind: "http", Key: RequestKey(idem.UnroutedScope, r)})

@@ -46,7 +46,16 @@ type Run struct {
 	// Writing is true while the store is being written, and false during a replay.
 	Writing bool
 
-	answers []string
+	answers   []string
+	corrected map[string]string
+}
+
+// Corrected declares that an answer of a release was wrong, and gives the one that replaces it in this case.
+func (r *Run) Corrected(released, current string) {
+	if r.corrected == nil {
+		r.corrected = map[string]string{}
+	}
+	r.corrected[released] = current
 }
 
 // Effect is the result of work. It reveals whether the work ran during the replay.
@@ -147,7 +156,7 @@ func (c Cases) Verify(t *testing.T, g *idem.Guard, file string) {
 				r.Fatalf("%s has answers for this case, which no longer exists", file)
 			}
 			c[name](r)
-			if len(lines) == 0 || !slices.EqualFunc(lines, r.answers, sameAnswer) {
+			if len(lines) == 0 || !slices.EqualFunc(lines, r.answers, r.sameAnswer) {
 				r.Errorf("the release answered:\n%s\nthe current code answers:\n%s", strings.Join(lines, "\n"), strings.Join(r.answers, "\n"))
 			}
 		}
@@ -159,8 +168,11 @@ var expiryHeader = regexp.MustCompile(`(Idempotency-Expires:)\[[^]]+ GMT]`)
 
 // sameAnswer ignores the date in the expiry header, which follows the wall clock because the recorded files are far ahead of it.
 // The cases that call Do compare the stored expiry.
-func sameAnswer(a, b string) bool {
-	return expiryHeader.ReplaceAllString(a, "$1") == expiryHeader.ReplaceAllString(b, "$1")
+func (r *Run) sameAnswer(released, current string) bool {
+	if corrected, ok := r.corrected[released]; ok {
+		released = corrected
+	}
+	return expiryHeader.ReplaceAllString(released, "$1") == expiryHeader.ReplaceAllString(current, "$1")
 }
 
 // Releases lists the released commits of the repository at root, without the given ones.

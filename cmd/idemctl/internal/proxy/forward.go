@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/protocol/proxied"
 	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
 
@@ -15,8 +16,8 @@ import (
 // itself, to redirect or refuse, are told from them.
 type protected struct {
 	http.Handler
-	detours   http.Handler // serves the requests that are not direct; nil if Handler does
-	rejecter  *rejecter    // nil unless the route verifies signatures
+	about     proxied.Route
+	rejecter  *rejecter // nil unless the route verifies signatures
 	wildcards []wildcard
 	shape     shape
 	postOnly  bool // a webhook whose pattern has no method: senders do not use PATCH
@@ -51,10 +52,8 @@ func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case m.route == nil, f.every && isGRPC(r):
 		reqheader.CountUnrouted(f.guard, r, f.keyHeaders...)
 		f.upstream.ServeHTTP(w, r)
-	case m.route.detours != nil && !m.direct(r):
-		m.route.detours.ServeHTTP(w, withPathValues(r, m.path, m.route.wildcards))
 	default:
-		m.route.ServeHTTP(w, withPathValues(r, m.path, m.route.wildcards))
+		m.route.ServeHTTP(w, withPathValues(m.described(r), m.path, m.route.wildcards))
 	}
 }
 
@@ -62,6 +61,21 @@ func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type match struct {
 	route *protected
 	path  string
+}
+
+// described returns r with what the middleware needs to know about it.
+func (m match) described(r *http.Request) *http.Request {
+	d := proxied.Request{Route: m.route.about}
+	if d.Route == (proxied.Route{}) {
+		return r
+	}
+	if d.TakesEvents && !m.direct(r) {
+		d.Detour, d.Overrides = true, overridesOf(r).text()
+	}
+	if d.TakesEvents && !d.AnyPath {
+		d.Spellings = spellings(m.path, r.URL.EscapedPath())
+	}
+	return r.WithContext(proxied.With(r.Context(), d))
 }
 
 // direct reports whether every router would send the request to the route that it matched.

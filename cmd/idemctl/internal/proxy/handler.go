@@ -9,7 +9,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/revised"
 )
 
 const (
@@ -44,7 +43,7 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 			f.keyHeaders = append(f.keyHeaders, r.keyHeader)
 		}
 		options := append(c.options(r), idemhttp.Logger(log), idemhttp.WithProblem(writeProblem), idemhttp.ParseSlots(slots))
-		p, err := c.protect(r, f, options, log)
+		p, err := c.protect(&r, f, options, log)
 		if err == nil {
 			err = f.add(r, p)
 		}
@@ -58,52 +57,26 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 	return f, nil
 }
 
-// protect returns the handlers of a route.
-func (c *Config) protect(r Route, f *forwarder, options []idemhttp.Option, log *slog.Logger) (*protected, error) {
-	scope := scopeFunc(cmp.Or(r.Scope, c.Scope), c.ScopeHeaderOf(r))
-	protect, err := idemhttp.New(f.guard, scope, options...)
+// protect returns the handler of a route.
+func (c *Config) protect(r *Route, f *forwarder, options []idemhttp.Option, log *slog.Logger) (*protected, error) {
+	protect, err := idemhttp.New(f.guard, scopeFunc(cmp.Or(r.Scope, c.Scope), c.ScopeHeaderOf(*r)), options...)
 	if err != nil {
 		return nil, err
 	}
-	p := new(protected)
+	p := &protected{Handler: protect(f.upstream), about: c.describe(r)}
+	if r.takesEvents() {
+		p.Handler = logDetours(r, log, protect(asCompared(r, f.upstream)))
+	}
+	if !r.webhook.on {
+		return p, nil
+	}
+	counts := newSignatureCounts(f.guard, r)
+	p.Handler = counts.passing(p.Handler)
 	if r.verified() {
-		p.rejecter = c.newRejecter(r, log)
+		p.rejecter = c.newRejecter(*r, log)
+		p.Handler = newVerifier(r, p.rejecter, counts, p.Handler)
 	}
-	if !r.takesEvents() {
-		p.Handler = p.before(r, protect(f.upstream))
-		return p, nil
-	}
-	upstream := asCompared(r, f.upstream)
-	direct := protect(upstream)
-	p.Handler = p.before(r, direct)
-	if r.verified() { // the detour is authentic, so it may occupy its id
-		p.detours = p.before(r, logDetours(r, log, direct))
-		return p, nil
-	}
-	protectDetour, err := idemhttp.New(f.guard, detourScope(scope), options...)
-	if err != nil {
-		return nil, err
-	}
-	p.detours = p.before(r, logDetours(r, log, &detour{protect: protect, recorded: protectDetour(upstream), upstream: upstream}))
 	return p, nil
-}
-
-// before adds what precedes the middleware of a route.
-func (p *protected) before(r Route, h http.Handler) http.Handler {
-	if r.compareAll {
-		h = withAllWasField(h)
-	}
-	if r.verified() {
-		h = newVerifier(r, p.rejecter, h)
-	}
-	return h
-}
-
-// withAllWasField keeps the records replaying that 92833ef stored under "compare-fields: all".
-func withAllWasField(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		next.ServeHTTP(w, r.WithContext(revised.WithAllWasField(r.Context())))
-	})
 }
 
 // routes are those of the configuration, or the one that stands for every path.

@@ -2,7 +2,10 @@ package proxy
 
 import (
 	"cmp"
+	"slices"
 	"strings"
+
+	"github.com/idembolt/idem/internal/protocol/proxied"
 )
 
 // scopeRange is one scope or, if it is open, all that begin with the prefix.
@@ -22,25 +25,28 @@ func (c *Config) scopesOf(r *Route) []scopeRange {
 		s.prefix += ":"
 	}
 	if r.takesEvents() && !r.verified() {
-		return []scopeRange{s, {detourPrefix + s.prefix, s.open}}
+		return []scopeRange{s, {proxied.DetourPrefix + s.prefix, s.open}}
 	}
 	return []scopeRange{s}
 }
 
+// sharing returns the other routes that can use a scope of r.
+func (c *Config) sharing(r *Route) (others []*Route) {
+	own := c.scopesOf(r)
+	overlaps := func(theirs scopeRange) bool { return slices.ContainsFunc(own, theirs.overlaps) }
+	for i := range c.Routes {
+		if other := &c.Routes[i]; other.Pattern != r.Pattern && slices.ContainsFunc(c.scopesOf(other), overlaps) {
+			others = append(others, other)
+		}
+	}
+	return others
+}
+
 // unverifiedSharing returns the first other route that verifies no signature and can use a scope of r, or nil.
 func (c *Config) unverifiedSharing(r *Route) *Route {
-	own := c.scopesOf(r)
-	for i := range c.Routes {
-		other := &c.Routes[i]
-		if other == r || other.verified() {
-			continue
-		}
-		for _, theirs := range c.scopesOf(other) {
-			for _, s := range own {
-				if s.overlaps(theirs) {
-					return other
-				}
-			}
+	for _, other := range c.sharing(r) {
+		if !other.verified() {
+			return other
 		}
 	}
 	return nil

@@ -15,6 +15,18 @@ type overrides struct {
 
 func (o overrides) none() bool { return !o.method && len(o.paths) == 0 }
 
+// text is "" if there are none. It is a stored format.
+func (o overrides) text() string {
+	var b strings.Builder
+	if o.method {
+		b.WriteString("method\n")
+	}
+	for _, path := range slices.Sorted(slices.Values(o.paths)) {
+		b.WriteString("path " + path + "\n")
+	}
+	return b.String()
+}
+
 func overridesOf(r *http.Request) overrides {
 	var o overrides
 	otherMethod := func(m string) bool { return !strings.EqualFold(m, r.Method) }

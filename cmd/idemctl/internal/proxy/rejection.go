@@ -37,7 +37,7 @@ var (
 // logInterval is the shortest time between two lines about one route and reason.
 const logInterval = time.Minute
 
-// rejecter answers and logs the rejections of one route. Anyone can cause them, so they are not counted in the store.
+// rejecter answers and logs the rejections of one route. Anyone can cause them, so they are not counted as calls.
 type rejecter struct {
 	route string
 	log   *slog.Logger

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
 
 // tolerance is how far a signed timestamp may be from the clock, as in the senders' SDKs.
@@ -22,7 +24,6 @@ type scheme struct {
 	header    string // holds the signatures
 	separator string // between the header's items; "" if it has only one
 	label     string // begins an item that is a signature
-	alias     string // may replace the first word of each header's name; "" if nothing may
 	decode    func(signature string) ([]byte, error)
 	key       func(secret string) ([]byte, error)
 
@@ -43,7 +44,7 @@ func schemes() map[string]scheme {
 			timeHeader: "X-Slack-Request-Timestamp", preamble: func(_, t string) string { return "v0:" + t + ":" },
 		},
 		"standard-webhooks": {
-			header: "Webhook-Signature", separator: " ", label: "v1,", decode: fromBase64, key: base64Key, alias: "Svix",
+			header: "Webhook-Signature", separator: " ", label: "v1,", decode: fromBase64, key: base64Key,
 			timeHeader: "Webhook-Timestamp", idHeader: "Webhook-Id", preamble: func(id, t string) string { return id + "." + t + "." },
 		},
 		"stripe": {
@@ -82,14 +83,14 @@ func base64Key(secret string) ([]byte, error) {
 	return key, nil
 }
 
-// lines returns a header under its name or its alias. It returns nil if the two differ, because the service or the
-// route's key might read the one that was not verified.
-func (s *scheme) lines(h http.Header, name string) []string {
-	if s.alias == "" {
+// headerLines returns a header under its name or its equivalent. It returns nil if the two differ, because the service or
+// the route's key might read the one that was not verified.
+func headerLines(h http.Header, name string) []string {
+	other := reqheader.Equivalent(name)
+	if other == "" {
 		return h[name]
 	}
-	_, rest, _ := strings.Cut(name, "-")
-	switch own, aliased := h[name], h[s.alias+"-"+rest]; {
+	switch own, aliased := h[name], h[other]; {
 	case own == nil:
 		return aliased
 	case aliased == nil, slices.Equal(own, aliased):
@@ -102,8 +103,13 @@ func (s *scheme) lines(h http.Header, name string) []string {
 func (s *scheme) unsigned() *rejection {
 	names := slices.DeleteFunc(slices.Compact([]string{s.header, s.timeHeader, s.idHeader}), func(name string) bool { return name == "" })
 	want := strings.Join(names, ", ")
-	if s.alias != "" {
-		want += ", or their " + s.alias + "- equivalents"
+	switch other := reqheader.Equivalent(s.header); {
+	case other == "":
+	case len(names) == 1:
+		want += " or " + other
+	default:
+		first, _, _ := strings.Cut(other, "-")
+		want += ", or their " + first + "- equivalents"
 	}
 	return newRejection(http.StatusUnauthorized, "urn:idem:problem:signature-missing", "Signature missing",
 		"A signature header is missing, repeated or malformed. The route requires "+want+".")
@@ -112,7 +118,7 @@ func (s *scheme) unsigned() *rejection {
 // items returns the items of a header that begin with label, without it. A repeated header has none, because the service
 // might read another line than the one that was verified.
 func (s *scheme) items(h http.Header, name, label string) []string {
-	items := s.lines(h, name)
+	items := headerLines(h, name)
 	if len(items) != 1 {
 		return nil
 	}

@@ -16,16 +16,17 @@ const (
 	bodyTime       = 2 * time.Minute
 )
 
-// verifier passes only correctly signed requests to a route's middleware. It has no access to the store.
+// verifier passes only correctly signed requests to a route's middleware. It has no access to records.
 type verifier struct {
 	verification
 	maxBody  int64
 	rejecter *rejecter
+	counts   *signatureCounts
 	next     http.Handler
 }
 
-func newVerifier(r Route, j *rejecter, next http.Handler) *verifier {
-	v := &verifier{verification: r.verification, maxBody: defaultMaxBody, rejecter: j, next: next}
+func newVerifier(r *Route, j *rejecter, counts *signatureCounts, next http.Handler) *verifier {
+	v := &verifier{verification: r.verification, maxBody: defaultMaxBody, rejecter: j, counts: counts, next: next}
 	if r.maxBody != nil {
 		v.maxBody = *r.maxBody
 	}
@@ -35,7 +36,7 @@ func newVerifier(r Route, j *rejecter, next http.Handler) *verifier {
 func (v *verifier) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	headers, why := v.scheme.read(r.Header, time.Now())
 	if why != nil {
-		v.rejecter.reject(w, r, why)
+		v.reject(w, r, why)
 		return
 	}
 	body := new(heldBody)
@@ -44,12 +45,19 @@ func (v *verifier) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		why = headers.check(*v.keys, body)
 	}
 	if why != nil {
-		v.rejecter.reject(w, r, why)
+		v.reject(w, r, why)
 		return
 	}
 	r = r.WithContext(r.Context())
 	r.Body = body.reader()
 	v.next.ServeHTTP(w, r)
+}
+
+func (v *verifier) reject(w http.ResponseWriter, r *http.Request, why *rejection) {
+	if why.Status == http.StatusUnauthorized {
+		v.counts.rejected(r.Header)
+	}
+	v.rejecter.reject(w, r, why)
 }
 
 // readBody reads a body within the limits of size and time.

@@ -29,7 +29,7 @@ func TestSignatureImpliesWebhook(t *testing.T) {
 func TestVerifiedDetourDoesNotRunTwice(t *testing.T) {
 	t.Parallel()
 	abort := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
-	for want, service := range map[string]http.HandlerFunc{"422": nil, "409 interrupted": abort} {
+	for want, service := range map[string]http.HandlerFunc{"200 replayed": nil, "409 interrupted": abort} {
 		p := newRig(t, service, "POST /hook signature=stripe SECRETS key-fields=id")
 		h := signedBy("stripe", newSecret, signedEvent, time.Now())
 		p.outcome("POST /hook/", h, signedEvent)

@@ -1,0 +1,47 @@
+package proxy
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/protocol/proxied"
+)
+
+// describe tells the middleware about a route. An event may be redelivered at another URL, but a sender may also deliver one
+// event to two endpoints, each of which must handle it. So a part of the URL is compared only where it can tell endpoints apart.
+func (c *Config) describe(r *Route) proxied.Route {
+	d := proxied.Route{CompareAll: r.compareAll, TakesEvents: r.takesEvents(), Verified: r.verified()}
+	if !r.webhook.on {
+		return d
+	}
+	sharing := c.sharing(r)
+	namesHost := func(r *Route) bool { return r.Host() != "" }
+	d.AnyHost = len(sharing) == 0 || !namesHost(r) && !slices.ContainsFunc(sharing, namesHost)
+	d.AnyPath = len(sharing) == 0 && r.keyDeterminesPath()
+	d.AnyQuery = !r.compareAll
+	d.AnyCredentials = r.verified() && r.credentials == nil && c.Credentials == nil // the signature identifies the sender
+	return d
+}
+
+// keyDeterminesPath reports whether all wildcards of the route are required parts of its key.
+func (r *Route) keyDeterminesPath() bool {
+	s, inKey := shapeOf(r.Pattern), 0
+	for _, w := range wildcards(r.Pattern) {
+		if slices.Contains(r.webhook.keyNames, "path:"+w.name) {
+			inKey++
+		}
+	}
+	return !s.rest && inKey == strings.Count(strings.Join(s.segments, "/"), anySegment)
+}
+
+// spellings returns the paths other than sent at which a sender is likely to have reached the endpoint that matched.
+func spellings(matched, sent string) []string {
+	return slices.DeleteFunc([]string{matched, toggleSlash(matched)}, func(path string) bool { return path == sent })
+}
+
+// keySource names the fields or the header that hold the key, as idemhttp does in the counts of a route.
+func (r *Route) keySource() string {
+	return cmp.Or(strings.Join(r.webhook.keyNames, ", "), r.keyHeader, idemhttp.HeaderKey)
+}

@@ -1,0 +1,144 @@
+package idemhttp
+
+import (
+	"context"
+	"log/slog"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/fields"
+	"github.com/idembolt/idem/internal/protocol/refusal"
+)
+
+// This file decides what may differ between two deliveries of a webhook's event. Days can pass between them, in which the
+// operator edits the route or the sender's URL, and a sender that gets 422 cannot correct its request.
+
+// mayChange reports whether a part of a webhook's request may differ from that of rec.
+func (x *exchange) mayChange(rec *idem.Record, part string) bool {
+	switch m, route := x.m, x.proxied.Route; part {
+	case "method":
+		return false
+	case "route":
+		return !m.compareRoute || !hasPart(*rec, part)
+	case "host":
+		return route.AnyHost || !m.compareHost || !hasPart(*rec, part)
+	case refusal.Credentials:
+		return route.AnyCredentials || len(m.credentials) == 0 || !hasPart(*rec, part)
+	case "path":
+		return route.AnyPath && !x.isDetour(rec)
+	case "query":
+		return m.queryChoice.None() || route.AnyQuery && !x.queryIsContent()
+	case "media type":
+		return true
+	}
+	name, isField := fieldOf(part)
+	return x.m.bodyChoice.None() || isField && x.m.compared.bodyChoice.Excludes(name)
+}
+
+// queryIsContent reports whether the query describes the event rather than the endpoint.
+func (x *exchange) queryIsContent() bool {
+	chosen := x.m.queryChoice
+	return x.body.size == 0 || len(chosen.Only)+len(chosen.Ignore) > 0 || x.m.key.has(func(from source) bool { return from.origin == inQuery })
+}
+
+// fieldOf returns the top-level field of the body that a part holds, unless partName has hashed its name.
+func fieldOf(part string) (name string, ok bool) {
+	if name, ok = strings.CutPrefix(part, "/"); !ok {
+		name, ok = strings.CutPrefix(part, "field ")
+	}
+	return name, ok && isIdentifier(name)
+}
+
+// redeliveredForms returns the forms of the request that match the record of an earlier delivery.
+func (x *exchange) redeliveredForms(ctx context.Context) []func(idem.Record) idem.Parts {
+	forms := []func(idem.Record) idem.Parts{func(rec idem.Record) idem.Parts { return x.asRecorded(ctx, rec) }}
+	for _, path := range x.proxied.Spellings {
+		forms = append(forms, func(rec idem.Record) idem.Parts {
+			if x.isDetour(&rec) {
+				return nil
+			}
+			return x.atPath(ctx, path)
+		})
+	}
+	return forms
+}
+
+// asRecorded splits the body as that of rec was split, which may have had another Content-Type, or a choice of fields that
+// the route no longer has.
+func (x *exchange) asRecorded(ctx context.Context, rec idem.Record) idem.Parts {
+	names := rec.Fingerprint.Names()
+	has := func(prefix string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) })
+	}
+	media, chosen := "application/octet-stream", choice{}
+	switch whole := has("media type"); {
+	case whole && has("/"):
+		media = "application/json"
+	case whole && has("field "):
+		media = "application/x-www-form-urlencoded"
+	case whole:
+	case !x.m.bodyChoice.All(): // rec may have the same choice, and lack a field that distinguishes this event
+		return nil
+	default:
+		media, chosen.bodyChoice = x.r.Header.Get("Content-Type"), recordedChoice(names)
+	}
+	r := x.r.Clone(ctx)
+	r.Header.Set("Content-Type", media)
+	parts, err := x.m.requestParts(ctx, r, x.route, x.body.compared(), chosen)
+	if err != nil {
+		return nil
+	}
+	return parts
+}
+
+// recordedChoice selects the top-level fields that have a part.
+func recordedChoice(parts []string) fields.Choice {
+	chosen := fields.Choice{Limited: true}
+	for _, part := range parts {
+		if name, ok := fieldOf(part); ok {
+			chosen.Only = append(chosen.Only, name)
+		}
+	}
+	return chosen
+}
+
+// atPath splits the request as if it had another escaped path.
+func (x *exchange) atPath(ctx context.Context, path string) idem.Parts {
+	decoded, err := url.PathUnescape(path)
+	if err != nil {
+		return nil
+	}
+	r := x.r.Clone(ctx)
+	r.URL.Path, r.URL.RawPath = decoded, path
+	parts, err := x.m.requestParts(ctx, r, x.route, x.body.compared(), x.m.compared)
+	if err != nil {
+		return nil
+	}
+	return parts
+}
+
+// logMoved reports a replay at another URL than that of the first delivery. If the two URLs are separate endpoints, the
+// second has missed the event, and nothing else would show it.
+func (x *exchange) logMoved(ctx context.Context, rec *idem.Record) {
+	keeper, ok := x.m.guard.Store().(idem.SecretKeeper)
+	if !ok || !x.m.webhook || !x.proxied.TakesEvents || x.m.logger == nil {
+		return
+	}
+	address := idem.Parts{
+		{Name: "host", Data: []byte(hostName(x.r.Host))},
+		{Name: "path", Data: []byte(x.r.URL.EscapedPath())},
+		{Name: "query", Data: []byte(chosenQuery(x.r.URL.RawQuery, x.m.compared.queryChoice))},
+	}
+	fp, err := idem.NewFingerprint(keeper.Secret(), address)
+	if err != nil {
+		return
+	}
+	compared := fp.Names()
+	changed := slices.DeleteFunc(rec.Fingerprint.Diff(fp), func(part string) bool { return !slices.Contains(compared, part) || !hasPart(*rec, part) })
+	if len(changed) > 0 {
+		x.m.logger.LogAttrs(ctx, slog.LevelWarn, "event replayed at another URL: if that is a separate endpoint, give it a separate route and scope",
+			slog.String("route", x.route), slog.Attr{Value: rec.Key.LogValue()}, slog.Any("parts", changed))
+	}
+}
