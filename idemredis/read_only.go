@@ -38,9 +38,11 @@ func (s *Store) role(ctx context.Context) (replica, writable bool) {
 	if s.client.Mode() == rueidis.ClientModeCluster {
 		return false, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.config.Timeout)
-	defer cancel()
-	info, _ := s.client.Do(ctx, s.client.B().Arbitrary("INFO", "replication").Build()).ToString() // Arbitrary: see read
+	var info string
+	_, _ = s.within(ctx, func(ctx context.Context) (err error) {
+		info, err = s.client.Do(ctx, s.client.B().Arbitrary("INFO", "replication").Build()).ToString() // Arbitrary: see read
+		return err
+	})
 	return infoField(info, "role") == "slave", infoField(info, "slave_read_only") == "0"
 }
 
