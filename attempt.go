@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/platform/sleep"
-	"github.com/idembolt/idem/internal/retry"
 )
 
 // Attempt is one run of a guarded function. Its methods may be called
@@ -51,7 +50,7 @@ func (a *Attempt) ChildKey(name string) string { return a.rec.Key.ChildKey(name)
 // start begins to renew the lease and returns the function's context.
 func (a *Attempt) start(ctx context.Context) context.Context {
 	ctx = a.contextOf(a.trace(ctx), a)
-	a.lease = startLease(ctx, a.guard, a.call.policy, a.rec, a.sent, a.ending.end)
+	a.lease = startLease(ctx, a.guard, a.call.policy, a.rec, a.sent, a.ending.end, a.call.rules.Losing)
 	a.guard.began(a)
 	return ctx
 }
@@ -147,7 +146,7 @@ func (a *Attempt) complete(value []byte, encodeErr error) (Record, error) {
 
 // commit ends a successful attempt whose work is a transaction. If that does not commit the attempt has failed.
 func (a *Attempt) commit(end *attemptEnd, lost error) (Record, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), retry.Limit)
+	ctx, cancel := a.guard.recording()
 	defer cancel()
 	stored, err := a.call.commit(ctx, end.rec)
 	if err != nil {
@@ -205,10 +204,9 @@ func (a *Attempt) report(end *attemptEnd, stored Record, storeErr, lost error) (
 }
 
 // settle writes the end of the attempt, or deletes the record to release the key, and retries during an outage. That is safe
-// even after the lease: whoever takes the key over changes the record's version and owner. It does not use the caller's
-// context, because a client that hangs up must not lose the record.
+// even after the lease: whoever takes the key over changes the record's version and owner.
 func (a *Attempt) settle(end Record, release bool) (Record, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), retry.Limit)
+	ctx, cancel := a.guard.recording()
 	defer cancel()
 	version, backoff := end.Version, a.guard.backoff()
 	for {

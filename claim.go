@@ -287,7 +287,7 @@ func (g *Guard) withdraw(ctx context.Context, key Key, owner string, prev *Recor
 	}
 	go func() {
 		defer g.running.Done()
-		ctx, cancel := context.WithTimeout(ctx, retry.Limit) // after that, the lease ends the claim
+		ctx, cancel := context.WithTimeout(ctx, retry.LimitFor(g.session)) // after that, the lease ends the claim
 		defer cancel()
 		backoff := retry.Backoff{Server: true, Stop: g.stopping}
 		for backoff.Again(ctx, err) {

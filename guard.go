@@ -28,6 +28,7 @@ type Guard struct {
 	waiter   Waiter        // nil if the store cannot signal
 	expiries []ExpiryReporter
 	onServer bool
+	session  time.Duration // the store's session timeout, or 0
 	clock    Clock
 	owner    func() string
 	complete completeness
@@ -69,8 +70,9 @@ func newGuard(store Store, s settings) (*Guard, error) {
 	g := &Guard{
 		store: store, settings: s, secret: s.secret, counters: newCounters(), clock: wallClock{},
 		attempts: make(map[*Attempt]struct{}), stopping: make(chan struct{}), idle: make(chan struct{}),
-		overdue: make(chan struct{}), onServer: retry.OnServer(store),
+		overdue: make(chan struct{}), onServer: retry.OnServer(store), session: retry.SessionTimeout(store),
 	}
+	g.settings.call.policy = s.call.policy.outlasting(g.session)
 	if keeper, ok := store.(SecretKeeper); ok {
 		kept := keeper.Secret() // nil where it is not told, see admin.Connect
 		if kept != nil && g.secret != nil {
@@ -106,7 +108,7 @@ func newGuard(store Store, s settings) (*Guard, error) {
 // Store returns the store the guard works on.
 func (g *Guard) Store() Store { return g.store }
 
-// Policy returns the policy of calls that do not give another one.
+// Policy returns the policy of calls that do not give another one, with the lease that they get: see Policy.Lease.
 func (g *Guard) Policy() Policy { return g.settings.call.policy }
 
 // Counters returns what the guard has seen since it was made.
@@ -226,6 +228,11 @@ func (g *Guard) cutOff() {
 // backoff paces the retries of one write that records finished work.
 func (g *Guard) backoff() retry.Backoff { return retry.Backoff{Server: g.onServer, Stop: g.overdue} }
 
+// recording returns the context of such a write. It ignores the caller's, because a client that hangs up must not lose the record.
+func (g *Guard) recording() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), retry.LimitFor(g.session))
+}
+
 func cutOffCause() error { return fmt.Errorf("%w: the guard was shut down", ErrLeaseLost) }
 
 // began registers an attempt whose function is about to run.
@@ -288,6 +295,7 @@ func (g *Guard) newCall(ctx context.Context, key Key, input any, opts []CallOpti
 		if err := c.apply(opts); err != nil {
 			return c, err
 		}
+		c.policy = c.policy.outlasting(g.session)
 		g.warned.log(g.settings.logger, c.callSettings, key.Scope)
 	}
 	c.traceID = c.callSettings.traceID

@@ -11,7 +11,6 @@ import (
 
 	"github.com/idembolt/idem/internal/platform/procid"
 	"github.com/idembolt/idem/internal/platform/sleep"
-	"github.com/idembolt/idem/internal/retry"
 )
 
 // lease keeps a claimed record alive while its function runs. It renews at a
@@ -23,7 +22,8 @@ import (
 type lease struct {
 	guard  *Guard
 	policy Policy
-	cancel context.CancelCauseFunc // of the function's context
+	cancel context.CancelCauseFunc  // of the function's context
+	losing func(takeover time.Time) // may be nil, see rules.Call.Losing
 
 	values  context.Context // the function's, for the store
 	writing ending          // ended by stop, which must not wait for a renewal that waits for a lock
@@ -39,6 +39,7 @@ type lease struct {
 
 	began   time.Time
 	trusted atomic.Int64 // for how long after began the work may start a step without waiting for a renewal
+	expires atomic.Int64 // how long after began others may take the key over
 
 	forgetOwner func() bool // ends the watch over the owner, see OwnerContext
 }
@@ -46,8 +47,8 @@ type lease struct {
 // startLease begins to renew rec, which was sent to the store at the given
 // time. It cancels the function's context with ErrLeaseLost when the key is
 // taken over or cannot be renewed in time.
-func startLease(ctx context.Context, g *Guard, p Policy, rec Record, sent time.Time, cancel context.CancelCauseFunc) *lease {
-	l := &lease{guard: g, policy: p, cancel: cancel, values: ctx, rec: rec, began: sent}
+func startLease(ctx context.Context, g *Guard, p Policy, rec Record, sent time.Time, cancel context.CancelCauseFunc, losing func(time.Time)) *lease {
+	l := &lease{guard: g, policy: p, cancel: cancel, losing: losing, values: ctx, rec: rec, began: sent}
 	l.forgetOwner = func() bool { return true }
 	if o, ok := g.store.(OwnerContext); ok {
 		owner := o.OwnerContext(procid.OfOwner(rec.Owner))
@@ -67,8 +68,12 @@ func (l *lease) renewed(sent time.Time) {
 	l.until = giveUpAt(sent, l.policy.Lease)
 	l.late = l.late && !time.Now().Before(l.until)
 	l.trusted.Store(int64(l.until.Sub(l.began)))
+	l.expires.Store(int64(sent.Sub(l.began) + l.policy.Lease))
 	l.renewAt(sent.Add(l.policy.Lease / 3))
 }
+
+// expiry is when the last confirmed lease ends, by this process's clock.
+func (l *lease) expiry() time.Time { return l.began.Add(time.Duration(l.expires.Load())) }
 
 func (l *lease) renewAt(t time.Time) {
 	l.due = t
@@ -171,11 +176,11 @@ func (l *lease) renew() {
 		l.rec = rec // an earlier renewal was written although it reported an error
 		l.renewAt(time.Now())
 	case errors.Is(err, ErrConflict):
-		l.lose(leaseLost(rec))
+		l.lose(leaseLost(rec), time.Now())
 	case errors.Is(err, ErrClosed), errors.Is(err, ErrPoisoned): // which do not pass
-		l.lose(fmt.Errorf("%w: it could not be renewed: %w", ErrLeaseLost, err))
+		l.lose(fmt.Errorf("%w: it could not be renewed: %w", ErrLeaseLost, err), l.expiry())
 	case !time.Now().Before(l.until):
-		l.lose(fmt.Errorf("%w: it could not be renewed in time: %w", ErrLeaseLost, err))
+		l.lose(fmt.Errorf("%w: it could not be renewed in time: %w", ErrLeaseLost, err), l.expiry())
 	default: // the store may come back before the lease is over
 		l.renewAt(time.Now().Add(min(l.policy.Lease/12, time.Until(l.until))))
 	}
@@ -190,30 +195,68 @@ func leaseLost(current Record) error {
 	return fmt.Errorf("%w: another attempt took the key over", ErrLeaseLost)
 }
 
-// loseOwner stops the function before it waits for a renewal under way, which may hang for the same reason.
+// loseOwner ends the attempt of an owner whose session has ended. Unless the cause tells when others may take over, they already may.
 func (l *lease) loseOwner(cause error) {
+	takeover := time.Now()
+	if session := interface{ Takeover() time.Time }(nil); errors.As(cause, &session) {
+		takeover = session.Takeover()
+	}
+	if expiry := l.expiry(); expiry.Before(takeover) {
+		takeover = expiry
+	}
 	err := fmt.Errorf("%w: others may consider this process dead: %w", ErrLeaseLost, cause)
-	l.cancel(err)
+	l.stopWork(err, takeover) // before waiting for a renewal under way, which may hang for the same reason
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.ended && l.lost == nil {
-		l.lose(err)
+	if !l.ended {
+		l.lose(err, takeover)
 	}
 }
 
-func (l *lease) lose(err error) {
+func (l *lease) stopWork(err error, takeover time.Time) {
+	l.cancel(err)
+	if l.losing != nil {
+		l.losing(takeover)
+	}
+}
+
+// watchRenewal ends the attempt if a server's store overruns the deadline of a renewal, as it does to learn the outcome of a write.
+// That can take longer than a short lease leaves. A timer that fires after the lease means a stall, which allowForStall handles.
+func (l *lease) watchRenewal() (stop func()) {
+	expiry, stopped := l.expiry(), make(chan bool, 1)
+	timer := time.AfterFunc(time.Until(l.until)+l.policy.Lease/48, func() {
+		inTime := time.Now().Before(expiry)
+		if inTime {
+			l.stopWork(errRenewalOverdue, expiry)
+		}
+		stopped <- inTime
+	})
+	return func() {
+		if !timer.Stop() && <-stopped {
+			l.lose(errRenewalOverdue, expiry)
+		}
+	}
+}
+
+var errRenewalOverdue = fmt.Errorf("%w: it could not be renewed in time: the server has not answered", ErrLeaseLost)
+
+// lose ends the attempt. The first reason counts.
+func (l *lease) lose(err error, takeover time.Time) {
+	if l.lost != nil {
+		return
+	}
 	l.lost = err
 	l.guard.emit(Event{
 		Kind: EventLeaseLost, Key: l.rec.Key, Version: l.rec.Version, Attempt: l.rec.Attempt,
 		TraceID: l.rec.TraceID, RecordKind: l.rec.Kind, Err: err,
 	})
-	l.cancel(err)
+	l.stopWork(err, takeover)
 	l.trusted.Store(math.MaxInt64)
 }
 
 // saveSteps stores the finished steps, renews the lease with them, and retries during an outage.
 func (l *lease) saveSteps(steps []StepResult) error {
-	ctx, cancel := context.WithTimeout(context.Background(), retry.Limit)
+	ctx, cancel := l.guard.recording()
 	defer cancel()
 	for backoff := l.guard.backoff(); ; {
 		if err := l.writeSteps(steps); errors.Is(err, ErrLeaseLost) || !backoff.Again(ctx, err) {
@@ -250,6 +293,9 @@ func (l *lease) swap(next Record) (Record, error) {
 	sent := time.Now()
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(l.values), l.until)
 	defer cancel()
+	if l.guard.onServer {
+		defer l.watchRenewal()()
+	}
 	rec, err := l.guard.store.Swap(l.writing.context(ctx), l.rec.Version, l.guard.leased(next, &l.policy))
 	if err != nil {
 		l.awake()

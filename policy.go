@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/idembolt/idem/internal/retry"
 )
 
 const (
@@ -24,6 +26,10 @@ type Policy struct {
 	// Lease is how long a running attempt is trusted without a sign of life. It
 	// is renewed at a third of its length while the function runs, so it need
 	// not cover the whole run. At least MinLease. Required.
+	//
+	// On PostgreSQL or Redis, a guard extends the lease of a preset to twice the store's session
+	// timeout, so that the work survives any outage that the session does. It uses a changed lease,
+	// and that of a policy which was not copied from a preset, as it is.
 	Lease time.Duration
 	// RetryWindow is the longest time after which a client, a queue or a person
 	// may still retry. 0 means that it is not known and is not checked.
@@ -34,6 +40,17 @@ type Policy struct {
 	// Durability is what a call waits for before it returns the result of its
 	// function. The zero value is Strict.
 	Durability Durability
+
+	presetLease time.Duration // equals Lease as long as no caller has chosen one
+}
+
+// outlasting returns p with a lease that does not end before a session with the given timeout, unless the caller chose the lease.
+func (p Policy) outlasting(sessionTimeout time.Duration) Policy {
+	if p.Lease == p.presetLease {
+		p.Lease = max(p.Lease, retry.Outlast(sessionTimeout))
+		p.presetLease = p.Lease
+	}
+	return p
 }
 
 // Durability is what a call waits for when its function has returned. The claim
@@ -58,11 +75,11 @@ const (
 var (
 	// Payments keeps records for 72 hours, so that a weekend passes before a
 	// retry would charge again, and fails closed.
-	Payments = Policy{Retention: 72 * time.Hour, Lease: time.Minute, RetryWindow: 48 * time.Hour}
+	Payments = Policy{Retention: 72 * time.Hour, Lease: time.Minute, RetryWindow: 48 * time.Hour, presetLease: time.Minute}
 	// Orders keeps records for 24 hours and fails closed.
-	Orders = Policy{Retention: 24 * time.Hour, Lease: time.Minute, RetryWindow: 12 * time.Hour}
+	Orders = Policy{Retention: 24 * time.Hour, Lease: time.Minute, RetryWindow: 12 * time.Hour, presetLease: time.Minute}
 	// API keeps records for 24 hours and fails closed. It is the default.
-	API = Policy{Retention: 24 * time.Hour, Lease: 30 * time.Second, RetryWindow: 12 * time.Hour}
+	API = Policy{Retention: 24 * time.Hour, Lease: 30 * time.Second, RetryWindow: 12 * time.Hour, presetLease: 30 * time.Second}
 )
 
 // Validate returns a *PolicyError that names the field and the rule it breaks,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -27,6 +28,10 @@ func (s *Store) Owner() string {
 	}
 	return leaseOnly + s.session.signals.sender
 }
+
+// SessionTimeout returns Config.SessionTimeout, or 0 if only leases count. A guard derives from it the lease of a preset and how long
+// it tries to record an outcome.
+func (s *Store) SessionTimeout() time.Duration { return max(s.config.SessionTimeout, 0) }
 
 // OwnerContext implements idem.OwnerContext: it ends after seven tenths of Config.SessionTimeout without a confirmation.
 func (s *Store) OwnerContext(owner string) context.Context {

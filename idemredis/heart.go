@@ -44,6 +44,10 @@ func (s *Store) canClaim(rec *idem.Record) error {
 	return nil
 }
 
+// SessionTimeout returns Config.SessionTimeout, or 0 if only leases count. A guard derives from it the lease of a preset and how long
+// it tries to record an outcome.
+func (s *Store) SessionTimeout() time.Duration { return max(s.config.SessionTimeout, 0) }
+
 // OwnerContext ends after seven tenths of Config.SessionTimeout without a confirmation. See idem.OwnerContext.
 func (s *Store) OwnerContext(owner string) context.Context {
 	switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// DefaultTTL is the lease of a lock unless WithTTL changes it.
+// DefaultTTL is the lease of a lock unless WithTTL changes it, or the store's session timeout extends it: see idem.Policy.Lease.
 const DefaultTTL = 30 * time.Second
 
 const (
@@ -18,12 +18,15 @@ const (
 	remembered = 24 * time.Hour
 )
 
+// preset is a copy, which a program that modifies idem.API does not affect.
+var preset = idem.API
+
 // Locks are the locks of a scope. They are safe for concurrent use, also by
 // several processes if the guard's store is.
 type Locks struct {
 	guard *idem.Guard
 	scope string
-	ttl   time.Duration
+	lease idem.Policy // by default a preset whose lease is DefaultTTL, so that the guard may extend it
 }
 
 // Option configures Locks. The last one wins.
@@ -33,7 +36,7 @@ type Option func(*Locks)
 // of life, where the store does not know that it is gone. It is renewed at a third
 // of its length, so it need not cover the work. At least idem.MinLease. The
 // default is DefaultTTL.
-func WithTTL(d time.Duration) Option { return func(l *Locks) { l.ttl = d } }
+func WithTTL(d time.Duration) Option { return func(l *Locks) { l.lease = idem.Policy{Lease: d} } }
 
 // New returns the locks of a scope, which names what they protect and, where there
 // are tenants, the tenant. It must not be a scope that anything else on the
@@ -46,7 +49,7 @@ func New(guard *idem.Guard, scope string, opts ...Option) (*Locks, error) {
 	if guard == nil {
 		return nil, errors.New("lock: New needs a guard")
 	}
-	l := &Locks{guard: guard, scope: scope, ttl: DefaultTTL}
+	l := &Locks{guard: guard, scope: scope, lease: preset}
 	for _, o := range opts {
 		o(l)
 	}
@@ -60,7 +63,9 @@ func New(guard *idem.Guard, scope string, opts ...Option) (*Locks, error) {
 }
 
 func (l *Locks) policy() idem.Policy {
-	return idem.Policy{Lease: l.ttl, Retention: remembered, OnInterrupted: idem.Reconcile(takeOver)}
+	p := l.lease
+	p.Retention, p.RetryWindow, p.OnInterrupted = remembered, 0, idem.Reconcile(takeOver)
+	return p
 }
 
 // takeOver lets the next holder have the lock of one that has gone. A record of something

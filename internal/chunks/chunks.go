@@ -23,13 +23,9 @@ import (
 	"github.com/idembolt/idem/internal/retry"
 )
 
-const (
-	// Size is that of a chunk: small enough to hold one per writer in memory, large
-	// enough that their syncs cost less than the writing.
-	Size = 256 << 10
-	// writeTime bounds one write. The context of a caller that has gone does not count.
-	writeTime = retry.Limit
-)
+// Size is that of a chunk: small enough to hold one per writer in memory, large
+// enough that their syncs cost less than the writing.
+const Size = 256 << 10
 
 // Value names the chunks of one value.
 type Value struct {
@@ -160,13 +156,14 @@ func (w *Writer) Add(p []byte) {
 	}
 }
 
+// writeTime bounds one write. The context of a caller that has gone does not count.
+func writeTime(store idem.Store) time.Duration { return retry.LimitFor(retry.SessionTimeout(store)) }
+
 func (w *Writer) flush() {
-	ctx, cancel := context.WithTimeout(context.Background(), writeTime)
-	defer cancel()
 	now := idem.StoreNow(w.store)
-	rec, err := w.create(ctx, idem.Record{
+	rec, err := Create(context.Background(), w.store, idem.Record{
 		Key: w.value.chunk(len(w.versions)), State: idem.Completed, Kind: w.value.Kind, Attempt: 1,
-		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(w.keep + writeTime), Value: w.buf,
+		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(w.keep + writeTime(w.store)), Value: w.buf,
 		Note: w.value.Key.String(), // for Sweep
 	})
 	if err != nil {
@@ -177,11 +174,13 @@ func (w *Writer) flush() {
 	w.buf, w.versions = w.buf[:0], append(w.versions, rec.Version)
 }
 
-// create stores a chunk, and retries during an outage.
-func (w *Writer) create(ctx context.Context, chunk idem.Record) (idem.Record, error) {
-	backoff := retry.Backoff{Server: retry.OnServer(w.store)}
+// Create stores a chunk, or another record that accompanies finished work, and retries during an outage.
+func Create(ctx context.Context, store idem.Store, chunk idem.Record) (idem.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, writeTime(store))
+	defer cancel()
+	backoff := retry.Backoff{Server: retry.OnServer(store)}
 	for {
-		stored, err := w.store.Create(ctx, chunk)
+		stored, err := store.Create(ctx, chunk)
 		if errors.Is(err, idem.ErrConflict) && backoff.Unconfirmed() && bytes.Equal(stored.Value, chunk.Value) {
 			return stored, nil
 		}
@@ -206,7 +205,7 @@ func (w *Writer) Err() error { return w.err }
 // Discard removes what was written, as far as that can be done now, and takes nothing
 // more.
 func (w *Writer) Discard() {
-	ctx, cancel := context.WithTimeout(context.Background(), writeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), writeTime(w.store))
 	defer cancel()
 	for n, version := range w.versions {
 		if err := w.store.Delete(ctx, w.value.chunk(n), version); err != nil && !errors.Is(err, idem.ErrNotFound) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/remote/liveness"
 	"github.com/idembolt/idem/internal/retry"
 )
 
@@ -103,7 +104,8 @@ func mayFinish(ctx context.Context, store idem.Store, rec idem.Record) bool {
 	if l, ok := store.(idem.Liveness); !ok || l.Alive(procid.OfOwner(rec.Owner)) {
 		return true
 	}
-	if retry.OnServer(store) && idem.StoreNow(store).Before(rec.LeaseUntil.Add(2*retry.Limit)) {
+	session, _ := liveness.TimeoutOf(procid.OfOwner(rec.Owner)) // the owner's, which may differ from ours
+	if retry.OnServer(store) && idem.StoreNow(store).Before(rec.LeaseUntil.Add(2*retry.LimitFor(session))) {
 		return true // an owner that only lost its connection is retrying its last chunk and its result
 	}
 	now, err := store.Get(ctx, rec.Key)

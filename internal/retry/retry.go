@@ -13,8 +13,33 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
-// Limit bounds one write, including its retries.
+// Limit bounds one write, including its retries, unless a session timeout asks for more: see LimitFor.
 const Limit = 30 * time.Second
+
+// longestSession keeps what is derived from a session timeout within the range of a lease.
+const longestSession = 365 * 24 * time.Hour
+
+// Outlast returns the least duration of a timer that must not end work before its session does. A session survives an outage of
+// at most 0.7 of its timeout, and a lease one of at least half its length.
+func Outlast(sessionTimeout time.Duration) time.Duration {
+	return 2 * min(sessionTimeout, longestSession)
+}
+
+// LimitFor is Limit for a process with the given session timeout, which is 0 without a session.
+func LimitFor(sessionTimeout time.Duration) time.Duration { return max(Limit, Outlast(sessionTimeout)) }
+
+// SessionTimeout returns the longest session timeout of an idem.Store and those that it wraps, or 0 if none has a session.
+func SessionTimeout[Store any](s Store) (longest time.Duration) {
+	if server, ok := any(s).(interface{ SessionTimeout() time.Duration }); ok {
+		return server.SessionTimeout()
+	}
+	if w, ok := any(s).(interface{ Unwrap() []Store }); ok {
+		for _, inner := range w.Unwrap() {
+			longest = max(longest, SessionTimeout(inner))
+		}
+	}
+	return longest
+}
 
 const (
 	firstPause   = 5 * time.Millisecond

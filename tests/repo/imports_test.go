@@ -41,7 +41,7 @@ var layout = map[string]string{
 	"maintain": "admin app archive backup chunks dump engine fileid format idem imported keylist kind outfile pagewalk procid proxy records recovery render resolve runlog runner runvalue scratch selector sheet spelling summary survivors table transfer verdict walltime",
 	"patterns": "admin app fsm idem outbox records render spelling token walltime",
 	"report":   "admin app chart htmlreport idem outbox quantity records render selector summary traffic walltime",
-	"runonce":  "app housekeeping idem imported items kind outfile placeholder private procid records render resolve runlog runner runvalue sheet spelling summary verdict walltime",
+	"runonce":  "app chunks housekeeping idem imported items kind outfile placeholder private procid records render resolve runlog runner runvalue sheet spelling summary verdict walltime",
 	"serve":    "admin app idem proxy render",
 	"records":  "admin app flockinfo idem kind kinds procid released render resolve runlog runner runvalue selector spell summary traffic verdict walltime",
 	"runner":   "runvalue",
@@ -93,7 +93,7 @@ var layout = map[string]string{
 	"token":     "idem idemhttp",
 	"idemhttp":  "canonjson chunks fields housekeeping idem imported payload private proxied refusal reqheader routecount",
 	"private":   "idem rules",
-	"chunks":    "idem procid retry",
+	"chunks":    "idem liveness procid retry",
 	"traffic":   "chart idem quantity",
 
 	// What the adapters for HTTP and for RPC share.

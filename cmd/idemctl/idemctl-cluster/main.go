@@ -31,9 +31,10 @@ func connect(ctx context.Context, u *url.URL, c app.ServerConfig, log *slog.Logg
 	return connectPostgres(ctx, *u, c, timeout, log)
 }
 
-// callTimeout lets a call wait for as long an outage as the session is meant to survive, and at least for the stores' default.
+// callTimeout lets a call wait for an outage until shortly before the session ends, and at least for the stores' default of 5 seconds.
+// Half of the session timeout would end a batch during the very restart that the timeout was chosen for.
 func callTimeout(session time.Duration) time.Duration {
-	return max(session, liveness.DefaultTimeout) / 2
+	return max(session, liveness.DefaultTimeout)/10*7 - 2*time.Second
 }
 
 func cacheBytes(c app.ServerConfig) int64 {

@@ -2,7 +2,10 @@
 // turns it into an option.
 package rules
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Call holds the private rules of one call. Every field is optional. The type parameters are always idem.Parts and
 // idem.Record, which this package cannot import.
@@ -31,6 +34,9 @@ type Call[Parts, Record any] struct {
 	Admit func(context.Context) error
 	// SilentReplay means that a completed record answers the call without an event, so that no replay is counted.
 	SilentReplay bool
+	// Losing is called when the attempt loses its lease or its session, with the earliest time at which another attempt can
+	// start, which may have passed. It must not block. If it is called more than once, the earliest time counts.
+	Losing func(takeover time.Time)
 	// Note is stored in the attempt's record.
 	Note string
 	// Decider takes over between the claim and the end of an attempt of idem.Do.

@@ -25,13 +25,35 @@ const (
 	// MinTimeout is the shortest one. Below it an ordinary pause would look like death.
 	MinTimeout = time.Second
 
-	firstPause = 10 * time.Millisecond // between two tries
+	// These are between two tries.
+	firstPause   = 10 * time.Millisecond
+	longestPause = time.Second
 )
 
 // ErrExpired is returned by a Link whose server no longer has the session.
 var ErrExpired = errors.New("the session has expired on the server")
 
 var errSilent = errors.New("the server has not answered in time")
+
+// cutOffError is why a process ends a session that the server still keeps.
+type cutOffError struct {
+	error
+	takeover time.Time
+}
+
+func (e *cutOffError) Unwrap() error { return e.error }
+
+// Takeover tells a guard the earliest time at which others can consider the owner dead.
+func (e *cutOffError) Takeover() time.Time { return e.takeover }
+
+// cutOff returns the cause that ends a session whose last successful confirmation was sent at the given time.
+func (k *Keeper) cutOff(sent time.Time, err error) error {
+	cause := fmt.Errorf("%w: %w", k.config.CutOff, err)
+	if errors.Is(err, ErrExpired) {
+		return cause
+	}
+	return &cutOffError{cause, sent.Add(k.config.Timeout)}
+}
 
 // Link is how a Keeper reaches the server. Its methods are never called concurrently.
 type Link interface {
@@ -129,7 +151,7 @@ func (k *Keeper) confirmed(s *session, sent time.Time) {
 		s.overdue.Stop()
 	}
 	s.sent, s.until = sent, sent.Add(k.config.Timeout/10*7)
-	s.overdue = time.AfterFunc(time.Until(s.until), func() { s.end(fmt.Errorf("%w: %w", k.config.CutOff, errSilent)) })
+	s.overdue = time.AfterFunc(time.Until(s.until), func() { s.end(k.cutOff(sent, errSilent)) })
 }
 
 // Run confirms the session, and replaces it when it has ended. When ctx ends, Run ends the session with idem.ErrClosed and returns.
@@ -139,7 +161,7 @@ func (k *Keeper) Run(ctx context.Context) {
 			k.keep(ctx, s)
 		}
 		next := k.newSession()
-		for pause := firstPause; ctx.Err() == nil && k.begin(ctx, next) != nil; pause = min(2*pause, time.Second) {
+		for pause := firstPause; ctx.Err() == nil && k.begin(ctx, next) != nil; pause = min(2*pause, longestPause) {
 			sleep.For(ctx, pause)
 		}
 	}
@@ -158,7 +180,7 @@ func (k *Keeper) keep(ctx context.Context, s *session) {
 		sleep.For(idle, firstPause) // a connection that breaks at once must not cause a busy loop
 		cancel()
 		if err := k.confirm(ctx, s); err != nil && ctx.Err() == nil {
-			s.end(fmt.Errorf("%w: %w", k.config.CutOff, err))
+			s.end(k.cutOff(s.sent, err))
 		}
 	}
 	if ctx.Err() == nil {
@@ -172,7 +194,7 @@ func (k *Keeper) keep(ctx context.Context, s *session) {
 func (k *Keeper) confirm(ctx context.Context, s *session) error {
 	var err error
 	deadline := s.until.Add(-time.Until(s.until) / 2)
-	for pause := firstPause; ctx.Err() == nil && time.Until(s.until) > 0; pause = min(2*pause, k.config.Timeout/20) {
+	for pause := firstPause; ctx.Err() == nil && time.Until(s.until) > 0; pause = min(2*pause, k.config.Timeout/20, longestPause) {
 		try, cancel := context.WithDeadline(ctx, deadline)
 		var sent time.Time
 		sent, err = k.config.Link.Confirm(try, s.owner)

@@ -76,11 +76,9 @@ func TestParsePolicyBeginsAsAPI(t *testing.T) {
 	t.Parallel()
 	c, err := Parse("f", strings.NewReader("policies: {mine: {lease: 1m}, plain: }"))
 	require.NoError(t, err)
+	require.Equal(t, idem.Policy{Retention: idem.API.Retention, Lease: time.Minute}, c.Policies["mine"])
 	want := idem.API
-	want.Lease = time.Minute
 	want.RetryWindow = 0
-	require.Equal(t, want, c.Policies["mine"])
-	want.Lease = idem.API.Lease
 	require.Equal(t, want, c.Policies["plain"])
 }
 

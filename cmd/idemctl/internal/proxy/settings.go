@@ -74,7 +74,12 @@ func policySettings() []setting[idem.Policy] {
 	durability := oneOf(map[string]idem.Durability{"strict": idem.Strict, "relaxed": idem.Relaxed})
 	return []setting[idem.Policy]{
 		{"retention", func(p *idem.Policy, v string) (err error) { p.Retention, err = duration(v); return err }},
-		{"lease", func(p *idem.Policy, v string) (err error) { p.Lease, err = duration(v); return err }},
+		{"lease", func(p *idem.Policy, v string) error {
+			lease, err := duration(v)
+			// This is no longer a copy of a preset, whose lease the guard would extend if the value happened to be the same.
+			*p = idem.Policy{Retention: p.Retention, Lease: lease, RetryWindow: p.RetryWindow, OnInterrupted: p.OnInterrupted, Durability: p.Durability}
+			return err
+		}},
 		{"retry-window", func(p *idem.Policy, v string) (err error) { p.RetryWindow, err = durationOrNone(v); return err }},
 		{"interrupted", func(p *idem.Policy, v string) (err error) { p.OnInterrupted, err = interrupted(v); return err }},
 		{"durability", func(p *idem.Policy, v string) (err error) { p.Durability, err = durability(v); return err }},

@@ -83,7 +83,7 @@ func (p *process) handOn(sig os.Signal) {
 
 // watch stops the command when its time is over or ctx ends, until the returned
 // function is called, which waits for that to have ended.
-func (p *process) watch(ctx context.Context, timeout, grace time.Duration) (stop func()) {
+func (p *process) watch(ctx context.Context, timeout, grace time.Duration, deadline *Deadline) (stop func()) {
 	if grace == 0 {
 		grace = DefaultGrace
 	}
@@ -109,6 +109,8 @@ func (p *process) watch(ctx context.Context, timeout, grace time.Duration) (stop
 		select {
 		case <-ended:
 		case <-patience.C:
+			p.kill()
+		case <-deadline.done():
 			p.kill()
 		}
 	})

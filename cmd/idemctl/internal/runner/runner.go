@@ -108,6 +108,8 @@ type Command struct {
 	Timeout time.Duration
 	// Grace is the time between SIGTERM and SIGKILL; 0 means DefaultGrace.
 	Grace time.Duration
+	// Deadline, unless nil, can shorten Grace.
+	Deadline *Deadline
 	// Terminal says that a person's terminal is attached: the command stays in
 	// our process group. See Terminal, the function.
 	Terminal bool
@@ -246,7 +248,7 @@ func (v *Supervisor) Run(ctx context.Context, c Command) (Result, error) {
 	for _, s := range streams {
 		s.start()
 	}
-	stopWatch := p.watch(ctx, c.Timeout, c.Grace)
+	stopWatch := p.watch(ctx, c.Timeout, c.Grace, c.Deadline)
 	waitErr := p.wait()
 	v.reaper.forget(p)
 	stopWatch()

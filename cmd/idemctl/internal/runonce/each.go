@@ -59,6 +59,7 @@ func newEachCommand(a *app.App) *cobra.Command {
 				a.Flags.LockTimeout = heldTime
 			}
 			f.waitSet, f.retentionSet = cmd.Flags().Changed("wait"), cmd.Flags().Changed("retention")
+			f.leaseSet = cmd.Flags().Changed("lease")
 			warnMisplaced(a, cmd, args)
 			return each(cmd.Context(), a, f, args)
 		},
@@ -220,6 +221,7 @@ func (b *batch) conclude(pr app.Printer, cause error) error {
 		s.showsExpiry = s.firstRun && !b.report.isSignalled() || s.FirstExpiry.Sub(idem.StoreNow(b.store)) < min(soon, b.flags.retention/4)
 		walltime.Measure(b.store).Convert(s.FirstExpiry)
 	}
+	defer s.describeUnrecorded(b.app)
 	if !pr.IsJSON() {
 		s.describe(b.app, pr)
 	} else if err := pr.WriteJSON(b.app.Out, s); err != nil && exit.Code == app.ExitOK {

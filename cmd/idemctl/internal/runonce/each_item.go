@@ -51,7 +51,8 @@ type itemOutcome struct {
 	expires time.Time // of a record that keeps the item from running
 	ran     bool
 
-	recorded bool // the failure is the permanent one of an earlier call
+	recorded  bool // the failure is the permanent one of an earlier call
+	succeeded bool // the item is interrupted only because its success could not be recorded
 }
 
 // runItem attempts an item, up to --retries more times.
@@ -119,6 +120,7 @@ func (b *batch) ended(r *onceRun, rec *idem.Record, err error) itemOutcome {
 	switch {
 	case errors.As(err, &notRecorded):
 		o.status, o.reason = itemInterrupted, fmt.Sprintf("the command ran (exit %d), but that was not recorded", r.ran.ExitCode)
+		o.succeeded = succeededUnrecorded(err)
 		b.stop(app.Fail(app.ExitRunFailure, "", "%w", err))
 	case errors.As(err, &permanent):
 		o.reason, o.expires = b.permanentFailure(rec), rec.ExpiresAt

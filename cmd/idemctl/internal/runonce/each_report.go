@@ -36,6 +36,7 @@ type eachSummary struct {
 	reachedAll            bool   // every item of the list has an outcome
 	stoppedBy             string // the flag that ended a portion
 	firstRun, showsExpiry bool
+	unrecorded            []idem.Key // interrupted items that are known to have succeeded
 }
 
 func (s *eachSummary) listIsEmpty() bool { return s.ListItems != nil && *s.ListItems == 0 }
@@ -105,6 +106,9 @@ func (r *eachReport) count(key idem.Key, o itemOutcome) {
 		r.warnOf(key, "failed", o.reason)
 	case itemInterrupted:
 		s.Interrupted++
+		if o.succeeded {
+			s.unrecorded = append(s.unrecorded, key)
+		}
 		r.warnOf(key, "is interrupted", o.reason)
 	case itemElsewhere:
 		s.InProgress++
@@ -219,9 +223,24 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 	if s.showsExpiry {
 		a.Note("The first record expires %s; its item can then run again.", pr.Moment(*s.FirstExpiry, time.Now()))
 	}
-	if s.Interrupted > 0 {
+	if s.Interrupted > 0 && len(s.unrecorded) == 0 {
 		a.Note("Check whether the interrupted items did their work, then resolve them with --completed or --retry:\n  %s\n  %s",
-			a.KeyHint("ls", idem.Key{Scope: s.Scope}, "--state interrupted"), a.Hint("resolve "+app.FlagHint("--prefix", s.Scope+"/")+" --retry --reason TEXT"))
+			s.listInterrupted(a), a.Hint("resolve "+app.FlagHint("--prefix", s.Scope+"/")+" --retry --reason TEXT"))
+	}
+}
+
+func (s *eachSummary) listInterrupted(a *app.App) string {
+	return a.KeyHint("ls", idem.Key{Scope: s.Scope}, "--state interrupted")
+}
+
+// describeUnrecorded follows the summary in every format. It suggests no retry of the whole scope, which would repeat finished work.
+func (s *eachSummary) describeUnrecorded(a *app.App) {
+	if len(s.unrecorded) == 0 {
+		return
+	}
+	completionHelp(a, s.unrecorded...)
+	if s.Interrupted > int64(len(s.unrecorded)) {
+		a.Note("Then check whether the other interrupted items did their work, and resolve each with --completed or --retry:\n  %s", s.listInterrupted(a))
 	}
 }
 

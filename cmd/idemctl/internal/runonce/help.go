@@ -42,7 +42,8 @@ it is the last line of either. idemctl ls -o wide shows it.
 The store is not locked while the command runs, so commands can run
 concurrently. If it is locked afterwards, idemctl waits up to 30 seconds to
 store output over 64 KiB, which is buffered in a temporary file, and up to 30
-more to record the outcome.
+more to record the outcome. On a server, both limits are at least twice
+session_timeout.
 
 Output beyond --max-output is printed but not stored. An incomplete replay
 prints what was stored and exits with 77, unless --allow-incomplete is given or

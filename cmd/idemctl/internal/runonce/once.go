@@ -21,14 +21,15 @@ import (
 
 // onceRun is one call of run on its way to an outcome.
 type onceRun struct {
-	app     *app.App
-	flags   runFlags
-	key     idem.Key
-	argv    []string
-	signals *runner.Signals
-	store   *app.Handle
-	waited  bool           // for the run of another period
-	ran     *runner.Result // of the command, with what is not stored; nil if it did not run
+	app      *app.App
+	flags    runFlags
+	key      idem.Key
+	argv     []string
+	signals  *runner.Signals
+	store    *app.Handle
+	waited   bool             // for the run of another period
+	deadline *runner.Deadline // of the current attempt's command
+	ran      *runner.Result   // of the command, with what is not stored; nil if it did not run
 }
 
 // commandError says that the command ended by itself with a code that is not 0.
@@ -92,7 +93,7 @@ func (r *onceRun) execute(ctx context.Context, at *idem.Attempt) (runner.Result,
 func (r *onceRun) command(at *idem.Attempt) runner.Command {
 	return runner.Command{
 		Args: r.argv, Env: slices.Concat(os.Environ(), attemptEnv(at), r.store.ChildEnv()), Mark: procid.Mark(r.store.Owner(), r.key.String()),
-		Keep: r.flags.maxOutput, Timeout: r.flags.timeout, Graceful: r.flags.outcomes.graceful,
+		Keep: r.flags.maxOutput, Timeout: r.flags.timeout, Graceful: r.flags.outcomes.graceful, Deadline: r.deadline,
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/chunks"
 	"github.com/idembolt/idem/internal/runvalue"
 )
 
@@ -30,10 +31,10 @@ func (r *onceRun) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *r
 		store = r.store.Patient(heldTime)
 		defer store.Close()
 	}
-	err := r.announce(ctx, store, at)
+	err := r.announce(at, func(mark idem.Record) (idem.Record, error) { return chunks.Create(ctx, store.ForGuard(), mark) })
 	var stored *runvalue.Stored
 	if err == nil {
-		stored, err = runlog.StoreOutput(ctx, store, runlog.OutputOf(at.Key(), at.Version()), r.flags.retention, res.Large)
+		stored, err = runlog.StoreOutput(ctx, store.ForGuard(), runlog.OutputOf(at.Key(), at.Version()), r.flags.retention, res.Large)
 	}
 	if err != nil {
 		res.NotKept += res.Large.Bytes() - res.OutputBytes()
@@ -50,13 +51,13 @@ func (r *onceRun) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *r
 const storingMark = runlog.OutputKind + "/storing "
 
 // announce writes the mark of an attempt, before it stores anything.
-func (r *onceRun) announce(ctx context.Context, store idem.Store, at *idem.Attempt) error {
+func (r *onceRun) announce(at *idem.Attempt, create func(idem.Record) (idem.Record, error)) error {
 	key, err := idem.ParseKey(storingMark + at.ChildKey(runlog.OutputKind))
 	if err != nil {
 		return err
 	}
 	now := r.store.Now()
-	_, err = store.Create(ctx, idem.Record{
+	_, err = create(idem.Record{
 		Key: key, State: idem.Completed, Kind: runlog.OutputKind, Attempt: 1, Note: at.Key().String(),
 		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(r.flags.retention + runlog.StoringTime),
 	})

@@ -257,8 +257,26 @@ func (r *onceRun) lostRecord(res runner.Result, err error) runOutcome {
 	r.unwritten(res.Unwritten) // what repeats will lack is not worth a word
 	o := runOutcome{Outcome: outcomeError, ExitCode: app.ExitRunFailure, CommandExitCode: &res.ExitCode}
 	o.Error = r.tell("THE COMMAND RAN (exit %d), BUT THAT WAS NOT RECORDED: %w", res.ExitCode, err)
-	r.settleHelp(err)
+	if succeededUnrecorded(err) {
+		completionHelp(r.app, r.key)
+	} else {
+		r.settleHelp(err)
+	}
 	return o
+}
+
+// succeededUnrecorded reports whether a command did its work, and its key, which no other attempt is known to have taken, lacks that outcome.
+func succeededUnrecorded(err error) bool {
+	var notRecorded *idem.NotRecordedError
+	return errors.As(err, &notRecorded) && notRecorded.Func == nil && !errors.Is(notRecorded.Store, idem.ErrLeaseLost)
+}
+
+// completionHelp prints the commands that resolve such keys. Even --quiet does not omit them: no later call knows the outcome.
+func completionHelp(a *app.App, keys ...idem.Key) {
+	fmt.Fprintln(a.Err, "This work succeeded, so do not retry it. When the store is available and lists it as interrupted, record that:")
+	for _, key := range keys {
+		fmt.Fprintln(a.Err, "  "+a.KeyHint("resolve", key, "--completed --reason 'succeeded, but was not recorded'"))
+	}
 }
 
 // cutShort: the command did not come to its own end in this call.

@@ -31,6 +31,8 @@ func TestRunJudge(t *testing.T) {
 	}{
 		{"not recorded", runner.Result{}, &idem.NotRecordedError{Key: key, Store: disk},
 			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(0)}, "THE COMMAND RAN (exit 0), BUT THAT WAS NOT RECORDED"},
+		{"succeeded and not recorded", runner.Result{}, &idem.NotRecordedError{Key: key, Store: disk},
+			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(0)}, "record that:\n  idemctl resolve 'run/a b' --completed"},
 		{"failed and not released", runner.Result{Result: runvalue.Result{ExitCode: 3}}, &idem.NotRecordedError{Key: key, Store: disk, Func: &commandError{code: 3}},
 			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(3)}, "resolve 'run/a b' --retry"},
 		{"killed and not recorded", runner.Result{Result: runvalue.Result{ExitCode: 137}}, &idem.NotRecordedError{Key: key, Store: disk, Func: cut},

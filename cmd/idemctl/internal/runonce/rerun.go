@@ -46,10 +46,14 @@ func (r *onceRun) attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, 
 ) (idem.Result[runner.Result], error) {
 	staleOutput := false
 	rules.KeepUnknown = true
+	r.deadline = runner.NewDeadline()
+	defer r.deadline.Stop()
+	rules.Losing = r.deadline.EndBefore
 	rules.Replacing = func(rec idem.Record) { _, staleOutput = runvalue.RefersToOutput(rec) }
 	res, err := idem.Do(ctx, g, r.key, parts, func(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
 		if staleOutput {
-			_ = r.announce(ctx, r.store, at) // for tidy, if this process is killed; after an error, the output stays until it expires
+			// This is for tidy, if this process is killed. After an error, the output stays until it expires.
+			_ = r.announce(at, func(mark idem.Record) (idem.Record, error) { return r.store.Create(ctx, mark) })
 		}
 		return work(ctx, at)
 	}, append(opts, private.With(rules))...)

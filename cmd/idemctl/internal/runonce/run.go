@@ -40,6 +40,7 @@ type runFlags struct {
 	incomplete    bool // a replay may be
 	retentionSet  bool // by the user
 	waitSet       bool
+	leaseSet      bool
 	periodEnd     time.Time // zero without a calendar period
 }
 
@@ -50,7 +51,6 @@ const (
 	rerunInterrupted = "rerun"
 	defaultMaxOutput = 64 << 20
 	mostOutput       = 1 << 30
-	defaultRunLease  = time.Minute
 	defaultRunScope  = "run"
 	// runLockTimeout replaces the default of --lock-timeout: a disk may take seconds for
 	// one sync, and nobody is there to call a nightly job again.
@@ -77,6 +77,7 @@ func newRunCommand(a *app.App) *cobra.Command {
   idemctl run --key import-42 --input data.csv --wait 10m -- ./import.sh data.csv`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.retentionSet, f.waitSet = cmd.Flags().Changed("retention"), cmd.Flags().Changed("wait")
+			f.leaseSet = cmd.Flags().Changed("lease")
 			if !cmd.Flags().Changed("lock-timeout") {
 				a.Flags.LockTimeout = runLockTimeout
 			}
@@ -138,7 +139,11 @@ func (f *runFlags) validate() error {
 }
 
 func (f *runFlags) policy() idem.Policy {
-	p := idem.Policy{Retention: f.retention, Lease: f.lease}
+	p := idem.Orders // a preset, so that the guard may extend its lease
+	if f.leaseSet {
+		p = idem.Policy{Lease: f.lease}
+	}
+	p.Retention, p.RetryWindow = f.retention, 0
 	if f.onInterrupted == rerunInterrupted {
 		p.OnInterrupted = idem.Rerun()
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 )
 
@@ -31,5 +32,6 @@ func (f *runFlags) registerShared(cmd *cobra.Command, v flagVariant) {
 	app.AddChoice(cmd, "on-change", &f.onChange, failChange, "`WHAT` to do "+v.changed+": "+strings.Join(changes[:last], ", ")+" or "+changes[last], changes...)
 	flags.Var(app.NewDurationFlag(&f.retention, v.retention), "retention", v.retentionUsage)
 	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per command, up to 1GiB")
-	flags.Var(app.NewDurationFlag(&f.lease, defaultRunLease), "lease", "lease duration, used when the owner's process cannot be checked")
+	flags.Var(app.NewDurationFlag(&f.lease, idem.Orders.Lease), "lease",
+		"lease duration, used when the owner's process cannot be checked; on a server, the default is at least twice session_timeout")
 }
