@@ -19,7 +19,7 @@ const (
 )
 
 // errCutOff is why a session has ended.
-var errCutOff = errors.New("this process could not confirm its session with PostgreSQL in time, see Config.SessionTimeout")
+var errCutOff = errors.New("this process could not confirm its session with PostgreSQL in time, see Config.SessionTimeout (session_timeout in a URL)")
 
 // Owner implements idem.Liveness. Keys that are claimed while the session is not connected depend on their leases alone.
 func (s *Store) Owner() string {

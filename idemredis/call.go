@@ -30,7 +30,6 @@ func (s *Store) within(ctx context.Context, attempt func(context.Context) error)
 	}
 	limited, cancel := context.WithTimeout(ctx, s.config.Timeout)
 	defer cancel()
-	var rejection error // the latest, which explains a last try that had no time
 	for {
 		err := attempt(limited)
 		if err == nil || rueidis.IsRedisNil(err) {
@@ -38,7 +37,7 @@ func (s *Store) within(ctx context.Context, attempt func(context.Context) error)
 		}
 		refused := notExecuted(err)
 		if refused {
-			rejection = err
+			s.rejected.Store(&rejection{err, time.Now()})
 		}
 		// The client breaks a connection for the deadline of one call. It gives others the same error.
 		broke := connectionBroke(err) || errors.Is(err, context.DeadlineExceeded) && limited.Err() == nil
@@ -54,13 +53,27 @@ func (s *Store) within(ctx context.Context, attempt func(context.Context) error)
 			return resent, fmt.Errorf("%w: %v", ctx.Err(), err)
 		case refused:
 			return resent, fmt.Errorf("%w: %w", idem.ErrUnavailable, s.withFailoverHint(err))
-		case limited.Err() != nil && rejection != nil:
-			return resent, fmt.Errorf("%w: the limit is %s: %v, after: %v", errSilent, s.config.Timeout, err, withRemedy(rejection))
 		case limited.Err() != nil:
-			return resent, fmt.Errorf("%w: the limit is %s: %v", errSilent, s.config.Timeout, err)
+			return resent, fmt.Errorf("%w: %v", s.timedOut(), err)
 		}
 		return resent, err
 	}
+}
+
+// rejection is the answer of a server that did not execute a command.
+type rejection struct {
+	err error
+	at  time.Time
+}
+
+// timedOut returns the error of a call that has reached Config.Timeout. It may have spent that time on rejected tries, its own or
+// those of the call that it queued behind.
+func (s *Store) timedOut() error {
+	err := fmt.Errorf("%w: the limit is %s", errSilent, s.config.Timeout)
+	if last := s.rejected.Load(); last != nil && time.Since(last.at) < s.config.Timeout {
+		return fmt.Errorf("%w, and its last answer was: %v", err, withRemedy(last.err))
+	}
+	return err
 }
 
 // unanswered adds idem.ErrUnavailable to the error of a read that got no answer. A write without an answer has an unknown outcome instead.

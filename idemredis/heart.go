@@ -21,7 +21,7 @@ const (
 )
 
 // errCutOff is the error of a claim under an owner that others may take for dead.
-var errCutOff = fmt.Errorf("%w: this process could not confirm its session with redis in time, see Config.SessionTimeout", idem.ErrUnavailable)
+var errCutOff = fmt.Errorf("%w: this process could not confirm its session with redis in time, see Config.SessionTimeout (session_timeout in a URL)", idem.ErrUnavailable)
 
 // Owner returns the identity of this process while it is connected. See idem.Liveness.
 func (s *Store) Owner() string {

@@ -118,7 +118,7 @@ func (s *Store) send(ctx context.Context, part *partition, c *change) outcome {
 		return outcome{err: ctx.Err()}
 	case <-limit.C:
 	}
-	err := fmt.Errorf("%w: the limit is %s", errSilent, s.config.Timeout)
+	err := s.timedOut()
 	if part.queue.leave(c) {
 		err = fmt.Errorf("%w: %w", idem.ErrUnavailable, err)
 	}

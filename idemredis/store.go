@@ -37,14 +37,15 @@ var (
 // Store is an idem.Store in Redis. Each of its methods but Scan and Expire costs one round trip. It is safe for
 // concurrent use, by any number of processes.
 type Store struct {
-	client  rueidis.Client
-	config  Config
-	parts   []partition
-	publish string // the command that tells of a change
-	clock   *servertime.Clock
-	closed  atomic.Bool
-	hungUp  atomic.Pointer[time.Time] // see leaveDemoted
-	demoted atomic.Bool               // a replica has rejected a write since the last heartbeat
+	client   rueidis.Client
+	config   Config
+	parts    []partition
+	publish  string // the command that tells of a change
+	clock    *servertime.Clock
+	closed   atomic.Bool
+	hungUp   atomic.Pointer[time.Time] // see leaveDemoted
+	demoted  atomic.Bool               // a replica has rejected a write since the last heartbeat
+	rejected atomic.Pointer[rejection] // the latest
 
 	joining sync.Mutex // held while the store is joined
 	joined  atomic.Pointer[membership]

@@ -92,6 +92,7 @@ func (s *serverState) test(t *testing.T) {
 	db := s.enter(t, func(db string) {
 		run(t, 0, db, job("kept")...)
 		run(t, 0, db, job("purged")...)
+		run(t, 0, db, job("purged-too")...) // its deletion queues behind the first
 		if s.reads && !s.claims {
 			t.Run("seed", func(t *testing.T) { require.Equal(t, http.StatusOK, post(t, proxyOn(t, db, service.URL), "kept")) })
 		}
@@ -120,7 +121,7 @@ func (s *serverState) test(t *testing.T) {
 	check(s.reads, 1, "completed", "stats")
 	check(s.reads, 1, s.finding, "doctor")
 	check(s.reads, 1, "", "export", filepath.Join(dir, "export"))
-	check(s.purges, 1, "", "purge", "run/purged", "--yes")
+	check(s.purges, 1, "", "purge", "--prefix", "run/purged", "--yes")
 	calls.Wait()
 
 	runs := func(key string) int {

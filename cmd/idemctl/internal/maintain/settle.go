@@ -35,7 +35,7 @@ func (c *resolveCommand) refuseSettled(ctx context.Context, s app.Store, rec *id
 		if pid := records.OwnerPID(rec.Owner); pid != 0 {
 			return app.Fail(app.ExitFailure, "", "%q is not interrupted: process %d is running it", key, pid)
 		}
-		return app.Fail(app.ExitFailure, "again after its lease expires", "%q is not interrupted: it is processing, leased until %s",
+		return app.Fail(app.ExitFailure, "again after its lease expires or, on a server, after session_timeout", "%q is not interrupted: it is processing, leased until %s",
 			key, walltime.OfStore(ctx, s).Format(rec.LeaseUntil))
 	}
 	return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q is not interrupted: it is %s", key, rec.State)
