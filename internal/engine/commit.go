@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/txn"
+	"github.com/idembolt/idem/internal/engine/writer"
 )
 
 const (
@@ -65,8 +66,8 @@ type pending struct {
 	err    error // why it was not written
 }
 
-func newPipeline(m *merge.Merger, limits batch.Limits, newest format.State) *pipeline {
-	p := &pipeline{journal: journal{w: m.Writer, merger: m, planned: newest, awaitsConversion: m.KeepsFormat()}, limits: limits}
+func newPipeline(w *writer.Writer, m *merge.Merger, limits batch.Limits, newest format.State) *pipeline {
+	p := &pipeline{journal: journal{w: w, merger: m, planned: newest, awaitsConversion: w.KeepsFormat()}, limits: limits}
 	p.queue = groupcommit.Queue[*write]{
 		Write:  p.writeGroup,
 		Joins:  func(first, w *write) bool { return first.direct == w.direct || !p.logging.Load() },

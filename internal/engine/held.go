@@ -30,7 +30,7 @@ func Inspect(ctx context.Context, path string, c Config, session *live.Session) 
 	}
 	w.Reader = held.Reader
 	db = &DB{Manager: txn.NewManager(w.Reader, nil), w: w, held: held, merger: merge.New(w), tolerated: held.Tolerated}
-	db.pipeline = newPipeline(db.merger, batch.Limits{}, *w.Stored())
+	db.pipeline = newPipeline(w, db.merger, batch.Limits{}, *w.Stored())
 	db.pipeline.role = direct{db.pipeline}
 	return db, nil
 }

@@ -144,7 +144,7 @@ func (j *journal) recover(found *writer.Found) error {
 	if j.w.KeepsFormat() {
 		return nil
 	}
-	if found.Tolerated != nil && j.w.Rewrites.Load() != 0 {
+	if found.Tolerated != nil && j.w.HasRewrites() {
 		_ = j.w.Touch() // else the next commit repairs it
 	}
 	if !found.CleanRuns || j.w.HasCommitted() {

@@ -44,7 +44,7 @@ func Open(ctx context.Context, path string, c Config) (*DB, error) {
 	if db.Manager = txn.NewManager(w.Reader, db.writeDirect); c.ReadOnly {
 		db.Manager = txn.NewManager(w.Reader, nil)
 	}
-	db.pipeline = newPipeline(db.merger, batch.Limits{MaxItems: c.MaxItems, MaxBytes: c.MaxBytes}, found.Newest)
+	db.pipeline = newPipeline(w, db.merger, batch.Limits{MaxItems: c.MaxItems, MaxBytes: c.MaxBytes}, found.Newest)
 	db.pipeline.txs, db.pipeline.role = db.Manager, c.role(db)
 	if err := db.pipeline.role.start(found); err != nil {
 		return nil, boltfile.Explain(errors.Join(err, db.abandon()))

@@ -211,7 +211,7 @@ func (s *snapshot) recover(ctx context.Context) (err error) {
 	if made.About.ID != s.db.About.ID {
 		return fmt.Errorf("another process has removed the copy %s", s.path)
 	}
-	if err := s.flush(merge.New(made)); err != nil {
+	if err := s.flush(made); err != nil {
 		return err
 	}
 	id := make([]byte, len(s.db.About.ID))
@@ -233,13 +233,14 @@ func (s *snapshot) recover(ctx context.Context) (err error) {
 }
 
 // flush writes the segments to the copy.
-func (s *snapshot) flush(made *merge.Merger) error {
-	if err := made.DropUnfinished(); err != nil {
+func (s *snapshot) flush(made *writer.Writer) error {
+	merger := merge.New(made)
+	if err := merger.DropUnfinished(); err != nil {
 		return err
 	}
 	for _, unflushed := range s.segments {
 		made.Change(func(l *view.View) { l.Frozen = unflushed })
-		if err := made.Flush(&merge.Flush{Segment: unflushed, Generation: made.Stored().Flushed + 1}); err != nil {
+		if err := merger.Flush(&merge.Flush{Segment: unflushed, Generation: made.Stored().Flushed + 1}); err != nil {
 			return err
 		}
 	}

@@ -129,7 +129,7 @@ func (b *Batch) changes(l *view.View) []format.Change {
 
 // stepAside takes what the file has newer now out of the way of readers.
 func (b *Batch) stepAside(l *view.View) {
-	b.w.Census.AddAll(b.census)
+	b.w.AddToCensus(b.census)
 	for _, st := range b.order {
 		if _, ok := l.InMemory(st.key); ok {
 			l.Active.Put(st.key, memtable.Entry{Version: st.Version, InFile: true})

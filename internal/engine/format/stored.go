@@ -102,7 +102,7 @@ const (
 )
 
 // Rewrite is the first step of a commit, so a conversion to the current format is atomic.
-func Rewrite(tx *bolt.Tx, m Meta, parts uint32, c *SharedCensus, by *clock.Clock) error {
+func Rewrite(tx *bolt.Tx, m Meta, parts uint32, census func() Census, by *clock.Clock) error {
 	if parts&RewriteCopies != 0 {
 		if err := errors.Join(m.reset(tx), run.Rewrite(tx)); err != nil {
 			return err
@@ -117,7 +117,7 @@ func Rewrite(tx *bolt.Tx, m Meta, parts uint32, c *SharedCensus, by *clock.Clock
 		if _, err := checked.Empty(tx, BucketCensus); err != nil {
 			return err
 		}
-		if err := c.Copy().Apply(tx, by); err != nil {
+		if err := census().Apply(tx, by); err != nil {
 			return err
 		}
 	}

@@ -18,20 +18,20 @@ func (m *Merger) MergeAll(ctx context.Context, flush func(context.Context) error
 	m.merging.Lock() // another merge could move an obsolete item into a run that this one does not cover
 	defer m.merging.Unlock()
 	if err = flush(ctx); boltfile.NoSpace(err) {
-		if err = m.mergeEach(ctx, func() { progress(0, m.File.Used()) }); err == nil {
+		if err = m.mergeEach(ctx, func() { progress(0, m.w.File.Used()) }); err == nil {
 			err = flush(ctx)
 		}
 	}
 	if err != nil {
 		return 0, err
 	}
-	runs := m.Current().Runs
+	runs := m.w.Current().Runs
 	if obsolete, err := m.hasObsolete(ctx, runs); err != nil || !obsolete {
 		return 0, err
 	}
 	job := NewJob(runs)
 	size = job.left(runs)
-	report := func() { progress(size-job.left(m.Current().Runs), 2*size) }
+	report := func() { progress(size-job.left(m.w.Current().Runs), 2*size) }
 	short := m.mergePaced(ctx, job, report)
 	if !boltfile.NoSpace(short) {
 		return size, short
@@ -39,7 +39,7 @@ func (m *Merger) MergeAll(ctx context.Context, flush func(context.Context) error
 	if err := m.mergeEach(ctx, report); err != nil {
 		return size, err
 	}
-	if obsolete, err := m.hasObsolete(ctx, m.Current().Runs); err != nil || !obsolete {
+	if obsolete, err := m.hasObsolete(ctx, m.w.Current().Runs); err != nil || !obsolete {
 		return size, err
 	}
 	return size, short
@@ -47,7 +47,7 @@ func (m *Merger) MergeAll(ctx context.Context, flush func(context.Context) error
 
 // mergeEach rewrites the runs one at a time, which is possible on a full disk. See freeRuns.
 func (m *Merger) mergeEach(ctx context.Context, report func()) error {
-	for _, r := range slices.Backward(m.Current().Runs) {
+	for _, r := range slices.Backward(m.w.Current().Runs) {
 		if err := m.mergePaced(ctx, Job{r.ID}, report); err != nil {
 			return err
 		}
@@ -57,13 +57,13 @@ func (m *Merger) mergeEach(ctx context.Context, report func()) error {
 
 // mergePaced completes a job, and calls report after each step.
 func (m *Merger) mergePaced(ctx context.Context, job Job, report func()) error {
-	for job.left(m.Current().Runs) > 0 {
+	for job.left(m.w.Current().Runs) > 0 {
 		began := time.Now()
 		if _, err := m.Step(job); err != nil {
 			return err
 		}
 		report()
-		if m.Config.Visitor {
+		if m.w.Config.Visitor {
 			began = time.Now() // nobody else is there
 		}
 		select { // leave the disk to others for as long as it was taken from them
@@ -80,22 +80,22 @@ func (m *Merger) mergePaced(ctx context.Context, job Job, report func()) error {
 // hasObsolete reports whether the runs contain an item that was replaced, removed or has expired. It also reports true for corruption,
 // which is for the merge to handle.
 func (m *Merger) hasObsolete(ctx context.Context, runs run.Set) (found bool, err error) {
-	unseen, now := 0, m.Clock.Now()
+	unseen, now := 0, m.w.Clock.Now()
 	for _, r := range runs {
 		for _, t := range r.Tables {
 			unseen += t.Items
 		}
 	}
 	for from, more := []byte(nil), true; more && err == nil; {
-		err = m.File.Read(func(root pagewalk.Bucket) error {
+		err = m.w.File.Read(func(root pagewalk.Bucket) error {
 			sources := make([]run.Source, len(runs))
 			for i, r := range runs {
 				sources[i] = r.Cursor(root, from)
 			}
-			items, newer := run.NewMerge(sources...), format.ReadTree(root, m.Current().Runs)
+			items, newer := run.NewMerge(sources...), format.ReadTree(root, m.w.Current().Runs)
 			for range stepItems {
 				key, value := items.Next()
-				if more = key != nil && item.IsWhole(key, value) && !item.IsRemoval(value) && !m.Removable(value, now); more {
+				if more = key != nil && item.IsWhole(key, value) && !item.IsRemoval(value) && !m.w.Removable(value, now); more {
 					successor, err := newer.Get(key)
 					more = successor == nil && err == nil
 				}

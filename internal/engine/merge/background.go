@@ -48,7 +48,7 @@ func (m *Merger) Stop() {
 }
 
 func (c *compactor) run() {
-	if c.m.Health.ReadError(c.m.LearnTree()) != nil {
+	if c.m.w.Health.ReadError(c.m.w.LearnTree()) != nil {
 		return // of damage, reads and Check tell
 	}
 	stuck := time.Duration(0) // for how long there has been no space
@@ -76,7 +76,7 @@ func (c *compactor) run() {
 			case <-c.quit:
 				return
 			}
-		case len(c.m.Current().Runs) > crowdedRuns:
+		case len(c.m.w.Current().Runs) > crowdedRuns:
 			pause = 0
 		}
 		select {
@@ -90,7 +90,7 @@ func (c *compactor) run() {
 // letRead waits while somebody copies or checks the file: the pages that merging frees cannot be used again before that has ended, and
 // the file would grow. It reports false when the compactor is to end.
 func (c *compactor) letRead() bool {
-	for c.m.File.IsKept() && len(c.m.Current().Runs) <= crowdedRuns {
+	for c.m.w.File.IsKept() && len(c.m.w.Current().Runs) <= crowdedRuns {
 		select {
 		case <-time.After(readPause):
 		case <-c.quit:
@@ -102,7 +102,7 @@ func (c *compactor) letRead() bool {
 
 // step makes the next step of what there is to do, and reports whether there was anything.
 func (c *compactor) step() (worked bool, err error) {
-	if c.m.KeepsFormat() || !c.m.merging.TryRLock() {
+	if c.m.w.KeepsFormat() || !c.m.merging.TryRLock() {
 		return false, nil
 	}
 	defer c.m.merging.RUnlock()
@@ -113,7 +113,7 @@ func (c *compactor) step() (worked bool, err error) {
 		return false, nil
 	}
 	more, err := c.m.Step(c.job)
-	err = c.m.Health.ReadError(err)
+	err = c.m.w.Health.ReadError(err)
 	if !more && err == nil || boltfile.NoSpace(err) { // another job may release space
 		c.job = nil
 	}

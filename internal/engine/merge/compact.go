@@ -37,7 +37,7 @@ type Job []uint64
 // Pick returns what to merge next, or nil if there is nothing to gain. expire says that it is for the sake of single
 // items: whoever asks for that in a tool gets it, a service does it where it costs little.
 func (m *Merger) Pick(expire bool) Job {
-	runs, now := m.Current().Runs, clock.Micros(m.Clock.Removable(m.Clock.Now())[0].To)
+	runs, now := m.w.Current().Runs, clock.Micros(m.w.Clock.Removable(m.w.Clock.Now())[0].To)
 	var all, waste int64
 	worst, worstShare := -1, int64(0)
 	for i, r := range slices.Backward(runs) { // oldest first: an item cannot go while an older run has its key
@@ -46,7 +46,7 @@ func (m *Merger) Pick(expire bool) Job {
 		if share := 8 * over / max(1, size); share > worstShare {
 			worst, worstShare = i, share
 		}
-		if expire && (m.Config.Visitor || size <= littleToMerge) && r.HasExpired(now) {
+		if expire && (m.w.Config.Visitor || size <= littleToMerge) && r.HasExpired(now) {
 			return NewJob(runs[i : i+1])
 		}
 	}
@@ -85,10 +85,10 @@ func NewJob(inputs run.Set) (c Job) {
 func (m *Merger) Step(c Job) (more bool, err error) {
 	var next run.Set
 	var dropped int64
-	err = m.Update(writer.Bulk, func(tx *format.Tx) error {
-		l := m.Current()
+	err = m.w.Update(writer.Bulk, func(tx *format.Tx) error {
+		l := m.w.Current()
 		if len(c) > 1 { // one alone is merged for the space that it gives back
-			if err := m.File.Reserve(tx.Raw, min(1<<20, c.left(l.Runs))); err != nil {
+			if err := m.w.File.Reserve(tx.Raw, min(1<<20, c.left(l.Runs))); err != nil {
 				return err
 			}
 		}
@@ -99,7 +99,7 @@ func (m *Merger) Step(c Job) (more bool, err error) {
 		next, dropped, more = s.next, s.dropped, !s.finished
 		return next.Save(tx.Raw)
 	}, func() {
-		m.Change(func(l *view.View) { l.Runs = next })
+		m.w.Change(func(l *view.View) { l.Runs = next })
 		m.dropped.Add(dropped)
 	})
 	return more, err
@@ -186,7 +186,7 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 			continue // there is no space to merge it with its successor
 		}
 		removal := item.IsRemoval(value)
-		over := removal || s.m.Removable(value, now)
+		over := removal || s.m.w.Removable(value, now)
 		if over && !inRuns(s.tx.Root, older, key) {
 			if err := s.drop(key, value, newer, removal); err != nil {
 				return nil, err
@@ -208,8 +208,8 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 
 // unmap bounds the memory of a command: a step reads pages all over the file, and the kernel maps their neighbours too.
 func (s *compactStep) unmap() {
-	if s.m.Config.Visitor {
-		s.m.File.Release(s.tx.Root)
+	if s.m.w.Config.Visitor {
+		s.m.w.File.Release(s.tx.Root)
 	}
 }
 
@@ -223,7 +223,7 @@ func (s *compactStep) drop(key, value []byte, newer run.Set, removal bool) error
 	}
 	if !removal {
 		s.dropped++
-		if err := s.m.Lapse(s.tx, key, value); err != nil {
+		if err := s.m.w.Lapse(s.tx, key, value); err != nil {
 			return err
 		}
 	}
@@ -275,7 +275,7 @@ func halfMerged(runs run.Set) run.Set {
 // overdue: its table must still become due later.
 func (m *Merger) overdue(value []byte, now time.Time) bool {
 	at := item.Expires(value)
-	return at <= clock.Micros(now) && at <= clock.Micros(m.Clock.Removable(now)[0].To)
+	return at <= clock.Micros(now) && at <= clock.Micros(m.w.Clock.Removable(now)[0].To)
 }
 
 // inRuns reports whether a run has an item under the key, or cannot be read there. MayHold does not suffice: a short-lived holder

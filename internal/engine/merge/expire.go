@@ -24,12 +24,12 @@ const indexPage = 256
 // the limit, if there is anything to gain: who removes a few beside other work is not to wait long. A visitor has no background, so
 // with a smaller limit it merges one table if a service would.
 func (m *Merger) Reclaim(ctx context.Context, limit int) (removed int, err error) {
-	if m.Config.ReadOnly || limit <= 0 || !m.merging.TryRLock() {
+	if m.w.Config.ReadOnly || limit <= 0 || !m.merging.TryRLock() {
 		return 0, nil
 	}
 	defer m.merging.RUnlock()
 	steps, eager := limit/64, true
-	if steps == 0 && m.Config.Visitor {
+	if steps == 0 && m.w.Config.Visitor {
 		steps, eager = 1, false
 	}
 	const leastSteps = 4 // enough to keep up with the flushes of a shared log
@@ -43,22 +43,22 @@ func (m *Merger) Reclaim(ctx context.Context, limit int) (removed int, err error
 		}
 		_, err = m.Step(job)
 	}
-	return m.TakeDropped(limit), boltfile.UnlessNoSpace(m.Health.ReadError(err)) // a merge can wait
+	return m.TakeDropped(limit), boltfile.UnlessNoSpace(m.w.Health.ReadError(err)) // a merge can wait
 }
 
 // Due returns the keys of up to limit expired items, the oldest first, apart by where they are.
 func (m *Merger) Due(limit int) (fromTree, fromLog [][]byte, err error) {
-	if err := m.CheckIdentity(); err != nil {
+	if err := m.w.CheckIdentity(); err != nil {
 		return nil, nil, err
 	}
-	l, now := m.Current(), m.Clock.Now()
+	l, now := m.w.Current(), m.w.Clock.Now()
 	var bad error
-	for _, interval := range m.Clock.Removable(now) {
+	for _, interval := range m.w.Clock.Removable(now) {
 		entries := m.dueInLog(l, interval)
 		logged := len(entries)
-		err := m.File.Read(func(root pagewalk.Bucket) error {
+		err := m.w.File.Read(func(root pagewalk.Bucket) error {
 			entries = entries[:logged]
-			items := format.ReadTree(root, m.Current().Runs)
+			items := format.ReadTree(root, m.w.Current().Runs)
 			for after := (*format.Due)(nil); ; {
 				page, err := format.DueWithin(root, interval, after, indexPage)
 				if err != nil {
@@ -76,7 +76,7 @@ func (m *Merger) Due(limit int) (fromTree, fromLog [][]byte, err error) {
 						// the flush takes it, or the entry is out of date
 					case !item.IsWhole(d.Key, value):
 						bad = fmt.Errorf("%w: what is stored under %q", storage.ErrCorrupt, d.Key)
-					case item.IsRemoval(value) || m.Expired(value, now):
+					case item.IsRemoval(value) || m.w.Expired(value, now):
 						entries = append(entries, d)
 					}
 				}
@@ -87,7 +87,7 @@ func (m *Merger) Due(limit int) (fromTree, fromLog [][]byte, err error) {
 			}
 		})
 		if err != nil {
-			return nil, nil, m.Health.ReadError(err)
+			return nil, nil, m.w.Health.ReadError(err)
 		}
 		slices.SortStableFunc(entries, func(a, b format.Due) int { return cmp.Compare(a.At, b.At) })
 		for _, d := range entries {
@@ -113,14 +113,14 @@ func (m *Merger) dueInLog(l *view.View, interval clock.Span) []format.Due {
 	if m.IsShort() {
 		return nil // tombstones would take space; the caller flushes instead
 	}
-	from, to, now := clock.Micros(interval.From), clock.Micros(interval.To), m.Clock.Now()
+	from, to, now := clock.Micros(interval.From), clock.Micros(interval.To), m.w.Clock.Now()
 	var entries []format.Due
 	items, _ := l.Active.Page(nil, nil, math.MaxInt)
 	for _, it := range items {
 		if it.Value == nil || it.InFile || l.Lost.Covers(it.Key) {
 			continue
 		}
-		if at := item.Expires(it.Value); at > from && at <= to && m.Expired(it.Value, now) {
+		if at := item.Expires(it.Value); at > from && at <= to && m.w.Expired(it.Value, now) {
 			entries = append(entries, format.Due{At: at, Key: []byte(it.Key)})
 		}
 	}
@@ -135,20 +135,20 @@ func (m *Merger) RemoveFromTree(keys [][]byte) (removed int, err error) {
 		return 0, nil
 	}
 	var gone format.Census
-	m.Observe(keys, nil, func() {
-		err = m.Update(writer.Bulk, func(tx *format.Tx) error {
+	m.w.Observe(keys, nil, func() {
+		err = m.w.Update(writer.Bulk, func(tx *format.Tx) error {
 			removed, gone = 0, make(format.Census)
-			l, touched := m.Current(), false
+			l, touched := m.w.Current(), false
 			for _, key := range keys {
 				value := tx.Tree.Items.Get(key)
-				if l.InLog(key) || !item.IsWhole(key, value) || !item.IsRemoval(value) && !m.Expired(value, tx.Now) {
+				if l.InLog(key) || !item.IsWhole(key, value) || !item.IsRemoval(value) && !m.w.Expired(value, tx.Now) {
 					continue // it has changed since it was looked up
 				}
 				touched = true
 				if !item.IsRemoval(value) {
 					removed++
-					gone.Leave(m.Clock, value, tx.Now)
-					if err := m.Lapse(tx, key, value); err != nil {
+					gone.Leave(m.w.Clock, value, tx.Now)
+					if err := m.w.Lapse(tx, key, value); err != nil {
 						return err
 					}
 				}
@@ -160,11 +160,11 @@ func (m *Merger) RemoveFromTree(keys [][]byte) (removed int, err error) {
 			if !touched {
 				return boltfile.ErrRollback
 			}
-			return gone.Apply(tx.Raw, m.Clock)
-		}, func() { m.Census.AddAll(gone) })
+			return gone.Apply(tx.Raw, m.w.Clock)
+		}, func() { m.w.AddToCensus(gone) })
 	})
 	if err != nil {
-		return 0, boltfile.AsFull(m.Health.ReadError(err))
+		return 0, boltfile.AsFull(m.w.Health.ReadError(err))
 	}
 	return removed, nil
 }

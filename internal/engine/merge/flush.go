@@ -47,22 +47,22 @@ func (m *Merger) Flush(f *Flush) error {
 	for _, it := range items {
 		size += int64(len(it.Key) + len(it.Value))
 	}
-	w := &flusher{m: m, flush: f, items: items, toTree: !f.Background && size <= m.Config.Log.SegmentBytes/treeFlush}
+	fl := &flusher{m: m, flush: f, items: items, toTree: !f.Background && size <= m.w.Config.Log.SegmentBytes/treeFlush}
 	for {
 		began := time.Now()
-		err := w.step()
+		err := fl.step()
 		switch {
-		case boltfile.NoSpace(err) && w.toTree:
-			w.toTree = false // a run is denser, and omits what has expired
+		case boltfile.NoSpace(err) && fl.toTree:
+			fl.toTree = false // a run is denser, and omits what has expired
 		case boltfile.NoSpace(err):
-			m.Unfinished.Store(0)
+			m.w.SetUnfinished(0)
 			return cmp.Or(m.DropUnfinished(), err)
-		case err != nil || w.finished:
+		case err != nil || fl.finished:
 			return err
 		case f.Background && !f.Hurry.Load():
 			time.Sleep(min(time.Since(began), longestPause)) // leave the disk to commits for as long as it was taken from them
 		}
-		if err := m.Health.Usable(); err != nil {
+		if err := m.w.Health.Usable(); err != nil {
 			return err
 		}
 	}
@@ -70,14 +70,14 @@ func (m *Merger) Flush(f *Flush) error {
 
 // DropUnfinished drops the tables of a run that a crash or a full disk has kept from being finished. No flush may be in progress.
 func (m *Merger) DropUnfinished() error {
-	runs := m.Current().Runs
+	runs := m.w.Current().Runs
 	var left []*run.Table
-	err := m.File.Read(func(root pagewalk.Bucket) error { left = run.Unfinished(root, runs); return nil })
+	err := m.w.File.Read(func(root pagewalk.Bucket) error { left = run.Unfinished(root, runs); return nil })
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	err = m.Update(writer.Bulk, func(tx *format.Tx) error {
-		for _, t := range run.Unfinished(tx.Root, m.Current().Runs) { // a merge may have made a run meanwhile
+	err = m.w.Update(writer.Bulk, func(tx *format.Tx) error {
+		for _, t := range run.Unfinished(tx.Root, m.w.Current().Runs) { // a merge may have made a run meanwhile
 			if err := t.Drop(tx.Raw); err != nil {
 				return err
 			}
@@ -115,25 +115,25 @@ type flushStep struct {
 }
 
 // step makes the next transaction.
-func (w *flusher) step() error {
+func (f *flusher) step() error {
 	var s *flushStep
-	err := w.m.Update(writer.Bulk, func(tx *format.Tx) error {
-		s = &flushStep{flusher: w, levels: w.m.Current(), tx: tx, left: w.items, run: &run.Run{}}
-		if w.run != nil {
-			*s.run = *w.run
+	err := f.m.w.Update(writer.Bulk, func(tx *format.Tx) error {
+		s = &flushStep{flusher: f, levels: f.m.w.Current(), tx: tx, left: f.items, run: &run.Run{}}
+		if f.run != nil {
+			*s.run = *f.run
 		}
 		return s.make()
 	}, func() {
-		w.removed += s.dropped
-		w.m.Unfinished.Store(s.run.Bytes())
+		f.removed += s.dropped
+		f.m.w.SetUnfinished(s.run.Bytes())
 		if s.last {
-			w.m.dropped.Add(w.removed)
-			w.m.Change(s.publish)
-			w.m.Unfinished.Store(0)
+			f.m.dropped.Add(f.removed)
+			f.m.w.Change(s.publish)
+			f.m.w.SetUnfinished(0)
 		}
 	})
 	if err == nil {
-		w.items, w.run, w.finished = s.left, s.run, s.last
+		f.items, f.run, f.finished = s.left, s.run, s.last
 	}
 	return err
 }
@@ -169,7 +169,7 @@ func (s *flushStep) reserve() error {
 		for _, it := range s.left {
 			size += format.TreeBytes(it.Key, it.Value)
 		}
-		return s.m.File.Reserve(s.tx.Raw, size)
+		return s.m.w.File.Reserve(s.tx.Raw, size)
 	}
 	if s.run.ID == 0 {
 		s.perItem = float64(s.growth()) / float64(len(s.left))
@@ -178,7 +178,7 @@ func (s *flushStep) reserve() error {
 	if !s.flush.Background || s.perItem <= 0 { // removing the log, or the flush itself, releases space
 		leave = boltfile.LeaveNone
 	}
-	return s.m.File.Allocate(s.tx.Raw, int64(s.perItem*float64(len(s.left))), leave)
+	return s.m.w.File.Allocate(s.tx.Raw, int64(s.perItem*float64(len(s.left))), leave)
 }
 
 // growth estimates by how many bytes of pages a run of the remaining items grows the file.
@@ -188,11 +188,11 @@ func (s *flushStep) growth() (bytes int64) {
 		if it.InFile {
 			continue
 		}
-		if it.Value != nil && !s.m.Removable(it.Value, s.tx.Now) || it.Value == nil && s.levels.Runs.MayHold(it.Key) {
+		if it.Value != nil && !s.m.w.Removable(it.Value, s.tx.Now) || it.Value == nil && s.levels.Runs.MayHold(it.Key) {
 			size := int64(len(it.Key) + max(len(it.Value), item.HeadBytes) + format.ElementBytes)
 			bytes += size + min(size*size/halfPage, halfPage) // larger items leave more of a page unused
 		}
-		if s.m.InTree.MayHave(it.Key) {
+		if s.tx.Tree.Keys.MayHave(it.Key) {
 			bytes -= int64(len(s.tx.Tree.Items.Get(it.Key)))
 		}
 	}
@@ -261,11 +261,11 @@ func (s *flushStep) intoRun() (err error) {
 // add adds an item, or its removal, to the run, unless nobody would miss it: it does not count any more, and no older run may have the
 // key.
 func (s *flushStep) add(out *run.Appender, it memtable.Item) error {
-	value, over := it.Value, it.Value == nil || s.m.Removable(it.Value, s.tx.Now)
+	value, over := it.Value, it.Value == nil || s.m.w.Removable(it.Value, s.tx.Now)
 	if over && !inRuns(s.tx.Root, s.levels.Runs, it.Key) {
 		if value != nil && !s.isReplaced(it.Key) {
 			s.dropped++
-			if err := s.m.Lapse(s.tx, it.Key, value); err != nil {
+			if err := s.m.w.Lapse(s.tx, it.Key, value); err != nil {
 				return err
 			}
 		}
@@ -296,16 +296,16 @@ func (s *flushStep) finish() error {
 			return true
 		}
 		if e, ok := s.flush.Segment.Get(key); ok && !e.InFile {
-			return e.Value != nil && !s.m.Removable(e.Value, s.tx.Now)
+			return e.Value != nil && !s.m.w.Removable(e.Value, s.tx.Now)
 		}
 		value, err := s.levels.Runs.Find(s.tx.Root, key)
 		return err != nil || value != nil && !item.IsRemoval(value)
 	}
-	if err := s.m.Affordable(s.tx.Raw, s.flush.Segment.Counts.Copy()).Apply(s.tx.Raw, s.m.Counter, exists); err != nil {
+	if err := s.m.w.Affordable(s.tx.Raw, s.flush.Segment.Counts.Copy()).Apply(s.tx.Raw, s.m.w.Counter, exists); err != nil {
 		return err
 	}
 	s.census = s.flush.Segment.Census.Copy()
-	return s.census.Apply(s.tx.Raw, s.m.Clock)
+	return s.census.Apply(s.tx.Raw, s.m.w.Clock)
 }
 
 // publish shows the file's part to readers, and takes the segment away.
@@ -316,5 +316,5 @@ func (s *flushStep) publish(l *view.View) {
 	if len(s.run.Tables) > 0 {
 		l.Runs = append(run.Set{s.run}, l.Runs...)
 	}
-	s.m.Census.AddAll(s.census)
+	s.m.w.AddToCensus(s.census)
 }

@@ -16,7 +16,7 @@ const Retry = 100 * time.Millisecond
 
 // Merger flushes, merges and expires one store. It is safe for concurrent use.
 type Merger struct {
-	*writer.Writer
+	w *writer.Writer
 
 	stuck      atomic.Bool  // a flush has found no space, and has not succeeded since
 	dropped    atomic.Int64 // items that were removed, and that TakeDropped has not returned
@@ -25,10 +25,10 @@ type Merger struct {
 }
 
 // New returns a merger that works only when it is called, until Start.
-func New(w *writer.Writer) *Merger { return &Merger{Writer: w} }
+func New(w *writer.Writer) *Merger { return &Merger{w: w} }
 
 // IsShort reports whether the disk is full, as far as the last writes have shown.
-func (m *Merger) IsShort() bool { return m.File.IsShort() || m.IsStuck() }
+func (m *Merger) IsShort() bool { return m.w.File.IsShort() || m.IsStuck() }
 
 // IsStuck reports whether the last flush has found no space.
 func (m *Merger) IsStuck() bool { return m.stuck.Load() }

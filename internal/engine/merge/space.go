@@ -59,8 +59,8 @@ func (m *Merger) freeRuns(ctx context.Context) error {
 	var wasteful run.Set
 	err := view.ErrMoved
 	for errors.Is(err, view.ErrMoved) {
-		l := m.Current()
-		err = m.Read(l, func(root pagewalk.Bucket) error { wasteful = m.wastefulRuns(root, l); return nil })
+		l := m.w.Current()
+		err = m.w.Read(l, func(root pagewalk.Bucket) error { wasteful = m.wastefulRuns(root, l); return nil })
 	}
 	steps := 0
 	for _, r := range slices.Backward(wasteful) {
@@ -74,7 +74,7 @@ func (m *Merger) freeRuns(ctx context.Context) error {
 
 // wastefulRuns returns the runs of which about an eighth has expired or is superseded. The last key of each table serves as a sample.
 func (m *Merger) wastefulRuns(root pagewalk.Bucket, l *view.View) (wasteful run.Set) {
-	now := clock.Micros(m.Clock.Removable(m.Clock.Now())[0].To)
+	now := clock.Micros(m.w.Clock.Removable(m.w.Clock.Now())[0].To)
 	for i, r := range l.Runs {
 		waste := r.Expired(now)
 		for _, t := range r.Tables {

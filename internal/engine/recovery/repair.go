@@ -33,14 +33,14 @@ func Repair(ctx context.Context, db *writer.Writer, doubtful uint64) error {
 		}
 		return err
 	})
-	if err != nil || !p.items && len(p.values) == 0 && p.filters == nil && db.Rewrites.Load() == 0 {
+	if err != nil || !p.items && len(p.values) == 0 && p.filters == nil && !db.HasRewrites() {
 		return err
 	}
 	if p.items {
 		db.File.KeepFreelist()
 	}
 	for _, v := range p.values {
-		db.Rewrites.Or(v.rewrite)
+		db.RewriteNext(v.rewrite)
 	}
 	err = db.UpdateOnce(writer.Ordinary, func(tx *format.Tx) error { return p.repairValues(tx, db.File.Unmapped(tx.Raw)) }, nil)
 	if p.items {

@@ -14,7 +14,7 @@ import (
 // valueFault is corruption that affects no record, with one of two ways to repair it.
 type valueFault struct {
 	err        error
-	rewrite    uint32 // bits of writer.Writer.Rewrites
+	rewrite    uint32 // for writer.Writer.RewriteNext
 	statistics *format.Statistics
 }
 

@@ -13,11 +13,11 @@ import (
 // them would take longer than the commit stays readable, so each read compares the versions of the keys that it meets.
 func (r *Reader) Adopt(found *format.Stored, active, frozen *Segment) {
 	change := make(format.Census)
-	for until, t := range r.Census.Copy() {
+	for until, t := range r.census.Copy() {
 		change[until] = format.Tally{Items: -t.Items, Bytes: -t.Bytes}
 	}
 	change.AddAll(found.Census)
-	r.Census.AddAll(change)
+	r.census.AddAll(change)
 	r.SetStored(found.State)
 	r.Change(func(l *View) {
 		*l = View{Active: active, Frozen: frozen, Runs: found.Runs, Lost: found.Lost, unreconciled: r.Stored()}

@@ -39,7 +39,7 @@ func (r *Reader) Removable(value []byte, now time.Time) bool {
 
 // Totals returns what there is of items. Some that have expired may still count, see format.Census.
 func (r *Reader) Totals() format.Tally {
-	sum := r.Census.Alive(r.Clock)
+	sum := r.census.Alive(r.Clock)
 	for _, s := range r.Current().Segments() {
 		sum = sum.Plus(s.Census.Alive(r.Clock))
 	}
@@ -48,7 +48,7 @@ func (r *Reader) Totals() format.Tally {
 
 // Used returns how many bytes of the file are in use, as if the log were flushed and the runs merged.
 func (r *Reader) Used() int64 {
-	used := r.file.Used() - r.Unfinished.Load() + r.Totals().Bytes - r.Stored().Bytes
+	used := r.file.Used() - r.unfinished.Load() + r.Totals().Bytes - r.Stored().Bytes
 	for _, in := range r.Current().Runs {
 		used -= in.Bytes()
 	}

@@ -51,23 +51,23 @@ type Reader struct {
 	About        format.Identity
 	FoundMachine clock.Machine // as the file had it at the opening
 
-	Census     format.SharedCensus // of the file
-	InTree     format.TreeKeys
-	Unfinished atomic.Int64 // bytes of the run that a flush is making
-
 	file     File
 	current  atomic.Pointer[View]
 	changing sync.Mutex // held to replace current; the runs change only within a commit of the file
 	stored   atomic.Pointer[format.State]
 	memo     atomic.Pointer[format.Counts]
 	noCounts atomic.Uint64 // a commit that has no counts of keys
+
+	census     format.SharedCensus // of the file
+	inTree     format.TreeKeys
+	unfinished atomic.Int64 // see SetUnfinished
 }
 
 // NewReader returns a reader of what an opening has found in the file and in the log. Reconcile must follow.
 func NewReader(file File, found *format.Stored, left *Journal, by *clock.Clock, rules Rules) *Reader {
 	r := &Reader{Rules: rules, Clock: by, About: found.About, FoundMachine: found.Machine, file: file}
-	r.InTree.Seed = maphash.MakeSeed()
-	r.Census.AddAll(found.Census)
+	r.inTree.Seed = maphash.MakeSeed()
+	r.census.AddAll(found.Census)
 	r.SetStored(found.State)
 	found.Runs.Publish()
 	r.current.Store(&View{Active: r.replay(left), Runs: found.Runs, Lost: found.Lost})
@@ -92,6 +92,18 @@ func (r *Reader) Stored() *format.State { return r.stored.Load() }
 
 // SetStored replaces the result of Stored.
 func (r *Reader) SetStored(s format.State) { r.stored.Store(&s) }
+
+// Census returns a copy of the census of the file.
+func (r *Reader) Census() format.Census { return r.census.Copy() }
+
+// AddToCensus applies what a commit has changed in the census of the file.
+func (r *Reader) AddToCensus(change format.Census) { r.census.AddAll(change) }
+
+// SetUnfinished sets the size of the run that a flush is making, which Used must not count in addition to the segment.
+func (r *Reader) SetUnfinished(bytes int64) { r.unfinished.Store(bytes) }
+
+// TreeKeys returns the filter to which a transaction must add every key that it puts into the tree.
+func (r *Reader) TreeKeys() *format.TreeKeys { return &r.inTree }
 
 // ErrMoved makes a reader begin anew: items have moved from one level to another since it looked.
 var ErrMoved = errors.New("the view has changed")
@@ -135,12 +147,12 @@ func (r *Reader) Lookup(key []byte, fn func(root pagewalk.Bucket, value []byte) 
 		if logged = logged && !e.InFile; logged && l.unreconciled == nil {
 			return fn(pagewalk.Bucket{}, e.Value)
 		}
-		if !r.InTree.MayHave(key) && !l.Runs.MayHold(key) {
+		if !r.inTree.MayHave(key) && !l.Runs.MayHold(key) {
 			return fn(pagewalk.Bucket{}, nil)
 		}
 		err := r.Read(l, func(root pagewalk.Bucket) (err error) {
 			var value []byte
-			if r.InTree.MayHave(key) {
+			if r.inTree.MayHave(key) {
 				value, err = format.ReadTree(root, l.Runs).Get(key)
 			}
 			if logged && l.logWins(key, e, value, err) {
@@ -179,14 +191,14 @@ func (r *Reader) Get(key []byte, fn func(value, counts []byte) error) error {
 	})
 }
 
-// LearnTree tells InTree what is in the tree, unless that is too much or damaged: then it goes on to let everything through, and
+// LearnTree tells inTree what is in the tree, unless that is too much or damaged: then it goes on to let everything through, and
 // whoever reads the damaged part is told.
 func (r *Reader) LearnTree() error {
 	n := 0
 	err := r.file.Read(func(root pagewalk.Bucket) error {
 		c := format.ReadTree(root, r.Current().Runs).Source(nil)
 		for key, _ := c.Next(); key != nil && n <= format.MostTreeKeys; key, _ = c.Next() {
-			r.InTree.Add(key)
+			r.inTree.Add(key)
 			n++
 		}
 		return c.Err()
@@ -195,7 +207,7 @@ func (r *Reader) LearnTree() error {
 		return nil
 	}
 	if err == nil && n <= format.MostTreeKeys {
-		r.InTree.Learned.Store(true)
+		r.inTree.Learned.Store(true)
 	}
 	return err
 }

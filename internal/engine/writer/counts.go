@@ -45,7 +45,7 @@ func (w *Writer) Affordable(tx *bolt.Tx, c format.Counts) format.Counts {
 // AddToMemo reports whether the counts were saved without a commit.
 func (w *Writer) AddToMemo(counts format.Counts) bool {
 	const mostKeys = 70 // more cannot fit
-	if len(counts.Keys) > mostKeys || w.Rewrites.Load() != 0 || !w.ClockIsSaved() {
+	if len(counts.Keys) > mostKeys || w.HasRewrites() || !w.ClockIsSaved() {
 		return false // a commit is due anyway
 	}
 	return w.SetMemo(w.WithMemo(counts))

@@ -60,9 +60,8 @@ type Writer struct {
 
 	// BeforeCommit, unless nil, makes durable whatever the next commit may depend on. It is set before the first one.
 	BeforeCommit func() error
-	// Rewrites are the parts of the file that the next commit writes anew, as for format.Rewrite.
-	Rewrites atomic.Uint32
 
+	rewrites     atomic.Uint32                 // see RewriteNext
 	wrote        atomic.Bool                   // there was a commit since the opening
 	keepsFormat  atomic.Bool                   // see KeepsFormat
 	savedMachine atomic.Pointer[clock.Machine] // as of the opening or the last commit
@@ -142,7 +141,7 @@ func (w *Writer) load(found *Found) (err error) {
 		w.Note(format.MetaReplaced, nil)
 		found.Newest.Version = w.resumeVersions(found.Newest.Version, found.Origin)
 	}
-	w.Rewrites.Store(found.Rewrites)
+	w.RewriteNext(found.Rewrites)
 	w.keepsFormat.Store(format.IsEarlier(found.Format))
 	if err := w.LoadMemo(); err != nil {
 		return err

@@ -56,24 +56,24 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 			next.Version = w.resumed
 		}
 		if kind != inFormat {
-			rewrites = w.Rewrites.Load()
+			rewrites = w.rewrites.Load()
 		}
 		meta, err := format.LoadMeta(checked.Root(raw))
 		if err != nil {
 			return err
 		}
-		if err := format.Rewrite(raw, meta, rewrites, &w.Census, w.Clock); err != nil {
+		if err := format.Rewrite(raw, meta, rewrites, w.Census, w.Clock); err != nil {
 			return err
 		}
 		machine = w.putMachine(meta)
-		if err := fn(format.NewTx(raw, &next, meta, w.Current().Runs, &w.InTree, w.Clock.Now())); err != nil {
+		if err := fn(format.NewTx(raw, &next, meta, w.Current().Runs, w.TreeKeys(), w.Clock.Now())); err != nil {
 			return err
 		}
 		meta.Set(format.MetaState, next.Encode())
 		maps.Copy(meta, notes)
 		return meta.Put(raw)
 	}, func() {
-		w.Rewrites.And(^rewrites)
+		w.rewrites.And(^rewrites)
 		if kind != inFormat {
 			w.AllowConversion()
 		}
@@ -89,6 +89,12 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 	w.notes.giveBack(notes)
 	return err
 }
+
+// RewriteNext has the next commit write parts of the file anew, as for format.Rewrite.
+func (w *Writer) RewriteNext(parts uint32) { w.rewrites.Or(parts) }
+
+// HasRewrites reports whether a part of the file waits to be written anew.
+func (w *Writer) HasRewrites() bool { return w.rewrites.Load() != 0 }
 
 // HasCommitted reports whether there was a commit since the opening.
 func (w *Writer) HasCommitted() bool { return w.wrote.Load() }
