@@ -164,6 +164,41 @@ func BenchmarkRepeatTypical(b *testing.B) {
 			b.ReportMetric(float64(len(encoded)), "input-bytes")
 		})
 	}
+	b.Run("from=cache/against=json", func(b *testing.B) { repeatsAgainstJSON(b, benchGuard(b, idem.BoltConfig{}), input, charge) })
+}
+
+// repeatsAgainstJSON reports the time of a replay as a multiple of the time to marshal its input and unmarshal its result.
+// The two alternate in short rounds, so that other load on the machine affects both alike. One operation is one round of each.
+func repeatsAgainstJSON[T any](b *testing.B, g *idem.Guard, input any, work func(context.Context, *idem.Attempt) (T, error)) {
+	b.Helper()
+	const calls = 500
+	ctx, key := b.Context(), benchKey(1)
+	first, err := idem.Do(ctx, g, key, input, work)
+	require.NoError(b, err)
+	var replaying, coding time.Duration
+	for b.Loop() {
+		start := time.Now()
+		for range calls {
+			if res, err := idem.Do(ctx, g, key, input, work); err != nil || !res.Replayed {
+				b.Fatal(res.Replayed, err)
+			}
+		}
+		replaying += time.Since(start)
+		start = time.Now()
+		for range calls {
+			if _, err := json.Marshal(input); err != nil {
+				b.Fatal(err)
+			}
+			if err := json.Unmarshal(first.Record.Value, new(T)); err != nil {
+				b.Fatal(err)
+			}
+		}
+		coding += time.Since(start)
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(float64(replaying)/float64(b.N*calls), "ns/replay")
+	b.ReportMetric(float64(coding)/float64(b.N*calls), "ns/json")
+	b.ReportMetric(float64(replaying)/float64(coding), "replay/json")
 }
 
 // repeats completes one key and measures its replays.
