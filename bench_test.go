@@ -164,7 +164,7 @@ func BenchmarkRepeatTypical(b *testing.B) {
 			b.ReportMetric(float64(len(encoded)), "input-bytes")
 		})
 	}
-	b.Run("from=cache/against=json", func(b *testing.B) { repeatsAgainstJSON(b, benchGuard(b, idem.BoltConfig{}), input, charge) })
+	b.Run("ratio=cache-to-json", func(b *testing.B) { repeatsAgainstJSON(b, benchGuard(b, idem.BoltConfig{}), input, charge) })
 }
 
 // repeatsAgainstJSON reports the time of a replay as a multiple of the time to marshal its input and unmarshal its result.

@@ -8,9 +8,11 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"hash"
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/idembolt/idem/internal/canonjson"
 	"github.com/idembolt/idem/internal/fields"
@@ -83,19 +85,11 @@ func NewFingerprint(secret []byte, input any) (Fingerprint, error) {
 		return Fingerprint{}, nil
 	}
 	fp := Fingerprint{version: fingerprintV1, parts: make([]partSum, len(parts))}
-	mac := hmac.New(sha256.New, secret)
-	buf := make([]byte, 0, 2+maxPartNameBytes) // head and sum in turn: both end up on the heap
+	h := hasherFor(secret)
 	for i, p := range parts {
-		if i > 0 {
-			mac.Reset()
-		}
-		buf = append(append(buf[:0], fingerprintV1, byte(len(p.Name))), p.Name...)
-		mac.Write(buf)
-		mac.Write(p.Data)
-		buf = mac.Sum(buf[:0])
-		fp.parts[i].name = p.Name
-		copy(fp.parts[i].sum[:], buf)
+		fp.parts[i] = h.sum(p)
 	}
+	hashers.Put(h)
 	slices.SortFunc(fp.parts, func(a, b partSum) int { return strings.Compare(a.name, b.name) })
 	for i := range fp.parts[1:] {
 		if name := fp.parts[i].name; name == fp.parts[i+1].name {
@@ -103,6 +97,31 @@ func NewFingerprint(secret []byte, input any) (Fingerprint, error) {
 		}
 	}
 	return fp, nil
+}
+
+// partHasher hashes parts with one secret. It keeps nothing of a part's data.
+type partHasher struct {
+	secret []byte
+	mac    hash.Hash
+	buf    [2 + maxPartNameBytes]byte // head and sum in turn
+}
+
+// hashers holds idle partHashers, because keying an HMAC costs as much as hashing several parts.
+var hashers sync.Pool
+
+func hasherFor(secret []byte) *partHasher {
+	if h, ok := hashers.Get().(*partHasher); ok && hmac.Equal(h.secret, secret) {
+		return h
+	}
+	return &partHasher{secret: bytes.Clone(secret), mac: hmac.New(sha256.New, secret)}
+}
+
+func (h *partHasher) sum(p Part) partSum {
+	h.mac.Write(append(append(h.buf[:0], fingerprintV1, byte(len(p.Name))), p.Name...))
+	h.mac.Write(p.Data)
+	sum := h.mac.Sum(h.buf[:0])
+	h.mac.Reset()
+	return partSum{p.Name, [partSumBytes]byte(sum)}
 }
 
 // setInput fingerprints the input of a call.
@@ -175,13 +194,16 @@ func splitInput(input any) (Parts, error) {
 	if err != nil {
 		return nil, err
 	}
-	members, isObject, err := canonjson.Members(data)
+	if !canonjson.IsObject(data) {
+		whole, err := canonjson.Canonicalize(data)
+		if err != nil {
+			return nil, err
+		}
+		return Parts{{wholeInput, whole}}, nil
+	}
+	members, _, err := canonjson.Members(data)
 	if err != nil {
 		return nil, err
-	}
-	if !isObject {
-		whole, err := canonjson.Canonicalize(data)
-		return Parts{{wholeInput, whole}}, err
 	}
 	return memberParts(members), nil
 }

@@ -30,9 +30,13 @@ func (p *parser) number() error {
 	if err != nil {
 		return err
 	}
-	p.digits = append(append(p.digits[:0], whole...), fraction...)
-	significant := bytes.TrimLeft(p.digits, "0")
-	point := int64(len(whole)) - int64(len(p.digits)-len(significant)) + exponent
+	digits := whole
+	if len(fraction) > 0 {
+		p.digits = append(append(p.digits[:0], whole...), fraction...)
+		digits = p.digits
+	}
+	significant := bytes.TrimLeft(digits, "0")
+	point := int64(len(whole)) - int64(len(digits)-len(significant)) + exponent
 	significant = bytes.TrimRight(significant, "0")
 	if len(significant) == 0 {
 		p.out = append(p.out, '0')

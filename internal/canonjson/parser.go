@@ -31,7 +31,7 @@ type member struct {
 
 // newParser returns a parser that appends to out.
 func newParser(out, data []byte) *parser {
-	return &parser{in: data, out: slices.Grow(out, len(data)), members: make([]member, 0, 8)}
+	return &parser{in: data, out: slices.Grow(out, len(data)), members: make([]member, 0, 16)}
 }
 
 func (p *parser) fail(err error) error {

@@ -11,12 +11,41 @@ import (
 )
 
 func (p *parser) text() error {
+	if s := plainString(p.in[p.pos:]); s != nil {
+		p.out = append(p.out, s...)
+		p.pos += len(s)
+		return nil
+	}
 	s, err := p.unquote()
 	if err != nil {
 		return err
 	}
 	p.out = appendQuoted(p.out, s)
 	return nil
+}
+
+// plain holds the ASCII characters that a string contains without an escape.
+var plain = func() (set [256]bool) {
+	for c := ' '; c < utf8.RuneSelf; c++ {
+		set[c] = c != '"' && c != '\\'
+	}
+	return set
+}()
+
+// plainString returns the string at the start of s, with its quotes, if all of its characters are plain, and nil otherwise.
+// Such a string is its own canonical form.
+func plainString(s []byte) []byte {
+	if len(s) == 0 || s[0] != '"' {
+		return nil
+	}
+	i := 1
+	for i < len(s) && plain[s[i]] {
+		i++
+	}
+	if i == len(s) || s[i] != '"' {
+		return nil
+	}
+	return s[:i+1]
 }
 
 // unquote reads a string and returns its unescaped bytes, without a copy when
@@ -171,6 +200,9 @@ func nextByte(s []byte) (c byte, size int) {
 
 // appendUnquoted decodes the string that appendQuoted wrote at the start of s, and returns what follows it.
 func appendUnquoted(dst, s []byte) (text, rest []byte) {
+	if quoted := plainString(s); quoted != nil {
+		return append(dst, quoted[1:len(quoted)-1]...), s[len(quoted):]
+	}
 	for s = s[1:]; s[0] != '"'; {
 		c, size := nextByte(s)
 		dst, s = append(dst, c), s[size:]
@@ -182,7 +214,13 @@ func appendUnquoted(dst, s []byte) (text, rest []byte) {
 // converting them. The byte order of UTF-8 is that of code points; UTF-16 differs only in
 // that U+10000 and up, written with surrogates, come before U+E000 to U+FFFF.
 func compareUTF16(a, b []byte) int {
-	for i := 1; ; {
+	i := 1
+	for ; plain[a[i]] && plain[b[i]]; i++ {
+		if a[i] != b[i] {
+			return int(a[i]) - int(b[i])
+		}
+	}
+	for {
 		x, xSize := nextByte(a[i:])
 		y, ySize := nextByte(b[i:])
 		switch {
