@@ -31,7 +31,7 @@ type member struct {
 
 // newParser returns a parser that appends to out.
 func newParser(out, data []byte) *parser {
-	return &parser{in: data, out: slices.Grow(out, len(data)), members: make([]member, 0, 16)}
+	return &parser{in: data, out: slices.Grow(out, len(data))}
 }
 
 func (p *parser) fail(err error) error {
@@ -179,7 +179,10 @@ func (p *parser) collect() error {
 
 // push grows a large stack once, to the most that the input can need: repeated growth would allocate five times as much.
 func (p *parser) push(m member) {
-	const large, shortest = 1 << 12, len(`"":0,`)
+	const typical, large, shortest = 16, 1 << 12, len(`"":0,`)
+	if p.members == nil {
+		p.members = make([]member, 0, typical)
+	}
 	if n := len(p.members); n >= large && n == cap(p.members) {
 		rest := p.in[p.pos:]
 		p.members = slices.Grow(p.members, min(bytes.Count(rest, []byte(":")), len(rest)/shortest)+MaxDepth)
