@@ -13,11 +13,16 @@ import (
 )
 
 // openEngine lets idemctl read a file that another process holds: see live.Allow.
-func openEngine(ctx context.Context, path string, c engine.Config) (*engine.DB, error) {
-	if session := live.Allowed(ctx); session != nil && c.ReadOnly && c.Sharer == nil {
-		return engine.Inspect(ctx, path, c, session)
+func (s *BoltStore) openEngine(ctx context.Context, c engine.Config, sharer *engine.Sharer) (err error) {
+	switch session := live.Allowed(ctx); {
+	case sharer != nil:
+		s.db, err = sharer.Open(ctx, s.path, c)
+	case session != nil && c.ReadOnly:
+		s.db, s.unlocked, err = engine.Inspect(ctx, s.path, c, session)
+	default:
+		s.db, err = engine.Open(ctx, s.path, c)
 	}
-	return engine.Open(ctx, path, c)
+	return err
 }
 
 func newLockedError(path string) *LockedError {
@@ -33,14 +38,14 @@ func busyError(path string) error { return fmt.Errorf("%w: %w", newLockedError(p
 
 // noteOwner collects evidence of which openings have preceded the one that holds the file.
 func (s *BoltStore) noteOwner(rec *Record) {
-	if held := s.db.Held(); held != nil && rec.State == Processing && strings.HasPrefix(rec.Owner, residentOwner) {
-		held.Wrote(procid.OfOwner(rec.Owner), rec.UpdatedAt)
+	if s.unlocked != nil && rec.State == Processing && strings.HasPrefix(rec.Owner, residentOwner) {
+		s.unlocked.Wrote(procid.OfOwner(rec.Owner), rec.UpdatedAt)
 	}
 }
 
 // notingOwners is noteOwner for a scan.
 func (s *BoltStore) notingOwners(scan iter.Seq2[Record, error]) iter.Seq2[Record, error] {
-	if s.db.Held() == nil {
+	if s.unlocked == nil {
 		return scan
 	}
 	return func(yield func(Record, error) bool) {

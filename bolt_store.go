@@ -59,6 +59,8 @@ type BoltStore struct {
 	events *eventCounts
 	holds  holds
 	lapsed backlog.Queue[Record]
+
+	unlocked *live.Store // reads the file if another process holds it; otherwise nil
 }
 
 // OpenBoltStore opens the store at path and creates it if there is nothing. The
@@ -86,9 +88,9 @@ func openBoltStore(ctx context.Context, path string, c BoltConfig, events *event
 	s := &BoltStore{path: path, config: c, events: events, owner: residentOwner + randomHex(16), cache: readcache.New[Key](c.CacheBytes, cacheCost)}
 	config := c.engine()
 	config.Keep, config.Check, config.Observe, config.Counter = leaseKeeps, knownFormat, s.observe, events
-	config.Sharer, config.Owner, config.Punctual = sharer, s.owner, storedPunctual
+	config.Owner, config.Punctual = s.owner, storedPunctual
 	config.Unresolved, config.Lapsed = storedUnresolved, s.lapse
-	s.db, err = openEngine(ctx, path, config)
+	err = s.openEngine(ctx, config, sharer)
 	if errors.Is(err, engine.ErrLocked) {
 		locked := newLockedError(path)
 		if ctxErr := ctx.Err(); ctxErr != nil && errors.Is(err, ctxErr) {
@@ -151,7 +153,7 @@ func (s *BoltStore) err(err error) error {
 	if poisoned := (*health.PoisonedError)(nil); errors.As(err, &poisoned) {
 		return &PoisonedError{Path: s.path, Cause: poisoned.Cause}
 	}
-	if s.db.Held() != nil && errors.Is(err, live.ErrBusy) {
+	if errors.Is(err, live.ErrBusy) {
 		return busyError(s.path)
 	}
 	return storage.Advise(err, storage.RunCheck)
@@ -176,8 +178,8 @@ func (s *BoltStore) Owner() string { return s.owner }
 // is, an earlier one is not, and a process that works without holding the file
 // is looked up. See Liveness.
 func (s *BoltStore) Alive(owner string) bool {
-	if held := s.db.Held(); held != nil && strings.HasPrefix(owner, residentOwner) {
-		return held.Holds(owner)
+	if s.unlocked != nil && strings.HasPrefix(owner, residentOwner) {
+		return s.unlocked.Holds(owner)
 	}
 	return ownerAlive(owner, s.Owner())
 }

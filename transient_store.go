@@ -298,7 +298,7 @@ type keptFile struct {
 }
 
 func (k *keptFile) drop() {
-	k.sharer.Keep(nil)
+	k.sharer.Drop()
 	k.file = nil
 }
 
@@ -394,14 +394,13 @@ func (t *TransientStore) reopen(ctx context.Context, readOnly bool) error {
 	if err == nil && k.file != nil && file.db == k.file.db {
 		return nil
 	}
-	k.drop()
 	if err != nil {
+		k.drop()
 		if locked := (*LockedError)(nil); errors.As(err, &locked) && ctx.Err() == nil {
 			k.timeout.Store(locked)
 		}
 		return err
 	}
-	k.sharer.Keep(file.db)
 	k.file, k.wrote = file, k.wrote || !c.ReadOnly
 	t.adoptClock(file.db.Clock())
 	return nil

@@ -70,6 +70,10 @@ func (c Condition) holds(value []byte) bool {
 //
 // If ctx ends before anybody has begun to write, nothing is written and its error is returned.
 func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte, err error) {
+	if err := db.enterWrite(ctx); err != nil {
+		return 0, nil, err
+	}
+	defer db.w.Health.Leave()
 	if db.postpones(ctx) {
 		return 0, nil, housekeeping.ErrPostponed
 	}
@@ -129,20 +133,20 @@ func (op *Op) plan(b *batch.Batch) (version uint64, current []byte, err error) {
 	return st.Version, nil, nil
 }
 
-// write makes an operation and returns its outcome. On a full disk it removes expired items to make room.
+// write makes an operation and returns its outcome. On a full disk it removes expired items to make room. The caller has called enterWrite.
 func (db *DB) write(ctx context.Context, w *write) error {
-	if err := db.w.Health.Enter(ctx); err != nil {
-		return err
-	}
-	defer db.w.Health.Leave()
 	if w.relaxed { // its batch may still use it after the answer
 		return db.pipeline.enqueue(ctx, w)
 	}
 	return db.withSpace(ctx, func() error { return db.pipeline.enqueue(ctx, w) })
 }
 
-// writeDirect is write for an operation that goes to the file.
+// writeDirect makes an operation that goes to the file.
 func (db *DB) writeDirect(ctx context.Context, size int, plan func(*batch.Batch) error) error {
+	if err := db.enterWrite(ctx); err != nil {
+		return err
+	}
+	defer db.w.Health.Leave()
 	return db.write(ctx, &write{size: size, direct: true, plan: plan})
 }
 
@@ -153,10 +157,6 @@ func (db *DB) postpones(ctx context.Context) bool {
 
 // discard applies an Op whose condition is Damaged. It accepts the loss of its key, or all of the loss that the key names.
 func (db *DB) discard(ctx context.Context, w *opWrite) error {
-	if err := db.w.Health.Enter(ctx); err != nil {
-		return err
-	}
-	defer db.w.Health.Leave()
 	if format.Losses(db.w.Lost()).IsNamed(w.op.Key) {
 		return db.w.AcceptLoss(w.op.Key)
 	}
@@ -182,16 +182,12 @@ func (db *DB) Merge(ctx context.Context, in transfer.Batch) ([]transfer.Found, e
 
 // Lose is writer.Writer.Lose.
 func (db *DB) Lose(ctx context.Context, ranges ...format.LostRange) error {
-	return db.w.Lose(ctx, ranges...)
+	if err := db.enterWrite(ctx); err != nil {
+		return err
+	}
+	defer db.w.Health.Leave()
+	return db.w.Lose(ranges...)
 }
 
-// SaveCounts writes the pending counts of a visitor as cheaply as possible. No other call may be in progress.
-func (db *DB) SaveCounts() error {
-	counts := db.w.TakeCounts(true)
-	if s, ok := db.pipeline.role.(*sharing); ok && s.log != nil && !counts.Empty() && !db.w.KeepsFormat() {
-		if logged, err := s.logCounts(counts); logged || err != nil {
-			return err
-		}
-	}
-	return db.pipeline.saveCounts(counts)
-}
+// SaveCounts writes the pending counts of a visitor as cheaply as possible. The DB must be writable, and no other call may be in progress.
+func (db *DB) SaveCounts() error { return db.pipeline.savePendingCounts() }

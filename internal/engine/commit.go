@@ -67,7 +67,7 @@ type pending struct {
 }
 
 func newPipeline(w *writer.Writer, m *merge.Merger, limits batch.Limits, newest format.State) *pipeline {
-	p := &pipeline{journal: journal{w: w, merger: m, planned: newest, awaitsConversion: w.KeepsFormat()}, limits: limits}
+	p := &pipeline{journal: journal{w: w, merger: m, planned: newest}, limits: limits}
 	p.queue = groupcommit.Queue[*write]{
 		Write:  p.writeGroup,
 		Joins:  func(first, w *write) bool { return first.direct == w.direct || !p.logging.Load() },
@@ -83,11 +83,8 @@ func (p *pipeline) newBatch() *pending {
 	return &pending{Batch: batch.New(p.w, p.limits, p.planned), began: time.Now(), bytes: batchOverhead}
 }
 
-// enqueue queues an operation and returns its outcome. The caller has called Health.Enter.
+// enqueue queues an operation and returns its outcome. The caller has called DB.enterWrite.
 func (p *pipeline) enqueue(ctx context.Context, w *write) error {
-	if p.w.Config.ReadOnly {
-		return storage.ErrReadOnly
-	}
 	if err := p.queue.Do(ctx, w); err != nil {
 		return err
 	}
@@ -96,7 +93,7 @@ func (p *pipeline) enqueue(ctx context.Context, w *write) error {
 
 // writeGroup writes the operations of a group in one batch, if that can be. See groupcommit.Queue.
 func (p *pipeline) writeGroup(ops group) (busy <-chan struct{}) {
-	defer p.resumeHousekeeping()
+	defer p.currentRole() // the group may have converted the file
 	logged := !slices.ContainsFunc(ops, func(op *groupcommit.Op[*write]) bool { return op.Value.direct }) && p.useLog()
 	if d := p.deferred; d != nil && d.Logged != logged {
 		p.deferred = nil
@@ -126,7 +123,7 @@ func (p *pipeline) writeGroup(ops group) (busy <-chan struct{}) {
 
 // useLog reports whether there is a log, and begins one when the role wants it.
 func (p *pipeline) useLog() bool {
-	return !p.w.KeepsFormat() && (p.log != nil || p.role.wantsLog() && p.role.beginLog())
+	return p.log != nil || p.role.wantsLog() && p.role.beginLog()
 }
 
 // makeRoom makes sure that a group fits into the segment of the log that is written. It reports false if it
@@ -144,6 +141,41 @@ func (p *pipeline) makeRoom(ops group) (busy <-chan struct{}, logged bool) {
 	}
 	busy, err := p.rotate()
 	return busy, err == nil && (p.log != nil || p.role.beginLog())
+}
+
+// rotate ends the active segment. If the other one is still being flushed it returns a channel to wait for; if that cannot be
+// flushed, the reason.
+func (p *pipeline) rotate() (busy <-chan struct{}, err error) {
+	if busy, err = p.finishFlush(false); busy != nil || err != nil {
+		return busy, err
+	}
+	return nil, p.role.segmentFull()
+}
+
+// withFrozenLog calls fn at a moment when nothing is on its way to the disk and the active segment is empty: everything
+// that was acknowledged is in the file, or in the segment that the last flush is about, if there is one. fn holds up all
+// writes, and may be called again.
+func (p *pipeline) withFrozenLog(ctx context.Context, fn func(last *flush) error) error {
+	for {
+		var busy <-chan struct{}
+		err := p.enqueue(ctx, &write{direct: true, plan: func(*batch.Batch) (err error) {
+			if busy, err = p.finishFlush(true); busy == nil && err == nil && p.log != nil && p.w.Current().Active.Len() > 0 {
+				busy, err = p.rotate()
+			}
+			if busy != nil || err != nil {
+				return boltfile.AsFull(err)
+			}
+			return fn(p.flushing)
+		}})
+		if err != nil || busy == nil {
+			return err
+		}
+		select {
+		case <-busy:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // plan adds operations to a batch and sets the outcome of each by its plan. It returns an error if none of

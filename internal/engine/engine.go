@@ -18,7 +18,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/txn"
-	"github.com/idembolt/idem/internal/engine/view/live"
+	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
 	"github.com/idembolt/idem/internal/platform/durable"
@@ -35,8 +35,6 @@ type Config struct {
 	ReadOnly bool
 	// Visitor is a short-lived holder beside the service that owns the file. It has no log of its own.
 	Visitor bool
-	// Sharer, if not nil, makes a visitor share the file and a log with other processes.
-	Sharer *Sharer
 	// RequirePrivate refuses a file that other users can read or write.
 	RequirePrivate bool
 	// GiveUpLog opens a file whose log is lost without what only the log held.
@@ -116,13 +114,16 @@ func (h Hooks) wall() time.Time {
 type DB struct {
 	*txn.Manager
 
+	reader   *view.Reader
+	holder   holder
+	readOnly bool
+	serves   bool // the opening is neither a reader nor a visitor
+
+	// These are nil if another process holds the file. Only the holder, and calls that have passed enterWrite, use them.
 	w        *writer.Writer
-	held     *live.Store // replaces the file of w; see Inspect
 	merger   *merge.Merger
 	pipeline *pipeline
 
-	hooks      Hooks
-	tolerated  error // corruption that the opening found and could do without
 	space      spaceState
 	graceTries atomic.Int64 // see recordGrace
 	probation  *time.Timer  // calls becomeService; nil unless the holder is on probation

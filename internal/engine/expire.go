@@ -17,20 +17,22 @@ import (
 //
 // It also checks that the file at the path is still the one that is open, and poisons the store if it is not.
 func (db *DB) Expire(ctx context.Context, limit int) (removed int, err error) {
-	if err := db.w.Health.Enter(ctx); err != nil {
+	if err := db.reader.Health.Enter(ctx); err != nil {
 		return 0, err
 	}
-	defer db.w.Health.Leave()
-	if db.held != nil {
-		return 0, storage.ErrReadOnly
-	}
+	defer db.reader.Health.Leave()
+	return db.holder.expire(ctx, limit)
+}
+
+func (t *thisProcess) expire(ctx context.Context, limit int) (removed int, err error) {
+	db := t.db
 	if err := db.w.SaveClock(); err != nil {
 		return 0, err
 	}
 	if db.postpones(ctx) {
 		return 0, db.w.CheckIdentity()
 	}
-	if db.w.KeepsFormat() && !db.w.Config.ReadOnly {
+	if db.w.KeepsFormat() && !db.readOnly {
 		if err := db.Flush(ctx); boltfile.UnlessNoSpace(err) != nil { // a postponed flush hides items from expiry
 			return 0, err
 		}
@@ -72,7 +74,7 @@ func (db *DB) expire(ctx context.Context, limit int) (removed, found int, err er
 	if err != nil || found == 0 {
 		return 0, 0, err
 	}
-	if db.w.Config.ReadOnly {
+	if db.readOnly {
 		return 0, found, storage.ErrReadOnly
 	}
 	removed, err = db.merger.RemoveFromTree(fromTree)

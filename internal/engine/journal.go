@@ -21,9 +21,6 @@ import (
 // errMountedAlone is why a file in a container has no log: the log would be lost with the container, and nobody outside could read it.
 var errMountedAlone = errors.New("the store is mounted as a single file: mount its directory instead")
 
-// errFlushPostponed is the outcome of a flush that waits until the file no longer keeps an earlier format.
-var errFlushPostponed = errors.New("the journal is flushed when the file is converted")
-
 // journal is the life of a store's log: it is begun, flushed segment by segment, and removed. It belongs to the leader of the queue.
 type journal struct {
 	w      *writer.Writer
@@ -34,8 +31,6 @@ type journal struct {
 	logging  atomic.Bool  // there is a log; for others than the leader
 	flushing *flush       // the last one, or nil
 	leftover bool         // the log of an earlier holder is still there, for lack of space or until the conversion; flushing is about it
-
-	awaitsConversion bool // see resumeHousekeeping
 }
 
 // flush is a merge.Flush and its outcome.
@@ -133,16 +128,10 @@ func (j *journal) redoFlush(f *flush) {
 
 // recover makes the file complete after an opening: it takes over a log that was not joined, and removes what a crash has left.
 func (j *journal) recover(found *writer.Found) error {
-	if j.w.Config.ReadOnly {
-		return nil
-	}
 	if left := found.Journal; j.log == nil && (left.Exists || found.HasLog) {
 		if err := j.takeOver(left.Exists, left.Generation, left.State); err != nil {
 			return fmt.Errorf("replay the journal: %w", err)
 		}
-	}
-	if j.w.KeepsFormat() {
-		return nil
 	}
 	if found.Tolerated != nil && j.w.HasRewrites() {
 		_ = j.w.Touch() // else the next commit repairs it
@@ -153,30 +142,30 @@ func (j *journal) recover(found *writer.Found) error {
 	return nil
 }
 
-// takeOver flushes and removes a closed log, whose items are in the active segment. If there is no space for that, or the file keeps
-// its format, they stay in memory as the frozen segment, and writes go to the file until finishFlush succeeds.
+// takeOver flushes and removes a closed log, whose items are in the active segment. If there is no space for that, they stay in
+// memory as the frozen segment, and writes go to the file until finishFlush succeeds.
 func (j *journal) takeOver(exists bool, generation uint64, last format.State) error {
-	f := j.freeze(generation)
-	close(f.done)
-	if j.leftover = true; j.w.KeepsFormat() && exists {
-		f.err = errFlushPostponed
-	} else if j.redoFlush(f); !boltfile.NoSpace(f.err) || !exists {
+	f := j.adopt(generation)
+	if j.redoFlush(f); !boltfile.NoSpace(f.err) || !exists {
 		return boltfile.AsFull(f.err)
 	}
-	newest := *j.w.Stored()
-	newest.Follow(last)
-	j.w.SetStored(newest)
+	j.continueFrom(last)
 	return nil
 }
 
-// resumeHousekeeping starts what has waited for the conversion, once that is due. The caller leads the queue.
-func (j *journal) resumeHousekeeping() {
-	if j.awaitsConversion && !j.w.KeepsFormat() {
-		j.awaitsConversion = false
-		_, err := j.finishFlush(true)
-		_ = j.w.Health.ReadError(err) // the journal stays valid, and Close reports the error
-		j.merger.Wake()
-	}
+// adopt freezes the items of a closed log, and returns their flush, which has not been tried.
+func (j *journal) adopt(generation uint64) *flush {
+	f := j.freeze(generation)
+	close(f.done)
+	j.leftover = true
+	return f
+}
+
+// continueFrom makes the next commit follow the last batch of a log that is not flushed.
+func (j *journal) continueFrom(last format.State) {
+	newest := *j.w.Stored()
+	newest.Follow(last)
+	j.w.SetStored(newest)
 }
 
 // flushLog puts all that the log has into the file.
@@ -185,7 +174,7 @@ func (j *journal) flushLog() error {
 		f.Hurry.Store(true)
 		<-f.done
 	}
-	if j.w.Health.Usable() != nil || j.w.KeepsFormat() {
+	if j.w.Health.Usable() != nil {
 		return nil
 	}
 	if _, err := j.finishFlush(true); err != nil || j.log == nil {

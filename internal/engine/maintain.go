@@ -13,7 +13,7 @@ import (
 
 // Flush puts all that the log has by now into the file, and returns when it is there. It returns ErrFull if there is no space for that.
 func (db *DB) Flush(ctx context.Context) error {
-	if err := db.w.Health.Enter(ctx); err != nil {
+	if err := db.enterWrite(ctx); err != nil {
 		return err
 	}
 	defer db.w.Health.Leave()
@@ -36,13 +36,10 @@ func (db *DB) Flush(ctx context.Context) error {
 // The store has the same content at every moment, also after a crash. An end of ctx, or Close, leaves what is done by then. It returns
 // storage.ErrBusy while another call is at work, and errors of boltfile.File.Compact.
 func (db *DB) Shrink(ctx context.Context, progress func(done, all int64)) error {
-	if err := db.w.Health.Enter(ctx); err != nil {
+	if err := db.enterWrite(ctx); err != nil {
 		return err
 	}
 	defer db.w.Health.Leave()
-	if db.w.Config.ReadOnly {
-		return storage.ErrReadOnly
-	}
 	if !db.shrinking.TryLock() {
 		return fmt.Errorf("%w: it is being compacted already", storage.ErrBusy)
 	}
@@ -103,14 +100,15 @@ func (db *DB) eraseLog(ctx context.Context) error {
 
 // Snapshot is backup.Source.Snapshot.
 func (db *DB) Snapshot(ctx context.Context) (*backup.SnapshotFile, error) {
-	p := db.pipeline
-	if db.held != nil {
-		return backup.Source{Writer: db.w, Held: db.held}.Snapshot(ctx)
-	}
-	if db.w.Config.ReadOnly {
+	return db.holder.snapshot(ctx)
+}
+
+func (t *thisProcess) snapshot(ctx context.Context) (*backup.SnapshotFile, error) {
+	db, p := t.db, t.db.pipeline
+	if db.readOnly {
 		return backup.Still(db.w, p.planned).Snapshot(ctx)
 	}
-	return backup.Source{Writer: db.w, Pause: func(ctx context.Context, capture func(backup.Moment) error) error {
+	return backup.Paused(db.w, func(ctx context.Context, capture func(backup.Moment) error) error {
 		return db.writeDirect(ctx, 0, func(*batch.Batch) error {
 			at := backup.Moment{Newest: p.planned}
 			if p.flushing != nil {
@@ -118,5 +116,5 @@ func (db *DB) Snapshot(ctx context.Context) (*backup.SnapshotFile, error) {
 			}
 			return capture(at)
 		})
-	}}.Snapshot(ctx)
+	}).Snapshot(ctx)
 }

@@ -26,43 +26,51 @@ var ErrLocked = boltfile.ErrLocked
 // these cases file and log are left as they were.
 func Open(ctx context.Context, path string, c Config) (*DB, error) {
 	w, found, err := writer.Open(ctx, path, c.writer())
-	if errors.Is(err, writer.ErrKept) {
-		if kept := c.Sharer.kept; kept.resume() {
-			return kept.db, nil
-		}
-		return Open(ctx, path, c)
-	}
 	if err != nil {
 		return nil, err
 	}
-	holds := !c.ReadOnly && !c.Visitor
-	if holds {
-		w.File.Announce(c.Owner, w.Clock.Started())
+	db := newDB(w, found, &c)
+	if !db.serves {
+		return db.start(direct{db.pipeline}, found)
 	}
-	db := &DB{w: w, merger: merge.New(w), hooks: c.Hooks, tolerated: found.Tolerated}
-	db.space.turn = make(chan struct{}, 1)
-	if db.Manager = txn.NewManager(w.Reader, db.writeDirect); c.ReadOnly {
-		db.Manager = txn.NewManager(w.Reader, nil)
+	w.File.Announce(c.Owner, w.Clock.Started())
+	if _, err := db.start(&service{direct{db.pipeline}, cmp.Or(c.Hooks.LogAfter, logAfter)}, found); err != nil {
+		return nil, err
 	}
-	db.pipeline = newPipeline(w, db.merger, batch.Limits{MaxItems: c.MaxItems, MaxBytes: c.MaxBytes}, found.Newest)
-	db.pipeline.txs, db.pipeline.role = db.Manager, c.role(db)
-	if err := db.pipeline.role.start(found); err != nil {
-		return nil, boltfile.Explain(errors.Join(err, db.abandon()))
-	}
-	if holds && w.Clock.OnProbation() {
+	db.merger.Start()
+	if w.Clock.OnProbation() {
 		db.probation = time.AfterFunc(c.Grace.Probation, db.becomeService)
 	}
 	return db, nil
 }
 
-func (c *Config) role(db *DB) role {
-	switch {
-	case c.Sharer != nil:
-		return &sharing{direct: direct{db.pipeline}, db: db, sharer: c.Sharer, eager: c.Hooks.LogAfter < 0, now: c.Hooks.wall}
-	case c.Visitor || c.ReadOnly:
-		return direct{db.pipeline}
+// newDB returns the DB of a file that this process has locked. start must follow.
+func newDB(w *writer.Writer, found *writer.Found, c *Config) *DB {
+	db := &DB{reader: w.Reader, readOnly: c.ReadOnly, serves: !c.ReadOnly && !c.Visitor, w: w, merger: merge.New(w)}
+	db.holder = &thisProcess{db: db, aroundGet: c.Hooks.Read, tolerated: found.Tolerated}
+	db.space.turn = make(chan struct{}, 1)
+	if db.Manager = txn.NewManager(w.Reader, db.writeDirect); c.ReadOnly {
+		db.Manager = txn.NewManager(w.Reader, nil)
 	}
-	return &service{db.pipeline, cmp.Or(c.Hooks.LogAfter, logAfter)}
+	db.pipeline = newPipeline(w, db.merger, batch.Limits{MaxItems: c.MaxItems, MaxBytes: c.MaxBytes}, found.Newest)
+	db.pipeline.txs = db.Manager
+	return db
+}
+
+// start gives the DB its role and recovers the file. After a failure the file is released.
+func (db *DB) start(r role, found *writer.Found) (*DB, error) {
+	if keepsFormat(db.w, found) {
+		r = keeping{role: r, p: db.pipeline, serves: db.serves}
+	}
+	db.pipeline.role = r
+	err := r.join(found)
+	if err == nil && !db.readOnly {
+		err = r.recover(found)
+	}
+	if err != nil {
+		return nil, boltfile.Explain(errors.Join(err, db.abandon()))
+	}
+	return db, nil
 }
 
 func (c *Config) writer() writer.Config {
@@ -71,12 +79,8 @@ func (c *Config) writer() writer.Config {
 		LockTimeout: c.LockTimeout, Grace: c.Grace, Secret: c.Secret,
 		ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate, GiveUpLog: c.GiveUpLog,
 		Observe: c.Observe, Unresolved: c.Unresolved, Lapsed: c.Lapsed,
-		Log:    wal.Config{SegmentBytes: c.SegmentBytes, Shared: c.Sharer != nil, Disk: c.Hooks.Disk},
-		Kept:   c.Sharer.reusable(c.ReadOnly),
+		Log:    wal.Config{SegmentBytes: c.SegmentBytes, Disk: c.Hooks.Disk},
 		Source: c.Hooks.source(), Tap: c.Hooks.Tap, Commit: c.Hooks.Commit, Pages: c.Hooks.Pages,
-	}
-	if c.Sharer != nil {
-		w.Log.SegmentBytes = min(c.SegmentBytes, sharedSegmentBytes)
 	}
 	if !c.ReadOnly {
 		w.Repair = recovery.Repair
@@ -102,20 +106,23 @@ func (db *DB) Close() error {
 	if db.probation != nil {
 		db.probation.Stop()
 	}
-	w, p := db.w, db.pipeline
-	if w.Health.Close(); db.held != nil {
-		return db.held.Close()
-	}
+	db.reader.Health.Close()
+	return db.holder.close()
+}
+
+func (t *thisProcess) close() error {
+	w, p := t.db.w, t.db.pipeline
 	err := p.drain()
-	db.merger.Stop()
+	last := p.currentRole()
+	p.merger.Stop()
 	if w.Health.Usable() == nil {
 		err = errors.Join(err, w.SaveClock())
 	}
 	w.Clock.Stop()
-	flushed := p.flushLog()
+	flushed := last.flushLog()
 	err = errors.Join(err, p.closeLog())
 	if w.Health.Usable() == nil {
-		flushed = p.role.finish(flushed)
+		flushed = last.finish(flushed)
 	}
 	return boltfile.Explain(errors.Join(err, boltfile.UnlessNoSpace(flushed), w.File.Close())) // every record is durable without the flush
 }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"io/fs"
@@ -12,45 +11,34 @@ import (
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/recovery"
-	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view"
 )
 
 // Reader returns the read path of the store, which also has its clock, identity, health, counts and lost ranges.
-func (db *DB) Reader() *view.Reader { return db.w.Reader }
+func (db *DB) Reader() *view.Reader { return db.reader }
 
 // Clock returns the store's clock.
-func (db *DB) Clock() *clock.Clock { return db.w.Clock }
+func (db *DB) Clock() *clock.Clock { return db.reader.Clock }
 
 // Get calls fn with the newest durable value of a key, expired or not, and the sum of its counts; nil if there are none. Both are valid
 // during the call only, and must not be changed. Whether the value is whole is for fn to find out.
 func (db *DB) Get(ctx context.Context, key []byte, fn func(value, counts []byte) error) error {
-	r := db.Reader()
-	if err := r.Health.Enter(ctx); err != nil {
+	if err := db.reader.Health.Enter(ctx); err != nil {
 		return err
 	}
-	defer r.Health.Leave()
-	if db.held != nil {
-		return db.held.Get(key, fn)
-	}
-	if db.hooks.Read != nil {
-		return r.Health.ReadError(db.hooks.Read(func() error { return r.Get(key, fn) }))
-	}
-	return r.Health.ReadError(r.Get(key, fn))
+	defer db.reader.Health.Leave()
+	return db.holder.get(key, fn)
 }
 
 // Scan calls fn for items whose key begins with prefix and is greater than after, in the order of their keys, expired
 // ones included, until it returns false. Values and counts are as for Get. It is not a snapshot. While fn runs the file may have to
 // grow: the caller looks at a few items at a time.
 func (db *DB) Scan(ctx context.Context, prefix, after []byte, fn func(key, value, counts []byte) bool) error {
-	if err := db.w.Health.Enter(ctx); err != nil {
+	if err := db.reader.Health.Enter(ctx); err != nil {
 		return err
 	}
-	defer db.w.Health.Leave()
-	if db.held != nil {
-		return db.held.Scan(prefix, after, fn)
-	}
-	return db.w.Health.ReadError(db.w.Scan(prefix, after, fn))
+	defer db.reader.Health.Leave()
+	return db.holder.scan(prefix, after, fn)
 }
 
 // Info is what there is to know of a store beside its items.
@@ -79,28 +67,24 @@ type Info struct {
 
 // Info describes the store.
 func (db *DB) Info(ctx context.Context) (Info, error) {
-	if err := db.w.Health.Enter(ctx); err != nil {
+	if err := db.reader.Health.Enter(ctx); err != nil {
 		return Info{}, err
 	}
-	defer db.w.Health.Leave()
-	info, err := db.fileInfo()
-	if err != nil {
-		return Info{}, err
-	}
-	total, runs := db.w.Totals(), db.w.Current().Runs
-	info.ID, info.Created = hex.EncodeToString(db.w.About.ID[:]), db.w.About.Created
-	info.Used, info.Items, info.Bytes, info.Runs = db.w.Used(), total.Items, total.Bytes, len(runs)
-	info.Ahead = -max(db.w.Clock.Observe().Round(time.Second), -math.MaxInt64)
+	defer db.reader.Health.Leave()
+	var info Info
+	total, runs := db.reader.Totals(), db.reader.Current().Runs
+	info.ID, info.Created = hex.EncodeToString(db.reader.About.ID[:]), db.reader.About.Created
+	info.Used, info.Items, info.Bytes, info.Runs = db.reader.Used(), total.Items, total.Bytes, len(runs)
+	info.Ahead = -max(db.reader.Clock.Observe().Round(time.Second), -math.MaxInt64)
 	for _, r := range runs {
 		info.Tables += len(r.Tables)
 	}
-	for _, s := range db.w.Current().Segments() { // before the file: a flush moves versions from here to there
+	for _, s := range db.reader.Current().Segments() { // before the file: a flush moves versions from here to there
 		if last := s.Last.Load(); last != nil {
 			info.Version = max(info.Version, last.Version)
 		}
 	}
-	newer, noted := db.w.Noted(format.MetaNoLog)
-	err = db.w.ReadBuckets(func(root pagewalk.Bucket) error {
+	err := db.reader.ReadBuckets(func(root pagewalk.Bucket) error {
 		meta, err := format.LoadMeta(root)
 		if err != nil {
 			return err
@@ -110,36 +94,22 @@ func (db *DB) Info(ctx context.Context) (Info, error) {
 			info.Format, info.Version, info.Flushed = meta.Format(), max(info.Version, s.Version), s.Flushed
 			info.NoLog = string(meta.Get(format.MetaNoLog))
 			if from, ok := format.DecodeOrigin(meta.Get(format.MetaOrigin)); ok {
-				info.SnapshotOf, info.SnapshotAt = hex.EncodeToString(from.ID[:]), db.w.FoundMachine.Wall(from.At)
+				info.SnapshotOf, info.SnapshotAt = hex.EncodeToString(from.ID[:]), db.reader.FoundMachine.Wall(from.At)
 			}
 		}
 		return err
 	})
-	if noted {
-		info.NoLog = string(newer)
+	if err != nil {
+		return info, db.reader.Health.ReadError(err)
 	}
-	return info, db.w.Health.ReadError(err)
-}
-
-// fileInfo returns the part of Info that depends on how the file is open.
-func (db *DB) fileInfo() (info Info, err error) {
-	if db.held != nil {
-		info.Stat, err = db.held.Stat()
-		info.Wide, info.Tolerated = err == nil && info.Stat.Mode().Perm()&0o077 != 0, db.tolerated
-		return info, err
-	}
-	info.Stat, err = db.w.File.Stat()
-	info.Wide, info.Tolerated = db.w.File.IsWide(), cmp.Or(db.tolerated, db.w.File.CorruptAtOpening())
+	err = db.holder.describe(&info)
 	return info, err
 }
 
 // Version returns the highest version that the file itself has.
-func (db *DB) Version() uint64 { return db.w.Stored().Version }
+func (db *DB) Version() uint64 { return db.reader.Stored().Version }
 
 // Check is recovery.Check.
 func (db *DB) Check(ctx context.Context, to recovery.Checker) (recovery.Checked, error) {
-	if db.held != nil {
-		return recovery.Checked{}, storage.ErrLocked
-	}
-	return recovery.Check(ctx, db.w, to)
+	return db.holder.check(ctx, to)
 }

@@ -86,7 +86,7 @@ func TestRedundantValuesAreRepaired(t *testing.T) {
 					require.NoError(t, err)
 					require.Equal(t, secret, db.w.About.Secret)
 					requireUsed(t, db)
-					require.Equal(t, atOpen, db.tolerated != nil)
+					require.Equal(t, atOpen, db.holder.(*thisProcess).tolerated != nil)
 					if readOnly && what == "value" { // a snapshot rejects every corrupt page
 						backup, err := db.Snapshot(t.Context())
 						require.NoError(t, err)

@@ -12,21 +12,21 @@ import (
 // UseGrace records the opening if an answer has relied on an item with that expiry, which only the grace period keeps. A program that
 // commits nothing else would otherwise get a new grace period at every start.
 func (db *DB) UseGrace(ctx context.Context, expires time.Time) {
-	if !db.w.HasCommitted() && !expires.After(db.w.Clock.GraceUntil()) && !db.w.Clock.Now().Before(expires) {
+	if db.serves && !db.w.HasCommitted() && !expires.After(db.w.Clock.GraceUntil()) && !db.w.Clock.Now().Before(expires) {
 		db.recordGrace(ctx)
 	}
 }
 
 // Full is UseGrace for a write that was rejected with ErrFull. See clock.Clock.Full.
 func (db *DB) Full(ctx context.Context) {
-	if db.w.Clock.Full(); !db.w.HasCommitted() || db.w.ClockHasChanged() {
+	if db.w.Clock.Full(); db.serves && (!db.w.HasCommitted() || db.w.ClockHasChanged()) {
 		db.recordGrace(ctx)
 	}
 }
 
 func (db *DB) recordGrace(ctx context.Context) {
 	const tries = 3 // a disk without a reserve must not slow down every call
-	if db.w.Config.ReadOnly || db.w.Config.Visitor || !db.w.Clock.Now().Before(db.w.Clock.GraceUntil()) || db.graceTries.Add(1) > tries {
+	if !db.w.Clock.Now().Before(db.w.Clock.GraceUntil()) || db.graceTries.Add(1) > tries {
 		return
 	}
 	_ = db.writeDirect(ctx, 0, func(b *batch.Batch) error { b.RecordTime(); return nil }) // else the next opening tries
@@ -43,5 +43,5 @@ func (db *DB) becomeService() {
 	_ = w.Health.ReadError(boltfile.UnlessNoSpace(err)) // any later commit records it too
 }
 
-// MoveTime is writer.Writer.MoveTime.
+// MoveTime is writer.Writer.MoveTime. The DB must be writable.
 func (db *DB) MoveTime(d time.Duration) error { return db.w.MoveTime(d) }

@@ -11,10 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/health"
@@ -29,39 +26,19 @@ import (
 	"github.com/idembolt/idem/internal/platform/scratch"
 )
 
-// Source is a store that can be copied.
-type Source struct {
-	*writer.Writer
-	// Pause calls capture while no batch commits, possibly more than once.
-	Pause func(ctx context.Context, capture func(Moment) error) error
-	// Held, unless nil, reads a file that another process holds. It replaces Pause and the file of Writer.
-	Held *live.Store
-}
-
-// Moment is what only a store's commit pipeline knows.
-type Moment struct {
-	Newest format.State
-	Frozen uint64 // the generation of the frozen segment, if there is one
-}
-
-// Still returns the source of a store that nobody writes to.
-func Still(w *writer.Writer, newest format.State) Source {
-	return Source{Writer: w, Pause: func(_ context.Context, capture func(Moment) error) error { return capture(Moment{Newest: newest}) }}
-}
-
 // Snapshot returns a copy of the store at one moment, open for reading: everything that was acknowledged before the call is
 // in it. It is an ordinary store in one file, which needs no log. Close removes it.
 //
 // The copy is verified: ErrCorrupt if recovery.Check finds anything in it. It is made in the store's directory or, if that fails, in the
 // system's temporary directory or in scratch.Dir. Nothing is written to the store, but its file grows by what others write meanwhile.
 func (db Source) Snapshot(ctx context.Context) (*SnapshotFile, error) {
-	if err := db.Health.Enter(ctx); err != nil {
+	if err := db.reader.Health.Enter(ctx); err != nil {
 		return nil, err
 	}
-	defer db.Health.Leave()
-	made, err := db.snapshotIn(ctx, filepath.Dir(db.Path))
+	defer db.reader.Health.Leave()
+	made, err := db.snapshotIn(ctx, filepath.Dir(db.path))
 	for _, dir := range []string{os.TempDir(), scratch.Dir(ctx)} {
-		if err == nil || dir == "" || errors.Is(err, storage.ErrCorrupt) || errors.Is(err, live.ErrBusy) || ctx.Err() != nil || db.Health.Usable() != nil {
+		if err == nil || dir == "" || errors.Is(err, storage.ErrCorrupt) || errors.Is(err, live.ErrBusy) || ctx.Err() != nil || db.reader.Health.Usable() != nil {
 			break
 		}
 		earlier := err
@@ -73,7 +50,7 @@ func (db Source) Snapshot(ctx context.Context) (*SnapshotFile, error) {
 }
 
 func (db Source) snapshotIn(ctx context.Context, dir string) (*SnapshotFile, error) {
-	name, err := filepath.Abs(filepath.Join(dir, filepath.Base(db.Path)))
+	name, err := filepath.Abs(filepath.Join(dir, filepath.Base(db.path)))
 	if err != nil {
 		return nil, err
 	}
@@ -112,19 +89,15 @@ type snapshot struct {
 	issued   uint64
 	replaced []byte
 
-	// As of the moment of the snapshot.
-	state    format.State
-	machine  clock.Machine
-	segments []*view.Segment // what the file does not have yet, oldest first
-	copied   chan error
+	remainder
 }
 
 // make writes and verifies the file, and syncs nothing.
-func (s *snapshot) make(ctx context.Context) error {
-	if err := s.copy(ctx); err != nil {
-		return boltfile.AsFull(s.db.Health.ReadError(err))
+func (s *snapshot) make(ctx context.Context) (err error) {
+	if s.remainder, err = s.db.copy(ctx, s.path); err != nil {
+		return boltfile.AsFull(s.db.reader.Health.ReadError(err))
 	}
-	err := s.recover(ctx)
+	err = s.recover(ctx)
 	if poisoned := (*health.PoisonedError)(nil); errors.As(err, &poisoned) {
 		err = poisoned.Cause // only the copy is poisoned
 	}
@@ -138,69 +111,12 @@ func (s *snapshot) remove() error {
 	return nil
 }
 
-// copy copies the file, and keeps what only the log has.
-func (s *snapshot) copy(ctx context.Context) (err error) {
-	if s.db.Held != nil {
-		s.state, s.segments, err = s.db.Held.Copy(ctx, s.path)
-		if now := s.db.Clock.Now(); now.After(s.state.Time.Now) {
-			s.state.Time = s.db.TimeState(now)
-		}
-		s.machine = *s.db.Clock.Machine()
-		return err
-	}
-	s.db.Current().Active.Page(nil, nil, 1) // sorts the segment before writers have to wait for that
-	err = s.db.Pause(ctx, func(at Moment) error { return s.begin(ctx, at) })
-	if s.copied == nil {
-		return err
-	}
-	return errors.Join(err, <-s.copied)
-}
-
-// begin begins to copy, and returns when the moment is captured. No batch may commit meanwhile.
-func (s *snapshot) begin(ctx context.Context, at Moment) error {
-	if s.copied != nil {
-		return nil // the moment was captured before its batch had to be planned again
-	}
-	s.copied = make(chan error, 1)
-	s.state, s.machine = at.Newest, s.db.FoundMachine
-	if !s.db.Config.ReadOnly {
-		s.state.Time = s.db.TimeState(s.db.Clock.Now())
-		s.machine = *s.db.Clock.Machine()
-	}
-	l := s.db.Current()
-	active, captured := l.Active.Capture(s.db.Counter), make(chan struct{})
-	go func() {
-		defer s.db.File.KeepSize()()
-		s.copied <- s.db.File.View(func(tx *bolt.Tx) error {
-			_, stored, err := format.ReadMeta(checked.Root(tx))
-			if l.Frozen != nil && at.Frozen > stored.Flushed {
-				s.segments = append(s.segments, l.Frozen)
-			}
-			close(captured)
-			newest := active()
-			newest.Counts.Add(s.db.ReadMemo(checked.Root(tx).Commit()), s.db.Counter)
-			s.segments = append(s.segments, newest)
-			if err != nil {
-				return err
-			}
-			return s.db.File.Copy(ctx, tx, s.path)
-		})
-		close(s.copied)
-	}()
-	select {
-	case <-captured:
-	case err := <-s.copied:
-		return err
-	}
-	return nil
-}
-
 // recover makes a store of its own of the copy. It has another id, so that no journal of the original is ever taken for its
 // own, and goes on with versions that the original will not give. It repairs nothing: a snapshot must not hide corruption.
 func (s *snapshot) recover(ctx context.Context) (err error) {
 	c := writer.Config{
-		Visitor: true, GiveUpLog: true, Scratch: true, Rules: s.db.Rules, Source: s.db.Config.Source,
-		Log: wal.Config{SegmentBytes: s.db.Config.Log.SegmentBytes},
+		Visitor: true, GiveUpLog: true, Scratch: true, Rules: s.db.reader.Rules, Source: s.db.config.Source,
+		Log: wal.Config{SegmentBytes: s.db.config.Log.SegmentBytes},
 	}
 	c.Keep = func(*clock.Clock, []byte) bool { return true } // only the store knows its time and grace period
 	made, _, err := writer.Open(ctx, s.path, c)
@@ -208,18 +124,18 @@ func (s *snapshot) recover(ctx context.Context) (err error) {
 		return fmt.Errorf("open the copy: %w", err)
 	}
 	defer func() { err = errors.Join(err, made.Close()) }()
-	if made.About.ID != s.db.About.ID {
+	if made.About.ID != s.db.reader.About.ID {
 		return fmt.Errorf("another process has removed the copy %s", s.path)
 	}
 	if err := s.flush(made); err != nil {
 		return err
 	}
-	id := make([]byte, len(s.db.About.ID))
+	id := make([]byte, len(s.db.reader.About.ID))
 	rand.Read(id)
 	err = made.Update(writer.Bulk, func(tx *format.Tx) error {
 		tx.State.Version, tx.State.Time = max(s.state.Version, s.issued)+format.LostVersions, s.state.Time
 		tx.Meta.Set(format.MetaID, id)
-		tx.Meta.Set(format.MetaOrigin, format.Origin{ID: s.db.About.ID, At: s.state.Time.Now}.Encode())
+		tx.Meta.Set(format.MetaOrigin, format.Origin{ID: s.db.reader.About.ID, At: s.state.Time.Now}.Encode())
 		tx.Meta.Set(format.MetaLog, nil)
 		tx.Meta.Set(format.MetaNoLog, nil)
 		tx.Meta.Set(format.MetaMachine, s.machine.Encode())

@@ -255,7 +255,7 @@ func (w *salvageWriter) finish() error {
 	for _, l := range w.missing {
 		lost = append(lost, l.LostRange)
 	}
-	if err := w.db.Lose(w.ctx, lost...); err != nil {
+	if err := w.db.Lose(lost...); err != nil {
 		return err
 	}
 	if w.Lost = w.db.Lost(); len(w.Lost) > 0 {

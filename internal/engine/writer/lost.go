@@ -1,7 +1,6 @@
 package writer
 
 import (
-	"context"
 	"slices"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
@@ -13,11 +12,7 @@ import (
 )
 
 // Lose durably adds lost ranges. Each lasts at least as long as the items that it covers, which may be out of date.
-func (w *Writer) Lose(ctx context.Context, ranges ...format.LostRange) error {
-	if err := w.Health.Enter(ctx); err != nil {
-		return err
-	}
-	defer w.Health.Leave()
+func (w *Writer) Lose(ranges ...format.LostRange) error {
 	return w.changeLost(func(root pagewalk.Bucket, l *view.View) (format.Losses, error) {
 		lost, memory := slices.Clone(l.Lost), l.AllInMemory()
 		for _, r := range ranges {
@@ -74,9 +69,6 @@ func (w *Writer) ExpireLost() error {
 
 // changeLost replaces the lost ranges in one commit.
 func (w *Writer) changeLost(change func(pagewalk.Bucket, *view.View) (format.Losses, error)) error {
-	if w.Config.ReadOnly {
-		return storage.ErrReadOnly
-	}
 	var next format.Losses
 	return boltfile.AsFull(w.Health.ReadError(w.Update(Ordinary, func(tx *format.Tx) (err error) {
 		if next, err = change(tx.Root, w.Current()); err != nil {

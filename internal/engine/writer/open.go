@@ -41,6 +41,8 @@ type Config struct {
 	Log wal.Config
 	// Kept is as in boltfile.Config.
 	Kept *boltfile.File
+	// BeforeCommit, unless nil, makes durable whatever the next commit may depend on.
+	BeforeCommit func() error
 	// Repair rewrites what is corrupt; nil repairs nothing. An unreadable item of the tree may have replaced an item in memory up
 	// to the version doubtful, which is 0 except during Open.
 	Repair func(ctx context.Context, w *Writer, doubtful uint64) error
@@ -57,9 +59,6 @@ type Writer struct {
 	Path   string
 	Config Config
 	File   *boltfile.File
-
-	// BeforeCommit, unless nil, makes durable whatever the next commit may depend on. It is set before the first one.
-	BeforeCommit func() error
 
 	rewrites     atomic.Uint32                 // see RewriteNext
 	wrote        atomic.Bool                   // there was a commit since the opening

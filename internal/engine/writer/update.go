@@ -41,8 +41,8 @@ func (w *Writer) Touch() error { return w.Update(Bulk, func(*format.Tx) error { 
 
 // UpdateOnce makes one transaction of the file. done is as for boltfile.File.Update, and may be nil.
 func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) error {
-	if w.BeforeCommit != nil {
-		if err := w.BeforeCommit(); err != nil {
+	if w.Config.BeforeCommit != nil {
+		if err := w.Config.BeforeCommit(); err != nil {
 			return err
 		}
 	}

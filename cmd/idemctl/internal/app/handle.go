@@ -151,7 +151,7 @@ func IsHeld(s idem.Store) bool {
 		return false
 	}
 	db, ok := file.Transfer().(*engine.DB)
-	return ok && db.Held() != nil
+	return ok && db.IsHeld()
 }
 
 // Patient returns a Transient handle of the same store that waits so long for the file. The caller closes it.

@@ -1,0 +1,68 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/idembolt/idem/internal/engine/backup"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/recovery"
+	"github.com/idembolt/idem/internal/engine/storage"
+)
+
+// holder is the role of an opening for the calls that a reader may make: its own process has the lock of the file, or another one.
+// The methods are those of DB. Except for check, snapshot and close, the caller has called Health.Enter.
+type holder interface {
+	get(key []byte, fn func(value, counts []byte) error) error
+	scan(prefix, after []byte, fn func(key, value, counts []byte) bool) error
+	// describe completes an Info with what the contents of the file do not tell.
+	describe(info *Info) error
+	expire(ctx context.Context, limit int) (removed int, err error)
+	check(ctx context.Context, to recovery.Checker) (recovery.Checked, error)
+	snapshot(ctx context.Context) (*backup.SnapshotFile, error)
+	close() error
+}
+
+// thisProcess is the holder of a file that Open has locked.
+type thisProcess struct {
+	db        *DB
+	aroundGet func(next func() error) error // see Hooks.Read
+	tolerated error                         // corruption that the opening found and could do without
+}
+
+func (t *thisProcess) get(key []byte, fn func(value, counts []byte) error) error {
+	r := t.db.reader
+	if t.aroundGet != nil {
+		return r.Health.ReadError(t.aroundGet(func() error { return r.Get(key, fn) }))
+	}
+	return r.Health.ReadError(r.Get(key, fn))
+}
+
+func (t *thisProcess) scan(prefix, after []byte, fn func(key, value, counts []byte) bool) error {
+	r := t.db.reader
+	return r.Health.ReadError(r.Scan(prefix, after, fn))
+}
+
+func (t *thisProcess) describe(info *Info) (err error) {
+	w := t.db.w
+	if reason, noted := w.Noted(format.MetaNoLog); noted {
+		info.NoLog = string(reason)
+	}
+	info.Stat, err = w.File.Stat()
+	info.Wide, info.Tolerated = w.File.IsWide(), cmp.Or(t.tolerated, w.File.CorruptAtOpening())
+	return err
+}
+
+func (t *thisProcess) check(ctx context.Context, to recovery.Checker) (recovery.Checked, error) {
+	return recovery.Check(ctx, t.db.w, to)
+}
+
+// enterWrite is Health.Enter for a call that changes the store.
+func (db *DB) enterWrite(ctx context.Context) error {
+	err := db.reader.Health.Enter(ctx)
+	if err == nil && db.readOnly {
+		db.reader.Health.Leave()
+		return storage.ErrReadOnly
+	}
+	return err
+}

@@ -1,0 +1,139 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/engine/writer"
+)
+
+// CanShare reports whether a Sharer may be used on this platform.
+const CanShare = boltfile.CanUnlock
+
+const (
+	// sharedSegmentBytes is small because every opening reads the whole log.
+	sharedSegmentBytes = 1 << 20
+	// A sharer begins a log after busyWrites commits, each within busyGap of the one before.
+	busyWrites = 12
+	busyGap    = time.Second
+	// An opening is outdated when the wall clock has stepped by largestDrift, or after longestOpening, because only Open decides
+	// what a step means and whether a service has abandoned the file.
+	largestDrift   = 50 * time.Millisecond
+	longestOpening = time.Hour
+)
+
+// Sharer is a visitor that keeps the file open but locks it only to write. It follows other sharers through their common log, and
+// opens the file again after any other change. The value lasts across those openings, and its methods act on the last one. See
+// docs/adr/0025-sharing-a-file.md.
+//
+// A sharer makes one call at a time, and acts on a result only after Pending. It does not use transactions, relaxed writes or Shrink.
+type Sharer struct {
+	// kept is the current opening, or nil. Open waits in line and returns it if it is still usable. If every waiter reopened the
+	// file instead, the line would move so slowly that every write had to join it.
+	kept *sharing
+
+	writes int
+	last   time.Time
+	guest  bool // it may not give a log the owner of the file, or the file is mounted alone, so it begins none
+}
+
+// isBusy counts a commit and reports whether a log would pay off.
+func (s *Sharer) isBusy() bool {
+	if time.Since(s.last) > busyGap {
+		s.writes = 0
+	}
+	s.writes, s.last = (s.writes+1)%(busyWrites+1), time.Now()
+	return s.writes == 0
+}
+
+// Open is the package's Open for a visitor that shares the file, and returns with the lock held. The result is the sharer's opening: the
+// earlier one if that is still usable. After an error there is none.
+func (s *Sharer) Open(ctx context.Context, path string, c Config) (*DB, error) {
+	c.Visitor = true
+	k := &sharing{sharer: s, eager: c.Hooks.LogAfter < 0, now: c.Hooks.wall}
+	config := c.writer()
+	config.Log.Shared, config.Log.SegmentBytes = true, min(c.SegmentBytes, sharedSegmentBytes)
+	config.Kept, config.BeforeCommit = s.reusable(c.ReadOnly), k.syncLog
+	w, found, err := writer.Open(ctx, path, config)
+	switch {
+	case errors.Is(err, writer.ErrKept) && s.kept.resume():
+		return s.kept.db, nil
+	case errors.Is(err, writer.ErrKept):
+		return s.Open(ctx, path, c)
+	case err == nil:
+		k.db = newDB(w, found, &c)
+		k.pipeline = k.db.pipeline
+		_, err = k.db.start(k, found)
+	}
+	if s.Drop(); err != nil {
+		return nil, err
+	}
+	s.kept = k
+	return k.db, nil
+}
+
+// Drop abandons the opening, if there is one, without writing anything.
+func (s *Sharer) Drop() {
+	if s.kept != nil {
+		_ = s.kept.db.abandon() // it has nothing left to write
+	}
+	s.kept = nil
+}
+
+// reusable returns the file of the last opening, if that may serve instead of a new one.
+func (s *Sharer) reusable(readOnly bool) *boltfile.File {
+	if s.kept == nil || readOnly || s.kept.db.readOnly || s.kept.outdated {
+		return nil
+	}
+	return s.kept.w.File
+}
+
+// NeedsRecovery reports whether a reader has found a log that only a writer can clear away. Until then every read must reopen the file.
+func (s *Sharer) NeedsRecovery() bool { return s.kept != nil && s.kept.unjoined }
+
+// Unlock lets other processes write. Open and Relock return with the lock held.
+func (s *Sharer) Unlock() error { return s.kept.w.File.Unlock() }
+
+// Relock takes the lock and catches up. After false the caller must call Open.
+func (s *Sharer) Relock() bool {
+	k := s.kept
+	return k != nil && !k.db.readOnly && k.w.File.Relock() == nil && k.resume()
+}
+
+// Unshare is Relock that turns an opening without a log into that of an ordinary visitor, which the caller must close.
+func (s *Sharer) Unshare() bool {
+	k := s.kept
+	if k == nil || k.log != nil || !s.Relock() || k.w.LoadMemo() != nil {
+		return false
+	}
+	k.sharer, s.kept = nil, nil
+	return true
+}
+
+// Peek calls read without the lock, and reports whether what it has read was current.
+func (s *Sharer) Peek(read func()) bool {
+	if s.kept == nil || !s.kept.catchUp() {
+		return false
+	}
+	read()
+	return s.kept.w.File.Unchanged()
+}
+
+// Pending returns a function that makes durable what the sharer has read or written of a key, or of all keys if it is nil. The function
+// must be called exactly once, needs no lock, and may run concurrently with other calls. Drop waits for it.
+func (s *Sharer) Pending(key []byte) (sync func() error) { return s.kept.pending(key) }
+
+// Leave is the last write of a sharer. The last one to leave removes the log, so that the file is complete by itself.
+func (s *Sharer) Leave() error {
+	k := s.kept
+	if k.log != nil && k.log.Leave() {
+		return k.segmentFull()
+	}
+	return k.db.SaveCounts()
+}
+
+// HasSharedLog reports whether sharers have a log beside the file at path.
+func HasSharedLog(path string) bool { return wal.IsShared(path + wal.Suffix) }

@@ -1,0 +1,140 @@
+package engine
+
+import (
+	"errors"
+	"io/fs"
+	"sync/atomic"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/engine/writer"
+	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/fileid"
+)
+
+// sharing is the role of one opening by a sharer.
+type sharing struct {
+	direct
+	db     *DB
+	sharer *Sharer          // nil after Unshare
+	eager  bool             // it begins a log with the first commit
+	now    func() time.Time // the wall clock
+
+	opened, wall time.Time
+	unjoined     bool          // a reader cannot follow the log that it found
+	outdated     bool          // it has failed to catch up
+	synced       atomic.Uint64 // a version up to which the log is durable
+}
+
+func (s *sharing) join(found *writer.Found) error {
+	s.opened, s.wall = time.Now(), s.now()
+	readOnly, left := s.w.Config.ReadOnly, found.Journal
+	if found.HasLog && left.Joinable && (readOnly || s.w.ClockIsSaved()) && !fileid.IsMountPoint(s.w.Path) {
+		log, _ := wal.Join(s.w.LogPath(), s.w.Config.Log, left.Recovered, found.State.Flushed) // else its batches were read, and a writer flushes them
+		s.setLog(log)
+	}
+	s.unjoined = s.log == nil && found.HasLog && readOnly
+	if s.log != nil && !readOnly {
+		return boltfile.UnlessNoSpace(s.w.File.CheckRoom()) // see batch.Batch.Admit
+	}
+	return nil
+}
+
+func (s *sharing) wantsLog() bool { return s.sharer != nil && (s.eager || s.sharer.isBusy()) }
+
+func (s *sharing) beginLog() bool {
+	if s.sharer.guest {
+		return false
+	}
+	durable.RemoveLeftovers(s.w.LogPath())
+	info, err := s.w.File.Stat()
+	if err != nil || s.w.File.CheckRoom() != nil {
+		return false
+	}
+	s.w.Config.Log.Like = info
+	err = s.createLog()
+	s.sharer.guest = errors.Is(err, fs.ErrPermission) || errors.Is(err, errMountedAlone)
+	return err == nil
+}
+
+// segmentFull flushes and removes the log. On a full disk it becomes a leftover.
+func (s *sharing) segmentFull() error {
+	if err := s.syncLog(); err != nil {
+		return err
+	}
+	generation, err := s.log.Generation(), s.log.Close()
+	s.setLog(nil)
+	if err = errors.Join(err, s.takeOver(true, generation, s.planned)); err != nil {
+		return s.w.Health.Poison(err)
+	}
+	return nil
+}
+
+// saveCounts appends a batch without items, or ends the log if it has no room for that.
+func (s *sharing) saveCounts(counts format.Counts) error {
+	if s.log == nil {
+		return s.direct.saveCounts(counts)
+	}
+	switch err := s.log.Append(wal.Batch{State: format.EncodeBatchState(s.w.Stored().Version, s.planned, nil, counts)}); {
+	case errors.Is(err, wal.ErrSegmentFull):
+		if err := s.segmentFull(); err != nil {
+			return err
+		}
+		return s.direct.saveCounts(counts)
+	case err != nil:
+		return s.w.Health.Poison(err)
+	}
+	s.w.Current().Active.Counts.Add(counts, s.w.Counter)
+	return nil
+}
+
+// catchUp reads what other sharers have appended, and reports whether the opening is still usable.
+func (s *sharing) catchUp() bool {
+	age := time.Since(s.opened)
+	drift := s.now().Sub(s.wall) - age
+	if s.w.Health.Usable() != nil || s.leftover || s.unjoined || age > longestOpening || drift.Abs() > largestDrift {
+		return false
+	}
+	return s.log == nil || s.log.Follow(func(b wal.Batch) error {
+		state, err := s.w.Follow(b)
+		s.planned.Follow(state)
+		return err
+	}) == nil
+}
+
+// resume catches up under the lock, and releases it if the opening is outdated.
+func (s *sharing) resume() bool {
+	if s.outdated = s.outdated || !s.catchUp(); s.outdated {
+		_ = s.w.File.Unlock() // else the next opening times out
+	}
+	return !s.outdated
+}
+
+// syncLog makes every batch durable, because a commit may depend on any.
+func (s *sharing) syncLog() error {
+	if s.pipeline == nil { // the opening repairs the file
+		return nil
+	}
+	return s.pending(nil)()
+}
+
+func (s *sharing) pending(key []byte) (sync func() error) {
+	needed := s != nil && s.log != nil
+	if needed && key != nil {
+		e, _ := s.w.Current().InMemory(key)
+		needed = e.Version > s.synced.Load()
+	}
+	if !needed {
+		return func() error { return nil }
+	}
+	pending, version := s.log.Pending(), s.planned.Version
+	return func() error {
+		if err := pending(); err != nil {
+			return s.w.Health.Poison(err)
+		}
+		s.synced.Store(version)
+		return nil
+	}
+}
