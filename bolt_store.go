@@ -136,7 +136,12 @@ func (s *BoltStore) observe(texts [][]byte, buckets []string, commit func()) {
 	for _, name := range buckets {
 		s.watch.Notify(bucketWatch(name))
 	}
-	for _, key := range s.events.settled() { // what is cached has the counts of before
+	s.forgetCounted()
+}
+
+// forgetCounted drops the cached records whose counts were just stored: they have the counts of before.
+func (s *BoltStore) forgetCounted() {
+	for _, key := range s.events.settled() {
 		s.cache.Writing(key)
 		s.cache.Wrote(key)
 	}

@@ -54,7 +54,7 @@ func (t *TransientStore) call(ctx context.Context, a access, fn func(*BoltStore)
 	var sync func() error
 	err := func() error {
 		defer func() { <-t.kept.turn }()
-		err := t.withKept(ctx, a.readOnly, fn)
+		err := t.withKept(ctx, a, fn)
 		sync = t.kept.sharer.Pending(a.key)
 		return err
 	}()
@@ -90,13 +90,13 @@ func (t *TransientStore) takeTurn(ctx context.Context) (bool, error) {
 }
 
 // withKept runs fn on the kept opening, or on a new one if that is outdated. The caller has the turn.
-func (t *TransientStore) withKept(ctx context.Context, readOnly bool, fn func(*BoltStore) error) (err error) {
+func (t *TransientStore) withKept(ctx context.Context, a access, fn func(*BoltStore) error) (err error) {
 	k := &t.kept
-	if readOnly && k.sharer.Peek(func() { err = fn(k.file) }) {
+	if a.readOnly && k.sharer.Peek(a.key, func() { err = fn(k.file) }) {
 		return withoutPoison(err)
 	}
 	if !k.sharer.Relock() {
-		if err := t.reopen(ctx, readOnly); err != nil {
+		if err := t.reopen(ctx, a.readOnly); err != nil {
 			return err
 		}
 	}
@@ -141,9 +141,9 @@ func (t *TransientStore) Close() (err error) {
 		leave := func(s *BoltStore) error { return s.err(k.sharer.Leave()) }
 		switch {
 		case k.wrote && engine.HasSharedLog(t.path):
-			err = t.withKept(context.Background(), false, leave)
+			err = t.withKept(context.Background(), access{}, leave)
 		case t.events.Pending() && !t.config.ReadOnly:
-			_ = t.withKept(ctx, false, leave) // counts are best effort
+			_ = t.withKept(ctx, access{}, leave) // counts are best effort
 		}
 	} else {
 		_ = t.Flush(ctx)

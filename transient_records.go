@@ -96,6 +96,6 @@ func (s *BoltStore) saveCounts() error {
 	if s.config.ReadOnly {
 		return nil
 	}
-	defer s.events.settled()
+	defer s.forgetCounted()
 	return s.err(s.db.SaveCounts())
 }

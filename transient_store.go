@@ -29,7 +29,10 @@ var (
 // Writes also remove expired records, so the file needs no janitor.
 //
 // By default every call opens and closes the file. With BoltConfig.KeepOpen, reads need
-// no lock and busy writers share a journal, which the last of them removes in Close.
+// no lock, finished records are cached, and busy writers share a journal, which the last
+// of them removes in Close. A read sees every change that was acknowledged before it began.
+// If another program removes or replaces the file, Get notices that within a millisecond,
+// and every other call immediately.
 //
 // Nobody holds the file's lock while a function runs, so claims carry the
 // identity of the process (boot, process id, start time) instead. Where another
@@ -59,7 +62,6 @@ func OpenTransient(ctx context.Context, path string, c BoltConfig) (*TransientSt
 		return nil, err
 	}
 	c.Visitor = true
-	c.CacheBytes = -1
 	t := &TransientStore{path: path, config: c, self: procid.Self().String()}
 	if c.KeepOpen && engine.CanShare {
 		if t.path, err = filepath.Abs(path); err != nil {
@@ -87,7 +89,7 @@ func OpenTransient(ctx context.Context, path string, c BoltConfig) (*TransientSt
 
 func (t *TransientStore) open(ctx context.Context, readOnly bool) (*BoltStore, error) {
 	c := t.config
-	c.ReadOnly = c.ReadOnly || readOnly
+	c.ReadOnly, c.CacheBytes = c.ReadOnly || readOnly, -1
 	return OpenBoltStore(ctx, t.path, c)
 }
 

@@ -19,14 +19,21 @@ import (
 // sharerEnv makes the program one of the processes that share a file.
 const sharerEnv = "BENCH_SHARER"
 
-// shared times whole processes, including opening and closing. Replays come from new processes, so no cache helps.
+// hotCalls is how often a hot key is replayed for each key of the other works.
+const hotCalls = 20
+
+// shared times whole processes, including opening and closing. Replays come from new processes, so a cache helps only with the hot key.
 func (b *bench) shared(ctx context.Context, keys int) error {
 	for _, processes := range []int{1, 4} {
-		for _, work := range []string{"new", "replayed"} {
+		for _, work := range []string{"new", "replayed", "hot"} {
+			calls := keys
+			if work == "hot" {
+				calls *= hotCalls
+			}
 			var contenders []contender
 			for _, store := range []string{"idem", "sqlite"} {
 				sharer := func(first, count int) error {
-					task := fmt.Sprintf("%s=%s %q %d %d %t", sharerEnv, store, b.path(store, processes, keys), first, count, work == "new")
+					task := fmt.Sprintf("%s=%s %q %d %d %s", sharerEnv, store, b.path(store, processes, keys), first, count, work)
 					cmd := command(ctx, "", "/proc/self/exe")
 					cmd.Env = append(cmd.Env, task)
 					_, err := finish(cmd)
@@ -35,11 +42,11 @@ func (b *bench) shared(ctx context.Context, keys int) error {
 				if err := sharer(-1, 1); err != nil { // creates the file
 					return err
 				}
-				contenders = append(contenders, contender{store, processes * keys, func(round int) error {
-					return concurrently(processes, func(p int) error { return sharer((round*processes+p)*keys, keys) })
+				contenders = append(contenders, contender{store, processes * calls, func(round int) error {
+					return concurrently(processes, func(p int) error { return sharer((round*processes+p)*keys, calls) })
 				}})
 			}
-			if err := compare(fmt.Sprintf("shared file, %d × %d %s keys", processes, keys, work), b.rounds, contenders...); err != nil {
+			if err := compare(fmt.Sprintf("shared file, %d × %d %s keys", processes, calls, work), b.rounds, contenders...); err != nil {
 				return err
 			}
 		}
@@ -62,11 +69,10 @@ type once func(key string, result []byte) (stored []byte, isNew bool, err error)
 
 func share(task string) (err error) {
 	var (
-		store, path  string
-		first, count int
-		wantNew      bool
+		store, path, work string
+		first, count      int
 	)
-	if _, err := fmt.Sscanf(task, "%s %q %d %d %t", &store, &path, &first, &count, &wantNew); err != nil {
+	if _, err := fmt.Sscanf(task, "%s %q %d %d %s", &store, &path, &first, &count, &work); err != nil {
 		return err
 	}
 	open := openIdem
@@ -79,14 +85,17 @@ func share(task string) (err error) {
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	result := make([]byte, 400)
+	key := item(first)
 	for n := range count {
-		key := item(first + n)
+		if work != "hot" {
+			key = item(first + n)
+		}
 		copy(result, key)
 		stored, isNew, err := do(key, result)
 		if err != nil {
 			return err
 		}
-		if isNew != wantNew || !bytes.Equal(stored, result) {
+		if isNew != (work == "new") || !bytes.Equal(stored, result) {
 			return fmt.Errorf("key %s: unexpected result (new: %t)", key, isNew)
 		}
 	}

@@ -19,6 +19,9 @@ const (
 	// A sharer begins a log after busyWrites commits, each within busyGap of the one before.
 	busyWrites = 12
 	busyGap    = time.Second
+	// After learnAfter lookups, an opening learns the keys of a tree of up to learnedKeys, so that most later ones can skip it.
+	learnAfter  = 128
+	learnedKeys = 4096
 	// An opening is outdated when the wall clock has stepped by largestDrift, or after longestOpening, because only Open decides
 	// what a step means and whether a service has abandoned the file.
 	largestDrift   = 50 * time.Millisecond
@@ -113,12 +116,18 @@ func (s *Sharer) Unshare() bool {
 	return true
 }
 
-// Peek calls read without the lock, and reports whether what it has read was current.
-func (s *Sharer) Peek(read func()) bool {
+// Peek calls read without the lock, and reports whether what it has read was current. If key is not nil, read looks up only that key, and
+// a file that was removed or replaced less than boltfile.IdentityInterval ago may still count.
+func (s *Sharer) Peek(key []byte, read func()) bool {
 	if s.kept == nil || !s.kept.catchUp() {
 		return false
 	}
-	read()
+	if s.kept.lookups++; s.kept.lookups == learnAfter {
+		_ = s.kept.w.LearnTree(learnedKeys) // the lookups that meet a fault report it
+	}
+	if read(); key != nil {
+		return s.kept.w.File.Current()
+	}
 	return s.kept.w.File.Unchanged()
 }
 

@@ -23,6 +23,7 @@ type sharing struct {
 	now    func() time.Time // the wall clock
 
 	opened, wall time.Time
+	lookups      int64         // without the lock
 	unjoined     bool          // a reader cannot follow the log that it found
 	outdated     bool          // it has failed to catch up
 	synced       atomic.Uint64 // a version up to which the log is durable
@@ -98,7 +99,8 @@ func (s *sharing) catchUp() bool {
 		return false
 	}
 	return s.log == nil || s.log.Follow(func(b wal.Batch) error {
-		state, err := s.w.Follow(b)
+		state, changed, err := s.w.Current().Active.Follow(b, s.w.Counter)
+		s.w.Observe(changed, nil, func() {}) // no other call is in progress
 		s.planned.Follow(state)
 		return err
 	}) == nil

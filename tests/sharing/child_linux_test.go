@@ -74,6 +74,8 @@ func (t task) run(ctx context.Context) {
 		t.work(ctx, must(idem.OpenShared(t.Path, options...)), 1<<(t.Seed%11)) // some exit soon, as commands do
 	case "service":
 		t.work(ctx, must(idem.Open(t.Path, options...)), 30)
+	case "replayer":
+		t.replay(ctx)
 	case "suspended":
 		g := must(idem.OpenShared(t.Path, options...))
 		must(idem.Do(ctx, g, key(t.First), nil, func(context.Context, *idem.Attempt) ([]byte, error) {

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -59,9 +60,10 @@ type File struct {
 
 	integrity integrity
 
-	unlocked bool          // see Unlock
-	left     pagewalk.Meta // the header at that time
-	resident atomic.Int64  // see trim
+	unlocked   atomic.Pointer[unlocked] // nil while the file is locked
+	shared     bool                     // Unlock was called
+	identified time.Time                // see Current
+	resident   atomic.Int64             // see trim
 
 	// durable is the id of the newest transaction known to be on disk. bbolt shows a new
 	// meta page to readers before it has synced it; View does not.
@@ -82,7 +84,7 @@ var errNotYet = errors.New("not yet durable")
 func (f *File) View(fn func(*bolt.Tx) error) error {
 	for {
 		err := f.read(func(tx *bolt.Tx) error {
-			if err := f.checkUnchanged(tx); err != nil {
+			if err := f.unlocked.Load().check(); err != nil {
 				return err
 			}
 			if int64(tx.ID()) > f.durable.Load() {
@@ -102,6 +104,9 @@ func (f *File) View(fn func(*bolt.Tx) error) error {
 
 // Read is View for a caller that needs only the root bucket.
 func (f *File) Read(fn func(root pagewalk.Bucket) error) error {
+	if u := f.unlocked.Load(); u != nil {
+		return f.readUnlocked(u, fn)
+	}
 	return f.View(func(tx *bolt.Tx) error { return fn(checked.Root(tx)) })
 }
 
@@ -291,6 +296,7 @@ func (f *File) close() error {
 		return nil
 	}
 	f.closed = true
+	f.forgetPages()
 	if f.isStuck(f.failed) {
 		return abandon(f.handle)
 	}
@@ -313,6 +319,7 @@ func (f *File) isStuck(failed error) bool { return IsFault(failed) || f.gate.err
 // a backup.
 func (f *File) GiveUp() error {
 	if f.isStuck(f.Settle()) {
+		f.forgetPages()
 		unmap(f.db)
 	}
 	return f.close()

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"time"
 
 	berrors "go.etcd.io/bbolt/errors"
 
@@ -66,6 +67,7 @@ func Replace(path, made string, prepare func() error) error {
 	}
 	if err == nil {
 		err = durable.SyncDir(filepath.Dir(path))
+		time.Sleep(IdentityInterval) // until then a sharer may read the old file
 	}
 	return Explain(err)
 }

@@ -8,6 +8,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/platform/waitline"
 )
 
@@ -20,29 +21,79 @@ const relockTime = 20 * time.Millisecond
 // keptBytes is how much of the mapping a sharer keeps resident.
 const keptBytes = 10 << 20
 
+// IdentityInterval is how long Current relies on the path still naming the file.
+const IdentityInterval = time.Millisecond
+
 var errChanged = errors.New("another process has changed the file")
+
+// unlocked is the state of a file between Unlock and Relock. Only a commit of this process moves the memory map, so the pages of the
+// last one stay readable without a transaction.
+type unlocked struct {
+	pages   *pagewalk.Pages // nil if they could not be read
+	headers pagewalk.Headers
+}
+
+// check returns errChanged if a header differs. It needs Guard.
+func (u *unlocked) check() error {
+	if u != nil && (u.pages == nil || u.pages.Headers() != u.headers) {
+		return errChanged
+	}
+	return nil
+}
 
 // Unlock lets other processes use the file. Until Relock nothing may be written, and the result of a View counts only if Unchanged
 // is true after it: a commit overwrites no page of its predecessor. Unlock and Relock must not overlap with other calls.
 func (f *File) Unlock() error {
-	if !f.unlocked && int64(f.left.TxID) != f.durable.Load() {
-		_ = f.read(func(tx *bolt.Tx) error { f.left = checked.Meta(tx); return nil }) // else it counts as changed
+	if f.unlocked.Load() == nil {
+		u := new(unlocked)
+		_ = f.read(func(tx *bolt.Tx) error { // else it counts as changed
+			pages := checked.Pages(tx)
+			u.headers, u.pages = pages.Headers(), pages
+			return nil
+		})
+		f.unlocked.Store(u)
 	}
-	f.unlocked = true
+	f.shared = true
 	waitline.Release(f.handle)
 	return unlock(f.handle)
 }
 
-// Unchanged reports whether the path still names this file, and nothing was committed since Unlock.
-func (f *File) Unchanged() bool {
-	return f.CheckIdentity() == nil && f.read(f.checkUnchanged) == nil
+// readUnlocked is Read between Unlock and Relock.
+func (f *File) readUnlocked(u *unlocked, fn func(root pagewalk.Bucket) error) error {
+	err := f.localize(Guard(func() error {
+		if err := u.check(); err != nil {
+			return err
+		}
+		defer f.touched(u.pages.Meta().Size(), viewBytes)
+		return fn(u.pages.Root())
+	}))
+	f.integrity.observe(err)
+	return err
 }
 
-func (f *File) checkUnchanged(tx *bolt.Tx) error {
-	if f.unlocked && checked.Meta(tx) != f.left {
-		return errChanged
+// forgetPages must precede the end of the memory map.
+func (f *File) forgetPages() {
+	if f.unlocked.Load() != nil {
+		f.unlocked.Store(new(unlocked))
 	}
-	return nil
+}
+
+// Unchanged reports whether the path still names this file, and nothing was committed since Unlock.
+func (f *File) Unchanged() bool {
+	f.identified = time.Time{}
+	return f.Current()
+}
+
+// Current is Unchanged without a system call if the path has named the file within IdentityInterval.
+func (f *File) Current() bool {
+	if time.Since(f.identified) >= IdentityInterval {
+		began := time.Now()
+		if f.CheckIdentity() != nil {
+			return false
+		}
+		f.identified = began
+	}
+	return f.gate.pass(func() error { return Guard(f.unlocked.Load().check) }) == nil // its mutex orders this after the caller's reads
 }
 
 // Relock takes the exclusive lock if the file is unchanged and soon free. After ErrLocked the caller may wait in line: see Config.Kept.
@@ -72,7 +123,7 @@ func (f *File) tryRelock(givesWay bool) error {
 		if !f.Unchanged() {
 			return errors.Join(errChanged, unlock(f.handle))
 		}
-		f.unlocked = false
+		f.unlocked.Store(nil)
 		return nil
 	})
 }
@@ -80,7 +131,7 @@ func (f *File) tryRelock(givesWay bool) error {
 // trim is Release, except that a sharer keeps some pages: mapping them again would cost more than its lookups.
 func (f *File) trim(size int64) {
 	switch {
-	case f.left.TxID == 0: // never unlocked
+	case !f.shared:
 		f.release(size)
 	case size > keptBytes:
 		if now := residentBytes(); now == 0 || now > f.resident.Load()+keptBytes {

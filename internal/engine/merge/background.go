@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/format"
 )
 
 // readPause is how long until the next look whether the file is still copied or checked.
@@ -48,7 +49,7 @@ func (m *Merger) Stop() {
 }
 
 func (c *compactor) run() {
-	if c.m.w.Health.ReadError(c.m.w.LearnTree()) != nil {
+	if c.m.w.Health.ReadError(c.m.w.LearnTree(format.MostTreeKeys)) != nil {
 		return // of damage, reads and Check tell
 	}
 	stuck := time.Duration(0) // for how long there has been no space

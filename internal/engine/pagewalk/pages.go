@@ -48,6 +48,14 @@ func (p *Pages) Root() Bucket { return p.At(p.meta.Root) }
 // Meta returns the header that the pages belong to.
 func (p *Pages) Meta() Meta { return p.meta }
 
+// Headers are the bytes of a file's two headers. Every commit changes them.
+type Headers [2][metaSize]byte
+
+// Headers returns the headers that a mapped file has now, which may be those of later commits.
+func (p *Pages) Headers() Headers {
+	return Headers{[metaSize]byte(p.mapped[pageHeaderSize:]), [metaSize]byte(p.mapped[p.meta.PageSize+pageHeaderSize:])}
+}
+
 // WithFree returns the same pages, of which none counts as free.
 func (p *Pages) WithFree() *Pages { return &Pages{meta: p.meta, r: p.r, mapped: p.mapped} }
 

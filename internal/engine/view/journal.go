@@ -108,19 +108,22 @@ func (r *Reader) replay(left *Journal) *Segment {
 	return s
 }
 
-// Follow adds a batch that another process has appended to the log, and returns its state.
-func (r *Reader) Follow(b wal.Batch) (format.State, error) {
-	return r.Current().Active.Follow(b, r.Counter)
-}
-
-// Follow adds a batch of the segment, and returns its state. counter may be nil.
-func (s *Segment) Follow(b wal.Batch, counter format.Counter) (format.State, error) {
+// Follow adds a batch that another process has appended to the segment. It returns the batch's state, and the keys whose items or
+// counts it changes. counter may be nil.
+func (s *Segment) Follow(b wal.Batch, counter format.Counter) (state format.State, changed [][]byte, err error) {
 	_, state, delta, counts, err := format.DecodeBatchState(b.State)
-	if err == nil {
-		s.replay(b, batchState{delta, counts}, counter)
-		s.Last.Store(&state)
+	if err != nil {
+		return state, nil, err
 	}
-	return state, err
+	s.replay(b, batchState{delta, counts}, counter)
+	s.Last.Store(&state)
+	for _, e := range b.Entries {
+		changed = append(changed, e.Key)
+	}
+	for key := range counts.Keys {
+		changed = append(changed, []byte(key))
+	}
+	return state, changed, nil
 }
 
 func (s *Segment) replay(b wal.Batch, state batchState, counter format.Counter) {

@@ -191,13 +191,13 @@ func (r *Reader) Get(key []byte, fn func(value, counts []byte) error) error {
 	})
 }
 
-// LearnTree tells inTree what is in the tree, unless that is too much or damaged: then it goes on to let everything through, and
+// LearnTree tells inTree what is in the tree, unless that is more than most keys or damaged: then it goes on to let everything through, and
 // whoever reads the damaged part is told.
-func (r *Reader) LearnTree() error {
+func (r *Reader) LearnTree(most int) error {
 	n := 0
 	err := r.file.Read(func(root pagewalk.Bucket) error {
 		c := format.ReadTree(root, r.Current().Runs).Source(nil)
-		for key, _ := c.Next(); key != nil && n <= format.MostTreeKeys; key, _ = c.Next() {
+		for key, _ := c.Next(); key != nil && n <= most; key, _ = c.Next() {
 			r.inTree.Add(key)
 			n++
 		}
@@ -206,7 +206,7 @@ func (r *Reader) LearnTree() error {
 	if errors.Is(err, storage.ErrCorrupt) {
 		return nil
 	}
-	if err == nil && n <= format.MostTreeKeys {
+	if err == nil && n <= most {
 		r.inTree.Learned.Store(true)
 	}
 	return err
