@@ -26,10 +26,22 @@ func (f *File) mayLeak() (leaks bool) {
 	_ = f.read(func(tx *bolt.Tx) error { // the next write reports a failure
 		stats := f.db.Stats()
 		unlock()
-		leaks = len(pagewalk.Unreached(f.pages(), checked.Meta(tx))) > stats.FreePageN+stats.PendingPageN
+		leaks = f.leaked(tx, stats) > 0
 		return nil
 	})
 	return leaks
+}
+
+// HasNoLeaks reports whether the file that a write transaction started from is sound, and each of its pages in use or free.
+func (f *File) HasNoLeaks(tx *bolt.Tx) bool { return f.leaked(tx, f.db.Stats()) == 0 }
+
+// leaked returns how many pages are neither in use nor free, or a negative number for a corrupt file.
+func (f *File) leaked(tx *bolt.Tx, stats bolt.Stats) int {
+	unreached, sound := pagewalk.Unreached(f.pages(), checked.Meta(tx))
+	if !sound {
+		return -1
+	}
+	return len(unreached) - stats.FreePageN - stats.PendingPageN
 }
 
 // KeepFreelist makes every further commit store the freelist, which tells outdated pages from those below a corrupt branch.

@@ -33,6 +33,9 @@ var MetaReplaced = []byte("replaced")
 // MetaLost holds the lost ranges.
 var MetaLost = []byte("lost")
 
+// MetaAbandoned is present while pages that are not free may hold outdated items or index entries; see Tx.MarkAbandoned.
+var MetaAbandoned = []byte("abandoned")
+
 var metaLapses = []byte("unresolved")
 
 // Formats of the file as a whole; see docs/format.md. The first change converts an earlier one: see Rewrite and writer.Writer.KeepsFormat.

@@ -27,6 +27,8 @@ type Stored struct {
 	Lost    Losses
 	Census  Census
 	HasLog  bool
+	// Abandoned says that the file has MetaAbandoned.
+	Abandoned bool
 	// Snapshot says that nobody has written to the file since it was made as one.
 	Snapshot bool
 	Origin   Origin
@@ -69,7 +71,7 @@ func readStored(root pagewalk.Bucket, known run.Set) (s Stored, err error) {
 		return s, err
 	}
 	s.Origin, _ = DecodeOrigin(meta.Get(MetaOrigin))
-	s.Replaced = meta.Get(MetaReplaced)
+	s.Replaced, s.Abandoned = meta.Get(MetaReplaced), meta.Get(MetaAbandoned) != nil
 	if grace := meta.Get(MetaGrace); len(grace) == 8 {
 		s.Grace = time.Duration(binary.BigEndian.Uint64(grace))
 	}

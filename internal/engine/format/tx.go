@@ -30,6 +30,10 @@ func NewTx(raw *bolt.Tx, s *State, meta Meta, runs run.Set, keys *TreeKeys, now 
 	return &Tx{Raw: raw, Root: root, Tree: t, Now: now, State: s, Meta: meta}
 }
 
+// MarkAbandoned must be called by a transaction that removes the tree, its index or a table without freeing its pages. They look like
+// those below a corrupt branch, so a survey would take their items for current ones.
+func (tx *Tx) MarkAbandoned() { tx.Meta.Set(MetaAbandoned, []byte{1}) }
+
 func putOrDelete(b *checked.Bucket, key, value []byte) error {
 	if value == nil {
 		return b.Delete(key)

@@ -76,8 +76,13 @@ func (m *Merger) DropUnfinished() error {
 	if err != nil || len(left) == 0 {
 		return err
 	}
+	abandoned := false
 	err = m.w.Update(writer.Bulk, func(tx *format.Tx) error {
 		for _, t := range run.Unfinished(tx.Root, m.w.Current().Runs) { // a merge may have made a run meanwhile
+			if !t.IsSound(tx.Raw) {
+				abandoned = true
+				tx.MarkAbandoned()
+			}
 			if err := t.Drop(tx.Raw); err != nil {
 				return err
 			}
@@ -86,6 +91,9 @@ func (m *Merger) DropUnfinished() error {
 	}, nil)
 	if errors.Is(err, boltfile.ErrNoSpace) {
 		return nil // they stand in nobody's way
+	}
+	if err == nil && abandoned {
+		return m.w.FreeAbandoned()
 	}
 	return err
 }

@@ -41,7 +41,7 @@ func Reclaim(f File, m Meta, publish func(newest uint64)) error {
 	if err != nil {
 		return err
 	}
-	unreached := Unreached(f, m)
+	unreached, _ := Unreached(f, m) // none in a corrupt file
 	leaked := slices.DeleteFunc(slices.Clone(unreached), func(id uint64) bool { _, isFree := slices.BinarySearch(free, id); return isFree })
 	if len(leaked) == 0 || len(leaked)+len(free) != len(unreached) { // the latter if a pointer leads to an outdated page
 		return nil

@@ -2,9 +2,9 @@ package pagewalk
 
 import "io"
 
-// Unreached returns the pages that neither a bucket nor the stored freelist occupies, free ones included. It returns none for a
-// corrupt file, where they may belong below a corrupt branch.
-func Unreached(r io.ReaderAt, m Meta) (pages []uint64) {
+// Unreached returns the pages that neither a bucket nor the stored freelist occupies, free ones included. It returns none, and false,
+// for a corrupt file, where they may belong below a corrupt branch.
+func Unreached(r io.ReaderAt, m Meta) (pages []uint64, sound bool) {
 	w := &walker{r: r, meta: m, seen: make(pageSet, m.Pages/64+1), report: func(Problem) bool { return false }}
 	err := w.bucket(m.Root)
 	if err == nil && m.HasFreelist() {
@@ -15,5 +15,5 @@ func Unreached(r io.ReaderAt, m Meta) (pages []uint64) {
 			pages = append(pages, id)
 		}
 	}
-	return pages
+	return pages, err == nil
 }

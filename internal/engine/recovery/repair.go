@@ -34,6 +34,9 @@ func Repair(ctx context.Context, db *writer.Writer, doubtful uint64) error {
 		return err
 	})
 	if err != nil || !p.items && len(p.values) == 0 && p.filters == nil && !db.HasRewrites() {
+		if err == nil && p.abandoned {
+			return db.FreeAbandoned()
+		}
 		return err
 	}
 	if p.items {
@@ -46,10 +49,7 @@ func Repair(ctx context.Context, db *writer.Writer, doubtful uint64) error {
 	if p.items {
 		err = errors.Join(err, repairItems(ctx, db, doubtful))
 	}
-	if leaked := db.File.FreeLeaked(); !errors.Is(leaked, storage.ErrBusy) { // else they wait for the next repair or compaction
-		err = errors.Join(err, leaked)
-	}
-	return err
+	return errors.Join(err, db.FreeAbandoned())
 }
 
 // surveyInPlace is surveyOpen for a repair. It fails if replacing the corrupt parts would not keep everything that salvage can.
@@ -63,13 +63,14 @@ func surveyInPlace(ctx context.Context, pages *pagewalk.Pages) (*survey, error) 
 
 // plan is what needs a repair.
 type plan struct {
-	items   bool // the tree, its index or a table
-	values  []valueFault
-	filters map[string][]byte // to add, by table; nil if their bucket needs no rewriting
+	items     bool // the tree, its index or a table
+	values    []valueFault
+	filters   map[string][]byte // to add, by table; nil if their bucket needs no rewriting
+	abandoned bool              // an earlier repair has not freed its pages
 }
 
 func (s *survey) plan(tx *bolt.Tx) plan {
-	p := plan{values: s.valueFaults(checked.Root(tx)), filters: map[string][]byte{}}
+	p := plan{values: s.valueFaults(checked.Root(tx)), filters: map[string][]byte{}, abandoned: s.hasAbandoned()}
 	p.items = !s.treeIsSound() || slices.ContainsFunc(s.tables(), (*part).isCorrupt)
 	for _, t := range s.tables() {
 		if t.table.HasFilter(s.pages.Root()) {
@@ -170,6 +171,7 @@ func repairItems(ctx context.Context, db *writer.Writer, doubtful uint64) error 
 			}
 		}
 		tx.Meta.Set(format.MetaLost, lost.Encode())
+		tx.MarkAbandoned()
 		return nil
 	}, func() { db.Change(func(l *view.View) { l.Runs, l.Lost = r.runs, lost }) })
 }

@@ -30,7 +30,7 @@ type survey struct {
 	state    format.State
 	// unlisted means that buckets from before the last commit may be in neither directory.
 	unlisted bool
-	// exact means that every page which is not free belongs to the last commit.
+	// exact means that every page which is not free belongs to the last commit, or was abandoned; see hasAbandoned.
 	exact bool
 	// fileUnknown means that writes to unknown keys may be missing.
 	fileUnknown bool
@@ -39,11 +39,12 @@ type survey struct {
 	journal  map[string][]byte
 	doubtful uint64
 
-	parts    []*part // the tree, then the tables
-	index    expiryIndex
-	plain    []*plainBucket
-	missing  []partLoss
-	problems []string // the first maxProblems
+	parts      []*part // the tree, then the tables
+	index      expiryIndex
+	unfinished []pagewalk.Bucket // tables that have a descriptor, but no run
+	plain      []*plainBucket
+	missing    []partLoss
+	problems   []string // the first maxProblems
 }
 
 // surveyOpen links the tree and the tables of a file that is open.
@@ -80,6 +81,9 @@ func (s *survey) listsTables() error {
 	}
 	return nil
 }
+
+// hasAbandoned reports whether the pages of a replaced tree, index or table may still be allocated.
+func (s *survey) hasAbandoned() bool { return s.meta.Get(format.MetaAbandoned) != nil }
 
 func (s *survey) tree() *part     { return s.parts[0] }
 func (s *survey) tables() []*part { return s.parts[1:] }

@@ -158,7 +158,7 @@ func (s *survey) linkTree() {
 	if s.each(index.Bucket, func(it pagewalk.Item) { index.digest += digestOf(it.Key); index.entries++ }) != nil || int64(index.entries) < s.state.Items {
 		index.Bucket = pagewalk.Bucket{}
 	}
-	runs, _ := s.readRuns(nil) // linkTables reports a failure
+	runs, _, _ := s.readRuns(nil) // linkTables reports a failure
 	items := s.current[string(format.BucketTree)]
 	items.Owns = runs.TreeOwns
 	s.linkPart(&part{
@@ -174,8 +174,8 @@ func (s *survey) linkTree() {
 	}, items, nil)
 }
 
-// readRuns returns false if the list of runs or a descriptor is lost.
-func (s *survey) readRuns(tables directory) (run.Set, bool) {
+// readRuns returns the runs and all values of their catalog. It returns false if the list of runs or a descriptor is lost.
+func (s *survey) readRuns(tables directory) (run.Set, map[string][]byte, bool) {
 	values, copies := make(map[string][]byte), make(map[string]mirrorCopy)
 	keep := func(it pagewalk.Item) { keepCopy(copies, it) }
 	damage := s.each(s.current[run.CatalogBucket], func(it pagewalk.Item) { values[string(it.Key)] = it.Value; keep(it) })
@@ -184,7 +184,7 @@ func (s *survey) readRuns(tables directory) (run.Set, bool) {
 		for key := range tables {
 			ok = ok && values[key] != nil
 		}
-		return runs, ok && damage == nil
+		return runs, values, ok && damage == nil
 	}
 	_ = s.each(s.current[run.CatalogBucket+".copy"], keep) // one copy suffices
 	if s.outdated != nil && s.exact {
@@ -198,7 +198,8 @@ func (s *survey) readRuns(tables directory) (run.Set, bool) {
 	for key, c := range copies {
 		values[key] = c.value
 	}
-	return run.FromCatalog(values, true)
+	runs, ok := run.FromCatalog(values, true)
+	return runs, values, ok
 }
 
 func (s *survey) linkTables() {
@@ -216,13 +217,19 @@ func (s *survey) linkTables() {
 			}
 		}
 	}
-	runs, described := s.readRuns(tables)
+	runs, catalog, described := s.readRuns(tables)
 	filters, descriptors := s.tableFacts(described)
 	if described {
 		runs.Publish()
 		for i, r := range runs {
 			for _, t := range r.Tables {
 				s.linkTable(&part{rank: firstRunRank + i, after: r.After}, t, tables[t.Key()], filters[t.Key()])
+				delete(catalog, t.Key())
+			}
+		}
+		for key := range catalog {
+			if len(key) == 8 {
+				s.unfinished = append(s.unfinished, tables[key])
 			}
 		}
 		return

@@ -39,6 +39,7 @@ type orphan struct {
 	entries     int
 	items       bool // it holds items
 	internal    bool // it holds other data of the engine
+	valued      bool // one of its values is not empty, unlike those of the expiry index
 }
 
 // hole returns the index of the hole that contains the orphan, or -1.
@@ -70,10 +71,15 @@ func (s *survey) adopt() {
 	if !s.exact {
 		return
 	}
+	taken, whole := s.unfinishedLeaves()
+	current := whole && !s.hasAbandoned() // else any orphan with items may be outdated
 	claims := make(map[*part][]*orphan)
-	for _, o := range s.orphans() {
+	for _, o := range s.orphans(taken) {
 		if o.items {
-			owner := s.ownerOf(o)
+			var owner *part
+			if current {
+				owner = s.ownerOf(o)
+			}
 			if claims[owner] = append(claims[owner], o); owner == nil {
 				s.doubtIndex(o)
 			}
@@ -105,15 +111,24 @@ func (s *survey) linkPlain() {
 	}
 }
 
-// orphans returns the largest sound subtrees of the leaves that were not reached.
-func (s *survey) orphans() (found []*orphan) {
+// unfinishedLeaves marks the leaves of the tables that belong to no run, and reports whether it has found all of them.
+func (s *survey) unfinishedLeaves() (leaves []bool, whole bool) {
+	leaves, whole = make([]bool, s.size), true
+	for _, b := range s.unfinished {
+		damage := s.each(b, func(it pagewalk.Item) { leaves[it.Page] = true })
+		whole = whole && b.Exists() && damage == nil
+	}
+	return leaves, whole
+}
+
+// orphans returns the largest sound subtrees of the leaves that were neither reached nor taken, and marks their leaves as taken.
+func (s *survey) orphans(taken []bool) (found []*orphan) {
 	for id := uint64(2); id < s.size && s.ctx.Err() == nil; id++ {
 		if o := s.orphanAt(id); o != nil {
 			found = append(found, o)
 		}
 	}
 	slices.SortStableFunc(found, func(a, b *orphan) int { return cmp.Compare(b.entries, a.entries) })
-	taken := make([]bool, s.size)
 	return slices.DeleteFunc(found, func(o *orphan) bool {
 		return taken[o.leaf] || s.each(o.Bucket, func(it pagewalk.Item) { taken[it.Page] = true }) != nil
 	})
@@ -133,6 +148,7 @@ func (s *survey) orphanAt(id uint64) *orphan {
 		}
 		_, isSealed := sealed.Open(it.Key, it.Value)
 		o.last, o.items = append(o.last[:0], it.Key...), o.items || item.IsWhole(it.Key, it.Value)
+		o.valued = o.valued || len(it.Value) > 0
 		o.internal = o.internal || isSealed || it.Nested || run.IsFilter(it.Value)
 	}
 	return nil
@@ -207,7 +223,7 @@ func (s *survey) fill(p *part, orphans []*orphan) {
 func (s *survey) adoptPlain(o *orphan) {
 	var owners []*plainBucket
 	for _, b := range s.plain {
-		fits := o.hole(b.holes) >= 0
+		fits := o.hole(b.holes) >= 0 && (o.valued || b.isInternal() || !s.hasAbandoned()) // else it may be of a replaced index
 		if fits && b.earlier.Exists() {
 			fits = false
 			_ = s.each(o.Bucket, func(it pagewalk.Item) { // an orphan is sound

@@ -214,17 +214,23 @@ func (s *survey) complete(root, earlier *commitRoot, entries mirrorCopy, previou
 	}
 	was, is := earlier.state, root.state
 	sameTree := !s.fileUnknown && was.Version == is.Version && was.Items == is.Items && was.Bytes == is.Bytes && was.Flushed == is.Flushed
+	abandoned := root.meta.Get(format.MetaAbandoned) != nil // then a replaced bucket's root is not free either
 	s.outdated, s.unlisted = make(directory), !previous
 	for name, b := range earlier.buckets {
 		switch {
 		case root.buckets[name].Exists():
-		case previous && s.exact && b.Page() != 0 && !s.pages.IsFree(b.Page()), // a commit frees the root of every bucket that it changes
-			sameTree && b.Page() == 0 && (name == string(format.BucketTree) || name == string(format.BucketExpiry)):
+		case previous && s.exact && (!abandoned || !isTreeOrIndex(name)) && b.Page() != 0 && !s.pages.IsFree(b.Page()), // a commit frees the root of every bucket that it changes
+			sameTree && b.Page() == 0 && isTreeOrIndex(name):
 			root.buckets[name] = b
 		default:
 			s.outdated[name] = b
 		}
 	}
+}
+
+// isTreeOrIndex reports whether a top-level bucket is the tree or its expiry index.
+func isTreeOrIndex(name string) bool {
+	return name == string(format.BucketTree) || name == string(format.BucketExpiry)
 }
 
 // anyVersion returns a bucket whose entries are useful even if they are outdated.

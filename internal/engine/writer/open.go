@@ -141,6 +141,7 @@ func (w *Writer) load(found *Found) (err error) {
 		found.Newest.Version = w.resumeVersions(found.Newest.Version, found.Origin)
 	}
 	w.RewriteNext(found.Rewrites)
+	w.repairs.freeDue.Store(found.Abandoned && !c.Visitor && !c.ReadOnly) // it reads the whole file, which takes a visitor too long
 	w.keepsFormat.Store(format.IsEarlier(found.Format))
 	if err := w.LoadMemo(); err != nil {
 		return err

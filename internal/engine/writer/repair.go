@@ -17,13 +17,17 @@ type repairs struct {
 	failure   error // of the last attempt
 
 	examined atomic.Uint64 // the last corrupt page that RepairNoticed has seen
+	freeDue  atomic.Bool   // RepairNoticed is to call FreeAbandoned
 }
 
-// RepairNoticed repairs the file if a read has met another corrupt page.
+// RepairNoticed repairs the file if a read has met another corrupt page. Otherwise it frees the pages that an earlier repair could not.
 func (w *Writer) RepairNoticed(ctx context.Context) error {
 	page := w.Health.CorruptPage()
-	if w.Config.Repair == nil || page == w.repairs.examined.Load() {
+	switch noticed := page != w.repairs.examined.Load(); {
+	case w.Config.Repair == nil || !noticed && !w.repairs.freeDue.Load():
 		return nil
+	case !noticed:
+		return w.FreeAbandoned()
 	}
 	err := w.Repair(ctx)
 	if err == nil || boltfile.IsLocal(err) {
