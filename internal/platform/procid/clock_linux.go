@@ -3,6 +3,7 @@ package procid
 import (
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -40,7 +41,31 @@ func clock() string {
 
 func uptime() time.Duration { return originReading + time.Since(origin) }
 
+// sleepReading is a result of readSlept, and a time just before it.
+type sleepReading struct {
+	slept time.Duration
+	at    time.Time
+}
+
+var lastSleep atomic.Pointer[sleepReading]
+
+// holdsAfter reports whether a reading is still right after so much time on the two clocks. A suspend advances only the wall clock.
+// The age is bounded because a step of the wall clock could undo that.
+func holdsAfter(monotonic, wall time.Duration) bool {
+	return monotonic.Abs() < 10*time.Millisecond && (wall-monotonic).Abs() < time.Millisecond
+}
+
+// slept avoids the three system calls of readSlept while the clocks that need none show no suspend.
 func slept() time.Duration {
+	now, last := time.Now(), lastSleep.Load()
+	if last == nil || !holdsAfter(now.Sub(last.at), now.Round(0).Sub(last.at)) {
+		last = &sleepReading{readSlept(), now}
+		lastSleep.Store(last)
+	}
+	return last.slept
+}
+
+func readSlept() time.Duration {
 	for {
 		var before, boot, after unix.Timespec
 		if unix.ClockGettime(unix.CLOCK_MONOTONIC, &before) != nil || unix.ClockGettime(unix.CLOCK_BOOTTIME, &boot) != nil ||
