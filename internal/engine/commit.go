@@ -188,7 +188,7 @@ func (p *pipeline) plan(b *pending, ops group) error {
 	if err := p.w.Health.Usable(); err != nil {
 		return err
 	}
-	if err := p.w.CheckIdentity(); err != nil {
+	if err := p.role.checkIdentity(); err != nil {
 		return err
 	}
 	b.Now = p.w.Clock.Now()

@@ -17,6 +17,8 @@ type role interface {
 	// successor returns the role that applies from now on, or nil if this one still does.
 	successor() role
 
+	// checkIdentity poisons the store if its path names another file, or none. It precedes every batch.
+	checkIdentity() error
 	// wantsLog counts a commit without a log, and reports whether it is time to begin one.
 	wantsLog() bool
 	// beginLog reports whether there is a log now. Without one, writes are only slower.
@@ -54,6 +56,7 @@ type direct struct{ *pipeline }
 
 func (direct) join(*writer.Found) error { return nil }
 func (direct) successor() role          { return nil }
+func (d direct) checkIdentity() error   { return d.w.CheckIdentity() }
 func (direct) wantsLog() bool           { return false }
 func (direct) beginLog() bool           { return false }
 func (direct) segmentFull() error       { return nil }

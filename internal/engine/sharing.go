@@ -26,6 +26,7 @@ type sharing struct {
 	lookups      int64         // without the lock
 	unjoined     bool          // a reader cannot follow the log that it found
 	outdated     bool          // it has failed to catch up
+	identified   bool          // taking the lock has checked the identity of the file, and no batch has relied on that
 	synced       atomic.Uint64 // a version up to which the log is durable
 }
 
@@ -41,6 +42,14 @@ func (s *sharing) join(found *writer.Found) error {
 		return boltfile.UnlessNoSpace(s.w.File.CheckRoom()) // see batch.Batch.Admit
 	}
 	return nil
+}
+
+func (s *sharing) checkIdentity() error {
+	identified := s.identified && s.sharer != nil // the caller of Unshare may write much later
+	if s.identified = false; identified {
+		return nil
+	}
+	return s.direct.checkIdentity()
 }
 
 func (s *sharing) wantsLog() bool { return s.sharer != nil && (s.eager || s.sharer.isBusy()) }
@@ -111,6 +120,7 @@ func (s *sharing) resume() bool {
 	if s.outdated = s.outdated || !s.catchUp(); s.outdated {
 		_ = s.w.File.Unlock() // else the next opening times out
 	}
+	s.identified = !s.outdated
 	return !s.outdated
 }
 
