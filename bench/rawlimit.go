@@ -18,7 +18,8 @@ type rawLimit struct {
 
 const (
 	rawFileBytes   = 16 << 20
-	rawHeaderBytes = 20 // lengths and a checksum, about what a log needs
+	rawFillBytes   = 16 << 10 // as for idem's journal: larger writes make larger units in the page cache, which sync more slowly
+	rawHeaderBytes = 20       // lengths and a checksum, about what a log needs
 )
 
 func (s *rawLimit) Setup(t target) (err error) {
@@ -27,8 +28,11 @@ func (s *rawLimit) Setup(t target) (err error) {
 	}
 	// Written, not only allocated: the first write to an allocated block also
 	// changes metadata, and fdatasync would have to write it.
-	if _, err := s.file.Write(make([]byte, rawFileBytes)); err != nil {
-		return err
+	zeroes := make([]byte, rawFillBytes)
+	for range rawFileBytes / rawFillBytes {
+		if _, err := s.file.Write(zeroes); err != nil {
+			return err
+		}
 	}
 	return s.file.Sync()
 }

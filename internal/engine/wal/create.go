@@ -92,6 +92,10 @@ func withoutNames(err error) error {
 	return err
 }
 
+// fillBytes is small because Linux caches a file in units as large as the writes that made it, and every later write and sync visits
+// each block of its unit.
+const fillBytes = 16 << 10
+
 // fill writes the header and zeroes: a preallocated file whose blocks were never
 // written would change its metadata with the first write to each.
 func fill(f *os.File, c *Config) error {
@@ -119,7 +123,7 @@ func fill(f *os.File, c *Config) error {
 	if _, err := c.WriteAt(f, header, 0); err != nil {
 		return err
 	}
-	zeroes := make([]byte, min(end, 1<<20))
+	zeroes := make([]byte, min(end, fillBytes))
 	for off := int64(headerSize); off < end; {
 		n, err := c.WriteAt(f, zeroes[:min(end-off, int64(len(zeroes)))], off)
 		if err != nil {

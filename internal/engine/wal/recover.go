@@ -93,8 +93,8 @@ func readSegments(f *os.File, c *Config, flushed uint64) ([2]segment, error) {
 	}
 	bufs := [2][]byte{}
 	for i := range segments {
-		buf := make([]byte, c.SegmentBytes)
-		if _, err := f.ReadAt(buf, headerSize+int64(i)*c.SegmentBytes); err != nil {
+		buf, err := readUnlessZero(f, headerSize+int64(i)*c.SegmentBytes, c.SegmentBytes)
+		if err != nil {
 			return segments, fmt.Errorf("%w: segment %d: %w", ErrCorrupt, i, err)
 		}
 		bufs[i] = buf
@@ -109,6 +109,25 @@ func readSegments(f *os.File, c *Config, flushed uint64) ([2]segment, error) {
 		}
 	}
 	return segments, nil
+}
+
+// readUnlessZero reads a part of a file. It returns nil for zeroes, such as the second segment of a shared log, without
+// allocating memory for them.
+func readUnlessZero(f *os.File, offset, size int64) ([]byte, error) {
+	const probeBytes = 32 << 10
+	probe := make([]byte, probeBytes)
+	for at := int64(0); at < size; at += probeBytes {
+		n, err := f.ReadAt(probe[:min(probeBytes, size-at)], offset+at)
+		if err != nil {
+			return nil, err
+		}
+		if !isZero(probe[:n]) {
+			buf := make([]byte, size)
+			_, err := f.ReadAt(buf, offset)
+			return buf, err
+		}
+	}
+	return nil, nil
 }
 
 // parseSegment reads batches of one generation and consecutive numbers from the
