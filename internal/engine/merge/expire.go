@@ -22,7 +22,8 @@ const indexPage = 256
 
 // Reclaim returns how many items merging has removed since the last time, at most limit. It merges a table for each 64 items of
 // the limit, if there is anything to gain: who removes a few beside other work is not to wait long. A visitor has no background, so
-// with a smaller limit it merges one table if a service would.
+// with a smaller limit it merges one table if a service would. Until the runs are crowded, it leaves tiers to the callers that flush
+// a log, whose limit is higher: a step takes several times as long as a command that writes one key.
 func (m *Merger) Reclaim(ctx context.Context, limit int) (removed int, err error) {
 	if m.w.Config.ReadOnly || limit <= 0 || !m.merging.TryRLock() {
 		return 0, nil
@@ -38,7 +39,7 @@ func (m *Merger) Reclaim(ctx context.Context, limit int) (removed int, err error
 		if job == nil || err != nil || m.dropped.Load() >= int64(limit) {
 			break
 		}
-		if len(job) > 1 && limit < 32 { // a replay does not pay for merging tiers; writers do, with a higher limit
+		if len(job) > 1 && !eager && len(m.w.Current().Runs) <= crowdedRuns {
 			break
 		}
 		_, err = m.Step(job)
