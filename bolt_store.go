@@ -74,9 +74,11 @@ type BoltStore struct {
 // fs.ErrNotExist if ReadOnly is set and there is no file. In all of these cases the path
 // is left as it was.
 func OpenBoltStore(ctx context.Context, path string, c BoltConfig) (*BoltStore, error) {
-	return openBoltStore(ctx, path, c, new(eventCounts), nil)
+	s, err := openBoltStore(ctx, path, c, new(eventCounts), nil)
+	return s, openingError(ctx, path, err)
 }
 
+// openBoltStore returns errors for openingError.
 func openBoltStore(ctx context.Context, path string, c BoltConfig, events *eventCounts, sharer *engine.Sharer) (*BoltStore, error) {
 	c, err := c.withDefaults()
 	if err != nil {
@@ -90,24 +92,34 @@ func openBoltStore(ctx context.Context, path string, c BoltConfig, events *event
 	config.Keep, config.Check, config.Observe, config.Counter = leaseKeeps, knownFormat, s.observe, events
 	config.Owner, config.Punctual = s.owner, storedPunctual
 	config.Unresolved, config.Lapsed = storedUnresolved, s.lapse
-	err = s.openEngine(ctx, config, sharer)
-	if errors.Is(err, engine.ErrLocked) {
-		locked := newLockedError(path)
-		if ctxErr := ctx.Err(); ctxErr != nil && errors.Is(err, ctxErr) {
-			return nil, fmt.Errorf("%w: %w", locked, ctxErr)
-		}
-		return nil, locked
-	}
-	if errors.Is(err, ErrCorrupt) {
-		return nil, fmt.Errorf("%w; see idemctl salvage", err)
-	}
-	if errors.Is(err, live.ErrBusy) {
-		return nil, busyError(path)
-	}
-	if err != nil {
+	if err := s.openEngine(ctx, config, sharer); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+// openingError explains why a file was not opened. Finding the holder of a lock can take milliseconds.
+func openingError(ctx context.Context, path string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	if errors.Is(err, engine.ErrLocked) {
+		locked := newLockedError(path)
+		if ctxErr := ctx.Err(); ctxErr != nil && errors.Is(err, ctxErr) {
+			return fmt.Errorf("%w: %w", locked, ctxErr)
+		}
+		return locked
+	}
+	if errors.Is(err, ErrCorrupt) {
+		return fmt.Errorf("%w; see idemctl salvage", err)
+	}
+	if errors.Is(err, live.ErrBusy) {
+		return busyError(path)
+	}
+	return err
 }
 
 // cacheCost is roughly what a record takes in memory.

@@ -100,6 +100,7 @@ func (t *TransientStore) withKept(ctx context.Context, a access, fn func(*BoltSt
 			return err
 		}
 	}
+	k.wrote = k.wrote || !a.readOnly && !t.config.ReadOnly
 	defer func() {
 		t.lapsed.Add(k.file.TakeUnresolved()...)
 		if failed := k.sharer.Unlock(); failed != nil {
@@ -107,6 +108,27 @@ func (t *TransientStore) withKept(ctx context.Context, a access, fn func(*BoltSt
 		}
 	}()
 	return withoutPoison(withExpiry(ctx, fn)(k.file))
+}
+
+// tryWritable makes the first opening a writable one if the file is free, because even a replay saves its counts. It does not
+// join a shared journal, which would then outlast its writers. No other call may be in progress.
+func (t *TransientStore) tryWritable(ctx context.Context) {
+	if t.config.ReadOnly || ctx.Err() != nil || engine.HasSharedLog(t.path) {
+		return
+	}
+	noWait, cancel := context.WithCancel(ctx)
+	cancel()
+	k := &t.kept
+	file, err := openBoltStore(noWait, t.path, t.config, &t.events, &k.sharer)
+	if err != nil {
+		return // the first read opens the file, or reports why it cannot
+	}
+	k.file, k.wrote = file, engine.HasSharedLog(t.path) // it has joined one that was begun meanwhile
+	t.adoptClock(file.db.Clock())
+	t.lapsed.Add(file.TakeUnresolved()...)
+	if k.sharer.Unlock() != nil {
+		k.drop()
+	}
 }
 
 // reopen waits in line for the file, and replaces the kept opening unless that is still usable.
@@ -117,14 +139,14 @@ func (t *TransientStore) reopen(ctx context.Context, readOnly bool) error {
 	if err == nil && k.file != nil && file.db == k.file.db {
 		return nil
 	}
-	if err != nil {
+	if err = openingError(ctx, t.path, err); err != nil {
 		k.drop()
 		if locked := (*LockedError)(nil); errors.As(err, &locked) && ctx.Err() == nil {
 			k.timeout.Store(locked)
 		}
 		return err
 	}
-	k.file, k.wrote = file, k.wrote || !c.ReadOnly
+	k.file = file
 	t.adoptClock(file.db.Clock())
 	return nil
 }
