@@ -21,6 +21,7 @@ type Clock struct {
 	synchronized Synchronized
 
 	mu       sync.Mutex // held to replace view
+	draft    view       // guarded by mu; most calls of change discard it, so they allocate nothing
 	view     atomic.Pointer[view]
 	nextWake atomic.Int64 // when to check for a suspend again, as time since opened
 }
@@ -128,7 +129,8 @@ func (c *Clock) Now() time.Time {
 func (c *Clock) change(edit func(*view, Reading) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	v, r, up := *c.view.Load(), c.source(), time.Since(c.opened)
+	c.draft = *c.view.Load()
+	v, r, up := &c.draft, c.source(), time.Since(c.opened)
 	slept := v.machine.wake(r)
 	if slept > 0 {
 		// The suspend began at some time since the last check. The earliest protects the most leases.
@@ -139,8 +141,9 @@ func (c *Clock) change(edit func(*view, Reading) bool) {
 			v.wasDown(Span{from, v.base.Add(up)})
 		}
 	}
-	if edit(&v, r) || slept > 0 {
-		c.view.Store(&v)
+	if edit(v, r) || slept > 0 {
+		changed := *v
+		c.view.Store(&changed)
 	}
 	c.nextWake.Store(int64(up + wakeInterval))
 }

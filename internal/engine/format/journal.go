@@ -15,10 +15,10 @@ const withCensus = 1 << 31
 // EncodeBatchState returns what a batch of the log says beside its entries: 8 bytes highest version in the file at that
 // time, 4 bytes length of the state, the state, the census, and counts as JSON if there are any.
 func EncodeBatchState(file uint64, s State, c Census, counts Counts) []byte {
-	enc := s.Encode()
-	b := binary.BigEndian.AppendUint64(nil, file)
+	enc, census := s.Encode(), c.encode()
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, 8+4+len(enc)+len(census)), file)
 	b = append(binary.BigEndian.AppendUint32(b, uint32(len(enc))|withCensus), enc...)
-	b = append(b, c.encode()...)
+	b = append(b, census...)
 	if counts.Empty() {
 		return b
 	}

@@ -49,7 +49,7 @@ type State struct {
 // Encode returns the stored form: 8 bytes each of version, highest time, time until which a
 // service was up, items, bytes and flushed generation, and beginning and end of each downtime.
 func (s State) Encode() []byte {
-	var b []byte
+	b := make([]byte, 0, 6*8+16*len(s.Time.Downtimes))
 	for _, v := range []int64{int64(s.Version), clock.Micros(s.Time.Now), clock.Micros(s.Time.ServedUntil), s.Items, s.Bytes, int64(s.Flushed)} {
 		b = binary.BigEndian.AppendUint64(b, uint64(v))
 	}
