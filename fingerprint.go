@@ -126,44 +126,46 @@ func (h *partHasher) sum(p Part) partSum {
 
 // setInput fingerprints the input of a call.
 func (c *call) setInput(secret []byte, input any) (err error) {
-	if whole := input; whole != nil && !c.choice.All() {
-		if input, err = chosenParts(whole, c.choice); err != nil {
+	if input != nil && !c.choice.All() {
+		c.whole = input
+		if input, err = chosenParts(c.whole, c.choice); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalidInput, err)
 		}
-		c.rules.Others = append(slices.Clip(c.rules.Others), func(Record) Parts {
-			parts, _ := splitInput(whole) // an invalid input cannot have written a record
-			return parts
-		})
 	}
 	c.fp, err = NewFingerprint(secret, input)
 	return err
 }
 
-// fingerprintFor returns the fingerprint of the call's input under the rules that wrote rec.
+// fingerprintFor returns the fingerprint of rec if the call's input matches it, and otherwise the one to report as different.
 func (c *call) fingerprintFor(secret []byte, rec *Record) Fingerprint {
-	if c.rules.Unverified && rec.Kind == c.kind && rec.State != Completed && rec.State != Failed {
-		return rec.Fingerprint
-	}
 	current := c.aligned(c.fp, rec)
 	if current.Equal(rec.Fingerprint) {
 		return current
 	}
-	under := func(rules func(Record) Parts) Fingerprint {
-		fp, err := NewFingerprint(secret, rules(*rec))
-		if err != nil || fp.IsZero() { // an input that the rules reject cannot have written rec
-			return current
-		}
-		return c.aligned(fp, rec)
+	if c.whole != nil && c.formFor(secret, c.whole, rec).Equal(rec.Fingerprint) { // it was written before fields were chosen
+		return rec.Fingerprint
 	}
-	for _, other := range c.rules.Others {
-		if fp := under(other); fp.Equal(rec.Fingerprint) {
-			return fp
-		}
-	}
-	if c.rules.Earlier == nil {
+	if c.rules.Matches == nil {
 		return current
 	}
-	return under(c.rules.Earlier)
+	own, stored, last := *c, *rec, current // capturing c or rec would make every call allocate
+	same := func(form Parts) bool {
+		last = own.formFor(secret, form, &stored)
+		return last.Equal(stored.Fingerprint)
+	}
+	if c.rules.Matches(stored, same) {
+		return rec.Fingerprint
+	}
+	return last
+}
+
+// formFor returns the fingerprint by which another form of the input is compared with rec.
+func (c *call) formFor(secret []byte, form any, rec *Record) Fingerprint {
+	fp, err := NewFingerprint(secret, form)
+	if err != nil || fp.IsZero() { // such a form cannot have written rec
+		fp = c.fp
+	}
+	return c.aligned(fp, rec)
 }
 
 // aligned returns fp with the record's parts in place of those that the call does not compare.

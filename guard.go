@@ -275,6 +275,7 @@ type call struct {
 	key     Key
 	holds   *holds // of a DoTx: where its key is held in place of a record
 	fp      Fingerprint
+	whole   any // the input, if fp holds only chosen fields of it
 	rules   rules.Call[Parts, Record]
 	traceID string
 	began   time.Time // zero until the call has to wait

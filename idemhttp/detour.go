@@ -69,39 +69,17 @@ func (x *exchange) tryDetour(ctx context.Context, opts []idem.CallOption) *detou
 			return nil
 		}
 	}
-	input, rules, err := x.input(ctx) // again: the parts are too large to keep while a handler runs
+	overrides := idem.Part{Name: overridesPart, Data: []byte(x.proxied.Overrides)}
+	input, rules, err := x.input(ctx, trusted, overrides) // again: the parts are too large to keep while a handler runs
 	if err != nil {
 		d.err = err
 		return &d
 	}
-	rules.Unverified = rules.Unverified && !trusted // the unfinished record of a forgery must not block the event
-	rules.Earlier = x.withOverrides(rules.Earlier)
-	for i, other := range rules.Others {
-		rules.Others[i] = x.withOverrides(other)
-	}
-	input = append(input, x.overrides())
 	d.res, d.err = idem.Do(ctx, x.m.guard, d.key, input, x.run, append(slices.Clip(opts), private.With(rules))...)
 	if trusted && x.rec == nil && errors.Is(d.err, idem.ErrMismatch) {
 		return nil
 	}
 	return &d
-}
-
-func (x *exchange) overrides() idem.Part {
-	return idem.Part{Name: overridesPart, Data: []byte(x.proxied.Overrides)}
-}
-
-// withOverrides adds the part of a detour to another form of the input.
-func (x *exchange) withOverrides(form func(idem.Record) idem.Parts) func(idem.Record) idem.Parts {
-	return func(rec idem.Record) idem.Parts {
-		if form == nil {
-			return nil
-		}
-		if parts := form(rec); parts != nil {
-			return append(parts, x.overrides())
-		}
-		return nil
-	}
 }
 
 // isDetour reports whether rec is from the scope for detours.

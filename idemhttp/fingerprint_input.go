@@ -23,41 +23,66 @@ const (
 	spelledPart = "field paths"
 )
 
-// input is the request under the current rules and under those of earlier records. Its functions parse the body again
-// rather than keep the parts, which can be much larger than a compressed body, for as long as the call lasts.
-func (x *exchange) input(ctx context.Context) (idem.Parts, private.Rules, error) {
+// input returns the parts of the request, followed by extra, and the rules that compare them with a record. The rules parse the
+// body again rather than keep the parts, which can be much larger than a compressed body, for as long as the call lasts.
+//
+// Unless a webhook's request is trusted, only the handler can tell it from a forgery. The unfinished record of a forgery must
+// not block the event, so it matches any input.
+func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) (idem.Parts, private.Rules, error) {
 	parts, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), x.m.compared)
 	if err != nil {
 		return nil, private.Rules{}, err
 	}
-	in := private.Rules{Uncompared: x.uncompared}
-	whole := func(rec idem.Record) idem.Parts { return x.wholeParts(ctx, rec) }
-	switch {
-	case !x.m.bodyChoice.All() || !x.m.queryChoice.All():
-		in.Others = append(in.Others, whole) // a record written before fields were chosen
-	case x.isEmptyForm():
-		parts, in.Earlier = append(parts, idem.Part{Name: emptyFormPart}), whole
-	default:
-		in.Earlier = func(rec idem.Record) idem.Parts {
-			if x.body.parsed == nil && !fromFirstRelease(&rec) && !hasPart(rec, emptyFormPart) {
-				return nil
-			}
-			return whole(rec)
-		}
+	if !x.choosesFields() && x.isEmptyForm() {
+		parts = append(parts, idem.Part{Name: emptyFormPart})
 	}
-	if written, spelled := x.m.bodyChoice, x.m.compared.bodyChoice; len(written.Only)+len(written.Ignore) < len(spelled.Only)+len(spelled.Ignore) {
+	if x.spellsPaths() {
 		parts = append(parts, idem.Part{Name: spelledPart})
-		in.Others = append(in.Others, func(rec idem.Record) idem.Parts { return x.asWritten(ctx, rec) })
 	}
 	if x.proxied.CompareAll {
 		parts = append(parts, idem.Part{Name: allFieldsPart})
-		in.Others = append(in.Others, func(rec idem.Record) idem.Parts { return x.allAsField(ctx, rec) })
+	}
+	in := private.Rules{Uncompared: x.uncompared}
+	in.Matches = func(rec idem.Record, same func(idem.Parts) bool) bool {
+		if x.m.webhook && !trusted && rec.Kind == kind && rec.State != idem.Completed && rec.State != idem.Failed {
+			return true
+		}
+		return x.matches(ctx, rec, func(form idem.Parts) bool {
+			if form != nil {
+				form = append(form, extra...)
+			}
+			return same(form)
+		})
 	}
 	if x.m.webhook {
-		in.Unverified, in.Others = true, append(in.Others, x.redeliveredForms(ctx)...)
 		in.Supersedes = func(rec idem.Record, _ bool) bool { return rec.Imported() && x.m.importedFailure(rec) }
 	}
-	return parts, in, nil
+	return append(parts, extra...), in, nil
+}
+
+// matches tries the forms in which an earlier request may have been recorded. A mismatch names the parts of the last one.
+func (x *exchange) matches(ctx context.Context, rec idem.Record, same func(idem.Parts) bool) bool {
+	return x.choosesFields() && same(x.wholeParts(ctx, rec)) || // a record written before fields were chosen
+		x.spellsPaths() && same(x.asWritten(ctx, rec)) ||
+		x.proxied.CompareAll && same(x.allAsField(ctx, rec)) ||
+		x.m.webhook && x.matchesDelivery(ctx, rec, same) ||
+		same(x.underRulesOf(ctx, rec))
+}
+
+// underRulesOf splits the request under the fingerprint rules that wrote rec. It returns nil if those are the current rules.
+func (x *exchange) underRulesOf(ctx context.Context, rec idem.Record) idem.Parts {
+	if x.choosesFields() || !x.isEmptyForm() && x.body.parsed == nil && !fromFirstRelease(&rec) && !hasPart(rec, emptyFormPart) {
+		return nil
+	}
+	return x.wholeParts(ctx, rec)
+}
+
+func (x *exchange) choosesFields() bool { return !x.m.bodyChoice.All() || !x.m.queryChoice.All() }
+
+// spellsPaths reports whether the route needs spelledPart.
+func (x *exchange) spellsPaths() bool {
+	written, spelled := x.m.bodyChoice, x.m.compared.bodyChoice
+	return len(written.Only)+len(written.Ignore) < len(spelled.Only)+len(spelled.Ignore)
 }
 
 func hasPart(rec idem.Record, name string) bool {

@@ -285,7 +285,7 @@ func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.H
 	}
 	defer x.detach()
 
-	input, rules, err := x.input(ctx)
+	input, rules, err := x.input(ctx, false)
 	if err != nil {
 		m.refuse(w, r, key, bodyProblem(err), err)
 		return

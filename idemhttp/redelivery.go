@@ -51,18 +51,10 @@ func fieldOf(part string) (name string, ok bool) {
 	return name, ok && isIdentifier(name)
 }
 
-// redeliveredForms returns the forms of the request that match the record of an earlier delivery.
-func (x *exchange) redeliveredForms(ctx context.Context) []func(idem.Record) idem.Parts {
-	forms := []func(idem.Record) idem.Parts{func(rec idem.Record) idem.Parts { return x.asRecorded(ctx, rec) }}
-	for _, path := range x.proxied.Spellings {
-		forms = append(forms, func(rec idem.Record) idem.Parts {
-			if x.isDetour(&rec) {
-				return nil
-			}
-			return x.atPath(ctx, path)
-		})
-	}
-	return forms
+// matchesDelivery tries the forms of the request that match the record of an earlier delivery.
+func (x *exchange) matchesDelivery(ctx context.Context, rec idem.Record, same func(idem.Parts) bool) bool {
+	return same(x.asRecorded(ctx, rec)) ||
+		!x.isDetour(&rec) && slices.ContainsFunc(x.proxied.Spellings, func(path string) bool { return same(x.atPath(ctx, path)) })
 }
 
 // asRecorded splits the body as that of rec was split, which may have had another Content-Type, or a choice of fields that

@@ -10,17 +10,12 @@ import (
 // Call holds the private rules of one call. Every field is optional. The type parameters are always idem.Parts and
 // idem.Record, which this package cannot import.
 type Call[Parts, Record any] struct {
-	// Earlier returns the input under the fingerprint rules that wrote a record, or nil if those are the current rules.
-	// The guard calls it only for a record that does not match. Every claim stores the current form, including a takeover.
-	Earlier func(Record) Parts
-	// Others return further forms of the input that match a record, such as the whole request for a record written
-	// before fields were chosen. Unlike Earlier, they do not affect which parts a mismatch names.
-	Others []func(Record) Parts
-	// Uncompared reports whether a part may differ from the record's, or be missing on either side.
+	// Matches reports whether the input matches a record although their fingerprints differ. It passes other forms of the
+	// input to same, such as the form under the rules that wrote rec; nil or an invalid form stands for the input itself. A
+	// mismatch names the parts in which the last form differs. Every claim stores the input itself, including a takeover.
+	Matches func(rec Record, same func(form Parts) bool) bool
+	// Uncompared reports whether a part of any form may differ from that of a record of the call's kind, or be missing on either side.
 	Uncompared func(rec Record, part string) bool
-	// Unverified means that only the function can tell a genuine request from a forged one. The input of an unfinished
-	// attempt then does not bind the key.
-	Unverified bool
 
 	// Supersedes reports whether the call treats a record of its kind, or an imported one, as idem.WithForce does;
 	// changed is true if the fingerprints differ. It may be called more than once.
