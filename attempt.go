@@ -161,7 +161,7 @@ func (a *Attempt) commit(end *attemptEnd, lost error) (Record, error) {
 // lease it means nothing: another attempt may be at work.
 func (a *Attempt) fail(value []byte, fnErr error, outcome Outcome) (Record, error) {
 	rec, lost := a.stop()
-	if lost != nil && a.call.commit == nil {
+	if lost != nil && !a.call.transactional() {
 		outcome = OutcomeUnknown
 	}
 	end := a.endOf(rec, value, fnErr, outcome)
@@ -188,7 +188,7 @@ func (a *Attempt) conclude(end *attemptEnd, lost error) (Record, error) {
 // report emits the event of an end and picks the caller's error.
 func (a *Attempt) report(end *attemptEnd, stored Record, storeErr, lost error) (Record, error) {
 	kind, err := end.kind, a.answer(end, stored)
-	if storeErr != nil && (a.call.commit == nil || kind != EventReleased) { // a transaction that is undone needs no record
+	if storeErr != nil && (!a.call.transactional() || kind != EventReleased) { // a transaction that is undone needs no record
 		kind, err = EventStoreError, &NotRecordedError{Key: a.rec.Key, Store: storeErr, Func: end.err}
 		if errors.Is(storeErr, ErrLeaseLost) {
 			kind = EventLeaseLost

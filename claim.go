@@ -105,7 +105,7 @@ func (g *Guard) predict(ctx context.Context, c *call, rec *Record) verdict.Actio
 	running, recovery := rec.State == Processing && Running(g.store, *rec), c.policy.OnInterrupted.Kind()
 	switch {
 	case running || !rec.unfinished():
-	case c.commit != nil && rec.State == Processing && rec.OnInterrupted == RecoveryRerun:
+	case c.transactional() && rec.State == Processing && rec.OnInterrupted == RecoveryRerun:
 		recovery = RecoveryRerun // its transaction has died with it
 	case rec.Resume && rec.Kind != c.kind && c.isLock():
 		return verdict.Reconcile // a lock does not continue the work of another kind, and its ReconcileFunc rejects the record
@@ -260,7 +260,7 @@ func (g *Guard) attemptRecord(c *call, prev *Record) Record {
 		CreatedAt:     now, StartedAt: now, UpdatedAt: now,
 		LeaseUntil: now.Add(c.policy.Lease), ExpiresAt: now.Add(c.policy.Lease + c.policy.Retention),
 	}
-	if c.commit != nil {
+	if c.transactional() {
 		rec.OnInterrupted = RecoveryRerun
 	}
 	if prev != nil && !ended(prev) {

@@ -122,7 +122,7 @@ func run[T any](ctx context.Context, a *Attempt, fn func(context.Context, *Attem
 			cause = fmt.Errorf("%w: %v", errPanic, v)
 		}
 		outcome := OutcomeUnknown
-		if a.call.commit != nil {
+		if a.call.transactional() {
 			outcome = OutcomeNothing
 		}
 		_, _ = a.fail(nil, cause, outcome) // the panic is what the caller must see; events carry the rest

@@ -14,14 +14,12 @@ type markedCall struct {
 	input  call // the input, fingerprinted with secret
 }
 
-// marked returns nil unless the call has a Decider. Otherwise it makes c a transaction.
+// marked returns nil unless the call has a Decider. Otherwise it relaxes the durability of c.
 func (c *call) marked(input any) (*markedCall, error) {
 	if c.rules.Decider == nil {
 		return nil, nil
 	}
-	// With options, the settings are the call's own copy. Decide commits, so commit only selects the rules for transactions.
-	c.commit = func(_ context.Context, end Record) (Record, error) { return end, nil }
-	c.policy.Durability = Relaxed
+	c.policy.Durability = Relaxed // with options, the settings are the call's own copy
 	// Every host must derive the same secret. It is part of the marker's stored format.
 	m := &markedCall{[]byte("idem marker\x00" + c.key.String()), call{callSettings: c.callSettings, key: c.key}}
 	return m, m.input.setInput(m.secret, input)

@@ -283,6 +283,9 @@ type call struct {
 	reread  uint64 // version of the claim that was read again after its owner had gone
 }
 
+// transactional reports whether the work of a call of Do is a transaction, which is undone unless it commits.
+func (c *call) transactional() bool { return c.commit != nil || c.rules.Decider != nil }
+
 // newCall checks everything that can be checked without the store.
 func (g *Guard) newCall(ctx context.Context, key Key, input any, opts []CallOption) (call, error) {
 	c := call{callSettings: &g.settings.call, key: key}

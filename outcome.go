@@ -63,7 +63,7 @@ func (c *call) outcomeOf(err error) Outcome {
 		return o
 	}
 	o = c.classify(err)
-	if (c.holds != nil || c.commit != nil) && o == OutcomeUnknown && gaveUp(err) {
+	if (c.holds != nil || c.transactional()) && o == OutcomeUnknown && gaveUp(err) {
 		return OutcomeNothing // the work is a transaction, which has not committed
 	}
 	return o
