@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/idembolt/idem/internal/platform/scratch"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -21,7 +22,7 @@ type Snapshot struct {
 // the original: whoever remembers a fence of a lock accepts those of a restored copy. See docs/backup.md for what
 // a restored copy does not know.
 func (s *BoltStore) Snapshot(ctx context.Context) (*Snapshot, error) {
-	made, err := s.db.Snapshot(ctx)
+	made, err := s.db.Snapshot(ctx, scratch.Dir(ctx))
 	if err != nil {
 		return nil, s.err(err)
 	}

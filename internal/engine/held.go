@@ -61,8 +61,6 @@ func (otherProcess) check(context.Context, recovery.Checker) (recovery.Checked, 
 	return recovery.Checked{}, storage.ErrLocked
 }
 
-func (o otherProcess) snapshot(ctx context.Context) (*backup.SnapshotFile, error) {
-	return o.source.Snapshot(ctx)
-}
+func (o otherProcess) backupSource() backup.Source { return o.source }
 
 func (o otherProcess) close() error { return o.store.Close() }

@@ -19,7 +19,7 @@ type holder interface {
 	describe(info *Info) error
 	expire(ctx context.Context, limit int) (removed int, err error)
 	check(ctx context.Context, to recovery.Checker) (recovery.Checked, error)
-	snapshot(ctx context.Context) (*backup.SnapshotFile, error)
+	backupSource() backup.Source
 	close() error
 }
 

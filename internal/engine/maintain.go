@@ -99,14 +99,14 @@ func (db *DB) eraseLog(ctx context.Context) error {
 }
 
 // Snapshot is backup.Source.Snapshot.
-func (db *DB) Snapshot(ctx context.Context) (*backup.SnapshotFile, error) {
-	return db.holder.snapshot(ctx)
+func (db *DB) Snapshot(ctx context.Context, spare ...string) (*backup.SnapshotFile, error) {
+	return db.holder.backupSource().Snapshot(ctx, spare...)
 }
 
-func (t *thisProcess) snapshot(ctx context.Context) (*backup.SnapshotFile, error) {
+func (t *thisProcess) backupSource() backup.Source {
 	db, p := t.db, t.db.pipeline
 	if db.readOnly {
-		return backup.Still(db.w, p.planned).Snapshot(ctx)
+		return backup.Still(db.w, p.planned)
 	}
 	return backup.Paused(db.w, func(ctx context.Context, capture func(backup.Moment) error) error {
 		return db.writeDirect(ctx, 0, func(*batch.Batch) error {
@@ -116,5 +116,5 @@ func (t *thisProcess) snapshot(ctx context.Context) (*backup.SnapshotFile, error
 			}
 			return capture(at)
 		})
-	}).Snapshot(ctx)
+	})
 }

@@ -124,12 +124,12 @@ var layout = map[string]string{
 	"jsclient":    "idem js needs",
 
 	// The root says what a record means, the engine stores bytes.
-	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid kind live moving position procid readcache recovery retry routecount rules sleep storage survivors transfer txn verdict watch",
+	"idem":     "backlog canonjson clock engine fields flockinfo format health housekeeping imported item jsontype keyid kind live moving position procid readcache recovery retry routecount rules scratch sleep storage survivors transfer txn verdict watch",
 	"retry":    "storage",
 	"engine":   "backup batch bbolt boltfile clock durable fileid format groupcommit housekeeping item live merge pagewalk recovery storage transfer txn view wal writer",
 	"format":   "bbolt boltfile checked clock item pagewalk run sealed storage",
 	"writer":   "bbolt boltfile checked clock durable format item pagewalk storage view wal",
-	"backup":   "bbolt boltfile checked clock durable format health live merge recovery scratch storage view wal writer",
+	"backup":   "bbolt boltfile checked clock durable format health live merge recovery storage view wal writer",
 	"live":     "boltfile clock durable fileid format pagewalk storage view waitline wal",
 	"health":   "boltfile pagewalk storage",
 	"batch":    "bbolt boltfile checked clock format item memtable pagewalk sealed storage view wal writer",

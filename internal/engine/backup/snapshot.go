@@ -23,21 +23,20 @@ import (
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
 	"github.com/idembolt/idem/internal/platform/durable"
-	"github.com/idembolt/idem/internal/platform/scratch"
 )
 
 // Snapshot returns a copy of the store at one moment, open for reading: everything that was acknowledged before the call is
 // in it. It is an ordinary store in one file, which needs no log. Close removes it.
 //
 // The copy is verified: ErrCorrupt if recovery.Check finds anything in it. It is made in the store's directory or, if that fails, in the
-// system's temporary directory or in scratch.Dir. Nothing is written to the store, but its file grows by what others write meanwhile.
-func (db Source) Snapshot(ctx context.Context) (*SnapshotFile, error) {
+// system's temporary directory or in a spare one. Nothing is written to the store, but its file grows by what others write meanwhile.
+func (db Source) Snapshot(ctx context.Context, spare ...string) (*SnapshotFile, error) {
 	if err := db.reader.Health.Enter(ctx); err != nil {
 		return nil, err
 	}
 	defer db.reader.Health.Leave()
 	made, err := db.snapshotIn(ctx, filepath.Dir(db.path))
-	for _, dir := range []string{os.TempDir(), scratch.Dir(ctx)} {
+	for _, dir := range append([]string{os.TempDir()}, spare...) {
 		if err == nil || dir == "" || errors.Is(err, storage.ErrCorrupt) || errors.Is(err, live.ErrBusy) || ctx.Err() != nil || db.reader.Health.Usable() != nil {
 			break
 		}

@@ -1,4 +1,4 @@
-// Package scratch carries a directory for temporary files from the command that knows one to the code that needs one.
+// Package scratch carries a directory for temporary files across the exported Snapshot methods, whose signatures cannot change.
 package scratch
 
 import "context"
