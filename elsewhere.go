@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/idembolt/idem/internal/moving"
+	"github.com/idembolt/idem/internal/convention/moving"
 )
 
 // completeness is when a guard has last seen that its store has all of its records. Without them it would run what was done: after a

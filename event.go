@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem/internal/routecount"
+	"github.com/idembolt/idem/internal/convention/routecount"
 )
 
 // EventKind says what happened to a call. The zero value is not valid.

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/routecount"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
-	"github.com/idembolt/idem/internal/routecount"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/idembolt/idem/internal/keyid"
+	"github.com/idembolt/idem/internal/convention/keyid"
 )
 
 // logEvent writes one event: warnings for what needs a person's eye. The error's

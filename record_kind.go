@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // BuiltinKind returns Kind if the record was written by the package of this module that uses that kind, and "func"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/imported"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/platform/procid"
 	"github.com/idembolt/idem/internal/verdict"
 )

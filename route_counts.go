@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/internal/routecount"
+	"github.com/idembolt/idem/internal/convention/routecount"
 )
 
 // RouteCounts report whether an HTTP route with an optional key, or a webhook, protects its requests. The requests are also

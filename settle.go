@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // Verdict is what somebody has found out about an interrupted attempt: the answer of a

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/spelling"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
-	"github.com/idembolt/idem/internal/kind"
 )
 
 // searchTime is how long one part of a search reads: a file that no service holds is kept from others meanwhile.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 )
 
 // recorder is the ResponseWriter of a protected handler. It holds the response

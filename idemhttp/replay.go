@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/routecount"
+	"github.com/idembolt/idem/internal/convention/routecount"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/housekeeping"
 )
 

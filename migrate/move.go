@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/moving"
+	"github.com/idembolt/idem/internal/convention/moving"
 	"github.com/idembolt/idem/internal/passthrough"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemtest"
-	"github.com/idembolt/idem/internal/moving"
+	"github.com/idembolt/idem/internal/convention/moving"
 	"github.com/idembolt/idem/tiered"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin/ui"
-	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // item stores a command's record as idemctl each would. The state "retryable" is a failure that the next call retries.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin/ui"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/kind"
 )
 
 // These parameters narrow a selection to one figure of the overview or of a batch.

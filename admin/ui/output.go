@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // outputTime is how long a page reads a large output to reach its end.

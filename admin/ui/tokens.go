@@ -7,8 +7,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/kinds"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/token"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 )
 
 // resultAndChunks returns the record of s/a and those of its large output.

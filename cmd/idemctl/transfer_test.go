@@ -19,7 +19,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/transfer"

@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 )
 
 func TestSweepDownloadsNoValues(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/released"
-	"github.com/idembolt/idem/internal/runvalue"
 	"github.com/idembolt/idem/internal/survivors"
 )
 

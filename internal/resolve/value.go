@@ -7,8 +7,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/kind"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // MisfitError is why a resolution does not fit a record. It matches idem.ErrInvalidInput.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/platform/procid"
 	"github.com/idembolt/idem/internal/platform/sleep"
 )

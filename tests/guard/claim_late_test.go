@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/moving"
+	"github.com/idembolt/idem/internal/convention/moving"
 )
 
 // slowClaims takes its time for a claim, and then says nothing of where its records are.

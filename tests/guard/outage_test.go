@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/retry"
 	"github.com/idembolt/idem/tiered"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/platform/sleep"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/lock"

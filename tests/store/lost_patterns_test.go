@@ -14,7 +14,7 @@ import (
 	"github.com/idembolt/idem/fsm"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/lock"
 	"github.com/idembolt/idem/saga"

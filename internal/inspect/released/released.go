@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 const retention = 30 * 24 * time.Hour

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/keyid"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/keyid"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/spelling"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/kind"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // search is a text in the forms in which a result can hold it, the longest last: as it is, and as common JSON encoders escape it.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // Add counts a record; state and ownerAlive are those of admin.Found. Records must arrive in key order.

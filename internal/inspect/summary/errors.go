@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 const (

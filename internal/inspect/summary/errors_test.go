@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/kind"
-	"github.com/idembolt/idem/internal/runvalue"
 )
 
 func TestPublicErrorOmitsOnlyOutput(t *testing.T) {

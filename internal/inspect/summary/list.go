@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // List describes the last list that idemctl each was given for a scope. Its JSON is the value of the scope's each.command record.

@@ -13,8 +13,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/table"
 )
 

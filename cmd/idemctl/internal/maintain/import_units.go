@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/chunks"
+	"github.com/idembolt/idem/internal/convention/chunks"
 )
 
 // unit is the plan for a record that has parts, or that holds a unique value which another row needs.

@@ -11,8 +11,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/resolve"
-	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // resolvePlan is the keys to resolve, in the versions that the preview showed.

@@ -9,7 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 const (

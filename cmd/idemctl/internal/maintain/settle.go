@@ -15,10 +15,10 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/kind"
 	"github.com/idembolt/idem/internal/resolve"
-	"github.com/idembolt/idem/internal/runvalue"
 	"github.com/idembolt/idem/internal/spelling"
 	"github.com/idembolt/idem/internal/verdict"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/platform/procid"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/testkit/needs"

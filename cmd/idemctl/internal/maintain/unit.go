@@ -2,8 +2,8 @@ package maintain
 
 import (
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/table"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/routecount"
+	"github.com/idembolt/idem/internal/convention/routecount"
 )
 
 // signatureCounts tells doctor how many signed requests in a row a webhook has rejected. The store sums the counts in

@@ -16,9 +16,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // Block is the record as labelled lines. What is not there is left out. format says how the value is shown: "auto", "hex" or

@@ -14,9 +14,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/kind"
 )
 
 // nearestCandidates bounds how many keys are compared with one that was not

@@ -6,9 +6,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/kind"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // Amend replaces a record by a copy that may expire later. Its chunks are extended first, so that no record outlives

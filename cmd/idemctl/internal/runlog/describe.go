@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/kinds"
-	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // Describe returns what the record of a run, or of a part of its output, says. It returns nil for others, and for a run that

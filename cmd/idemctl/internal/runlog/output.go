@@ -15,9 +15,9 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/kind"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 const (

@@ -3,7 +3,7 @@ package runner
 import (
 	"io"
 
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // Printer prints recorded output again, each piece to its stream. After the first error

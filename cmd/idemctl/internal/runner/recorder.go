@@ -3,7 +3,7 @@ package runner
 import (
 	"sync"
 
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 const (

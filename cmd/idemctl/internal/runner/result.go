@@ -1,6 +1,6 @@
 package runner
 
-import "github.com/idembolt/idem/internal/runvalue"
+import "github.com/idembolt/idem/internal/convention/runvalue"
 
 // Result adds to the stored result what only a running command has. It is stored as JSON.
 type Result struct {

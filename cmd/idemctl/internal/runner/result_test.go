@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 func TestRecorder(t *testing.T) {

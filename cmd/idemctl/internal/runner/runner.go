@@ -75,7 +75,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // Exit codes that say why a command has none of its own, as the shell and

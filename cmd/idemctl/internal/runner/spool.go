@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // maxFrame is how much output of one stream is written at a time, so that what many

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // What ends the reading of a pipe that somebody else keeps open after the

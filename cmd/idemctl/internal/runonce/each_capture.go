@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"sync"
 
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // capture holds the two streams of one attempt or replay, including what exceeds --max-output.

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 const (

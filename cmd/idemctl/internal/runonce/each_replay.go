@@ -9,7 +9,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // replays reports whether the batch prints the stored output of items that do not run.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/kind"
 )
 
 const (

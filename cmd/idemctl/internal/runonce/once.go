@@ -14,9 +14,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/platform/procid"
-	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // onceRun is one call of run on its way to an outcome.

@@ -10,8 +10,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
-	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // heldTime is how long storing an output waits for a file that others hold, as the end of an attempt does.

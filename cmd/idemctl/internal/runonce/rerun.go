@@ -7,8 +7,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/runvalue"
 )
 
 // The values of --on-change.

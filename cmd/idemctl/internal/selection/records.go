@@ -17,8 +17,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/runvalue"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // record is what the model knows of a stored record. Its times are hours before or after the start, plus half an hour, so that the

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // ErrIncomplete is the error for output of which a part is missing or corrupt.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/chunks"
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // Stream is one of a command's outputs, by its file descriptor.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/kind"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // JoinError returns the error to record for a command: how it ended and, after a newline, the last line of its standard error.

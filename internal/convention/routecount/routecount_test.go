@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/routecount"
+	"github.com/idembolt/idem/internal/convention/routecount"
 )
 
 // The admin API drops the key of an event if it is not valid.
