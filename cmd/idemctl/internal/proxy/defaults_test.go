@@ -100,7 +100,11 @@ func TestWritingAPolicyDefaultEqualsOmittingIt(t *testing.T) {
 	omitted := parseValid(t, "policies: {mine: {}}").Policies["mine"]
 	for name, value := range documentedDefaults(t, "Policy setting", policySettings()) {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, omitted, parseValid(t, "policies: {mine: {"+name+": "+value+"}}").Policies["mine"])
+			want := omitted
+			if name == "lease" { // the same length, but one that a server's session timeout does not extend
+				want = idem.Policy{Retention: omitted.Retention, Lease: omitted.Lease, RetryWindow: omitted.RetryWindow}
+			}
+			require.Equal(t, want, parseValid(t, "policies: {mine: {"+name+": "+value+"}}").Policies["mine"])
 		})
 	}
 }
