@@ -114,7 +114,7 @@ func TestFingerprintsOfSeededInputs(t *testing.T) {
 				all = append(all, fp)
 			}
 			for _, fp := range all {
-				fmt.Fprintln(digest, fp)
+				_, _ = fmt.Fprintln(digest, fp)
 			}
 			assert.Equal(t, "acc05db00274a5799b24fba690cddd36, 574 rejected", fmt.Sprintf("%x, %d rejected", digest.Sum(nil)[:16], rejected))
 		})
@@ -140,7 +140,7 @@ func TestFingerprintsOfSeededFields(t *testing.T) {
 			require.ErrorIs(t, err, idem.ErrInvalidInput)
 			rejected++
 		}
-		fmt.Fprintln(digest, res.Record.Fingerprint)
+		_, _ = fmt.Fprintln(digest, res.Record.Fingerprint)
 	}
 	require.Equal(t, "131fb3c08d458986feeadbb24556e447, 9 rejected", fmt.Sprintf("%x, %d rejected", digest.Sum(nil)[:16], rejected))
 }
