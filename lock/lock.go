@@ -18,7 +18,7 @@ const (
 	remembered = 24 * time.Hour
 )
 
-// preset is a copy, which a program that modifies idem.API does not affect.
+// preset has the lease DefaultTTL. It is a copy, which a program that modifies idem.API does not affect.
 var preset = idem.API
 
 // Locks are the locks of a scope. They are safe for concurrent use, also by
@@ -26,7 +26,8 @@ var preset = idem.API
 type Locks struct {
 	guard *idem.Guard
 	scope string
-	lease idem.Policy // by default a preset whose lease is DefaultTTL, so that the guard may extend it
+	ttl   time.Duration
+	fixed bool // WithTTL has chosen ttl, so the guard must not extend it
 }
 
 // Option configures Locks. The last one wins.
@@ -36,7 +37,7 @@ type Option func(*Locks)
 // of life, where the store does not know that it is gone. It is renewed at a third
 // of its length, so it need not cover the work. At least idem.MinLease. The
 // default is DefaultTTL.
-func WithTTL(d time.Duration) Option { return func(l *Locks) { l.lease = idem.Policy{Lease: d} } }
+func WithTTL(d time.Duration) Option { return func(l *Locks) { l.ttl, l.fixed = d, true } }
 
 // New returns the locks of a scope, which names what they protect and, where there
 // are tenants, the tenant. It must not be a scope that anything else on the
@@ -49,7 +50,7 @@ func New(guard *idem.Guard, scope string, opts ...Option) (*Locks, error) {
 	if guard == nil {
 		return nil, errors.New("lock: New needs a guard")
 	}
-	l := &Locks{guard: guard, scope: scope, lease: preset}
+	l := &Locks{guard: guard, scope: scope, ttl: DefaultTTL}
 	for _, o := range opts {
 		o(l)
 	}
@@ -63,7 +64,10 @@ func New(guard *idem.Guard, scope string, opts ...Option) (*Locks, error) {
 }
 
 func (l *Locks) policy() idem.Policy {
-	p := l.lease
+	p := preset
+	if l.fixed {
+		p = idem.Policy{Lease: l.ttl}
+	}
 	p.Retention, p.RetryWindow, p.OnInterrupted = remembered, 0, idem.Reconcile(takeOver)
 	return p
 }
