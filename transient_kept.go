@@ -72,21 +72,34 @@ func (t *TransientStore) takeTurn(ctx context.Context) (bool, error) {
 	if !k.enabled.Load() {
 		return false, nil
 	}
-	began, before := time.Now(), k.timeout.Load()
 	select {
 	case k.turn <- struct{}{}:
-	case <-ctx.Done():
-		return false, ctx.Err()
-	}
-	if locked := k.timeout.Load(); locked != before && time.Since(began) >= t.config.LockTimeout { // else timeouts would add up
-		<-k.turn
-		return false, locked
+	default:
+		if err := t.awaitTurn(ctx); err != nil {
+			return false, err
+		}
 	}
 	if !k.enabled.Load() {
 		<-k.turn
 		return false, nil
 	}
 	return true, nil
+}
+
+// awaitTurn takes the turn after another goroutine. It fails if that one has waited in vain for as long, or timeouts would add up.
+func (t *TransientStore) awaitTurn(ctx context.Context) error {
+	k := &t.kept
+	began, before := time.Now(), k.timeout.Load()
+	select {
+	case k.turn <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if locked := k.timeout.Load(); locked != before && time.Since(began) >= t.config.LockTimeout {
+		<-k.turn
+		return locked
+	}
+	return nil
 }
 
 // withKept runs fn on the kept opening, or on a new one if that is outdated. The caller has the turn.

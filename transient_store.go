@@ -69,6 +69,7 @@ func OpenTransient(ctx context.Context, path string, c BoltConfig) (*TransientSt
 		}
 		t.kept.turn = make(chan struct{}, 1)
 		t.kept.enabled.Store(true)
+		t.kept.sharer.KeepPages = c.CacheBytes > 0
 		t.tryWritable(ctx)
 	}
 	readSecret := func(s *BoltStore) error { t.secret = s.Secret(); return nil }

@@ -34,6 +34,9 @@ const (
 //
 // A sharer makes one call at a time, and acts on a result only after Pending. It does not use transactions, relaxed writes or Shrink.
 type Sharer struct {
+	// KeepPages prefers the speed of lookups to a small resident size; see boltfile.File.KeepPages.
+	KeepPages bool
+
 	// kept is the current opening, or nil. Open waits in line and returns it if it is still usable. If every waiter reopened the
 	// file instead, the line would move so slowly that every write had to join it.
 	kept *sharing
@@ -74,7 +77,9 @@ func (s *Sharer) Open(ctx context.Context, path string, c Config) (*DB, error) {
 	if s.Drop(); err != nil {
 		return nil, err
 	}
-	s.kept = k
+	if s.kept = k; s.KeepPages {
+		w.File.KeepPages()
+	}
 	return k.db, nil
 }
 

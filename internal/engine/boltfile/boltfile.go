@@ -62,6 +62,7 @@ type File struct {
 
 	unlocked   atomic.Pointer[unlocked] // nil while the file is locked
 	shared     bool                     // Unlock was called
+	keepsPages bool                     // see KeepPages
 	identified time.Time                // see Current
 	resident   atomic.Int64             // see trim
 

@@ -128,9 +128,14 @@ func (f *File) tryRelock(givesWay bool) error {
 	})
 }
 
+// KeepPages leaves the pages that lookups have read mapped, as a service does. The system can still reclaim them. It must not overlap
+// with other calls.
+func (f *File) KeepPages() { f.keepsPages = true }
+
 // trim is Release, except that a sharer keeps some pages: mapping them again would cost more than its lookups.
 func (f *File) trim(size int64) {
 	switch {
+	case f.keepsPages:
 	case !f.shared:
 		f.release(size)
 	case size > keptBytes:
