@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261227042830-595b10690200
+	github.com/idembolt/idem v0.0.0-20261227060405-cc221ce19530
 	github.com/idembolt/idem/idempg v0.0.0-20261227042830-ef345d560a55
 	github.com/idembolt/idem/idemredis v0.0.0-20261227042830-19904c7923cb
 	github.com/jackc/pgx/v5 v5.13.0

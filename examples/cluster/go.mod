@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261227042830-595b10690200
+	github.com/idembolt/idem v0.0.0-20261227060405-cc221ce19530
 	github.com/idembolt/idem/idempg v0.0.0-20261227042830-ef345d560a55
 	github.com/idembolt/idem/idemredis v0.0.0-20261227042830-19904c7923cb
 	github.com/jackc/pgx/v5 v5.12.0
