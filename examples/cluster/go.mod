@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261227060405-cc221ce19530
-	github.com/idembolt/idem/idempg v0.0.0-20261227042830-ef345d560a55
+	github.com/idembolt/idem/idempg v0.0.0-20261227060406-bec8cae40664
 	github.com/idembolt/idem/idemredis v0.0.0-20261227060406-c6f625b60e96
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
