@@ -97,7 +97,7 @@ func (u *usedStore) repair() {
 	token := u.run(0, "token issue --scope signup")
 	u.run(0, "token consume --scope signup "+token)
 	u.run(1, "token consume --scope signup "+token)
-	u.compare(0, "purge --kind token -y", "deleted=1")
+	require.Equal(u.t, "1", u.parse(u.run(0, "purge --kind token -y -o json"))["deleted"]) // it lists the key, which is random
 }
 
 func (u *usedStore) copy() {

@@ -71,7 +71,7 @@ func TestNthDiskCallFails(t *testing.T) {
 		min      int64 // calls that the script makes at least
 		harmless int64 // first calls whose failure is made up for
 	}{
-		{"journal write", 7, 300, 2}, // without a journal the file is used
+		{"journal write", 7, 300, 1 + 2*hook.MinSegmentBytes/(16<<10)}, // those that create it: without a journal the file is used
 		{"journal sync", 7, 300, 1},
 		{"file write", 5, 60, 0},
 		{"meta sync", 1, 6, 0},
