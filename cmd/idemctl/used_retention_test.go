@@ -5,7 +5,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 
 	"github.com/stretchr/testify/require"
@@ -30,7 +29,7 @@ func (u *usedStore) undo() {
 		restores = append(restores, u.parse(u.run(0, "purge -y -o json --backup "+file+" "+conditions))["restore"])
 		info, err := os.Stat(file)
 		require.NoError(u.t, err)
-		require.True(u.t, info.Mode().Perm() == 0o600 || runtime.GOOS == "windows", info.Mode())
+		require.Equal(u.t, os.FileMode(0o600), info.Mode().Perm())
 	}
 	require.Equal(u.t, u.run(0, "ls --kind table -o name"), u.run(0, everything))
 	for _, restore := range restores {
