@@ -49,7 +49,7 @@ func DoTx[T any](ctx context.Context, g *Guard, key Key, input any,
 	c.holds = &store.holds
 	for {
 		rec, a, err := g.begin(ctx, &c)
-		if a != nil && (c.force || c.rerunOnChange) && store.overtaken(ctx, a) {
+		if a != nil && (a.base == 0 || c.force || c.rerunOnChange) && store.overtaken(ctx, a) {
 			store.endHold(a)
 			continue
 		}
@@ -64,8 +64,8 @@ func DoTx[T any](ctx context.Context, g *Guard, key Key, input any,
 	}
 }
 
-// overtaken reports whether the key's record changed between the read and the hold. The commit would notice too, but a
-// call that replaces results would then run its function a second time.
+// overtaken reports whether the key's record changed between the read and the hold. The commit would notice too, but only
+// after the function has run in vain. A plain takeover leaves it to the commit, because tracers report that attempt as released.
 func (s *BoltStore) overtaken(ctx context.Context, a *Attempt) bool {
 	rec, err := s.stored(ctx, a.rec.Key)
 	return (err == nil || errors.Is(err, ErrNotFound)) && rec.Version != a.base

@@ -1,0 +1,47 @@
+package store_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+)
+
+// TestDuplicateThatReadBeforeTheCommit stops a call of DoTx that has found its key new, until another one has committed.
+func TestDuplicateThatReadBeforeTheCommit(t *testing.T) {
+	t.Parallel()
+	tests := map[string][]idem.CallOption{"default": nil, "rerun on change": {idem.WithRerunOnChange()}}
+	for name, opts := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, gates := openGated(t)
+			g, err := idem.New(s)
+			require.NoError(t, err)
+			var runs atomic.Int32
+			call := func() idem.Result[int32] {
+				res, err := idem.DoTx(t.Context(), g, faultKey("new"), nil, func(context.Context, *idem.Tx) (int32, error) {
+					return runs.Add(1), nil
+				}, opts...)
+				assert.NoError(t, err)
+				return res
+			}
+
+			gates.afterRead.armed.Store(true)
+			duplicate := make(chan idem.Result[int32], 1)
+			go func() { duplicate <- call() }()
+			<-gates.afterRead.reached
+			require.False(t, call().Replayed)
+			gates.afterRead.open()
+
+			res := <-duplicate
+			require.True(t, res.Replayed)
+			require.EqualValues(t, 1, res.Value, "only one transaction commits")
+			require.EqualValues(t, 1, runs.Load(), "the duplicate does not run its function")
+			require.NoError(t, g.Close())
+		})
+	}
+}
