@@ -1,29 +1,14 @@
 package idem
 
 import (
-	"context"
 	"fmt"
 	"iter"
 	"strings"
 
-	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/view/live"
 	"github.com/idembolt/idem/internal/platform/flockinfo"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
-
-// openEngine lets idemctl read a file that another process holds: see live.Allow.
-func (s *BoltStore) openEngine(ctx context.Context, c engine.Config, sharer *engine.Sharer) (err error) {
-	switch session := live.Allowed(ctx); {
-	case sharer != nil:
-		s.db, err = sharer.Open(ctx, s.path, c)
-	case session != nil && c.ReadOnly:
-		s.db, s.unlocked, err = engine.Inspect(ctx, s.path, c, session)
-	default:
-		s.db, err = engine.Open(ctx, s.path, c)
-	}
-	return err
-}
 
 func newLockedError(path string) *LockedError {
 	locked := &LockedError{Path: path}
