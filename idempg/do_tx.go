@@ -33,8 +33,8 @@ const maxRuns = 10
 // If fn returns an error nothing it wrote is kept. One marked with idem.Permanent is recorded and replayed, one marked with
 // idem.Unknown leaves the key interrupted: fn must have done something outside of its transaction. Any other
 // error, and a panic, frees the key. The same is so if the commit fails. Where the connection breaks during the commit DoTx asks
-// what became of it, for up to 30 seconds; if it does not learn that, the key is interrupted. It is also interrupted if fn returns
-// an error after a statement that ended the transaction, such as COMMIT.
+// what became of it, for twice Config.SessionTimeout and at least 30 seconds; if it does not learn that, the key is
+// interrupted. It is also interrupted if fn returns an error after a statement that ended the transaction, such as COMMIT.
 //
 // While fn runs its transaction has a connection of the pool, and the store needs others to renew leases: the
 // pool must be larger than the number of transactions that run at a time.
