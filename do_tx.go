@@ -49,23 +49,17 @@ func DoTx[T any](ctx context.Context, g *Guard, key Key, input any,
 	c.holds = &store.holds
 	for {
 		rec, a, err := g.begin(ctx, &c)
-		if a != nil && (a.base == 0 || c.force || c.rerunOnChange) && store.overtaken(ctx, a) {
-			store.endHold(a)
-			continue
+		if a == nil {
+			return answered[T](rec, err)
 		}
-		if a != nil {
-			res, err := runTx(ctx, store, a, fn)
-			if errors.Is(err, txn.ErrRaced) {
-				continue
-			}
+		if res, err := runTx(ctx, store, a, fn); !errors.Is(err, txn.ErrRaced) {
 			return res, err
 		}
-		return answered[T](rec, err)
 	}
 }
 
 // overtaken reports whether the key's record changed between the read and the hold. The commit would notice too, but only
-// after the function has run in vain. A plain takeover leaves it to the commit, because tracers report that attempt as released.
+// after the function has run in vain.
 func (s *BoltStore) overtaken(ctx context.Context, a *Attempt) bool {
 	rec, err := s.stored(ctx, a.rec.Key)
 	return (err == nil || errors.Is(err, ErrNotFound)) && rec.Version != a.base
@@ -81,6 +75,11 @@ func (s *BoltStore) endHold(a *Attempt) {
 // runTx runs fn in transactions until one commits, or fn fails.
 func runTx[T any](ctx context.Context, s *BoltStore, a *Attempt, fn func(context.Context, *Tx) (T, error)) (res Result[T], err error) {
 	defer s.endHold(a)
+	if s.overtaken(ctx, a) { // tracers report it as they do a race that is lost at the commit
+		a.trace(ctx)
+		a.endTrace(a.call.event(EventReleased, &a.rec, txn.ErrRaced))
+		return res, txn.ErrRaced
+	}
 	fnCtx := a.startInTx(ctx)
 	ended := false
 	defer func() {

@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 
@@ -11,21 +12,34 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// TestDuplicateThatReadBeforeTheCommit stops a call of DoTx that has found its key new, until another one has committed.
+// TestDuplicateThatReadBeforeTheCommit stops a call of DoTx that has found its key free to claim, until another one has committed.
 func TestDuplicateThatReadBeforeTheCommit(t *testing.T) {
 	t.Parallel()
-	tests := map[string][]idem.CallOption{"default": nil, "rerun on change": {idem.WithRerunOnChange()}}
-	for name, opts := range tests {
+	tests := map[string]struct {
+		interrupted bool
+		opts        []idem.CallOption
+	}{
+		"new key":         {},
+		"rerun on change": {opts: []idem.CallOption{idem.WithRerunOnChange()}},
+		"takeover":        {interrupted: true, opts: []idem.CallOption{idem.WithRecovery(idem.Rerun())}},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, gates := openGated(t)
 			g, err := idem.New(s)
 			require.NoError(t, err)
+			if test.interrupted {
+				_, err := idem.DoTx(t.Context(), g, faultKey("new"), nil, func(context.Context, *idem.Tx) (int32, error) {
+					return 0, idem.Unknown(errors.New("no answer"))
+				})
+				require.ErrorIs(t, err, idem.ErrInterrupted)
+			}
 			var runs atomic.Int32
 			call := func() idem.Result[int32] {
 				res, err := idem.DoTx(t.Context(), g, faultKey("new"), nil, func(context.Context, *idem.Tx) (int32, error) {
 					return runs.Add(1), nil
-				}, opts...)
+				}, test.opts...)
 				assert.NoError(t, err)
 				return res
 			}
