@@ -2,6 +2,9 @@
 // message or a rerun job gets the result of the first run instead of a second
 // one. By default, records live in one local bbolt file and no server is needed.
 //
+// A service locks the file with [Open], as here. A command or cron job that may run
+// several times concurrently calls [OpenShared] instead.
+//
 //	g, err := idem.Open("payments.db", idem.WithPolicy(idem.Payments))
 //	if err != nil {
 //		return err
@@ -17,12 +20,14 @@
 //
 // # Opening a store
 //
-//   - [Open] is for a service. It locks the file until [Guard.Close], supports
-//     transactions ([DoTx]) and replays recent results from an LRU cache, 32 MiB
-//     unless [WithBolt] changes it.
+//   - [Open] is for a service. It locks the file until [Guard.Close] and supports
+//     transactions ([DoTx]).
 //   - [OpenShared] is for commands and cron jobs. Several processes can use the
-//     file concurrently, without transactions or the cache.
+//     file concurrently, without transactions.
 //   - [Start] takes any [Store], such as PostgreSQL or Redis for several machines.
+//
+// Open and OpenShared replay recent results from an LRU cache, 32 MiB unless
+// [WithBolt] changes it. OpenShared has no such cache on Windows.
 //
 // All three run a [Janitor], which deletes expired records every minute
 // ([WithJanitor]). [New] makes a guard without one. [Guard.Close] waits for running

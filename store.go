@@ -8,9 +8,9 @@ import (
 	"github.com/idembolt/idem/internal/platform/procid"
 )
 
-// Store keeps one record per key and changes it by compare-and-swap. It knows
-// nothing about attempts, leases or replays: those live in Guard, once, on top
-// of these six methods. Package idemtest holds the suite that certifies one.
+// Store keeps one record per key and changes it by compare-and-swap. It never
+// decides whether a call runs, waits or replays: Guard does, once, on top of
+// these six methods. Package idemtest holds the suite that certifies one.
 //
 // All methods may be called concurrently, for the same key too. On any one key
 // Create, Swap, Delete and Get are linearizable.

@@ -144,12 +144,13 @@ Without a socket, other commands behave as follows:
 
   ls, get, stats, report, doctor, info,    read the file without its lock, and
     metrics, ui without --allow-writes,    show every record acknowledged before
-    each --dry-run, outbox ls and stats,   they began
-    token inspect, fsm show
+    outbox ls and stats, token inspect,    they began
+    fsm show, dry runs of each, purge,
+    resolve and extend
   snapshot, export                         copy the file in a pause between
                                            commits, or exit with 6
-  check, commands that write, and their    wait for --lock-timeout, name the
-    dry runs                               lock's holder and exit with 6
+  check, commands that write, and the      wait for --lock-timeout, name the
+    other dry runs                         lock's holder and exit with 6
 
 A service keeps its lock, so a longer timeout does not help. On Windows, and for
 a file of an earlier format, the last row applies to every command.
