@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem/internal/position"
 	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/survivors"
 	"github.com/idembolt/idem/internal/verdict"
 )
 
@@ -365,4 +366,154 @@ func (g *Guard) leaveToPerson(ctx context.Context, c *call, rec *Record) {
 	if stored, err := g.store.Swap(ctx, rec.Version, next); err == nil {
 		*rec = stored
 	}
+}
+
+const (
+	// signalledPoll is how often a waiter looks at the key although the store
+	// signals changes: an owner outside this process dies without a signal.
+	signalledPoll = time.Second
+	firstPoll     = 5 * time.Millisecond
+	slowestPoll   = 500 * time.Millisecond
+)
+
+// await waits until the attempt that holds the key has ended and returns the
+// record found then, or ErrNotFound if it released the key. When the time to
+// wait is over it returns *InProgressError.
+func (g *Guard) await(ctx context.Context, c *call, rec *Record) (Record, error) {
+	if c.wait == 0 {
+		return *rec, g.inProgress(ctx, c, rec, nil)
+	}
+	if c.began.IsZero() {
+		c.began = time.Now()
+	}
+	current, ended, err := g.awaitEnd(ctx, c, rec)
+	c.waited = time.Since(c.began)
+	if !ended {
+		err = g.inProgress(ctx, c, &current, err)
+	}
+	return current, err
+}
+
+// awaitEnd returns what is under the key when the attempt has ended. If it has not, when
+// the time to wait is over or ctx has ended, the error is that of ctx.
+func (g *Guard) awaitEnd(ctx context.Context, c *call, rec *Record) (current Record, ended bool, err error) {
+	limit := time.After(c.wait - time.Since(c.began))
+	changed, stop := g.watch(c.key)
+	defer func() { stop() }()
+	closing, closed := g.idle, false // until then an attempt of this guard may deliver the result
+	if c.isLock() {
+		closing = g.stopping // there is no result, and a closed guard cannot take the key
+	}
+	for poll := firstPoll; ; poll = min(2*poll, slowestPoll) {
+		current, err := g.store.Get(ctx, c.key) // after watch, so that no change is missed
+		if err != nil && ctx.Err() != nil {
+			return *rec, false, ctx.Err()
+		}
+		if err != nil || current.Owner != rec.Owner || !Running(g.store, current) {
+			return current, true, err
+		}
+		if closed {
+			return current, false, ErrClosed
+		}
+		select {
+		case <-closing:
+			closed = true // after one more read
+		case <-changed:
+			stop()
+			changed, stop = g.watch(c.key)
+		case <-time.After(g.pollAfter(poll, &current)):
+		case <-limit:
+			return current, false, nil
+		case <-ctx.Done():
+			return current, false, ctx.Err()
+		}
+	}
+}
+
+// watch is a channel that never fires where the store cannot signal.
+func (g *Guard) watch(key Key) (<-chan struct{}, func()) {
+	if g.waiter == nil {
+		return nil, func() {}
+	}
+	return g.waiter.Watch(key)
+}
+
+// pollAfter is when to look again if nothing is signalled: no later than the
+// end of the lease, and with jitter so that waiters of several processes spread.
+func (g *Guard) pollAfter(poll time.Duration, rec *Record) time.Duration {
+	if g.waiter != nil {
+		poll = signalledPoll
+	} else {
+		poll += rand.N(poll / 2)
+	}
+	if left := rec.LeaseUntil.Sub(g.now()); left > 0 { // else the clock was set forward, see clock.LeaseRuns
+		poll = min(poll, left)
+	}
+	return max(time.Millisecond, poll)
+}
+
+// inProgress returns the error of a call that meets a running attempt and does not wait for
+// it, or no longer. cause is what has ended the waiting early, or nil.
+func (g *Guard) inProgress(ctx context.Context, c *call, rec *Record, cause error) error {
+	var err error = &InProgressError{Record: *rec, RetryAfter: g.retryAfter(rec)}
+	if cause != nil {
+		err = fmt.Errorf("%w: waiting ended: %w", err, cause)
+	}
+	g.emitAnswer(ctx, rec, c.event(EventInProgress, rec, err))
+	return err
+}
+
+// retryAfter guesses that an attempt needs about as long again as it has taken
+// so far, which needs no history and errs on neither side for long.
+func (g *Guard) retryAfter(rec *Record) time.Duration {
+	elapsed := g.now().Sub(rec.StartedAt).Round(time.Second)
+	return min(max(elapsed, time.Second), 30*time.Second)
+}
+
+// WithRerunOnChange makes a call whose input differs replace a completed or failed record by a new run, instead of
+// returning a *MismatchError. Only the latest input is remembered: changing it back runs the function again. A call that
+// finds other input follows the rules of WithForce.
+//
+// As a guard's default, it does not apply to calls that set another kind with WithKind, as idemhttp and the other adapters do.
+func WithRerunOnChange() CallOption {
+	return callOption(func(c *callSettings) { c.rerunOnChange = true })
+}
+
+// WithForce makes a call replace a completed or failed record by a new run, whatever its input. Pass it to Func or Do;
+// a guard rejects it as a default.
+//
+// It does not override an unfinished attempt. A running one gives *InProgressError; with WithWait the call waits and then
+// runs its own function, so concurrent forced calls run one after another, once each. An interrupted one is left to the
+// policy. Finished steps are resumed only with the input that they ran for: other input is a *MismatchError. A record of
+// another kind (see WithKind) is never replaced.
+//
+// The old result is gone once the new run begins, even if that run fails. The exception is this package's DoTx, if it
+// commits nothing. The marker of idemsql.DoTx is never replaced: use idemsql.Forget.
+func WithForce() CallOption { return callOption(func(c *callSettings) { c.force = true }) }
+
+// WithKeepFailure makes an error that releases the key leave its message and the returned value in the record, where
+// idemctl ls and get show them until the next run or the end of the retention. The record is Interrupted with Resume set,
+// and needs no operator.
+//
+// The next call with this option runs as if the key were new, whatever its input, unless steps have finished. A call without it
+// also runs if its input is the same, and otherwise gets a *MismatchError. As a guard's default, it applies like WithRerunOnChange.
+func WithKeepFailure() CallOption {
+	return callOption(func(c *callSettings) { c.keepFailure = true })
+}
+
+// supersedes reports whether the call ignores the input of rec, and replaces rec once it has ended.
+func (c *call) supersedes(rec *Record, changed bool) bool {
+	if rec.Kind != c.kind && !rec.Imported() {
+		return false
+	}
+	return c.force || c.rerunOnChange && changed || c.keepFailure && rec.released() ||
+		c.rules.Supersedes != nil && c.rules.Supersedes(*rec, changed)
+}
+
+// checkSurvivors returns an error while a process of rec's interrupted command is running on this machine.
+func checkSurvivors(ctx context.Context, rec *Record) error {
+	_, settled := rec.Settled()
+	return survivors.Check(ctx, survivors.Record{
+		BuiltinKind: rec.BuiltinKind(), Owner: rec.Owner, Key: rec.Key.String(), Finished: !rec.unfinished(), Settled: settled, Resume: rec.Resume,
+	})
 }

@@ -2,8 +2,13 @@ package idem
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
+
+	"github.com/idembolt/idem/internal/jsontype"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // Result is the answer of Do.
@@ -151,4 +156,197 @@ func run[T any](ctx context.Context, a *Attempt, fn func(context.Context, *Attem
 	}
 	res.Record, err = a.fail(result.enc, fnErr, outcome) // a value that does not encode is not worth a second error
 	return res, err
+}
+
+// storedResult is a function's result in the form in which it is stored, and as a repeat
+// will read it: the first caller gets that too, so that it decides nothing by what a
+// repeat does not see.
+type storedResult[T any] struct {
+	enc  []byte
+	back T
+	err  error // it cannot be encoded or read back, or is too large
+}
+
+func storeResult[T any](v T) (r storedResult[T]) {
+	r.enc, r.err = encodeValue(v)
+	switch {
+	case r.err != nil:
+		return r
+	case len(r.enc) > MaxValueBytes:
+		r.err = fmt.Errorf("it has %d bytes, at most %d are kept", len(r.enc), MaxValueBytes)
+		return r
+	case isRaw[T]() || jsontype.RoundTrips(reflect.TypeFor[T]()):
+		r.back = v
+		return r
+	}
+	if err := json.Unmarshal(r.enc, &r.back); err != nil {
+		return storedResult[T]{err: fmt.Errorf("it cannot be read back: %w", err)}
+	}
+	return r
+}
+
+// checkFunction refuses, before a key is claimed, what could only fail after the work:
+// no function, or one whose results can never be stored.
+func checkFunction[T any](g *Guard, missing bool) error {
+	if missing {
+		return fmt.Errorf("%w: the function is nil", ErrInvalidInput)
+	}
+	t := reflect.TypeFor[T]()
+	known, ok := g.resultTypes.Load(t)
+	if !ok {
+		var err error
+		if !isRaw[T]() {
+			err = jsontype.Check(t)
+		}
+		known, _ = g.resultTypes.LoadOrStore(t, &err)
+	}
+	if err := *known.(*error); err != nil {
+		return fmt.Errorf("%w: the function's result could not be stored: %w", ErrInvalidInput, err)
+	}
+	return nil
+}
+
+// isRaw reports whether results of type T are stored as they are.
+func isRaw[T any]() bool {
+	_, raw := any((*T)(nil)).(*[]byte)
+	return raw
+}
+
+// encodeValue is the stored form of a result: JSON, or the bytes themselves.
+func encodeValue[T any](v T) ([]byte, error) {
+	if isRaw[T]() {
+		return any(v).([]byte), nil
+	}
+	return json.Marshal(v)
+}
+
+// DecodeValue reads the result that Do stored in a record. It returns an error
+// that matches ErrUndecodable if it does not fit T.
+func DecodeValue[T any](rec Record) (T, error) {
+	if isRaw[T]() {
+		return any(rec.Value).(T), nil
+	}
+	var v T
+	if err := json.Unmarshal(rec.Value, &v); err != nil {
+		return v, fmt.Errorf("%w: %q into %T: %w", ErrUndecodable, rec.Key.String(), v, err)
+	}
+	return v, nil
+}
+
+// markedCall is a call whose outcome a marker in the application's database decides. The guard's record only caches it.
+type markedCall struct {
+	secret []byte
+	input  call // the input, fingerprinted with secret
+}
+
+// marked returns nil unless the call has a Decider. Otherwise it relaxes the durability of c.
+func (c *call) marked(input any) (*markedCall, error) {
+	if c.rules.Decider == nil {
+		return nil, nil
+	}
+	c.policy.Durability = Relaxed // with options, the settings are the call's own copy
+	// Every host must derive the same secret. It is part of the marker's stored format.
+	m := &markedCall{[]byte("idem marker\x00" + c.key.String()), call{callSettings: c.callSettings, key: c.key}}
+	return m, m.input.setInput(m.secret, input)
+}
+
+// portable returns a finished record in the form that a marker holds.
+func (m *markedCall) portable(rec Record) Record {
+	rec.Key, rec.Fingerprint, rec.Version = m.input.key, m.input.fp, 0 // see adoptFormerKey for why the key may differ
+	return rec
+}
+
+// compare returns an error if the marker was written for another input.
+func (m *markedCall) compare(marker *Record) *MismatchError {
+	if fp := m.input.fingerprintFor(m.secret, marker); !fp.Equal(marker.Fingerprint) {
+		return &MismatchError{Record: *marker, Parts: marker.Fingerprint.Diff(fp)}
+	}
+	return nil
+}
+
+// runMarked is run for a markedCall.
+func runMarked[T any](ctx context.Context, a *Attempt, m *markedCall, fn func(context.Context, *Attempt) (T, error)) (res Result[T], err error) {
+	defer a.guard.running.Done()
+	returned := false
+	defer func() {
+		if !returned {
+			_, _ = a.fail(nil, errors.New("the function did not return"), OutcomeNothing) // the caller sees the panic
+		}
+	}()
+	var end attemptEnd
+	var mismatch *MismatchError
+	outcome := OutcomeNothing // of an error from Decide
+	pending := a.endOf(a.rec, nil, nil, 0).rec
+	pending.ValueOmitted = 1
+	err = a.call.rules.Decider.Decide(a.start(ctx), &rules.Marked[Record]{
+		Retention: a.call.policy.Retention, Pending: m.portable(pending),
+		Run: func(ctx context.Context) (Record, error) {
+			value, fnErr := fn(ctx, a)
+			result := storeResult(value)
+			if fnErr == nil && result.err != nil {
+				return Record{}, fmt.Errorf("store the result of %q: %w", a.rec.Key.String(), result.err)
+			}
+			if fnErr != nil {
+				if o := a.call.outcomeOf(fnErr); o != OutcomePermanent {
+					outcome = o
+					return Record{}, fnErr
+				}
+			}
+			res.Value, end = result.back, a.endOf(a.rec, result.enc, fnErr, OutcomePermanent)
+			return m.portable(end.rec), nil
+		},
+		Adopt: func(marker Record) error {
+			if mismatch = m.compare(&marker); mismatch != nil {
+				return mismatch
+			}
+			end = attemptEnd{kind: EventReplayed, rec: a.rec}
+			now := a.guard.now()
+			end.rec.finish(marker.State, now, max(marker.ExpiresAt.Sub(now), 0)) // a replay starts no new retention
+			end.rec.Value, end.rec.ValueOmitted = marker.Value, marker.ValueOmitted
+			end.rec.Error, end.rec.ErrorNames = marker.Error, marker.ErrorNames
+			return nil
+		},
+	})
+	returned = true
+	switch {
+	case err != nil && mismatch != nil:
+		return Result[T]{Record: mismatch.Record}, a.rejectMarked(mismatch)
+	case err != nil:
+		if errors.Is(err, rules.ErrPartial) {
+			outcome = OutcomeUnknown
+		}
+		rec, err := a.fail(nil, err, outcome)
+		return Result[T]{Record: rec}, err
+	}
+	if res.Record, err = a.cacheMarked(&end); end.kind != EventReplayed {
+		return res, err
+	}
+	if res.Record.State == Failed {
+		err = a.guard.failed(res.Record, nil)
+	}
+	return answered[T](res.Record, err)
+}
+
+// cacheMarked stores an outcome that a marker holds. The call succeeds even if that fails: a duplicate then reads the marker.
+func (a *Attempt) cacheMarked(end *attemptEnd) (Record, error) {
+	claim, lost := a.stop()
+	end.rec.Version = claim.Version
+	stored, err := a.settle(end.rec, false)
+	if err != nil && !errors.Is(err, ErrLeaseLost) {
+		a.guard.emit(a.call.event(EventStoreError, &stored, err))
+	}
+	return a.report(end, stored, nil, lost)
+}
+
+// rejectMarked releases the key, so that the input which the marker was written for can still be replayed.
+func (a *Attempt) rejectMarked(mismatch *MismatchError) error {
+	claim, _ := a.stop()
+	if _, err := a.settle(claim, true); err != nil && !errors.Is(err, ErrLeaseLost) {
+		a.guard.emit(a.call.event(EventStoreError, &claim, err))
+	}
+	e := a.call.event(EventMismatch, &claim, mismatch)
+	e.Parts, e.Fingerprint = mismatch.Parts, a.call.fp
+	a.endTrace(e)
+	a.guard.emit(e)
+	return mismatch
 }

@@ -1,11 +1,15 @@
 package idem
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/keyid"
 	"github.com/idembolt/idem/internal/convention/routecount"
 )
 
@@ -193,4 +197,147 @@ func (g *Guard) listen(change func([]*Observer) []*Observer) {
 		return
 	}
 	g.listeners.Store(&all)
+}
+
+// Tracer makes calls part of what a tracing system shows. It is given with WithTracer; module idemotel has one for
+// OpenTelemetry. Its methods are called by the goroutine of the call. They must be quick and safe for concurrent use, and
+// must not call the guard.
+type Tracer interface {
+	// TraceID returns the id of the trace that ctx belongs to, or "". It becomes the trace id of calls that are given no other one.
+	TraceID(ctx context.Context) string
+	// Begin is called when the function of an attempt is about to run, and returns the context for it. The record keeps traceID
+	// from then on, cut to 128 bytes: it leads repeats to this attempt. "" leaves what Attempt.TraceID tells. end is called once, when
+	// the attempt has ended, with what has become of it, also if the function panicked.
+	Begin(ctx context.Context, a *Attempt) (of context.Context, traceID string, end func(Event))
+	// Answered is called with the event of a call that an earlier attempt has answered or stands in the way of.
+	// Event.RecordTraceID leads to that.
+	Answered(ctx context.Context, e Event)
+}
+
+// WithTracer has t follow all calls of the guard.
+func WithTracer(t Tracer) Option { return guardOption(func(s *settings) { s.tracer = t }) }
+
+// trace tells the tracer that the function is about to run, and returns the context for it. The record is written with its new
+// trace id when the lease is renewed or the attempt ends: that costs no write of its own, and after a crash the id of the caller's
+// trace is left.
+func (a *Attempt) trace(ctx context.Context) context.Context {
+	t := a.guard.settings.tracer
+	if t == nil {
+		return ctx
+	}
+	ctx, traceID, end := t.Begin(ctx, a)
+	if a.traced = end; traceID != "" {
+		a.rec.TraceID = cutText(traceID, maxTraceBytes)
+	}
+	return ctx
+}
+
+// endTrace tells the tracer how the attempt has ended.
+func (a *Attempt) endTrace(e Event) {
+	if a.traced != nil {
+		a.traced(e)
+	}
+}
+
+// emitAnswer emits the event of a call that a record has answered or turned away.
+func (g *Guard) emitAnswer(ctx context.Context, rec *Record, e Event) {
+	e.RecordTraceID = rec.TraceID
+	if e.Kind == EventReplayed && !rec.GraceUntil.IsZero() && g.settings.logger != nil {
+		logLateReplay(ctx, g.settings.logger, rec, g.now())
+	}
+	if g.settings.tracer != nil {
+		g.settings.tracer.Answered(ctx, e)
+	}
+	g.emit(e)
+}
+
+// logEvent writes one event: warnings for what needs a person's eye. The error's
+// text quotes keys and is left out where its kind says it all.
+func logEvent(l *slog.Logger, e Event) {
+	level := slog.LevelDebug
+	switch e.Kind {
+	case EventMismatch, EventInterrupted, EventLeaseLost, EventStoreError:
+		level = slog.LevelWarn
+	}
+	explained := e.expiredUnresolved() || e.Kind == EventUnprotected && e.Key.Scope == ConsumedBodyScope && e.Err != nil
+	if explained {
+		level = slog.LevelWarn
+	}
+	ctx := context.Background()
+	if !l.Enabled(ctx, level) {
+		return
+	}
+	attrs := []slog.Attr{slog.String("event", e.Kind.String())}
+	add := func(a slog.Attr, given bool) {
+		if given {
+			attrs = append(attrs, a)
+		}
+	}
+	attrs = append(attrs, slog.Attr{Value: e.Key.LogValue()}) // a group without a name: inlined
+	add(slog.Uint64("version", e.Version), e.Version != 0)
+	add(slog.Int("attempt", e.Attempt), e.Attempt != 0)
+	add(slog.String("trace_id", e.TraceID), e.TraceID != "")
+	add(slog.String("record_trace_id", e.RecordTraceID), e.RecordTraceID != "")
+	add(slog.Duration("ran", e.Ran), e.Ran != 0)
+	add(slog.Duration("waited", e.Waited), e.Waited != 0)
+	add(slog.Int("count", e.Count), e.Count != 0)
+	add(slog.String("reason", string(e.Reason)), e.Reason != "")
+	add(slog.Any("parts", e.Parts), len(e.Parts) > 0)
+	if e.Kind == EventStoreError && e.Err != nil || explained {
+		attrs = append(attrs, slog.String("error", StoreCause(e.Err).Error()))
+	}
+	l.LogAttrs(ctx, level, "idem", attrs...)
+}
+
+// logLateReplay explains a replay that only the grace period allows.
+func logLateReplay(ctx context.Context, l *slog.Logger, rec *Record, now time.Time) {
+	l.LogAttrs(ctx, slog.LevelInfo, "idem: replayed a key after its expiry, because it expired while the service was down",
+		slog.Attr{Value: rec.Key.LogValue()},
+		slog.Duration("expired_for", now.Sub(rec.ExpiresAt)), slog.Duration("grace_left", rec.GraceUntil.Sub(now)))
+}
+
+// StoreCause returns, for logs, what the store has said in an error of a call: without the
+// key that the guard wrapped around it, and without the function's error. Errors about
+// one record quote its key, so of them only the kind is kept.
+func StoreCause(err error) error {
+	var lost *NotRecordedError
+	var failed *storeCallError
+	switch {
+	case errors.As(err, &lost):
+		err = lost.Store
+	case errors.As(err, &failed):
+		err = failed.err
+	}
+	if errors.Is(err, ErrPoisoned) {
+		return err
+	}
+	for _, kind := range []error{ErrCorrupt, ErrFormat, ErrInvalidRecord} {
+		if errors.Is(err, kind) {
+			return kind
+		}
+	}
+	return err
+}
+
+// storeCallError is a failure of the store in a call with a key.
+type storeCallError struct {
+	op  string
+	key Key
+	err error
+}
+
+func (e *storeCallError) Error() string { return fmt.Sprintf("%s %q: %v", e.op, e.key.String(), e.err) }
+func (e *storeCallError) Unwrap() error { return e.err }
+
+// LogValue is how a key is logged: its scope, and its id hashed, since logs are read
+// by more people than the store. It implements slog.LogValuer.
+func (k Key) LogValue() slog.Value {
+	var attrs []slog.Attr
+	if k.Scope != "" {
+		attrs = append(attrs, slog.String("scope", k.Scope))
+	}
+	if k.ID != "" {
+		attrs = append(attrs, slog.String("id_hash", keyid.Hash(k.ID)))
+	}
+	return slog.GroupValue(attrs...)
 }

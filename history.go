@@ -1,12 +1,17 @@
 package idem
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/idembolt/idem/internal/convention/routecount"
 )
 
 // OtherScopes is the name under which the history sums up the scopes that are not kept apart in an hour, and what belongs to
@@ -170,4 +175,168 @@ func (s *BoltStore) history(ctx context.Context, pending *eventCounts) ([]HourCo
 		hours = append(hours, h)
 	}
 	return hours, nil
+}
+
+// Durations counts functions by how long they ran. A key is the upper bound of a bucket, one of DurationBounds. Nil has none,
+// and cannot be added to.
+type Durations map[time.Duration]uint64
+
+// durationSteps divide each power of ten into ten buckets, each about a quarter wider than the one before. They are the
+// preferred numbers R10 of ISO 3: limits that people set, such as 250 ms or 5 s, are bounds.
+var durationSteps = [...]time.Duration{100, 125, 160, 200, 250, 315, 400, 500, 630, 800}
+
+// durationBuckets is how many there are: from up to 10 µs to up to 100,000 s, which is more than a day. The last one also
+// has whatever ran longer.
+const durationBuckets = 101
+
+// durationBound is the upper bound of a bucket.
+func durationBound(bucket int) time.Duration {
+	bound := durationSteps[bucket%len(durationSteps)] * 100 * time.Nanosecond
+	for range bucket / len(durationSteps) {
+		bound *= 10
+	}
+	return bound
+}
+
+// durationBucket is the bucket that a duration belongs to.
+func durationBucket(d time.Duration) int {
+	bucket, _ := slices.BinarySearch(durationBounds[:durationBuckets-1], d)
+	return bucket
+}
+
+var durationBounds = DurationBounds()
+
+// DurationBounds lists the upper bounds of all buckets in order: 10 µs, 12.5 µs, 16 µs, 20 µs, 25 µs, 31.5 µs, 40 µs, 50 µs,
+// 63 µs, 80 µs, 100 µs, and so on up to 100,000 s. The last bucket also has whatever ran longer.
+func DurationBounds() []time.Duration {
+	bounds := make([]time.Duration, durationBuckets)
+	for i := range bounds {
+		bounds[i] = durationBound(i)
+	}
+	return bounds
+}
+
+// Add counts a function that ran that long.
+func (d Durations) Add(ran time.Duration) { d[durationBound(durationBucket(ran))]++ }
+
+// Count is the number of functions.
+func (d Durations) Count() (n uint64) {
+	for _, calls := range d {
+		n += calls
+	}
+	return n
+}
+
+// Percentile returns a duration that the share p of the functions, from 0 to 1, did not exceed. It is the upper bound of a
+// bucket, so at most a quarter too long. It returns 0 if there are no functions.
+func (d Durations) Percentile(p float64) time.Duration {
+	rank := uint64(math.Ceil(p * float64(d.Count())))
+	for _, bound := range slices.Sorted(maps.Keys(d)) {
+		n := d[bound]
+		if n > 0 && n >= rank {
+			return bound
+		}
+		rank -= n
+	}
+	return 0
+}
+
+// RouteCounts report whether an HTTP route with an optional key, or a webhook, protects its requests. The requests are also
+// in the counts of calls.
+type RouteCounts struct {
+	// Route is the result of idemhttp.Route, truncated if it is long. It is "" if the router names none, and "*" for the
+	// routes of a middleware beyond its first 100.
+	Route string `json:"route"`
+	// KeySource names the header or the fields that hold the key.
+	KeySource string `json:"key_source"`
+	// KeyFound reports that a request had its key.
+	KeyFound bool `json:"key_found"`
+	// Keyless is the number of requests that passed without a key.
+	Keyless uint64 `json:"keyless"`
+	// Mismatches is the number of webhook deliveries that were rejected because their key was used with other content.
+	Mismatches uint64 `json:"mismatches"`
+	// BadSignatures is the number of signed requests that the proxy has rejected since the last one that it accepted in this hour.
+	// They are not in the counts of calls.
+	BadSignatures uint64 `json:"bad_signatures,omitempty"`
+}
+
+const (
+	// routePrefix begins the name of a route in hourCounts. No scope contains it.
+	routePrefix = "/"
+	// hourRouteBytes is the part of hourBytes that routes may take.
+	hourRouteBytes = hourBytes / 2
+	// routeKindBit marks the stored event kinds of a route, so that builds that know no routes do not add them to the calls.
+	routeKindBit = 0x80
+)
+
+func isRoute(name string) bool { return strings.HasPrefix(name, routePrefix) }
+
+// countRoute passes an event of package routecount to the store. The event has an error if a warning is due.
+func (g *Guard) countRoute(e Event) {
+	if g.recorder != nil {
+		g.recorder.RecordEvent(e)
+	}
+	if g.settings.logger != nil && e.Err != nil {
+		g.settings.logger.Warn("idem", "warning", e.Err.Error())
+	}
+}
+
+func (h hourCounts) recordRoute(e *Event) {
+	name := routePrefix + e.Key.ID
+	if _, known := h[name]; known || len(h) < 2*countedScopes { // scopes take at most half
+		h.endSeries(name, e.Kind == EventReleased)
+		h.of(name).Events[e.Kind]++
+	}
+}
+
+// endSeries forgets the bad signatures of a route if a later request has passed.
+func (h hourCounts) endSeries(name string, passed bool) {
+	if passed && isRoute(name) {
+		delete(h[name].Events, EventRejected)
+	}
+}
+
+// appendRoutes appends the stored form of the routes that have room, those with the most unprotected or rejected requests first.
+func (h hourCounts) appendRoutes(b []byte) []byte {
+	var names []string
+	for name := range h {
+		if isRoute(name) {
+			names = append(names, name)
+		}
+	}
+	weight := func(name string) uint64 {
+		events := h[name].Events
+		return events[EventUnprotected] + events[EventMismatch] + events[EventRejected]
+	}
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(weight(b), weight(a)), strings.Compare(a, b)) })
+	for _, name := range names {
+		marked := make(map[EventKind]uint64)
+		for kind, n := range h[name].Events {
+			marked[kind|routeKindBit] = n
+		}
+		if enc := (CallCounts{Events: marked}).append(appendText(nil, name)); len(b)+len(enc) <= hourRouteBytes {
+			b = append(b, enc...)
+		}
+	}
+	return b
+}
+
+// takeRoutes removes the routes, so that only scopes remain, and returns them.
+func (h hourCounts) takeRoutes() (routes []RouteCounts) {
+	for _, name := range slices.Sorted(maps.Keys(h)) {
+		id, found := strings.CutPrefix(name, routePrefix)
+		if !found {
+			continue
+		}
+		events := h[name].Events
+		delete(h, name)
+		if route, source, ok := routecount.Split(id); ok && len(events) > 0 {
+			routes = append(routes, RouteCounts{
+				Route: route, KeySource: source,
+				KeyFound: events[EventExecuted] > 0, Keyless: events[EventUnprotected], Mismatches: events[EventMismatch],
+				BadSignatures: events[EventRejected],
+			})
+		}
+	}
+	return routes
 }

@@ -3,7 +3,16 @@ package idem
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/idembolt/idem/internal/convention/moving"
+	"github.com/idembolt/idem/internal/engine/clock"
 )
 
 // Open opens the bbolt file at path, creating it if there is none, and returns a
@@ -122,4 +131,157 @@ func OpenShared(path string, opts ...Option) (*Guard, error) {
 		return nil, errors.Join(err, store.Close())
 	}
 	return g, nil
+}
+
+// watchFiles logs the warnings about the guard's files, and has the janitor's rounds report later ones. Without a logger it does
+// not touch a shared file.
+func (g *Guard) watchFiles(logger *slog.Logger) error {
+	for _, file := range storesOf[*BoltStore](g.store) {
+		if logger != nil {
+			w := &fileWatch{logger: logger, read: func(_ context.Context, fn func(*BoltStore) error) error { return fn(file) }}
+			if err := w.look(context.Background()); err != nil {
+				return err
+			}
+			g.Sweep("warnings "+file.path, w.look)
+		}
+		journal := journalWatch{store: file}
+		_ = journal.look(context.Background()) // a warning of Info, so it is logged by now
+		g.Sweep("journal "+file.path, journal.look)
+	}
+	if logger == nil {
+		return nil
+	}
+	for _, file := range storesOf[*TransientStore](g.store) {
+		w := &fileWatch{logger: logger, read: file.read}
+		look := func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, closingWait)
+			defer cancel()
+			_ = w.look(ctx) // a busy file is left to the next round, and calls report other failures
+			return nil
+		}
+		_ = look(context.Background())
+		g.Sweep("warnings "+file.path, look)
+	}
+	return nil
+}
+
+// fileWatch logs all warnings about a file once, and after that each change of its lost ranges and each step of the wall clock.
+type fileWatch struct {
+	logger *slog.Logger
+	read   func(context.Context, func(*BoltStore) error) error // may call its function twice
+	logged fileState
+}
+
+type fileState struct {
+	path   string // "" before the first look
+	loss   string
+	offset time.Duration // of the wall clock
+}
+
+func (w *fileWatch) look(ctx context.Context) error {
+	var now fileState
+	var info BoltInfo
+	first := w.logged.path == ""
+	err := w.read(ctx, func(s *BoltStore) (err error) {
+		now = fileState{s.path, s.db.Reader().LossWarning(), s.db.Clock().Observe()}
+		if first {
+			info, err = s.Info(ctx)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	warnings := info.Warnings
+	if !first {
+		warnings = now.changesSince(w.logged)
+	}
+	w.logged = now
+	for _, warning := range warnings {
+		if warning != "" {
+			w.logger.WarnContext(ctx, "idem", slog.String("path", now.path), slog.String("warning", warning))
+		}
+	}
+	return nil
+}
+
+// changesSince returns a warning for each change, or "" if the change is a repair. It resets an offset that has barely moved, so
+// that a slow drift adds up.
+func (s *fileState) changesSince(logged fileState) (warnings []string) {
+	if s.loss != logged.loss {
+		warnings = append(warnings, s.loss)
+	}
+	if (s.offset - logged.offset).Abs() <= clock.Tolerance {
+		s.offset = logged.offset
+		return warnings
+	}
+	return append(warnings, clockWarning(s.offset))
+}
+
+// completeness is when a guard has last seen that its store has all of its records. Without them it would run what was done: after a
+// service went back to its last release, or in a process that was forgotten when the others were restarted. See package migrate.
+type completeness struct {
+	seen   atomic.Pointer[time.Time]
+	asking sync.Mutex
+}
+
+// age is how old the last answer is.
+func (c *completeness) age() time.Duration {
+	seen := c.seen.Load()
+	if seen == nil {
+		return moving.Notice
+	}
+	now := time.Now()
+	return max(now.Sub(*seen), now.Round(0).Sub(seen.Round(0))) // only the wall clock goes on while the machine sleeps
+}
+
+// check returns ErrElsewhere for a store of which records are elsewhere. Its answer is never older than moving.Notice.
+func (c *completeness) check(ctx context.Context, store Store) error {
+	age := c.age()
+	if age < moving.Notice/2 {
+		return nil
+	}
+	if c.asking.TryLock() {
+		defer c.asking.Unlock()
+	} else if age < moving.Notice {
+		return nil // somebody asks
+	}
+	asked := time.Now()
+	if err := askComplete(ctx, store); err != nil {
+		return err
+	}
+	c.seen.Store(&asked)
+	return nil
+}
+
+// first is the check of a new guard. A store that cannot be used now, or is slow to answer, is asked again before a function runs: calls then say
+// what is wrong.
+func (c *completeness) first(store Store) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if err := c.check(ctx, store); errors.Is(err, ErrElsewhere) {
+		return err
+	}
+	return nil
+}
+
+func askComplete(ctx context.Context, store Store) error {
+	for _, note := range [...]struct{ id, complete, why string }{
+		{moving.Arriving, moving.Moved, "a migration is in progress, pass both stores to migrate.Move until its Copy has returned nil"},
+		{moving.Leaving, moving.Before, "use the destination store"},
+	} {
+		rec, err := store.Get(ctx, Key{Scope: moving.Scope, ID: note.id})
+		phase, _, _ := strings.Cut(string(rec.Value), " ")
+		if phase == moving.Switching && StoreNow(store).Sub(rec.UpdatedAt) > moving.NoticeEnds {
+			phase = moving.Before
+		}
+		switch {
+		case errors.Is(err, ErrNotFound):
+		case err != nil:
+			return fmt.Errorf("find out whether the store has all of its records: %w", err)
+		case phase != note.complete:
+			return fmt.Errorf("%w: %s", ErrElsewhere, note.why)
+		}
+	}
+	return nil
 }

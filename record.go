@@ -5,9 +5,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/verdict"
 )
 
 // Record is what a store holds for a key. A record handed to a store or got
@@ -280,4 +284,101 @@ func (r Record) shifted(d time.Duration) Record {
 		}
 	}
 	return r
+}
+
+// BuiltinKind returns Kind if the record was written by the package of this module that uses that kind, and "func"
+// otherwise. An application's key is therefore never mistaken for a lock, a token or a chunk, whatever WithKind named it.
+// Pass the result to StandsForWork and IsPart.
+func (r *Record) BuiltinKind() string {
+	e, builtin := kind.Lookup(r.Kind)
+	switch {
+	case e.Direct:
+		builtin = !r.claimed()
+	case e.Input != nil:
+		for _, name := range e.Input {
+			builtin = builtin && slices.ContainsFunc(r.Fingerprint.parts, func(p partSum) bool { return p.name == name })
+		}
+	case e.Scope != "":
+		builtin = strings.HasPrefix(r.Key.Scope, e.Scope)
+	case r.Kind == kind.Lock: // an attempt without input, steps or result, whose successor reconciles
+		builtin = r.Fingerprint.IsZero() && len(r.Steps) == 0 && r.unfinished() &&
+			(r.OnInterrupted == RecoveryReconcile || r.OnInterrupted == 0)
+	}
+	if !builtin {
+		return kind.Func
+	}
+	return r.Kind
+}
+
+// claimed reports whether an attempt wrote the record. The first release stored no recovery, so only its unfinished
+// attempts can be recognized: a consumed token has an owner, too.
+func (r *Record) claimed() bool { return r.OnInterrupted != 0 || r.Owner != "" && r.unfinished() }
+
+func (r *Record) unfinished() bool { return r.State == Processing || r.State == Interrupted }
+
+// isLock reports whether the call takes a lock of package lock.
+func (c *call) isLock() bool {
+	claim := Record{Kind: c.kind, State: Processing, Fingerprint: c.fp, OnInterrupted: c.policy.OnInterrupted.Kind()}
+	return claim.BuiltinKind() == kind.Lock
+}
+
+// StandsForWork reports whether records of a kind are those of functions that run, so that it can
+// be unknown whether their work was done. Packages of this module keep other things in records
+// too, such as locks, tokens and the states of objects. To classify a record, pass its BuiltinKind.
+func StandsForWork(name string) bool {
+	role := kind.Of(name).Role
+	return role != kind.Data && role != kind.Part
+}
+
+// IsPart reports whether records of a kind hold a part of the value of another record, which
+// they come and go with: that of a response, or of what a command has printed. To classify a record, pass its BuiltinKind.
+func IsPart(name string) bool { return kind.Of(name).Role == kind.Part }
+
+// Predict returns what a call with the record's input does about it: "run" if the record has expired, else "replay", "fail" (it
+// replays a failure), "wait", "rerun", "continue" (after the last step), "reconcile" or "reject". The guard and idemctl both decide by it.
+//
+// now is the store's time, or zero for a record that a store has just returned and that is therefore live. running is the result of
+// Running. recovery is that of the call's policy, or zero for the policy with which the key was claimed.
+func (r *Record) Predict(now time.Time, running bool, recovery RecoveryKind) verdict.Action {
+	switch {
+	case running:
+		return verdict.Wait
+	case r.Expired(now):
+		return verdict.Run
+	case r.State == Failed, r.importedFailure() != "":
+		return verdict.Fail
+	case r.State == Completed:
+		return verdict.Replay
+	}
+	if recovery == 0 && !StandsForWork(r.BuiltinKind()) { // the first release stored no recovery for a lock
+		recovery = RecoveryReconcile
+	}
+	recovery = cmp.Or(recovery, r.OnInterrupted)
+	switch again := r.Resume || recovery == RecoveryRerun; {
+	case again && len(r.Steps) > 0:
+		return verdict.Continue
+	case again:
+		return verdict.Rerun
+	case recovery == RecoveryReconcile:
+		return verdict.Reconcile
+	}
+	return verdict.Reject
+}
+
+// importedFailure returns the failure that an imported response with an error status, such as 402, stands for, or "".
+func (r *Record) importedFailure() string {
+	if r.State != Completed || !r.Imported() {
+		return ""
+	}
+	return imported.Failure(r.Note)
+}
+
+// punctual reports whether a record has no grace period. That protects the clients of a service, not the keys of a process that shares
+// the file, as idemctl run and each do. Such a process names itself as the owner.
+func punctual(recordKind, owner string) bool {
+	if owner == "" {
+		return recordKind == kind.EachCommand
+	}
+	_, err := procid.Parse(procid.OfOwner(owner))
+	return err == nil
 }

@@ -63,7 +63,7 @@ func TestComingFromCompiles(t *testing.T) {
 
 func TestTestingPageShowsCodeThatRuns(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("example_testing_test.go")
+	source, err := os.ReadFile("example_test.go")
 	require.NoError(t, err)
 	blocks := readPage(t, "docs/testing.md").code
 	require.NotEmpty(t, blocks)
