@@ -17,7 +17,7 @@ fish := $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
 install: build ## install idemctl, its man pages and completions: PREFIX is /usr/local, DESTDIR for packages
 	install -d "$(DESTDIR)$(PREFIX)/bin" "$(man)" "$(bash)" "$(zsh)" "$(fish)"
 	install -m 755 idemctl "$(DESTDIR)$(PREFIX)/bin/idemctl"
-	go run ./cmd/idemctl/internal/manual "$(man)"
+	go run ./cmd/idemctl/internal/manpage/manual "$(man)"
 	./idemctl completion bash > "$(bash)/idemctl"
 	./idemctl completion zsh > "$(zsh)/_idemctl"
 	./idemctl completion fish > "$(fish)/idemctl.fish"

@@ -16,7 +16,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
-	"github.com/idembolt/idem/cmd/idemctl/internal/selection"
+	"github.com/idembolt/idem/cmd/idemctl/internal/selectortest"
 	"github.com/idembolt/idem/internal/engine"
 )
 
@@ -29,14 +29,14 @@ func TestOneSelector(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "idem.db")
 			store, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{SegmentBytes: 64 << 10})
 			require.NoError(t, err)
-			model := selection.Begin(t, store, uint64(i))
+			model := selectortest.Begin(t, store, uint64(i))
 			require.NoError(t, store.Close())
 			requireRuns(t, path)
 
 			store, err = idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})
 			require.NoError(t, err)
 			model.Finish(t, store)
-			access := selection.Access{Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
+			access := selectortest.Access{Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
 				return cli.Run(ctx, append(args, "--db", path), strings.NewReader(""), out, errOut, func(string) string { return "" })
 			}}
 			if how == "file" {

@@ -24,31 +24,34 @@ import (
 )
 
 // layout is which packages of the module each of them imports, and which import bbolt. They
-// go by the last element of their paths; one without a line imports none. Imports run one
-// way: a package stands above those that it imports.
+// go by their layoutName; one without a line imports none. Imports run one way: a package
+// stands above those that it imports.
 var layout = map[string]string{
 	// The command and the examples.
 	"idemctl": "cli",
 	"manual":  "cli",
 
 	// The model against which idemctl and idemctl-cluster test the selector.
-	"selection": "chunks idem idemhttp runvalue",
-	"cli":       "app examine inspect maintain manpage patterns render report runonce serve spell",
+	"selectortest": "chunks idem idemhttp runvalue",
+	"cli":          "app change idemctl/probe idemctl/transfer inspect manpage patterns render repair report runonce serve spell",
 
 	// The families of commands share what is below them, and never each other.
-	"examine":  "app probe render spelling",
-	"inspect":  "admin app idem procid proxy records render runlog runner runvalue spell spelling summary ui walltime",
-	"maintain": "admin app archive backup chunks dump engine fileid format idem imported keylist kind outfile pagewalk procid proxy records recovery render resolve runlog runner runvalue scratch selector sheet spelling summary survivors table transfer verdict walltime",
-	"patterns": "admin app fsm idem outbox records render spelling token walltime",
-	"report":   "admin app chart htmlreport idem outbox quantity records render selector summary traffic walltime",
-	"runonce":  "app chunks housekeeping idem imported items kind outfile placeholder private procid records render resolve runlog runner runvalue sheet spelling summary verdict walltime",
-	"serve":    "admin app idem proxy render",
-	"records":  "admin app flockinfo idem kind kinds procid released render resolve runlog runner runvalue selector spell summary traffic verdict walltime",
-	"runner":   "runvalue",
-	"runlog":   "admin chunks idem idemhttp kind kinds runner runvalue",
-	"app":      "admin boltfile capability engine format housekeeping idem live outfile render sleep spell spelling waitline wal walltime",
+	"idemctl/probe":    "app probe render spelling",
+	"inspect":          "admin app idem procid proxy records render runlog runner runvalue spell spelling summary ui walltime",
+	"change":           "admin app exporter idem kind outfile records render resolve runlog runner runvalue selector spelling summary survivors verdict walltime",
+	"idemctl/transfer": "admin app archive chunks exporter format idem imported keylist proxy records render sheet spelling transfer walltime",
+	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
+	"patterns":         "admin app fsm idem outbox records render spelling token walltime",
+	"report":           "admin app chart htmlreport idem outbox quantity records render selector summary traffic walltime",
+	"runonce":          "app chunks housekeeping idem imported items kind outfile placeholder private procid records render resolve runlog runner runvalue sheet spelling summary verdict walltime",
+	"serve":            "admin app idem proxy render",
+	"records":          "admin app chunks flockinfo idem kind kinds procid released render resolve runlog runner runvalue selector spell summary table traffic verdict walltime",
+	"runner":           "runvalue",
+	"runlog":           "admin chunks idem idemhttp kind kinds runner runvalue",
+	"app":              "admin boltfile capability engine format housekeeping idem live outfile render sleep spell spelling waitline wal walltime",
 
 	"proxy":       "capability fields idem idemhttp payload proxied refusal reqheader routecount sleep spell spelling",
+	"exporter":    "admin app archive dump idem kind records render transfer",
 	"archive":     "admin format idem render sheet transfer txn",
 	"keylist":     "idem imported items sheet",
 	"items":       "idem placeholder sheet spell",
@@ -146,12 +149,21 @@ var layout = map[string]string{
 	"clock":    "procid",
 }
 
+// layoutName is the last element of an import path. Two packages of idemctl have namesakes in the library, and get a prefix.
+func layoutName(importPath string) string {
+	dir, name := path.Split(importPath)
+	if strings.HasSuffix(dir, "/cmd/idemctl/internal/") && (name == "probe" || name == "transfer") {
+		return "idemctl/" + name
+	}
+	return name
+}
+
 // TestLayout compares the imports of all files, whatever system they are for, with layout.
 func TestLayout(t *testing.T) {
 	t.Parallel()
 	found := make(map[string]string)
 	for dir, imports := range moduleImports(t) {
-		name := path.Base(dir)
+		name := layoutName(dir)
 		require.NotContains(t, found, name, "two packages have this name: layout cannot tell them apart")
 		found[name] = strings.Join(slices.Sorted(maps.Keys(imports)), " ")
 		if found[name] != layout[name] {
@@ -200,7 +212,7 @@ func moduleImports(t *testing.T) map[string]map[string]bool {
 			case strings.HasPrefix(imported+"/", "go.etcd.io/bbolt/"):
 				packages[dir]["bbolt"] = true
 			case strings.HasPrefix(imported+"/", mayLink[0]+"/"):
-				packages[dir][path.Base(imported)] = true
+				packages[dir][layoutName(imported)] = true
 			}
 		}
 		return nil

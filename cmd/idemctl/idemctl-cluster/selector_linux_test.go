@@ -14,7 +14,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
-	"github.com/idembolt/idem/cmd/idemctl/internal/selection"
+	"github.com/idembolt/idem/cmd/idemctl/internal/selectortest"
 )
 
 func TestOneSelector(t *testing.T) {
@@ -26,7 +26,7 @@ func TestOneSelector(t *testing.T) {
 			store, disconnect, err := connect(t.Context(), u, app.ServerConfig{Create: true}, slog.New(slog.DiscardHandler))
 			require.NoError(t, err)
 			t.Cleanup(func() { require.NoError(t, store.Close()); disconnect() })
-			model := selection.Begin(t, store, uint64(len(name)))
+			model := selectortest.Begin(t, store, uint64(len(name)))
 			model.Finish(t, store)
 			if name == "redis" {
 				model.DropExpired()
@@ -35,7 +35,7 @@ func TestOneSelector(t *testing.T) {
 			require.NoError(t, err)
 			api := admin.New(g, admin.Config{})
 			t.Cleanup(func() { require.NoError(t, api.Close()) })
-			model.Check(t, selection.Access{API: api, Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
+			model.Check(t, selectortest.Access{API: api, Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
 				a := &app.App{In: strings.NewReader(""), Out: out, Err: errOut, Getenv: func(string) string { return "" }, Connect: connect}
 				return cli.RunApp(ctx, a, append(args, "--db", db))
 			}})

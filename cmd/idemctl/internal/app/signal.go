@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
@@ -57,4 +58,12 @@ func WithSignals(parent context.Context) (context.Context, func()) {
 		signal.Stop(stops)
 		signal.Stop(pipes)
 	}
+}
+
+// StoppedAfter adds how far a command had come to what has ended it.
+func StoppedAfter(ctx context.Context, err error, done string) error {
+	if by := Interrupted(ctx); by != nil {
+		return Fail(by.Code(), "", "%s; run it again to continue", done)
+	}
+	return fmt.Errorf("%s: %w", done, err)
 }

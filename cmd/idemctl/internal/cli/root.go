@@ -14,14 +14,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/examine"
+	"github.com/idembolt/idem/cmd/idemctl/internal/change"
 	"github.com/idembolt/idem/cmd/idemctl/internal/inspect"
-	"github.com/idembolt/idem/cmd/idemctl/internal/maintain"
 	"github.com/idembolt/idem/cmd/idemctl/internal/patterns"
+	"github.com/idembolt/idem/cmd/idemctl/internal/probe"
+	"github.com/idembolt/idem/cmd/idemctl/internal/proxy/serve"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/repair"
 	"github.com/idembolt/idem/cmd/idemctl/internal/report"
 	"github.com/idembolt/idem/cmd/idemctl/internal/runonce"
-	"github.com/idembolt/idem/cmd/idemctl/internal/serve"
+	"github.com/idembolt/idem/cmd/idemctl/internal/transfer"
 )
 
 // Run executes idemctl with the arguments and returns its exit code. It prints
@@ -67,10 +69,12 @@ func families() []family {
 		{[]string{"version"}, func(a *app.App) []*cobra.Command { return []*cobra.Command{newVersionCommand(a)} }},
 		{[]string{"ls", "get", "info", "tail", "top", "ui"}, inspect.Commands},
 		{[]string{"stats", "report", "doctor", "metrics"}, report.Commands},
-		{[]string{"check", "purge", "resolve", "extend", "snapshot", "restore", "salvage", "export", "import", "verify", "compact", "reset-journal", "reset-clock"}, maintain.Commands},
+		{[]string{"purge", "resolve", "extend"}, change.Commands},
+		{[]string{"export", "import"}, transfer.Commands},
+		{[]string{"check", "snapshot", "restore", "salvage", "verify", "compact", "reset-journal", "reset-clock"}, repair.Commands},
 		{[]string{"run", "each"}, runonce.Commands},
 		{[]string{"proxy"}, serve.Commands},
-		{[]string{"probe"}, examine.Commands},
+		{[]string{"probe"}, probe.Commands},
 		{[]string{"token", "outbox", "fsm"}, patterns.Commands},
 	}
 }

@@ -2,6 +2,7 @@
 package records
 
 import (
+	"iter"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -55,3 +56,6 @@ func OwnerPID(owner string) int {
 	}
 	return id.PID()
 }
+
+// EntrySeq is a sequence of records that an error ends.
+type EntrySeq = iter.Seq2[Entry, error]

@@ -10,6 +10,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
@@ -116,3 +117,6 @@ func (r *Reader) SelectSparing(f *Filter) {
 			render.Age(r.Info.Behind), r.app.Hint("doctor"))
 	}
 }
+
+// NamesUnique reports whether a filter asks for unique entries, whose units only their values identify.
+func NamesUnique(f *Filter) bool { return slices.Contains(f.Kinds, kind.TableUnique) }

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/idembolt/idem/cmd/idemctl/internal/htmlreport"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/report/htmlreport"
 	"github.com/idembolt/idem/internal/inspect/chart"
 	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/summary"

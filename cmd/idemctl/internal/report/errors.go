@@ -2,9 +2,9 @@ package report
 
 import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/htmlreport"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/report/htmlreport"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 

@@ -1,0 +1,92 @@
+package change
+
+import (
+	"context"
+	"errors"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+	"github.com/idembolt/idem/internal/convention/kind"
+)
+
+// apply carries the plan out. What a record needs is extended before the record, so stopping at any point is safe.
+func (c *extendCommand) apply(ctx context.Context, plan *extendPlan) error {
+	r, err := c.reader(ctx)
+	if err != nil {
+		return err
+	}
+	r.Most = changeWindow
+	if err := c.extendCompanions(ctx, r, plan); err != nil || plan.Matched == 0 {
+		return err
+	}
+	shown := app.NewProgress(c.App, "extended", int64(plan.Matched), render.Count)
+	defer shown.End()
+	r.Only = plan.only
+	due := c.entries(ctx, r, idem.Query{OmitValues: true}, func(e *records.Entry) bool {
+		previewed := !e.CreatedAt.After(plan.now) || len(c.keys) > 0
+		if e.BuiltinKind() == kind.Table {
+			previewed = plan.rows[e.Key]
+		}
+		// One that expires at exactly that time was extended as a companion, and is yet to be counted.
+		short := !plan.lasts(&e.Record) || e.ExpiresAt.Equal(plan.until)
+		return previewed && short && e.Damage == nil && !c.spares(e) && !mayFinish(&e.Found)
+	})
+	err = c.changeAll(ctx, due, func(s app.Store, e *records.Entry) (*int, error) {
+		if extended, err := plan.extend(ctx, s, e.Key); !extended {
+			return nil, err
+		}
+		return &plan.Extended, nil
+	}, func() { shown.Step(int64(plan.Extended)) })
+	if err == nil {
+		plan.Changed = max(0, plan.Matched-plan.Extended)
+	}
+	return err
+}
+
+// extendCompanions extends the records of the plan's scopes and the unique entries of its rows. They are not counted.
+func (c *extendCommand) extendCompanions(ctx context.Context, r *records.Reader, plan *extendPlan) error {
+	extend := func(s app.Store, e *records.Entry) (*int, error) {
+		_, err := plan.extend(ctx, s, e.Key)
+		return nil, err
+	}
+	if err := c.changeSome(ctx, plan.scopes.met, extend, func() {}); err != nil {
+		return err
+	}
+	tables := make(map[string]bool)
+	for row := range plan.rows {
+		tables[row.Scope] = true
+	}
+	for scope := range tables {
+		entries := r.Entries(ctx, idem.Query{Prefix: scope + ":"}, func(e *records.Entry) bool {
+			row, ok := records.RowOf(&e.Record)
+			return ok && plan.rows[row]
+		})
+		if err := c.changeAll(ctx, entries, extend, func() {}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// extend keeps the current record of a key until the plan's time. It reports false if the record is gone or in use.
+func (p *extendPlan) extend(ctx context.Context, s app.Store, key idem.Key) (bool, error) {
+	rec, err := s.Get(ctx, key)
+	for err == nil || errors.Is(err, idem.ErrConflict) { // after a conflict, rec is the current record
+		if found := records.NewJudge(s).Look(ctx, rec, nil); rec.Version == 0 || mayFinish(&found) {
+			return false, nil
+		}
+		if p.lasts(&rec) {
+			return true, nil
+		}
+		if rec, err = runlog.Amend(ctx, s, rec, p.until); err == nil {
+			return true, nil
+		}
+	}
+	if errors.Is(err, idem.ErrNotFound) {
+		return false, nil
+	}
+	return false, err
+}

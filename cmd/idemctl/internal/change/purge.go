@@ -1,0 +1,302 @@
+package change
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/survivors"
+	"github.com/idembolt/idem/internal/verdict"
+)
+
+type purgeCommand struct {
+	selection
+	backup            string
+	expired           bool
+	includeProcessing bool
+	confirm           string
+	damaged           bool
+}
+
+func newPurgeCommand(a *app.App) *cobra.Command {
+	c := &purgeCommand{selection: selection{App: a}}
+	cmd := &cobra.Command{
+		Use:     "purge [KEY…]",
+		GroupID: app.GroupMaintain,
+		Short:   "Delete records",
+		Long: `Deletes the given keys, or the records that match all conditions. A deleted key
+runs again if it is retried, so purge shows the scopes with a few of their keys
+and prompts first. Use --yes in scripts; --dry-run -o name lists every key.
+
+--backup exports the records to a new file before it deletes any, deletes only
+what that file holds, and prints the import command that undoes the purge. The
+file holds the stored results, and only its owner can read it.
+
+Conditions select idempotency keys only. Table rows, state machines, locks,
+tokens, migration markers and other data are kept unless --kind names their
+kind. --expired deletes expired records of every kind. To empty a table, name
+both table and table.unique. Chunks are deleted with their record, never
+separately. The record in which each remembers its command is deleted with the
+last item of its scope, or if you name it, and is otherwise not counted.
+
+Records written after the summary are skipped; changed ones give exit code 5.
+Running attempts are skipped unless you pass --include-processing and confirm
+the file's name. So are interrupted commands that still have a running process.
+If only some of the given keys exist, those are deleted, with exit code 5. A
+purge can be stopped and rerun at any time.
+
+A corrupt record blocks its key until you delete it with --damaged. Passing the
+key idem.lost/… that idemctl check prints accepts a whole loss.
+
+The file does not shrink: the space is used for new records. idemctl compact
+erases the deleted results, but the names of their keys can remain in the file.`,
+		SuggestFor: []string{"rm", "delete", "remove"},
+		Example: `  idemctl purge --expired
+  idemctl purge --state failed --older-than 30d --dry-run
+  idemctl purge charge/order-1042 --yes
+  idemctl purge --scope charge:acme --backup acme.jsonl
+  idemctl purge --kind fsm --prefix order/ --older-than 90d`,
+		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), args) },
+
+		ValidArgsFunction: records.CompleteKeys(a),
+	}
+	c.filter.AddFlags(a, cmd)
+	flags := cmd.Flags()
+	flags.BoolVar(&c.expired, "expired", false, "all expired records; excludes other conditions")
+	flags.BoolVarP(&c.dryRun, "dry-run", "n", false, "show what would be deleted; with -o name, list every key")
+	flags.StringVar(&c.backup, "backup", "", "first export the records to `FILE`, which must not exist")
+	flags.BoolVarP(&c.yes, "yes", "y", false, "do not prompt for confirmation")
+	flags.BoolVar(&c.includeProcessing, "include-processing", false, "also delete running attempts, which lose their keys")
+	flags.StringVar(&c.confirm, "confirm", "", "with --include-processing: the file's `NAME`, to skip the prompt")
+	flags.BoolVar(&c.damaged, "damaged", false, "delete the given keys only if their records are corrupt")
+	return cmd
+}
+
+func (c *purgeCommand) validate(args []string) error {
+	if slices.Equal(c.filter.States, []string{admin.StateExpired}) && len(c.filter.Conditions()) == 1 {
+		c.expired, c.filter.States = true, nil
+	}
+	switch {
+	case len(args) > 0 && (c.expired || !c.filter.Empty()):
+		return app.Usage("give keys or conditions, not both")
+	case c.expired && !c.filter.Empty(), slices.Contains(c.filter.States, admin.StateExpired):
+		return app.Usage("expired records are deleted all together: --expired excludes other conditions")
+	case len(args) == 0 && !c.expired && c.filter.Empty():
+		return app.Fail(app.ExitUsage, c.Hint("purge --expired"), "specify what to delete: keys, or at least one condition")
+	case c.damaged && (len(args) == 0 || c.includeProcessing):
+		return app.Usage("--damaged takes keys, which idemctl ls shows as damaged, and no conditions")
+	case c.confirm != "" && !c.includeProcessing:
+		return app.Usage("--confirm requires --include-processing")
+	}
+	if err := cmp.Or(c.parseKeys(args), c.validateKinds("purge", "deleted"), c.validateBackup()); err != nil {
+		return err
+	}
+	return errors.Join(c.filter.Validate(c.App), c.validateConsent())
+}
+
+// validateConsent refuses before anything is read if nobody could agree later.
+func (c *purgeCommand) validateConsent() error {
+	switch {
+	case c.dryRun || c.MayAsk():
+		return nil
+	case c.includeProcessing && c.confirm != "":
+		return nil
+	case c.includeProcessing:
+		return app.Fail(app.ExitUsage, "--confirm NAME, with the name of the file", "--include-processing takes keys away from running attempts and requires confirmation")
+	case !c.yes:
+		return app.Fail(app.ExitUsage, "--yes, or --dry-run to see what it would delete", "purge deletes records and requires confirmation")
+	}
+	return nil
+}
+
+func (c *purgeCommand) run(ctx context.Context, args []string) error {
+	if err := c.validate(args); err != nil {
+		return err
+	}
+	pr, err := c.printer("purge")
+	if err != nil {
+		return err
+	}
+	if c.damaged {
+		return c.discard(ctx, pr)
+	}
+	plan, err := c.preview(ctx, pr)
+	if err != nil {
+		return err
+	}
+	if !c.dryRun && plan.Matched > 0 {
+		if err := c.consent(ctx, plan); err != nil {
+			return err
+		}
+		if c.backup != "" {
+			if err := c.writeBackup(ctx, plan); err != nil {
+				return err
+			}
+		}
+		err = plan.stopped(ctx, c.delete(ctx, plan))
+	}
+	switch {
+	case pr.IsJSON():
+		err = errors.Join(err, pr.WriteJSON(c.Out, plan))
+	case err == nil:
+		c.summary(plan)
+	}
+	if err != nil {
+		return err
+	}
+	return plan.err()
+}
+
+// preview counts what would be deleted.
+func (c *purgeCommand) preview(ctx context.Context, pr app.Printer) (*purgePlan, error) {
+	r, err := c.reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.SelectSparing(&c.filter)
+	plan := &purgePlan{
+		only: r.Only,
+		name: records.StoreName(&r.Info), byKey: len(c.keys) > 0, now: r.Now(), version: r.Info.Version, DryRun: c.dryRun,
+		preview: newPreview(), skipped: newSkipped(), running: map[idem.Key]bool{},
+	}
+	if err := plan.scopes.load(ctx, r); err != nil {
+		return nil, err
+	}
+	grace, cancel := context.WithTimeout(ctx, survivors.Grace) // one wait for all records
+	defer cancel()
+	newest := plan.version
+	count := func(e *records.Entry) bool {
+		switch {
+		case !records.HasFile(&r.Info): // it does not tell its version: what is there now counts
+			newest = max(newest, e.Version)
+		case !plan.byKey && e.Version > plan.version:
+			return false
+		}
+		return c.count(grace, plan, e)
+	}
+	if err := c.survey(pr, c.selected(ctx, r, plan, count)); err != nil {
+		return nil, err
+	}
+	for _, text := range plan.survivors {
+		c.Warn("%s", render.Printable(text))
+	}
+	r.WarnKinds(c.filter.Kinds)
+	plan.version, plan.Total = newest, r.Records()
+	if records.HasFile(&r.Info) {
+		plan.space = " The file does not shrink: its space is used again."
+		plan.size = r.Info.FileBytes
+	}
+	return plan, nil
+}
+
+// count adds a record to the plan, and reports whether it would be deleted.
+func (c *purgeCommand) count(grace context.Context, plan *purgePlan, e *records.Entry) bool {
+	switch {
+	case e.Damage != nil:
+		plan.addUnreadable(e)
+	case c.expired && e.InGrace():
+		plan.InGrace++
+	case c.spares(e):
+		plan.Spared[e.Kind]++
+	case !c.deletes(e), c.survives(grace, plan, e):
+		plan.InUse++
+		plan.running[e.Key] = true
+	default:
+		plan.add(&e.Record)
+		plan.scopes.meet(e.Key)
+		plan.Bytes += int64(e.Size)
+		if e.LeftOpen() && !summary.RetryableFailure(&e.Record, e.State) || c.expired && e.Unresolved() {
+			plan.Interrupted++
+		}
+		return true
+	}
+	return false
+}
+
+// spares protects live data other than idempotency keys, unless the user named its key or its kind.
+func (c *purgeCommand) spares(e *records.Entry) bool {
+	return !c.expired && c.selection.spares(e)
+}
+
+// deletes protects records of attempts that are running.
+func (c *purgeCommand) deletes(e *records.Entry) bool {
+	return e.Action() != verdict.Wait || c.includeProcessing
+}
+
+// survives protects an interrupted command like a running attempt while one of its processes is left, and notes which.
+func (c *purgeCommand) survives(grace context.Context, plan *purgePlan, e *records.Entry) bool {
+	if c.includeProcessing || e.State == admin.StateExpired { // an expired key is free already
+		return false
+	}
+	err := resolve.CheckSurvivors(grace, &e.Record)
+	if err != nil {
+		plan.survivors = append(plan.survivors, fmt.Sprintf("%q: %v", e.Key.String(), err))
+	}
+	return err != nil
+}
+
+// consent gets the agreement of a person, or of the flags.
+func (c *purgeCommand) consent(ctx context.Context, plan *purgePlan) error {
+	if c.includeProcessing {
+		return c.consentByName(ctx, plan)
+	}
+	return c.ask(ctx, plan.describe(), "A deleted key runs again if it is retried. Delete?", "nothing was deleted")
+}
+
+func (c *purgeCommand) consentByName(ctx context.Context, plan *purgePlan) error {
+	if c.confirm != "" {
+		if c.confirm != plan.name {
+			return app.Usage("--confirm is %q, but the file is %q: nothing was deleted", c.confirm, plan.name)
+		}
+		return nil
+	}
+	fmt.Fprintln(c.Err, plan.describe())
+	agreed, err := render.ConfirmPhrase(ctx, c.In, c.Err, fmt.Sprintf(
+		"Attempts that are running lose their keys and may run twice. Type the file's name, %s, to delete:",
+		render.Escape(plan.name)), plan.name)
+	return app.Agreement(ctx, agreed, err, "nothing was deleted")
+}
+
+// summary says what has become of the plan.
+func (c *purgeCommand) summary(plan *purgePlan) {
+	switch {
+	case plan.Matched == 0 && len(plan.Spared) > 0:
+		c.Note("No idempotency keys to delete.")
+	case plan.Matched == 0 && len(c.keys) == 0:
+		c.Note("No records match.")
+	case c.dryRun:
+		c.Note("%s\nA deleted key runs again if it is retried.", plan.describe())
+	case plan.Matched > 0:
+		c.Note("Deleted %s.%s", app.Plural(plan.Deleted, "record"), plan.space)
+		if left := plan.Matched - plan.Deleted - plan.Changed; left > 0 {
+			c.Note("%s already deleted, or expired during the service's downtime and left for its janitor.", app.WereAre(int64(left), "record"))
+		}
+	}
+	if c.backup != "" && plan.Backup == "" {
+		c.Note("No backup was written.")
+	}
+	if plan.InGrace > 0 {
+		c.Note("%s past the expiry but kept for a grace period, because the service was down then. Name keys or conditions to delete them.",
+			app.WereAre(int64(plan.InGrace), "record"))
+	}
+	if len(plan.Spared) > 0 {
+		c.Note("Kept data other than idempotency keys (%s); name a kind with --kind to delete it.", plan.Spared)
+	}
+	if plan.InUse > 0 && !plan.byKey {
+		c.Note("%s in progress and skipped; see --include-processing.", app.WereAre(int64(plan.InUse), "record"))
+	}
+	if plan.Damaged > 0 {
+		c.Note("%s damaged and skipped: %s", app.WereAre(int64(plan.Damaged), "record"), c.Hint("check"))
+	}
+}

@@ -1,0 +1,119 @@
+package change
+
+import (
+	"context"
+	"errors"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+)
+
+const (
+	expireBatch = 1024
+	// expireBytes is the least of a file that one such batch merges in search of expired records.
+	expireBytes = 4 << 20
+)
+
+// selected yields those of the records that the purge is about which keep takes, see selection.entries. Ages count at the time of
+// the preview: what has become old enough since then was not shown.
+func (c *purgeCommand) selected(ctx context.Context, r *records.Reader, plan *purgePlan, keep func(*records.Entry) bool) records.EntrySeq {
+	r.Only = plan.only
+	return c.entries(ctx, r, idem.Query{Expired: c.expired, OmitValues: !records.NamesUnique(&c.filter)}, func(e *records.Entry) bool {
+		return (!c.expired || e.State == admin.StateExpired || e.InGrace()) && keep(e)
+	})
+}
+
+// delete carries the plan out. It counts what it did, whatever ends it.
+func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
+	shown := app.NewProgress(c.App, "deleted", int64(plan.Matched), render.Count)
+	defer shown.End()
+	if c.expired {
+		spare := plan.size / expireBytes // batches that may find nothing
+		if err := c.Turns(ctx, func(s app.Store) (bool, error) {
+			n, err := s.Expire(ctx, expireBatch)
+			plan.Deleted = min(plan.Deleted+n, plan.Matched) // parts expire too, and were not counted
+			shown.Step(int64(plan.Deleted))
+			if n == 0 {
+				spare--
+			}
+			return n > 0 || spare >= 0 && plan.Deleted < plan.Matched, err
+		}); err != nil {
+			return err
+		}
+		return c.deleteCompanions(ctx, plan)
+	}
+	r, err := c.reader(ctx)
+	if err != nil {
+		return err
+	}
+	r.Most = changeWindow
+	chosen := c.selected(ctx, r, plan, func(e *records.Entry) bool { return c.choose(e, plan) })
+	if err := c.changeAll(ctx, chosen, func(s app.Store, e *records.Entry) (*int, error) {
+		err := s.Delete(ctx, e.Key, e.Version)
+		switch {
+		case err == nil:
+			return &plan.Deleted, nil
+		case errors.Is(err, idem.ErrConflict):
+			return &plan.Changed, nil
+		case errors.Is(err, idem.ErrNotFound): // it has expired since it was read
+			return nil, nil
+		}
+		return nil, err
+	}, func() { shown.Step(int64(plan.Deleted)) }); err != nil {
+		return err
+	}
+	return c.deleteCompanions(ctx, plan)
+}
+
+// previewed reports whether a record is to be deleted and is still what the preview showed.
+func (c *purgeCommand) previewed(e *records.Entry, plan *purgePlan) bool {
+	return e.Damage == nil && !c.spares(e) && e.Version <= plan.version && c.deletes(e) && !plan.running[e.Key]
+}
+
+// choose is previewed for the deletion, which also requires that a backup holds the record. It counts those that have changed.
+func (c *purgeCommand) choose(e *records.Entry, plan *purgePlan) bool {
+	switch {
+	case c.previewed(e, plan):
+		if plan.mayLose(&e.Record) {
+			return true
+		}
+		plan.Changed++
+	case e.Damage != nil || c.spares(e): // counted at the preview, or gone since
+	case e.Version > plan.version && !e.CreatedAt.After(plan.now): // else it was made since then and never shown
+		plan.Changed++
+	}
+	return false
+}
+
+// deleteCompanions deletes the records of scopes that have lost their last item, and the chunks of deleted records.
+func (c *purgeCommand) deleteCompanions(ctx context.Context, plan *purgePlan) error {
+	if err := c.changeSome(ctx, plan.scopes.met, func(s app.Store, own *records.Entry) (*int, error) {
+		if !plan.mayLose(&own.Record) {
+			return nil, nil
+		}
+		return nil, deleteIfUnused(ctx, s, own)
+	}, func() {}); err != nil {
+		return err
+	}
+	return c.deleteParts(ctx)
+}
+
+// deleteParts removes what was deleted had in records of its own. Each turn looks from the
+// beginning, so the next one is longer: one has to come to the end.
+func (c *purgeCommand) deleteParts(ctx context.Context) error {
+	turn := app.HoldTime
+	return c.Turns(ctx, func(s app.Store) (more bool, err error) {
+		within, cancel := context.WithTimeout(ctx, turn)
+		defer cancel()
+		turn += turn / 4
+		err = runlog.SweepParts(within, s)
+		if within.Err() != nil && errors.Is(err, context.DeadlineExceeded) {
+			return true, nil
+		}
+		return false, err
+	})
+}

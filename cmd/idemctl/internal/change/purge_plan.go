@@ -1,0 +1,101 @@
+package change
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/selector"
+)
+
+// purgePlan is what a purge would do, and then what it has done.
+type purgePlan struct {
+	name    string // of the store
+	space   string // what becomes of the space in its file; "" if it has none
+	size    int64  // of its file
+	byKey   bool   // the user named each record
+	now     time.Time
+	only    *selector.Matcher // fixed at now
+	version uint64            // the store's at the preview: newer records are left alone
+
+	running   map[idem.Key]bool // in use at the preview, so left alone even if their processes have ended since
+	survivors []string          // names each of them that is an interrupted command, and its processes
+
+	scopes scopeRecords
+	saved  map[idem.Key]uint64 // the versions in the backup; nil without one
+
+	DryRun bool  `json:"dry_run"`
+	Total  int64 `json:"records"`
+	preview
+	skipped
+	Bytes       int64  `json:"matched_bytes"`
+	Interrupted int    `json:"matched_interrupted"`
+	InGrace     int    `json:"in_grace"` // past their expiry, but left alone by --expired
+	Deleted     int    `json:"deleted"`
+	Changed     int    `json:"changed"` // left alone because they were changed meanwhile
+	Backup      string `json:"backup,omitempty"`
+	Restore     string `json:"restore,omitempty"` // the command that imports Backup
+}
+
+// mayLose reports whether the backup, if there is one, holds this version of a record.
+func (p *purgePlan) mayLose(rec *idem.Record) bool {
+	return p.saved == nil || p.saved[rec.Key] == rec.Version
+}
+
+// kindCounts is the number of records of each kind.
+type kindCounts map[string]int
+
+func (k kindCounts) String() string {
+	var counts []string
+	for _, kind := range slices.Sorted(maps.Keys(k)) {
+		counts = append(counts, render.Count(int64(k[kind]))+" "+render.Escape(cmp.Or(kind, "without a kind")))
+	}
+	return strings.Join(counts, ", ")
+}
+
+func (p *purgePlan) describe() string {
+	matched := app.Plural(p.Matched, "record")
+	if p.Total > 0 { // it is known
+		matched = render.Count(int64(p.Matched)) + " of " + app.Plural(int(p.Total), "record")
+	}
+	text := fmt.Sprintf("%s in %s would be deleted (about %s).", matched, render.Escape(p.name), render.Bytes(p.Bytes))
+	text += p.details()
+	if p.Interrupted > 0 {
+		text += fmt.Sprintf("\n%s interrupted: the outcome is unknown.", app.WereAre(int64(p.Interrupted), "attempt"))
+	}
+	return text
+}
+
+// stopped adds to what has ended a purge early how far it had come.
+func (p *purgePlan) stopped(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	done := fmt.Sprintf("stopped after %s of %s", render.Count(int64(p.Deleted)), render.Count(int64(p.Matched)))
+	return app.StoppedAfter(ctx, err, done)
+}
+
+// err is the exit code of a purge that has come to its end.
+func (p *purgePlan) err() error {
+	code, reasons := p.failure(p.Matched, p.byKey)
+	e := &app.ExitError{Code: code}
+	if p.InUse > 0 && p.byKey {
+		e.Try = "--include-processing"
+	}
+	if p.Changed > 0 {
+		reasons, e.Try = append(reasons, app.WereAre(int64(p.Changed), "record")+" changed concurrently and skipped"), "run it again"
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	e.Err = errors.New(strings.Join(reasons, "; "))
+	return e
+}

@@ -1,0 +1,54 @@
+package change
+
+import (
+	"context"
+	"errors"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/internal/convention/kind"
+)
+
+// scopeRecords finds the records that belong to whole scopes, such as each.command/SCOPE, for the items that a command changes.
+type scopeRecords struct {
+	unmet map[string][]records.Entry // by the scope that they belong to
+	met   []records.Entry
+}
+
+// load reads them all: there are only as many as batches.
+func (s *scopeRecords) load(ctx context.Context, r *records.Reader) error {
+	all := *r
+	all.Only, all.ShowParts = nil, true
+	s.unmet = make(map[string][]records.Entry)
+	for _, name := range kind.PerScope() {
+		q := idem.Query{Prefix: name + "/", OmitValues: true}
+		for e, err := range all.Entries(ctx, q, func(e *records.Entry) bool { return e.Damage == nil && e.BuiltinKind() == name }) {
+			if err != nil {
+				return err
+			}
+			s.unmet[e.Key.ID] = append(s.unmet[e.Key.ID], e)
+		}
+	}
+	return nil
+}
+
+// meet notes an item.
+func (s *scopeRecords) meet(item idem.Key) {
+	s.met = append(s.met, s.unmet[item.Scope]...)
+	delete(s.unmet, item.Scope)
+}
+
+// deleteIfUnused deletes the record of a scope that has no item left. It keeps one that has changed, as a batch is using it.
+func deleteIfUnused(ctx context.Context, s app.Store, own *records.Entry) error {
+	for item, err := range s.Scan(ctx, idem.Query{Prefix: own.Key.ID + "/", OmitValues: true}) {
+		if item.Key == (idem.Key{}) {
+			return err
+		}
+		return nil // an unreadable item counts too
+	}
+	if err := s.Delete(ctx, own.Key, own.Version); !errors.Is(err, idem.ErrConflict) && !errors.Is(err, idem.ErrNotFound) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,162 @@
+package change
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/internal/convention/kind"
+)
+
+const (
+	// changeWindow is how many records are read before they are changed.
+	changeWindow = 8 * app.WritesAtOnce
+	// changeBytes bounds the records that are changed concurrently, because a change may read their values.
+	changeBytes = 32 << 20
+)
+
+// selection is what purge, resolve and extend have in common: the records that the user names or selects, and how they consent.
+type selection struct {
+	*app.App
+	filter      records.Filter
+	keys        []idem.Key
+	dryRun, yes bool
+}
+
+// parseKeys takes the keys from the arguments.
+func (s *selection) parseKeys(args []string) error {
+	for _, text := range args {
+		key, err := idem.ParseKey(text)
+		if err != nil {
+			return app.Fail(app.ExitUsage, "idemctl help keys", "%q: %w", text, err)
+		}
+		if !slices.Contains(s.keys, key) {
+			s.keys = append(s.keys, key)
+		}
+	}
+	return nil
+}
+
+// validateKinds rejects --kind for chunks, which follow their record. done is what the command does to a record, as in "deleted".
+func (s *selection) validateKinds(command, done string) error {
+	for _, name := range s.filter.Kinds {
+		if name == "" {
+			return app.Usage("--kind contains an empty name")
+		}
+		if e, named := kind.Lookup(name); named && e.Role == kind.Part {
+			return app.Usage("--kind %q: chunks are %s with the record they belong to: %s that record", name, done, command)
+		}
+	}
+	return nil
+}
+
+// access is how to open the store for a single change. A dry run also works while a service without a socket holds the file.
+func (s *selection) access() app.Access {
+	if s.dryRun {
+		return app.Read
+	}
+	return app.Write
+}
+
+// reader opens the store to list what ls would list. Unless this is a dry run, it fails early if the store cannot be written.
+func (s *selection) reader(ctx context.Context) (*records.Reader, error) {
+	open := records.NewLockedReader
+	if s.dryRun {
+		open = records.NewReader
+	}
+	r, err := open(ctx, s.App)
+	if err != nil {
+		return nil, err
+	}
+	r.ShowParts = s.filter.ListsParts()
+	return r, nil
+}
+
+// spares protects data other than idempotency keys, unless the user named its key or its kind.
+func (s *selection) spares(e *records.Entry) bool {
+	return !kind.IsKey(e.BuiltinKind()) && len(s.keys) == 0 && !slices.Contains(s.filter.Kinds, e.Kind)
+}
+
+// entries yields the named records, or else those that r and q select, if keep takes them: see records.Reader.Entries. A key
+// without a record counts as one that is damaged by idem.ErrNotFound.
+func (s *selection) entries(ctx context.Context, r *records.Reader, q idem.Query, keep func(*records.Entry) bool) records.EntrySeq {
+	if len(s.keys) == 0 {
+		return r.Entries(ctx, q, func(e *records.Entry) bool { return !idem.IsPart(e.BuiltinKind()) && keep(e) })
+	}
+	return func(yield func(records.Entry, error) bool) {
+		found, err := s.named(ctx, r, keep)
+		if err != nil {
+			yield(records.Entry{}, err)
+			return
+		}
+		for _, e := range found {
+			if !yield(e, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (s *selection) named(ctx context.Context, r *records.Reader, keep func(*records.Entry) bool) (found []records.Entry, err error) {
+	done := 0 // a second call continues after these keys
+	err = r.With(ctx, func(store app.Store) error {
+		judge := records.NewJudge(store)
+		for _, key := range s.keys[done:] {
+			rec, err := store.Get(ctx, key)
+			if err != nil && !errors.Is(err, idem.ErrNotFound) {
+				return err
+			}
+			rec.Key = key
+			if e := (records.Entry{Found: judge.Look(ctx, rec, err)}); keep(&e) {
+				found = append(found, e)
+			}
+			done++
+		}
+		return nil
+	})
+	return found, err
+}
+
+// change writes one record, and returns the counter of its outcome or nil. Many run concurrently.
+type change func(store app.Store, e *records.Entry) (counter *int, err error)
+
+// changeAll applies a change to the entries, many at a time. It counts what it did, whatever ends it, and calls step after each batch.
+func (s *selection) changeAll(ctx context.Context, entries records.EntrySeq, apply change, step func()) error {
+	var window []records.Entry
+	for e, err := range entries {
+		if err != nil {
+			return err
+		}
+		if window = append(window, e); len(window) == changeWindow {
+			if err := s.changeSome(ctx, window, apply, step); err != nil {
+				return err
+			}
+			window = window[:0]
+		}
+	}
+	return s.changeSome(ctx, window, apply, step)
+}
+
+func (s *selection) changeSome(ctx context.Context, window []records.Entry, apply change, step func()) error {
+	if len(window) == 0 {
+		return nil
+	}
+	return s.Turns(ctx, func(store app.Store) (more bool, err error) {
+		n := 0
+		for size := 0; n < min(len(window), app.WritesAtOnce) && size < changeBytes; n++ {
+			size += window[n].Size
+		}
+		counters, err := app.AtOnce(ctx, window[:n], func(e records.Entry) (*int, error) { return apply(store, &e) })
+		for _, counter := range counters {
+			if counter != nil {
+				*counter++
+			}
+		}
+		step()
+		window = window[n:]
+		return len(window) > 0, err
+	})
+}

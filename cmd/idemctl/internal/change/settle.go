@@ -1,0 +1,129 @@
+package change
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/verdict"
+)
+
+// refuseSettled returns an error unless the record is that of an interrupted attempt,
+// or was settled by hand.
+func (c *resolveCommand) refuseSettled(ctx context.Context, s app.Store, rec *idem.Record) error {
+	key := rec.Key.String()
+	_, settled := rec.Settled()
+	switch action := rec.Predict(time.Time{}, idem.Running(s, *rec), 0); {
+	case settled || action.Interrupted():
+		return nil
+	case action == verdict.Wait:
+		if pid := records.OwnerPID(rec.Owner); pid != 0 {
+			return app.Fail(app.ExitFailure, "", "%q is not interrupted: process %d is running it", key, pid)
+		}
+		return app.Fail(app.ExitFailure, "again after its lease expires or, on a server, after session_timeout", "%q is not interrupted: it is processing, leased until %s",
+			key, walltime.OfStore(ctx, s).Format(rec.LeaseUntil))
+	}
+	return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q is not interrupted: it is %s", key, rec.State)
+}
+
+// resolution returns what the flags specify for any key.
+func (c *resolveCommand) resolution() *resolve.Resolution {
+	r := &resolve.Resolution{
+		Outcome: resolve.Failed, Message: c.failed, Raw: c.raw, Status: c.status, Reason: c.reason, Retention: c.retention,
+		Warn: func(key idem.Key, err error) { c.warnOnce.Do(func() { c.Warn("%q: %v", key.String(), err) }) },
+	}
+	switch {
+	case c.retry:
+		r.Outcome = resolve.Released
+	case c.completed:
+		r.Outcome = resolve.Completed
+	}
+	return r
+}
+
+// resolutionOf adds the headers and the value file for one key.
+func (c *resolveCommand) resolutionOf(s idem.Store, rec *idem.Record, value []byte) (*resolve.Resolution, error) {
+	r, builtin := c.resolution(), rec.BuiltinKind()
+	if c.raw && (builtin == kind.HTTP || builtin == kind.Run || builtin == kind.Inbox) {
+		return nil, app.Usage("--raw is for a function that returns []byte: this key is of kind %q", rec.Kind)
+	}
+	r.Value, r.Header = value, make(http.Header)
+	for _, line := range c.headers {
+		name, text, found := strings.Cut(line, ":")
+		if !found {
+			return nil, app.Usage("--header %q is not a header: write one such as 'Location: /orders/7'", line)
+		}
+		r.Header.Add(name, strings.TrimSpace(text))
+	}
+	// JSON has no byte order mark, so an editor added it. In other content it may be intended.
+	if text := spelling.Text(value); !c.raw && builtin != kind.Run && json.Valid(text) && !slices.ContainsFunc(c.headers, namesUTF16) {
+		r.Value = text
+	}
+	if builtin == kind.Run && len(value) > runner.MaxChunks {
+		r.Encode = func(ctx context.Context, rec *idem.Record, _ bool, _ string) ([]byte, error) {
+			return runlog.LargeResult(ctx, s, rec, value, c.retention)
+		}
+	}
+	return r, nil
+}
+
+// settle resolves one key and reports what follows.
+func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Record, value []byte) error {
+	r, err := c.resolutionOf(s, rec, value)
+	if err != nil {
+		return err
+	}
+	settled, err := r.Apply(ctx, s, rec)
+	_ = runvalue.SweepOutput(ctx, s, rec.Key) // a later sweep makes up for a failure
+	name := render.Printable(rec.Key.String())
+	until := func() string { return walltime.OfStore(ctx, s).Format(settled.ExpiresAt) }
+	switch {
+	case errors.Is(err, idem.ErrConflict), errors.Is(err, idem.ErrNotFound):
+		return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q was changed concurrently and skipped", rec.Key.String())
+	case errors.Is(err, idem.ErrNotInterrupted):
+		return app.Fail(app.ExitFailure, "", "%w", err)
+	case errors.Is(err, idem.ErrInvalidInput) && !idem.StandsForWork(rec.BuiltinKind()):
+		return app.Fail(app.ExitFailure, "", "there is nothing to resolve for %q: a %s has no outcome, and the next call takes it", rec.Key.String(), rec.Kind)
+	case errors.Is(err, resolve.ErrNotHTTP):
+		return app.Usage("--status and --header are for a key of an HTTP request: this one is of kind %q", rec.Kind)
+	case errors.Is(err, resolve.ErrNoStatus):
+		return app.Fail(app.ExitUsage, "--status 201, or what the service would have answered", "%v", err)
+	case errors.Is(err, resolve.ErrNotJSON):
+		return app.Fail(app.ExitUsage, "--raw, if the function returns []byte", "value file: it is not JSON, which Do requires")
+	case errors.Is(err, resolve.ErrHasNoValue):
+		return app.Usage("%w: omit --value-file", err)
+	case errors.As(err, new(resolve.MisfitError)):
+		return app.Usage("%w", err)
+	case err != nil:
+		return err
+	case settled.Version == 0:
+		c.Note("released %s: the next call runs", name)
+	case settled.Resume:
+		c.Note("released %s: the next call continues after step %s", name, render.Printable(settled.Steps[len(settled.Steps)-1].Name))
+	case settled.ValueOmitted > 0 && (rec.BuiltinKind() == kind.HTTP || rec.Imported()):
+		c.Note("resolved %s: %s until %s; duplicates get an error, because no result was given, but a webhook route answers with an empty 200",
+			name, settled.State, until())
+	case settled.ValueOmitted > 0:
+		c.Note("resolved %s: %s until %s; duplicates get an error, because no result was given", name, settled.State, until())
+	default:
+		c.Note("resolved %s: %s, replayed until %s", name, settled.State, until())
+	}
+	return nil
+}
+
+func namesUTF16(header string) bool { return strings.Contains(strings.ToLower(header), "utf-16") }

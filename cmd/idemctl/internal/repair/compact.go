@@ -1,0 +1,93 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+)
+
+func newCompactCommand(a *app.App) *cobra.Command {
+	dryRun := false
+	cmd := &cobra.Command{
+		Use:     "compact",
+		GroupID: app.GroupMaintain,
+		Short:   "Return unused space to the file system",
+		Long: `Merges the records, moves them to the start of the file, and truncates it.
+Otherwise free space is reused and the file never shrinks, so compact after
+deleting many records. It also erases purged and expired results from the file
+and the journal.
+
+A running service keeps serving. Interrupting compaction never corrupts the
+store, and the next compaction resumes the work. Compaction needs little free
+space, takes at most half of the disk's time, and also repairs corruption.
+
+A read transaction that stays open for 30 seconds prevents truncation, and
+--dry-run cannot estimate a store that is not a file or is being migrated; both
+give exit code 1. Windows does not support compact.`,
+		Example: "  idemctl compact --dry-run\n  idemctl compact --db /var/lib/app/idem.db",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return compact(cmd.Context(), a, dryRun) },
+	}
+	cmd.Flags().BoolVarP(&dryRun, "dry-run", "n", false, "estimate the space reclaimed without changing anything")
+	return cmd
+}
+
+// compacted is the outcome in JSON. With --dry-run the size afterwards is an estimate.
+type compacted struct {
+	DryRun bool `json:"dry_run"`
+	idem.Compacted
+}
+
+func compact(ctx context.Context, a *app.App, dryRun bool) error {
+	pr, err := a.NewPrinter("compact")
+	if err != nil {
+		return err
+	}
+	return a.Use(ctx, app.Write, func(s app.Store) error { return compactStore(ctx, a, pr, s, dryRun) })
+}
+
+func compactStore(ctx context.Context, a *app.App, pr app.Printer, s app.Store, dryRun bool) (err error) {
+	result := compacted{DryRun: dryRun}
+	if dryRun {
+		info, err := s.Info(ctx)
+		if err != nil {
+			return err
+		}
+		if !records.HasFile(&info) {
+			return app.Fail(app.ExitFailure, "", "cannot estimate the size: the store is not a file, or is being migrated")
+		}
+		const unevenly = 10 // a part of each page stays empty: records do not fill it exactly
+		result.Before, result.After = info.FileBytes, min(info.UsedBytes+info.UsedBytes/unevenly, info.FileBytes)
+	} else {
+		shown := app.NewProgress(a, "done", 0, render.Bytes)
+		swept := runlog.SweepParts(ctx, s) // the chunks of a large result outlive its record
+		result.Compacted, err = s.Compact(ctx, func(done, all int64) { shown.Total = all; shown.Step(done) })
+		err = cmp.Or(err, swept)
+		shown.End()
+		if by := app.Interrupted(ctx); err != nil && by != nil {
+			return app.Fail(by.Code(), "", "stopped: the store is intact, and the next compaction resumes from here")
+		}
+		if info, unknown := s.Info(ctx); unknown == nil { // a repair may have succeeded although the rest has failed
+			defer a.LossNote(&info)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if pr.IsJSON() {
+		return pr.WriteJSON(a.Out, result)
+	}
+	verb := "The file has"
+	if dryRun {
+		verb = "The file would have about"
+	}
+	a.Note("%s %s instead of %s.", verb, render.Bytes(result.After), render.Bytes(result.Before))
+	return nil
+}

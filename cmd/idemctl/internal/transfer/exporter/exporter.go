@@ -1,0 +1,165 @@
+// Package exporter writes an export, for idemctl export and for the backup of idemctl purge.
+package exporter
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
+	"github.com/idembolt/idem/internal/transfer"
+	"github.com/idembolt/idem/internal/transfer/dump"
+)
+
+// omitsWithheld describes an export from a service that does not serve its buckets.
+const omitsWithheld = "outbox events and application buckets: the service serves them only through its socket, or with admin.Config.ServeBuckets"
+
+// Exporter writes one export of the store of its App.
+type Exporter struct {
+	*app.App
+	Filter      records.Filter
+	WithSecret  bool
+	RecordsOnly bool
+	Backup      *Backup // nil unless purge is exporting
+}
+
+// Backup replaces the filter of an export by the records that a purge is about to delete.
+type Backup struct {
+	Entries func(*records.Reader) records.EntrySeq
+	Written func(*admin.Found)
+}
+
+// partial reports whether the export has only selected records.
+func (c *Exporter) partial() bool { return c.Backup != nil || !c.Filter.Empty() }
+
+// TransferOf returns the buckets and lost ranges of a store.
+func TransferOf(s app.Store) transfer.Store {
+	if service, ok := s.(*admin.Client); ok {
+		return service.Transfer()
+	}
+	return dump.Files{Store: s}
+}
+
+// SecretSHA256 identifies the secret of a store. It returns "" if that is unknown.
+func SecretSHA256(s app.Store) string {
+	if service, ok := s.(*admin.Client); ok && s.Secret() == nil {
+		return service.SecretSHA256()
+	}
+	return archive.SecretSHA256(s.Secret())
+}
+
+// WriteBuffered writes the export to w and returns its counts.
+func (c *Exporter) WriteBuffered(ctx context.Context, w io.Writer) (archive.End, error) {
+	buffered := bufio.NewWriterSize(w, 64<<10)
+	end, err := c.write(ctx, buffered)
+	return end, errors.Join(err, buffered.Flush())
+}
+
+func (c *Exporter) write(ctx context.Context, w io.Writer) (end archive.End, err error) {
+	r, err := records.NewReader(ctx, c.App)
+	if err != nil {
+		return end, err
+	}
+	header := archive.Header{Store: r.Info.ID, At: r.Now(), Behind: r.Info.Behind - r.Info.Ahead}
+	if err := r.With(ctx, func(s app.Store) error { return c.describe(ctx, s, &header) }); err != nil {
+		return end, err
+	}
+	WarnOmitted(c.App, header)
+	out, err := archive.NewWriter(w, header)
+	if err != nil {
+		return end, err
+	}
+	shown, done := app.NewProgress(c.App, "exported", r.Info.Records, render.Count), int64(0)
+	defer shown.End()
+	var newest uint64 // only a file store reports its version
+	record := func(f *admin.Found) error {
+		newest = max(newest, f.Version)
+		done++
+		shown.Step(done)
+		if c.Backup != nil {
+			c.Backup.Written(f)
+		}
+		return out.Write(f)
+	}
+	if header.Buckets {
+		err = c.readAll(ctx, r.Info, out, record)
+	} else {
+		err = c.readRecords(ctx, r, record)
+	}
+	if err != nil {
+		return end, err
+	}
+	var after archive.Header
+	err = r.With(ctx, func(s app.Store) (err error) {
+		r.Info, err = s.Info(ctx)
+		return errors.Join(err, c.describe(ctx, s, &after))
+	})
+	if err != nil {
+		return end, err
+	}
+	if after.Buckets != header.Buckets || slices.Contains(after.Omits, omitsWithheld) != slices.Contains(header.Omits, omitsWithheld) {
+		return end, app.Fail(app.ExitFailure, "run it again", "the store got its first bucket during the export")
+	}
+	return out.Close(max(newest, r.Info.Version))
+}
+
+// describe completes a header.
+func (c *Exporter) describe(ctx context.Context, s app.Store, h *archive.Header) error {
+	h.Omits = nil // it may run twice
+	if h.SecretSHA256 = SecretSHA256(s); c.WithSecret {
+		if h.Secret = s.Secret(); h.Secret == nil {
+			return app.Fail(app.ExitFailure, "--db PATH on the service's host, or omit --with-secret", "a service reveals its secret only through its socket")
+		}
+	}
+	if c.Backup != nil { // it omits nothing that the purge deletes
+		return nil
+	}
+	if !c.Filter.Empty() {
+		h.Omits = append(h.Omits, "records that do not match its filter")
+	}
+	has, err := TransferOf(s).Inventory(ctx)
+	switch {
+	case errors.Is(err, errors.ErrUnsupported):
+		h.Omits = append(h.Omits, "any outbox events and application buckets: the service is too old to export them")
+		return nil
+	case errors.Is(err, idem.ErrCorrupt) && c.RecordsOnly:
+		h.Omits = append(h.Omits, "any outbox events and application buckets")
+		return nil
+	case err != nil:
+		return err
+	case (len(has.Buckets) > 0 || has.Withheld) && (c.RecordsOnly || !c.Filter.Empty()):
+		h.Omits = append(h.Omits, "outbox events and application buckets")
+	case has.Withheld:
+		h.Omits = append(h.Omits, omitsWithheld)
+	default:
+		h.Buckets = len(has.Buckets) > 0
+	}
+	if h.Lost = has.Lost; has.File || has.Withheld {
+		return nil
+	}
+	outboxes, err := app.Outboxes(s).OutboxStats(ctx)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	for _, o := range outboxes {
+		if o.Waiting+o.Parked > 0 && !slices.ContainsFunc(has.Buckets, func(b transfer.Bucket) bool { return string(b.Name) == o.Bucket }) {
+			h.Omits = append(h.Omits, fmt.Sprintf("the events of outbox %q: copy them with the database server's tools", o.Bucket))
+		}
+	}
+	return err
+}
+
+// WarnOmitted prints a warning for everything that an export omits.
+func WarnOmitted(a *app.App, h archive.Header) {
+	for _, what := range h.Omits {
+		a.Warn("the export omits %s", render.Printable(what))
+	}
+}

@@ -1,0 +1,136 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"math"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/proxy"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
+	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/keylist"
+	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/spelling"
+)
+
+// keyFlags are the flags for importing another system's keys.
+type keyFlags struct {
+	keylist.Options
+	scopeHeader, zone string
+	set               *pflag.FlagSet
+}
+
+func (k *keyFlags) add(cmd *cobra.Command) {
+	k.set = cmd.Flags()
+	k.set.Var(app.NewTextFlag("scope", &k.Scope), "scope", "import a list, JSON Lines or CSV into `SCOPE`")
+	k.set.Var(app.NewTextFlag("scope-header", &k.scopeHeader), "scope-header", "add the tenant column to the scope, as the proxy adds `HEADER`")
+	app.AddChoice(cmd, "format", &k.Format, keylist.Auto, "`FORMAT` of the keys: auto, list, jsonl or csv", keylist.Auto, keylist.List, keylist.JSONL, keylist.CSV)
+	k.set.StringToStringVar(&k.Columns, "column", nil, "`FIELD=NAME` chooses the column for key, body, status, code, created, expires or tenant")
+	k.set.Lookup("column").DefValue = ""
+	k.set.StringToStringVar(&k.Statuses, "map-status", nil, "`VALUE=STATUS` reads a status as completed, failed, processing or skip; * is any other value")
+	k.set.Lookup("map-status").DefValue = ""
+	app.AddChoice(cmd, "encoding", &k.Encoding, "", "`ENCODING` of keys without a byte order mark: utf-8 or gb18030", sheet.EncodingUTF8, sheet.EncodingGB18030)
+	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `remove what spreadsheets and statements add to keys, as in ="007", '007 and 7.0`)
+	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "`ORDER` of dates such as 01/02/2026: dmy or mdy", sheet.DayFirst, sheet.MonthFirst)
+	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "time `ZONE` of dates without one (default UTC)")
+	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "keep every key at least this long from now; without it, keys that have no expiry are kept for 30d")
+	k.set.IntVar(&k.HTTPStatus, "status", 0, "HTTP status `CODE` of completed keys that have none")
+	k.set.BoolVar(&k.LowerUUIDs, "lower-uuids", false, "convert UUIDs to lower case, as routes that require UUIDs do")
+	// A full-width comma separates pairs only before a field or after a status, because names and values may contain one.
+	k.respell("column", `，\s*([a-z]+=)`, ",$1")
+	k.respell("map-status", `(=\s*[A-Za-z]+\s*)，`, "$1,")
+}
+
+// respell makes a flag replace the matches of a regular expression before it parses its text.
+func (k *keyFlags) respell(name, pattern, replacement string) {
+	f := k.set.Lookup(name)
+	f.Value = respelled{f.Value, pattern, replacement}
+}
+
+type respelled struct {
+	pflag.Value
+	pattern, replacement string
+}
+
+// Set implements pflag.Value.
+func (r respelled) Set(text string) error {
+	return r.Value.Set(regexp.MustCompile(r.pattern).ReplaceAllString(text, r.replacement))
+}
+
+func (k *keyFlags) given() bool { return k.Scope != "" || k.scopeHeader != "" }
+
+// check validates the flags and completes the options.
+func (k *keyFlags) check() (err error) {
+	isDefault := map[string]bool{
+		"format": k.Format == keylist.Auto, "tz": strings.EqualFold(k.zone, "UTC"), "lower-uuids": !k.LowerUUIDs,
+		"encoding": k.Encoding == sheet.EncodingUTF8, "clean-keys": !k.CleanKeys,
+	}
+	for _, name := range []string{"format", "column", "date-order", "tz", "retention", "status", "lower-uuids", "map-status", "encoding", "clean-keys"} {
+		if k.set.Changed(name) && !isDefault[name] && !k.given() {
+			if name == "retention" {
+				return app.Fail(app.ExitUsage, extendHint, "--retention requires --scope, and is only for another system's keys")
+			}
+			return app.Usage("--%s requires --scope", name)
+		}
+	}
+	k.Now, k.Extend = time.Now().UTC().Truncate(time.Microsecond), k.set.Changed("retention")
+	if !k.Extend {
+		k.Retention = 30 * 24 * time.Hour
+	}
+	if k.set.Changed("status") && !imported.ValidStatus(k.HTTPStatus) {
+		return app.Usage("--status must be from 200 to 599")
+	}
+	if k.zone != "" {
+		if k.Zone, err = time.LoadLocation(spelling.Zone(k.zone)); err != nil {
+			return app.Usage("--tz: %w", err)
+		}
+	}
+	if k.scopeHeader != "" {
+		if k.TenantScope, err = proxy.TenantScopes(k.Scope, k.scopeHeader); err != nil {
+			return app.Usage("--scope-header: %w", err)
+		}
+	}
+	if k.Scope != "" {
+		err = idem.Key{Scope: k.Scope, ID: "ID"}.Validate()
+	}
+	if err = cmp.Or(err, k.Validate(), idem.Policy{Retention: k.Retention, Lease: idem.MinLease}.Validate()); err != nil {
+		return app.Usage("%w", err)
+	}
+	return nil
+}
+
+// readKeys checks a whole file of keys and reports how it was read.
+func (c *importCommand) readKeys(ctx context.Context, name string) (*importSource, error) {
+	var keys *keylist.File
+	f, err := c.openRereadable(ctx, name, func(r io.Reader) (err error) {
+		shown := app.NewProgress(c.App, "checked", 0, render.Count)
+		keys, err = keylist.Check(r, c.keys.Options, func(rows int) error {
+			shown.Step(int64(rows))
+			return context.Cause(ctx)
+		})
+		shown.End()
+		for _, message := range keys.Messages {
+			c.Warn("%s", render.Printable(message))
+		}
+		if err != nil && ctx.Err() == nil {
+			return app.Fail(app.ExitFailure, "", "%s: %w: nothing was imported", name, err)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.Note("Read %s.", render.Printable(keys.Layout))
+	return &importSource{total: keys.Keys, close: f.Close, records: func(each func(idem.Record) error) error {
+		return keys.Records(io.NewSectionReader(f, 0, math.MaxInt64), each)
+	}}, nil
+}
