@@ -33,7 +33,7 @@ var layout = map[string]string{
 
 	// The model against which idemctl and idemctl-cluster test the selector.
 	"selectortest": "chunks idem idemhttp runvalue",
-	"cli":          "app change idemctl/probe idemctl/transfer inspect manpage patterns render repair report runonce serve spell",
+	"cli":          "app change each idemctl/probe idemctl/transfer inspect manpage patterns render repair report run serve spell",
 
 	// The families of commands share what is below them, and never each other.
 	"idemctl/probe":    "app probe render spelling",
@@ -43,7 +43,9 @@ var layout = map[string]string{
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
 	"patterns":         "admin app fsm idem outbox records render spelling token walltime",
 	"report":           "admin app chart htmlreport idem outbox quantity records render selector summary traffic walltime",
-	"runonce":          "app chunks housekeeping idem imported items kind outfile placeholder private procid records render resolve runlog runner runvalue sheet spelling summary verdict walltime",
+	"each":             "app housekeeping idem imported items job kind placeholder private records render resolve runlog runner runvalue sheet summary verdict walltime",
+	"run":              "app idem job outfile private procid records render resolve runlog runner runvalue spelling summary",
+	"job":              "app chunks housekeeping idem private procid render runlog runner runvalue verdict",
 	"serve":            "admin app idem proxy render",
 	"records":          "admin app chunks flockinfo idem kind kinds procid released render resolve runlog runner runvalue selector spell summary table traffic verdict walltime",
 	"runner":           "runvalue",

@@ -7,8 +7,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 )
 
 // discard deletes records that cannot be read, which is the only way out for

@@ -11,10 +11,10 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/walltime"

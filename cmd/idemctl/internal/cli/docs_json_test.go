@@ -27,7 +27,7 @@ func TestJSONPageNamesEveryField(t *testing.T) {
 			assert.True(t, strings.Contains(string(page), "`"+field[1]+"`"), "docs/json.md lacks the field %s of %s", field[1], source)
 		}
 	}
-	for _, pkg := range []string{"change", "cli", "inspect", "patterns", "records", "repair", "report", "runonce", "transfer", "transfer/exporter"} {
+	for _, pkg := range []string{"change", "cli", "inspect", "job/each", "job/run", "patterns", "records", "repair", "report", "transfer", "transfer/exporter"} {
 		files, err := filepath.Glob(filepath.Join("..", pkg, "*.go"))
 		require.NoError(t, err)
 		require.NotEmpty(t, files, pkg)

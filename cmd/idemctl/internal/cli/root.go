@@ -16,13 +16,14 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/change"
 	"github.com/idembolt/idem/cmd/idemctl/internal/inspect"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/each"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/run"
 	"github.com/idembolt/idem/cmd/idemctl/internal/patterns"
 	"github.com/idembolt/idem/cmd/idemctl/internal/probe"
 	"github.com/idembolt/idem/cmd/idemctl/internal/proxy/serve"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/repair"
 	"github.com/idembolt/idem/cmd/idemctl/internal/report"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runonce"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer"
 )
 
@@ -58,7 +59,7 @@ func RunApp(ctx context.Context, a *app.App, args []string) int {
 		err = refuseHelp(cmd)
 	}
 	if err != nil && !a.Started {
-		runonce.ForgetResult(a)
+		run.ForgetResult(a)
 	}
 	return a.Report(ctx, err)
 }
@@ -72,7 +73,8 @@ func families() []family {
 		{[]string{"purge", "resolve", "extend"}, change.Commands},
 		{[]string{"export", "import"}, transfer.Commands},
 		{[]string{"check", "snapshot", "restore", "salvage", "verify", "compact", "reset-journal", "reset-clock"}, repair.Commands},
-		{[]string{"run", "each"}, runonce.Commands},
+		{[]string{"run"}, run.Commands},
+		{[]string{"each"}, each.Commands},
 		{[]string{"proxy"}, serve.Commands},
 		{[]string{"probe"}, probe.Commands},
 		{[]string{"token", "outbox", "fsm"}, patterns.Commands},

@@ -14,8 +14,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
 	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/summary"

@@ -3,7 +3,7 @@ package records
 import (
 	"time"
 
-	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 )
 

@@ -2,7 +2,7 @@ package records
 
 import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runner"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 )
 
 // WarnMerged warns after output that was recorded as one stream has been replayed into separate ones. It ignores --quiet,

@@ -6,7 +6,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/idembolt/idem/cmd/idemctl/internal/items"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 

@@ -1,0 +1,151 @@
+// Package job has what idemctl run and each share: their common flags, and the guarded call of one command.
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/housekeeping"
+	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/private"
+)
+
+// Call is a guarded call of one command: all of run, or one attempt at an item of each.
+type Call struct {
+	App   *app.App
+	Flags Flags
+	Key   idem.Key
+	Argv  []string
+	Store *app.Handle
+	Ran   *runner.Result // of the command, with what is not stored; nil if it did not run
+
+	deadline *runner.Deadline // of the current attempt's command
+}
+
+const (
+	commandChildName = "command"
+	longestTidying   = 50 * time.Millisecond
+)
+
+// CommandError says that the command ended by itself with a code that is not 0.
+type CommandError struct {
+	Code      int
+	permanent bool   // duplicates replay it
+	lastLine  string // of its standard error, until the error is recorded
+}
+
+func (e *CommandError) Error() string {
+	return runvalue.JoinError(fmt.Sprintf("the command ended with exit code %d", e.Code), e.lastLine)
+}
+
+// Open sets r.Store and returns its guard.
+func (r *Call) Open(ctx context.Context) (_ *idem.Guard, err error) {
+	if r.Store, err = r.App.Open(ctx, app.Write|app.Create|app.Shared|app.Job); err != nil {
+		return nil, err
+	}
+	if r.Store.Secret() == nil {
+		return nil, app.Fail(app.ExitRunFailure, "idemctl run on the service's host", "%s does not reveal the secret needed to fingerprint commands", r.Store.Path)
+	}
+	return idem.New(r.Store.ForGuard(), idem.WithPolicy(r.Flags.policy()), idem.WithKind(runlog.Kind),
+		idem.WithClassifier(outcomeOf), idem.WithWait(r.Flags.Wait), idem.WithKeepFailure())
+}
+
+// Command returns what an attempt runs, without its streams.
+func (r *Call) Command(at *idem.Attempt) runner.Command {
+	return runner.Command{
+		Args: r.Argv, Env: slices.Concat(os.Environ(), attemptEnv(at), r.Store.ChildEnv()), Mark: procid.Mark(r.Store.Owner(), r.Key.String()),
+		Keep: r.Flags.maxOutput, Timeout: r.Flags.Timeout, Graceful: r.Flags.outcomes.graceful, Deadline: r.deadline,
+	}
+}
+
+// Keep turns what the runner returned into the result and the error of the attempt. It stores large output unless rest ends.
+func (r *Call) Keep(ctx, rest context.Context, at *idem.Attempt, res runner.Result, err error) (runner.Result, error) {
+	if caught := new(runner.CaughtError); errors.As(context.Cause(ctx), &caught) { // that signal stopped the command, not the storing
+		ctx, rest = context.WithoutCancel(ctx), context.WithoutCancel(rest)
+	}
+	err = r.Flags.outcomes.check(res, err, r.Flags.OnFailure == ReplayFailure)
+	if res.Large != nil && (err == nil || outcomeOf(err) != idem.OutcomeNothing) {
+		r.keepOutput(ctx, rest, at, &res)
+	}
+	kept := res
+	if res.Large != nil && res.Stored == nil && res.Lost == nil { // a retryable failure keeps only what fits its record
+		kept.NotKept += res.Large.Bytes() - res.OutputBytes()
+	}
+	res.Large.Close()
+	r.Ran = &res
+	return kept, err
+}
+
+func attemptEnv(at *idem.Attempt) []string {
+	return []string{
+		"IDEM_KEY=" + at.Key().String(),
+		"IDEM_ATTEMPT=" + strconv.Itoa(at.Number()),
+		"IDEM_FENCE=" + strconv.FormatUint(at.Version(), 10),
+		"IDEM_CHILD_KEY=" + at.ChildKey(commandChildName),
+	}
+}
+
+// Tidy writes the counts of this call and removes the output that killed runs have left, if the file is free. The store's own
+// writes remove expired records.
+func (r *Call) Tidy() {
+	if r.Store == nil || r.Store.IsBusy() {
+		return
+	}
+	unasked := context.Background()
+	if r.Ran == nil {
+		unasked = housekeeping.Mark(unasked)
+	}
+	within := func() (context.Context, context.CancelFunc) {
+		return context.WithTimeout(unasked, longestTidying)
+	}
+	opening, cancel := within()
+	defer cancel()
+	var apart time.Duration
+	_ = r.Store.Use(opening, func(s app.Store) error { // the next run does what this one could not
+		apart = time.Since(s.Now()).Abs()
+		ctx, cancel := within()
+		defer cancel()
+		return sweepStored(ctx, s)
+	})
+	r.Store.WarnUnresolved()
+	if apart > time.Minute {
+		r.App.Note("idemctl: the store's time and the clock are %s apart: see %s", render.Age(apart), r.App.Hint("doctor"))
+	}
+}
+
+// Attempt is the guarded call of both run and each. It removes the large output of a record that it replaces.
+func (r *Call) Attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, rules private.Rules,
+	work func(context.Context, *idem.Attempt) (runner.Result, error), opts ...idem.CallOption,
+) (idem.Result[runner.Result], error) {
+	staleOutput := false
+	rules.KeepUnknown = true
+	r.deadline = runner.NewDeadline()
+	defer r.deadline.Stop()
+	rules.Losing = r.deadline.EndBefore
+	rules.Replacing = func(rec idem.Record) { _, staleOutput = runvalue.RefersToOutput(rec) }
+	res, err := idem.Do(ctx, g, r.Key, parts, func(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
+		if staleOutput {
+			// This is for tidy, if this process is killed. After an error, the output stays until it expires.
+			_ = r.announce(at, func(mark idem.Record) (idem.Record, error) { return r.Store.Create(ctx, mark) })
+		}
+		return work(ctx, at)
+	}, append(opts, private.With(rules))...)
+	if failed := new(CommandError); errors.As(err, &failed) {
+		failed.lastLine = "" // the command has printed it, so messages do not
+	}
+	if staleOutput {
+		_ = runvalue.SweepOutput(ctx, r.Store, r.Key) // tidy makes up for a failure
+	}
+	return res, err
+}

@@ -1,0 +1,236 @@
+// Package each is idemctl each, which runs a command once per item of a list.
+package each
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/internal/inspect/walltime"
+)
+
+// Commands returns the commands of the package.
+func Commands(a *app.App) []*cobra.Command {
+	return []*cobra.Command{newEachCommand(a)}
+}
+
+// eachFlags are the flags of each.
+type eachFlags struct {
+	job.Flags
+	listFlags
+	scheduleFlags
+	outputFlags
+	attemptFlags
+	skipFlags
+}
+
+// batch is one call of each.
+type batch struct {
+	app    *app.App
+	flags  eachFlags
+	list   *list
+	store  *app.Handle // nil in a dry run before the store exists
+	guard  *idem.Guard
+	runner *runner.Supervisor
+	report *eachReport
+
+	starting context.Context // ends when no further item may start
+	stop     context.CancelCauseFunc
+
+	dispatcher
+	finder
+}
+
+func (b *batch) key(it item) idem.Key { return idem.Key{Scope: b.flags.Scope, ID: it.id} }
+
+func newEachCommand(a *app.App) *cobra.Command {
+	var f eachFlags
+	cmd := &cobra.Command{
+		Use:     "each --scope SCOPE [flags] -- COMMAND [ARG...]",
+		Short:   "Run a command once per input item, resumably",
+		GroupID: app.GroupRun,
+		Args:    job.NeedsCommand,
+		Long:    eachHelp(),
+		Example: `  idemctl each --scope import -j 8 --file files.txt -- ./import.sh {}
+  idemctl each --scope fetch --file urls.txt --retries 3 -- curl -fsSO {}
+  idemctl each --scope welcome --format csv --key '{id}' -a customers.csv -- ./send.sh {email} {name}`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("lock-timeout") {
+				a.Flags.LockTimeout = job.HeldTime
+			}
+			f.WaitSet, f.RetentionSet = cmd.Flags().Changed("wait"), cmd.Flags().Changed("retention")
+			f.LeaseSet = cmd.Flags().Changed("lease")
+			warnMisplaced(a, cmd, args)
+			return each(cmd.Context(), a, f, args)
+		},
+	}
+	f.register(a, cmd)
+	cmd.SetFlagErrorFunc(wrongEachFlag)
+	return cmd
+}
+
+func (f *eachFlags) register(a *app.App, cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	flags.SetInterspersed(false)
+	flags.StringVar(&f.Scope, "scope", "", "`SCOPE` of the keys, which names the job (required)")
+	f.registerList(cmd)
+	f.registerSchedule(cmd)
+	f.registerAttempt(cmd)
+	f.RegisterShared(cmd, job.FlagVariant{
+		Retention:      defaultEachRetention,
+		RetentionUsage: "how long to remember an item after it ran; also extends existing records",
+		Changed:        "about a completed item whose --input or row has changed",
+		OnChange:       []string{job.RerunChange, acceptChange},
+	})
+	flags.Lookup("retention").DefValue = "30d"
+	flags.Lookup("input").Usage += ", and may contain placeholders such as {}"
+	f.registerSkip(cmd)
+	f.registerOutput(cmd)
+	_ = cmd.RegisterFlagCompletionFunc("scope", records.CompleteScopes(a))
+}
+
+func (f *eachFlags) validate() error {
+	if f.Scope == "" {
+		return app.Usage("--scope is required: name the job, as in --scope import")
+	}
+	if err := f.validateSchedule(); err != nil {
+		return err
+	}
+	if err := f.Validate(); err != nil {
+		return err
+	}
+	return idem.Key{Scope: f.Scope, ID: "ITEM"}.Validate()
+}
+
+// each is the command.
+func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
+	pr, err := a.NewPrinter("each")
+	if err != nil {
+		return err
+	}
+	if err := f.validate(); err != nil {
+		return err
+	}
+	b := &batch{app: a, flags: f, report: newEachReport(a, f.Scope, pr.IsJSON())}
+	if b.list, err = openList(a, &f, argv, b.report.warn); err != nil {
+		return err
+	}
+	defer b.list.close()
+
+	signals := runner.CatchForBatch(context.WithoutCancel(ctx))
+	defer signals.Finish()
+	defer a.Close()       // Finish may end the process
+	if ctx.Err() != nil { // a signal that came before
+		return context.Cause(ctx)
+	}
+	b.starting, b.stop = context.WithCancelCause(signals.Context())
+	defer b.stop(nil)
+	b.report.signalled = signals.Context().Done()
+	stopExplaining := b.explainSignal(signals)
+	owner := &job.Call{App: a, Flags: f.Flags}
+	if err := b.open(b.starting, owner); err != nil {
+		b.stop(err)
+	} else {
+		b.report.sum.firstRun = b.isFirstRun()
+		b.queue = readAhead(signals.Context(), b.list, wantsProgress(a))
+		defer b.queue.close()
+		b.runner = runner.NewSupervisor(signals)
+		b.process(signals.Rest())
+		b.runner.Close()
+	}
+	stopExplaining()
+	if b.queue != nil {
+		b.account(signals.Context())
+	}
+	owner.Tidy()
+	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
+		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught))))
+	}
+	return b.conclude(pr, context.Cause(b.starting))
+}
+
+// isFirstRun reports whether no command has done work in the scope yet.
+func (b *batch) isFirstRun() bool {
+	if b.flags.dryRun {
+		return false
+	}
+	used, err := b.scopeIsUsed(b.starting)
+	return err == nil && !used
+}
+
+// account finds out what remains after the last item has ended, and stores that. signalled ends with a signal.
+func (b *batch) account(signalled context.Context) {
+	sum := &b.report.sum
+	b.countRest(signalled)
+	if err := b.list.command.inlineList; err != nil && sum.listIsEmpty() && len(b.flags.files) == 0 {
+		b.stop(templateError("", err))
+		return
+	}
+	if b.portion.full() && !sum.reachedAll {
+		b.stop(errLimit)
+	}
+	b.rememberSize()
+}
+
+// open gets the store and the guard, and checks the command. A dry run only reads, and creates no store.
+func (b *batch) open(ctx context.Context, owner *job.Call) (err error) {
+	if !b.flags.dryRun {
+		if b.guard, err = owner.Open(ctx); err != nil {
+			return err
+		}
+		b.store = owner.Store
+		return b.admitCommand(ctx)
+	}
+	store, err := b.app.Open(ctx, app.Read|app.Shared)
+	if errors.Is(err, app.ErrNoStore) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	b.store = store
+	return b.checkCommand(ctx)
+}
+
+// conclude prints the summary and returns the exit code. cause is what stopped the batch, or nil.
+func (b *batch) conclude(pr app.Printer, cause error) error {
+	s := &b.report.sum
+	exit := &app.ExitError{Code: app.ExitRunFailure, Err: cause}
+	var locked *idem.LockedError
+	switch {
+	case cause == nil || isPlanned(cause):
+		exit = &app.ExitError{Code: s.exitCode()}
+	case errors.As(cause, &exit):
+	case errors.As(cause, &locked):
+		exit.Code, exit.Try = app.ExitLocked, app.LockedHint(locked)
+	case errors.Is(cause, items.ErrInvalid):
+		exit.Code = app.ExitUsage
+	}
+	s.Stopped, s.ExitCode = cause != nil, exit.Code
+	if exit.Err != nil {
+		s.Error = exit.Error()
+	}
+	if errors.Is(cause, errLimit) || errors.Is(cause, errMaxFailures) {
+		s.stoppedBy = cause.Error()
+	}
+	b.report.warnUnnamed()
+	b.warnNoProgress()
+	if s.FirstExpiry != nil {
+		s.showsExpiry = s.firstRun && !b.report.isSignalled() || s.FirstExpiry.Sub(idem.StoreNow(b.store)) < min(soon, b.flags.Retention/4)
+		walltime.Measure(b.store).Convert(s.FirstExpiry)
+	}
+	defer s.describeUnrecorded(b.app)
+	if !pr.IsJSON() {
+		s.describe(b.app, pr)
+	} else if err := pr.WriteJSON(b.app.Out, s); err != nil && exit.Code == app.ExitOK {
+		return app.Fail(app.ExitRunUnwritten, "", "the summary could not be written: %w", err)
+	}
+	return exit
+}

@@ -1,0 +1,54 @@
+package each
+
+import (
+	"fmt"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+)
+
+const eachText = `Runs a command once per item of a list. Calling it again skips completed items,
+retries failed ones and reports interrupted ones.
+
+Items are the lines of standard input or --file. An item's key is SCOPE/ITEM, so
+the list may grow or be reordered, and concurrent calls share the work.
+
+Placeholders are those of GNU parallel. If there is none, {} is appended.
+  {}    dir/a.txt     {/}   a.txt     {//}  dir     {#}  the item's number
+  {.}   dir/a         {/.}  a                       {%}  its job slot
+Several --file lists give every combination, with {1}, {2}, {2.} and so on. With
+--format csv or jsonl, {name} is a column and --key identifies a row. If the
+command has literal braces, -I STRING makes STRING the only placeholder.
+
+each uses no shell and never splits a value. Nothing is replaced in the script
+of sh -c: write sh -c 'COMMAND "$1"' sh {}. Programs such as ssh, su -c and
+flock -c run their arguments as code, so give them only trusted items.
+
+A completed item whose --input or row has changed is reported as failed. It
+runs again with --on-change rerun, and stays done with --on-change accept. A new
+row does not run if its key looks like a spreadsheet's respelling of a key that
+has left the file, such as 123 for 00123: decide with --on-respelled. A longer
+--retention extends existing records.
+
+--limit and --max-failures stop a batch early, and its summary states what
+remains. The same command continues it.
+
+An item's output is printed when the item ends, and stored for idemctl get.
+Standard output carries only its last attempt. --replay-output also prints the
+output of skipped items, so that a resumed "> results" is complete. With -o
+json, the output goes to standard error and the summary to standard output.
+
+The first Ctrl-C or SIGTERM lets the running items finish and starts no more.
+The second stops them, which leaves them interrupted. So does a signal to the
+whole process tree, as from systemctl stop, unless --graceful is given.
+
+--lock-timeout defaults to 30s.
+
+Exit codes:`
+
+func eachHelp() string {
+	text := eachText
+	for _, c := range app.EachExitCodes() {
+		text += fmt.Sprintf("\n  %-4d %s", c.Code, c.Meaning)
+	}
+	return text
+}

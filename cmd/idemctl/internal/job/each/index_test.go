@@ -1,0 +1,56 @@
+package each
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/internal/imported"
+)
+
+func TestDoneIndexHoldsOnlyCompletedItems(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, now := idem.NewMemoryStore(idem.MemoryConfig{}), time.Now().UTC()
+		later := now.Add(time.Hour)
+		row, err := idem.NewFingerprint([]byte("secret"), idem.Parts{{Name: "column a"}})
+		require.NoError(t, err)
+		key := func(id string) idem.Key { return idem.Key{Scope: "s", ID: id} }
+		all := []idem.Record{
+			{Key: key("done"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later, Fingerprint: row},
+			{Key: key("imported"), State: idem.Completed, Kind: imported.Kind, UpdatedAt: now, ExpiresAt: later},
+			{Key: key("declined"), State: idem.Completed, Kind: imported.Kind, Note: imported.Note(402), UpdatedAt: now, ExpiresAt: later},
+			{Key: key("short"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later.Add(-time.Minute)},
+			{Key: key("killed"), State: idem.Interrupted, Kind: runlog.Kind, ExpiresAt: later},
+			{Key: key("expiring"), State: idem.Completed, Kind: runlog.Kind, ExpiresAt: now.Add(time.Second)},
+			{Key: key("request"), State: idem.Completed, Kind: "http", ExpiresAt: later},
+			{Key: idem.Key{Scope: "s2", ID: "foreign"}, State: idem.Completed, Kind: runlog.Kind, ExpiresAt: later},
+		}
+		for _, rec := range all {
+			_, err := store.Create(t.Context(), rec)
+			require.NoError(t, err)
+		}
+		listed := func(x *doneIndex, fp idem.Fingerprint) (ids []string) {
+			for _, rec := range all {
+				if expires, ok := x.expiry(rec.Key.ID, fp); ok {
+					require.Equal(t, later, expires.UTC())
+					ids = append(ids, rec.Key.ID)
+				}
+			}
+			return ids
+		}
+		flags := &job.Flags{Scope: "s", Retention: time.Hour, RetentionSet: true}
+		lines, rows := scanDone(t.Context(), store, flags, false), scanDone(t.Context(), store, flags, true)
+		require.Equal(t, []string{"done", "imported"}, listed(lines, idem.Fingerprint{}))
+		require.Equal(t, []string{"done"}, listed(rows, row))
+		require.Equal(t, []string{"imported"}, listed(rows, idem.Fingerprint{}))
+
+		require.True(t, lines.usable())
+		time.Sleep(indexLife + time.Second)
+		require.False(t, lines.usable())
+	})
+}

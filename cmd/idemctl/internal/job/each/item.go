@@ -1,0 +1,135 @@
+package each
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/resolve"
+)
+
+// maxRetryDelay is where the delay between attempts stops doubling.
+const maxRetryDelay = 5 * time.Minute
+
+// attemptFlags specify how often an item is attempted.
+type attemptFlags struct {
+	retries    int
+	retryDelay time.Duration
+}
+
+func (f *eachFlags) registerAttempt(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.Var(app.NewCountFlag("retries", &f.retries, 0), "retries", "retry a failed item up to `N` times")
+	flags.Var(app.NewDurationFlag(&f.retryDelay, time.Second), "retry-delay", "delay before the first retry; it doubles up to 5m")
+}
+
+type itemStatus int
+
+const (
+	itemPending itemStatus = iota
+	itemCompleted
+	itemSkipped
+	itemFailed
+	itemInterrupted
+	itemElsewhere
+)
+
+// itemOutcome is the state of an item, as found or as left by an attempt.
+type itemOutcome struct {
+	status  itemStatus
+	reason  string    // of a failure or an interruption
+	expires time.Time // of a record that keeps the item from running
+	ran     bool
+
+	recorded  bool // the failure is the permanent one of an earlier call
+	succeeded bool // the item is interrupted only because its success could not be recorded
+}
+
+// runItem attempts an item, up to --retries more times.
+func (b *batch) runItem(ctx context.Context, it item, slot int, out *itemOutput) (o itemOutcome) {
+	delay := b.flags.retryDelay
+	for retry := 1; b.starting.Err() == nil; retry++ {
+		o = b.attempt(ctx, it, slot, out, retry > b.flags.retries)
+		retryable := o.status == itemFailed || o.status == itemInterrupted && b.flags.OnInterrupted == job.RerunInterrupted
+		if !o.ran || !retryable || retry > b.flags.retries || b.starting.Err() != nil {
+			break
+		}
+		b.report.note(fmt.Sprintf("%s: %s; retry %d of %d in %s", b.key(it), o.reason, retry, b.flags.retries, delay))
+		app.Sleep(b.starting, delay+rand.N(delay/4+1))
+		delay = max(delay, min(2*delay, maxRetryDelay))
+	}
+	return o
+}
+
+// attempt runs an item as run does. Only the last attempt can fail permanently. An error that would affect every item stops the batch.
+func (b *batch) attempt(ctx context.Context, it item, slot int, out *itemOutput, last bool) itemOutcome {
+	claim, err := b.claimOf(it)
+	if err != nil {
+		return itemOutcome{status: itemFailed, reason: err.Error()}
+	}
+	r := &job.Call{App: b.app, Flags: b.flags.Flags, Key: b.key(it), Argv: b.list.command.expand(it, slot), Store: b.store}
+	if !last {
+		r.Flags.OnFailure = job.RetryFailure
+	}
+	var opts []idem.CallOption
+	if claim.rerun {
+		opts = append(opts, idem.WithRerunOnChange())
+	}
+	if claim.rerun || b.flags.OnInterrupted == job.RerunInterrupted {
+		r.Flags.Retention = b.rerunRetention(r.Key)
+		opts = append(opts, idem.WithRetention(r.Flags.Retention))
+	}
+	res, err := r.Attempt(ctx, b.guard, claim.input, claim.rules, func(holding context.Context, at *idem.Attempt) (runner.Result, error) {
+		c := r.Command(at)
+		c.Stdout, c.Stderr, c.Merge = out.begin()
+		res, err := b.runner.Run(holding, c)
+		return r.Keep(holding, ctx, at, res, err)
+	}, opts...)
+	var o itemOutcome
+	if r.Ran == nil {
+		o = b.refused(it, &res.Record, err)
+	} else {
+		o = b.ended(r, &res.Record, err)
+		out.end(it, r.Ran)
+	}
+	if o.status == itemInterrupted {
+		o.reason += resolve.StillRunning(&res.Record)
+	}
+	return o
+}
+
+// ended is the outcome of an attempt that held its key.
+func (b *batch) ended(r *job.Call, rec *idem.Record, err error) itemOutcome {
+	if err == nil {
+		return itemOutcome{status: itemCompleted, expires: rec.ExpiresAt, ran: true}
+	}
+	o := itemOutcome{status: itemFailed, reason: err.Error(), ran: true}
+	var notRecorded *idem.NotRecordedError
+	var start *runner.StartError
+	var permanent *idem.FailedError
+	switch {
+	case errors.As(err, &notRecorded):
+		o.status, o.reason = itemInterrupted, fmt.Sprintf("the command ran (exit %d), but that was not recorded", r.Ran.ExitCode)
+		o.succeeded = job.SucceededUnrecorded(err)
+		b.stop(app.Fail(app.ExitRunFailure, "", "%w", err))
+	case errors.As(err, &permanent):
+		o.reason, o.expires = b.permanentFailure(rec), rec.ExpiresAt
+	case errors.Is(err, idem.ErrInterrupted):
+		o.status, o.reason, o.expires = itemInterrupted, cmp.Or(summary.PublicError(rec), o.reason), rec.ExpiresAt
+	case errors.As(err, &start) && b.list.command.fixedProgram() && !errors.Is(err, syscall.E2BIG):
+		o.status = itemPending
+		b.stop(app.Fail(start.Code, "", "%w", err))
+	}
+	return o
+}

@@ -1,0 +1,200 @@
+package each
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/runvalue"
+)
+
+// outputFlags specify how the output of the items is printed.
+type outputFlags struct{ tag, keepOrder, lineBuffer, replayOutput bool }
+
+func (f *eachFlags) registerOutput(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.BoolVar(&f.tag, "tag", false, "start each line of output with the item and a tab")
+	flags.BoolVarP(&f.keepOrder, "keep-order", "k", false, "print output in the order of the list")
+	flags.BoolVar(&f.lineBuffer, "line-buffer", false, "print whole lines as they come, not when the item ends (also --lb)")
+	flags.BoolVar(&f.lineBuffer, "lb", false, "same as --line-buffer")
+	flags.Lookup("lb").Hidden = true
+	flags.BoolVar(&f.replayOutput, "replay-output", false, "print the stored output of skipped items too")
+}
+
+// batchOutput is what the outputs of all items share.
+type batchOutput struct {
+	merge                    bool // both streams have one destination
+	outTerminal, errTerminal bool
+	spill                    spillFile
+	order                    *outputOrder // nil without --keep-order
+	warnMerged               sync.Once
+}
+
+// openOutput prepares b.output. The returned function prints what is still held.
+func (b *batch) openOutput() (end func()) {
+	out := &b.output
+	out.merge, out.errTerminal = runner.SameOutput(b.app.Out, b.app.Err), render.IsTTY(b.app.Err)
+	if out.outTerminal = render.IsTTY(b.app.Out); b.report.json {
+		out.outTerminal = out.errTerminal
+	}
+	if !b.flags.keepOrder {
+		return out.spill.close
+	}
+	out.order = newOutputOrder(&out.spill, b.printHeld)
+	return func() {
+		out.order.flush()
+		out.spill.close()
+	}
+}
+
+func (b *batch) printHeld(h *heldOutput) {
+	if !h.empty() {
+		b.report.print(func(a *app.App) { b.checkWritten(h.release(a.Out, a.Err)) })
+	}
+}
+
+// checkWritten stops the batch after output was lost.
+func (b *batch) checkWritten(err error) {
+	switch {
+	case b.flags.dryRun && runner.IsBrokenPipe(err):
+		b.stop(app.Silent(app.ExitOK))
+	case err != nil:
+		b.stop(app.Fail(app.ExitRunUnwritten, "", "output could not be written: %w", err))
+	}
+}
+
+// itemOutput receives what the attempts of one item print.
+type itemOutput struct {
+	batch   *batch
+	item    item
+	place   *place // nil without --keep-order
+	onBegin func() // called at the start of every attempt
+
+	attempts int
+	current  *capture    // nil between attempts
+	withheld *heldOutput // standard output of the latest attempt, if another one could follow
+}
+
+// newOutput must be called in the order of the list.
+func (b *batch) newOutput(it item) *itemOutput {
+	o := &itemOutput{batch: b, item: it}
+	if b.output.order != nil {
+		o.place = b.output.order.join()
+	}
+	return o
+}
+
+// begin returns the streams of the next attempt, and whether both have one destination.
+func (o *itemOutput) begin() (stdout, stderr io.Writer, merge bool) {
+	b := o.batch
+	o.endCapture()
+	o.dropWithheld()
+	o.attempts++
+	c := o.beginCapture()
+	if b.flags.lineBuffer {
+		c.stdout.held, c.stdout.onLines = &heldOutput{file: &b.output.spill}, o.emit
+		c.stderr.onLines = o.emit
+	}
+	// Standard error shows every attempt, and so does output that goes to the same place.
+	if o.attempts <= b.flags.retries && !b.output.merge && !b.report.json {
+		o.withheld = &heldOutput{file: &b.output.spill}
+		c.stdout.held, c.stdout.onLines = o.withheld, nil
+	}
+	o.onBegin()
+	return &c.stdout, &c.stderr, b.output.merge
+}
+
+// end follows an attempt that started its command.
+func (o *itemOutput) end(it item, res *runner.Result) {
+	b := o.batch
+	o.endCapture()
+	b.checkWritten(res.Unwritten)
+	if res.NotKept > 0 {
+		b.report.note(fmt.Sprintf("%s: the last %s of the output were not stored", b.key(it), render.Bytes(res.NotKept)))
+	}
+}
+
+// endAttempts follows the last attempt. If another process took the item over between retries, the result is not from this one.
+func (o *itemOutput) endAttempts(status itemStatus) {
+	o.endCapture()
+	if o.withheld != nil && status != itemSkipped && status != itemElsewhere {
+		o.emit(o.withheld)
+	}
+	o.dropWithheld()
+	o.attempts = 0
+}
+
+// close lets the output of later items follow.
+func (o *itemOutput) close() {
+	if o.place != nil {
+		o.batch.checkWritten(o.batch.output.order.leave(o.place))
+	}
+}
+
+// preview prints the command of the item.
+func (o *itemOutput) preview() {
+	argv := o.batch.list.command.expand(o.item, 1)
+	for i, arg := range argv {
+		argv[i] = render.ShellQuote(arg)
+	}
+	_, err := fmt.Fprintln(&o.beginCapture().stdout, strings.Join(argv, " "))
+	o.endCapture()
+	o.batch.checkWritten(err)
+}
+
+// beginCapture returns streams whose output endCapture prints in one piece.
+func (o *itemOutput) beginCapture() *capture {
+	shared := &o.batch.output
+	c := &capture{both: heldOutput{file: &shared.spill}}
+	stream := func(id runvalue.Stream, terminal bool) captureStream {
+		return captureStream{of: c, id: id, held: &c.both, tag: o.tag(terminal), terminal: terminal, last: '\n'}
+	}
+	c.stdout, c.stderr = stream(runvalue.Stdout, shared.outTerminal), stream(runvalue.Stderr, shared.errTerminal)
+	o.current = c
+	return c
+}
+
+func (o *itemOutput) endCapture() {
+	c := o.current
+	if c == nil {
+		return
+	}
+	o.current = nil
+	o.batch.checkWritten(c.close())
+	if c.stdout.held != o.withheld {
+		o.emit(c.stdout.held)
+	}
+	o.emit(c.stderr.held)
+}
+
+func (o *itemOutput) tag(terminal bool) string {
+	switch {
+	case !o.batch.flags.tag:
+		return ""
+	case terminal:
+		return render.Printable(o.item.text) + "\t"
+	}
+	return o.item.text + "\t"
+}
+
+// emit empties h. It prints the output now, or when the item's turn comes.
+func (o *itemOutput) emit(h *heldOutput) {
+	if o.place == nil {
+		o.batch.printHeld(h)
+	} else if !h.empty() {
+		o.batch.checkWritten(o.batch.output.order.add(o.place, h))
+	}
+}
+
+func (o *itemOutput) dropWithheld() {
+	if o.withheld != nil {
+		o.withheld.discard()
+		o.withheld = nil
+	}
+}

@@ -1,0 +1,72 @@
+package each
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+)
+
+// noLimit is the value of --limit if it is not given. A limit of 0 starts nothing, so that a computed quota is safe to pass.
+const noLimit = -1
+
+// These stop a batch without being errors themselves.
+var (
+	errFailFast    = errors.New("an item did not complete")
+	errLimit       = errors.New("--limit")
+	errMaxFailures = errors.New("--max-failures")
+)
+
+// isPlanned reports whether a batch stopped because a flag told it to.
+func isPlanned(cause error) bool {
+	return errors.Is(cause, errFailFast) || errors.Is(cause, errLimit) || errors.Is(cause, errMaxFailures)
+}
+
+// portion counts what a call has used of --limit and --max-failures.
+type portion struct {
+	limit, maxFailures int
+
+	taken     atomic.Int64   // items that have started, or may yet
+	undecided sync.WaitGroup // those of which a worker has yet to find that out
+	failures  atomic.Int64
+}
+
+// reserve counts an item as started. The caller, or its worker, must call decide.
+func (p *portion) reserve() {
+	p.taken.Add(1)
+	p.undecided.Add(1)
+}
+
+// decide returns the place of an item that has turned out not to run, as when another process was faster.
+func (p *portion) decide(runs bool) {
+	if !runs {
+		p.taken.Add(-1)
+	}
+	p.undecided.Done()
+}
+
+// full reports whether --limit items have started. It waits only if that depends on undecided ones. Only the dispatcher calls it.
+func (p *portion) full() bool {
+	if p.limit == noLimit || p.taken.Load() < int64(p.limit) {
+		return false
+	}
+	p.undecided.Wait()
+	return p.taken.Load() >= int64(p.limit)
+}
+
+// exhausts counts the final outcome of an item, and reports whether it reaches --max-failures. Only items that ran count: what
+// earlier calls have left would stop every call at the same place.
+func (p *portion) exhausts(o itemOutcome) bool {
+	return o.ran && (o.status == itemFailed || o.status == itemInterrupted) && p.failures.Add(1) == int64(p.maxFailures)
+}
+
+// warnNoProgress explains why repeating the call may never get further down the list.
+func (b *batch) warnNoProgress() {
+	s := &b.report.sum
+	retried := s.Failed > 0 && b.flags.OnFailure == job.RetryFailure || s.Interrupted > 0 && b.flags.OnInterrupted == job.RerunInterrupted
+	if s.stoppedBy != "" && s.Completed == 0 && b.portion.failures.Load() > 0 && retried && (s.Remaining == nil || *s.Remaining > 0) {
+		b.report.warn("no item completed before " + s.stoppedBy + " was reached, and the next call starts with the same items: " +
+			"fix the cause, remove them from the list, or pass --on-failure replay to record their failures and move past them")
+	}
+}

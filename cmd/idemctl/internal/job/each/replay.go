@@ -1,0 +1,82 @@
+package each
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/runvalue"
+)
+
+// replays reports whether the batch prints the stored output of items that do not run.
+func (b *batch) replays() bool { return b.flags.replayOutput && !b.flags.dryRun }
+
+// replay prints the stored output of an item that was skipped, or whose failure is recorded as permanent.
+func (o *itemOutput) replay(ctx context.Context, status itemStatus) {
+	b, key := o.batch, o.batch.key(o.item)
+	rec, err := b.store.Get(ctx, key)
+	switch {
+	case status == itemFailed && (err != nil || !job.Failed(&rec) || len(rec.Value) == 0):
+		return // it failed without output
+	case errors.Is(err, idem.ErrNotFound), err == nil && status == itemSkipped && rec.State != idem.Completed:
+		err = incompleteError{errors.New("its record has just changed")}
+	case err == nil:
+		err = o.printStored(ctx, &rec)
+	}
+	if errors.As(err, new(incompleteError)) || errors.Is(err, runvalue.ErrIncomplete) || errors.Is(err, idem.ErrCorrupt) {
+		b.report.incomplete(key, err)
+	} else if err != nil {
+		b.stop(fmt.Errorf("read the output of %s: %w", key, err))
+	}
+}
+
+// incompleteError is why the store lacks output of an item.
+type incompleteError struct{ error }
+
+// printStored reads all output before it prints any, so that a slow reader does not keep the store in use.
+func (o *itemOutput) printStored(ctx context.Context, rec *idem.Record) error {
+	b := o.batch
+	res, err := storedResult(rec)
+	if err != nil {
+		return incompleteError{err}
+	}
+	c := o.beginCapture()
+	to := runner.NewPrinter(&c.stdout, &c.stderr)
+	err = res.ReadOutput(ctx, b.store, rec.Key, to.Print)
+	o.endCapture()
+	b.checkWritten(to.Err())
+	if res.Merged && res.OutputBytes() > 0 && !b.output.merge && !b.report.json {
+		b.output.warnMerged.Do(func() {
+			b.report.print(func(a *app.App) {
+				a.Warn("%s wrote both streams to one terminal or file, as with 2>&1; such items replay both on standard output", render.Printable(rec.Key.String()))
+			})
+		})
+	}
+	switch {
+	case err != nil:
+		return err
+	case res.NotKept > 0:
+		return incompleteError{fmt.Errorf("the last %s were not stored", render.Bytes(res.NotKept))}
+	case res.Duration == 0 && res.OutputBytes() == 0:
+		return incompleteError{errors.New("it was resolved, marked as done or imported without output")}
+	}
+	return nil
+}
+
+// storedResult returns the result in a finished record.
+func storedResult(rec *idem.Record) (runner.Result, error) {
+	switch {
+	case rec.Imported():
+		return job.ImportedResult(rec), nil
+	case rec.ValueOmitted > 0:
+		return runner.Result{}, idem.ErrValueNotKept
+	case len(rec.Value) == 0:
+		return runner.Result{}, nil
+	}
+	return idem.DecodeValue[runner.Result](*rec)
+}

@@ -1,0 +1,262 @@
+package each
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+)
+
+// soon is how near the first expiry must be for every summary to show it, unless a quarter of --retention is less.
+const soon = 7 * 24 * time.Hour
+
+// eachSummary is what each prints with -o json.
+type eachSummary struct {
+	Scope       string     `json:"scope"`
+	Items       int64      `json:"items"`
+	Completed   int64      `json:"completed"`
+	Skipped     int64      `json:"skipped"`
+	Failed      int64      `json:"failed"`
+	Interrupted int64      `json:"interrupted"`
+	InProgress  int64      `json:"in_progress"`
+	WouldRun    int64      `json:"would_run"`
+	ListItems   *int64     `json:"list_items"`  // nil if the list was not read to its end
+	Remaining   *int64     `json:"remaining"`   // distinct items that are neither counted above nor done; nil if unknown
+	NotStarted  *int64     `json:"not_started"` // those of them without a record
+	Stopped     bool       `json:"stopped"`
+	FirstExpiry *time.Time `json:"first_expires_at"`
+	ExitCode    int        `json:"exit_code"`
+	Error       string     `json:"error,omitempty"`
+
+	incomplete            int    // items whose output --replay-output could not print in full
+	reachedAll            bool   // every item of the list has an outcome
+	stoppedBy             string // the flag that ended a portion
+	firstRun, showsExpiry bool
+	unrecorded            []idem.Key // interrupted items that are known to have succeeded
+}
+
+func (s *eachSummary) listIsEmpty() bool { return s.ListItems != nil && *s.ListItems == 0 }
+
+// eachReport counts the items of a batch and serializes all that it prints.
+type eachReport struct {
+	signalled <-chan struct{}
+	ran       atomic.Int64
+	running   runningItems
+	json      bool // the items' output goes to standard error
+
+	mu   sync.Mutex
+	app  app.App // its streams keep clear of line
+	line progressLine
+	sum  eachSummary
+	late int // items that failed or were interrupted after a signal
+}
+
+func newEachReport(a *app.App, scope string, json bool) *eachReport {
+	r := &eachReport{json: json, app: *a, line: progressLine{terminal: a.Err}, sum: eachSummary{Scope: scope}}
+	r.app.Out, r.app.Err = r.line.above(a.Out), r.line.above(a.Err)
+	if json {
+		r.app.Out = r.app.Err
+	}
+	return r
+}
+
+// print gives fn the streams to itself.
+func (r *eachReport) print(fn func(*app.App)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	fn(&r.app)
+	r.line.endOutput()
+}
+
+func (r *eachReport) note(text string) {
+	r.print(func(a *app.App) { a.Note("idemctl: %s", render.Printable(text)) })
+}
+
+func (r *eachReport) warn(text string) {
+	r.print(func(a *app.App) { a.Warn("%s", render.Printable(text)) })
+}
+
+// incomplete reports an item whose stored output is not all that it printed.
+func (r *eachReport) incomplete(key idem.Key, why error) {
+	r.print(func(a *app.App) {
+		r.sum.incomplete++
+		a.Warn("the output of %s is incomplete: %s", render.Printable(key.String()), render.Printable(why.Error()))
+	})
+}
+
+// count adds the final outcome of an item.
+func (r *eachReport) count(key idem.Key, o itemOutcome) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := &r.sum
+	s.Items++
+	switch o.status {
+	case itemPending:
+		s.WouldRun++
+	case itemCompleted:
+		s.Completed++
+	case itemSkipped:
+		s.Skipped++
+	case itemFailed:
+		s.Failed++
+		r.warnOf(key, "failed", o.reason)
+	case itemInterrupted:
+		s.Interrupted++
+		if o.succeeded {
+			s.unrecorded = append(s.unrecorded, key)
+		}
+		r.warnOf(key, "is interrupted", o.reason)
+	case itemElsewhere:
+		s.InProgress++
+	}
+	if !o.expires.IsZero() && (s.FirstExpiry == nil || o.expires.Before(*s.FirstExpiry)) {
+		first := o.expires
+		s.FirstExpiry = &first
+	}
+}
+
+func (r *eachReport) isSignalled() bool {
+	select {
+	case <-r.signalled:
+		return true
+	default:
+		return false
+	}
+}
+
+// warnOf names an item that did not complete. After a signal, which may hit all running items alike, it names only the first.
+func (r *eachReport) warnOf(key idem.Key, what, reason string) {
+	if r.isSignalled() {
+		r.late++
+	}
+	if r.late <= 1 {
+		r.app.Warn("%s %s: %s", render.Printable(key.String()), what, render.Printable(reason))
+	}
+}
+
+// warnUnnamed stands for the items that warnOf has omitted.
+func (r *eachReport) warnUnnamed() {
+	if r.late > 1 {
+		r.warn(app.Plural(r.late-1, "more item") + " did not complete: " + r.app.Hint("stats "+app.FlagHint("--scope", r.sum.Scope)))
+	}
+}
+
+// showProgress redraws the progress line until the returned function is called.
+func (r *eachReport) showProgress(q *itemQueue) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var done sync.WaitGroup
+	done.Go(func() {
+		for began := time.Now(); app.Sleep(ctx, 200*time.Millisecond); {
+			r.print(func(a *app.App) {
+				running := r.running.oldestFirst()
+				if r.sum.Items == 0 && len(running) == 0 { // the program that writes the list may be prompting
+					return
+				}
+				width := 80
+				if term, err := render.Detect(r.line.terminal, a.Getenv, "never"); err == nil && term.Width > 1 {
+					width = term.Width
+				}
+				var total int64
+				if size := q.size.Load(); size != nil {
+					total = *size
+				}
+				r.line.draw(withRunning(progressText(&r.sum, total, r.ran.Load(), time.Since(began)), running, width-1))
+			})
+		}
+		r.print(func(*app.App) { r.line.clear() })
+	})
+	return func() {
+		cancel()
+		done.Wait()
+	}
+}
+
+// exitCode is that of a batch that no error stopped.
+func (s *eachSummary) exitCode() int {
+	switch {
+	case s.Interrupted > 0:
+		return app.ExitRunInterrupted
+	case s.Failed > 0:
+		return app.ExitFailure
+	case s.InProgress > 0:
+		return app.ExitRunInProgress
+	case s.incomplete > 0:
+		return app.ExitRunIncomplete
+	}
+	return app.ExitOK
+}
+
+// describe prints the summary as text.
+func (s *eachSummary) describe(a *app.App, pr app.Printer) {
+	if s.Items == 0 && s.Stopped && s.stoppedBy == "" {
+		return
+	}
+	text, separator := app.Plural(int(s.Items), "item"), ": "
+	for _, c := range []struct {
+		n    int64
+		name string
+	}{
+		{s.WouldRun, "would run"}, {s.Completed, "completed"}, {s.Skipped, "skipped"},
+		{s.Failed, "failed"}, {s.Interrupted, "interrupted"}, {s.InProgress, "in progress elsewhere"},
+	} {
+		if c.n > 0 {
+			text += separator + render.Count(c.n) + " " + c.name
+			separator = ", "
+		}
+	}
+	if s.incomplete > 0 {
+		text += "; the output of " + app.Plural(s.incomplete, "item") + " is incomplete"
+	}
+	if s.stoppedBy != "" {
+		text += "; stopped at " + s.stoppedBy + s.describeRest()
+	} else if s.Stopped {
+		text += "; stopped early" + s.describeRest()
+	}
+	a.Note("idemctl: %s", text)
+	if s.listIsEmpty() {
+		a.Note("The list is empty, so nothing ran.")
+	}
+	if s.showsExpiry {
+		a.Note("The first record expires %s; its item can then run again.", pr.Moment(*s.FirstExpiry, time.Now()))
+	}
+	if s.Interrupted > 0 && len(s.unrecorded) == 0 {
+		a.Note("Check whether the interrupted items did their work, then resolve them with --completed or --retry:\n  %s\n  %s",
+			s.listInterrupted(a), a.Hint("resolve "+app.FlagHint("--prefix", s.Scope+"/")+" --retry --reason TEXT"))
+	}
+}
+
+func (s *eachSummary) listInterrupted(a *app.App) string {
+	return a.KeyHint("ls", idem.Key{Scope: s.Scope}, "--state interrupted")
+}
+
+// describeUnrecorded follows the summary in every format. It suggests no retry of the whole scope, which would repeat finished work.
+func (s *eachSummary) describeUnrecorded(a *app.App) {
+	if len(s.unrecorded) == 0 {
+		return
+	}
+	job.CompletionHelp(a, s.unrecorded...)
+	if s.Interrupted > int64(len(s.unrecorded)) {
+		a.Note("Then check whether the other interrupted items did their work, and resolve each with --completed or --retry:\n  %s", s.listInterrupted(a))
+	}
+}
+
+// describeRest ends the summary of a batch that has stopped.
+func (s *eachSummary) describeRest() string {
+	if s.ListItems == nil {
+		return "; the list was not read to its end"
+	}
+	text := "; the list has " + app.Plural(int(*s.ListItems), "item")
+	if s.NotStarted == nil {
+		return text
+	}
+	text += ", " + render.Count(*s.NotStarted) + " not started"
+	if n := *s.Remaining - *s.NotStarted; n > 0 {
+		text += ", " + render.Count(n) + " more unfinished"
+	}
+	return text
+}

@@ -1,0 +1,111 @@
+package each
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/idembolt/idem"
+)
+
+const (
+	// restTime bounds the counting of a pipe, which may never end, and all counting after a signal or an error.
+	restTime = time.Second
+	// stallTime is how long the counting waits for the next item of a pipe.
+	stallTime = 200 * time.Millisecond
+)
+
+// rest counts the items that a call did not get to. It only reads the store.
+type rest struct {
+	probe *batch // a dry run of the batch
+
+	seen                   int
+	recorded               []itemDigest // the scope's keys, sorted; nil until a scan is cheaper than a read per item
+	notStarted, unfinished []itemDigest
+}
+
+// countRest puts what remains of the list into the summary, as far as that can be known in time. signalled ends with a signal.
+func (b *batch) countRest(signalled context.Context) {
+	q, sum := b.queue, &b.report.sum
+	defer func() { sum.ListItems = q.size.Load() }()
+	ctx, cancel := context.WithCancel(signalled)
+	if cause := context.Cause(b.starting); signalled.Err() != nil || !q.isFile || cause != nil && !isPlanned(cause) {
+		cancel()
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(signalled), restTime)
+	}
+	defer cancel()
+	r := rest{probe: &batch{app: b.app, flags: b.flags, list: b.list, store: b.store, report: b.report, starting: ctx, stop: func(error) { cancel() }}}
+	r.probe.flags.dryRun, r.probe.done = true, b.done
+	for _, it := range b.left {
+		if r.add(ctx, it) != nil {
+			return
+		}
+	}
+	for unread := false; ; unread = true {
+		var stalled <-chan time.Time
+		if !q.isFile && len(q.items) == 0 {
+			stalled = time.After(stallTime)
+		}
+		it, ok, ended := q.next(ctx, stalled)
+		if ended && q.size.Load() != nil {
+			sum.reachedAll = !unread && len(b.left) == 0
+			break
+		}
+		if _, duplicate := b.taken[digestOf(it)]; !ok || !duplicate && r.add(ctx, it) != nil {
+			return
+		}
+	}
+	notStarted := int64(len(distinct(r.notStarted)))
+	remaining := notStarted + int64(len(distinct(r.unfinished)))
+	sum.NotStarted, sum.Remaining = &notStarted, &remaining
+}
+
+func (r *rest) add(ctx context.Context, it item) error {
+	b, digest := r.probe, digestOf(it)
+	if _, done := b.indexed(it); done {
+		return nil
+	}
+	if r.seen++; r.seen == indexAfter && b.store != nil {
+		r.scan(ctx)
+	}
+	rec, err := idem.Record{}, idem.ErrNotFound
+	if _, found := slices.BinarySearchFunc(r.recorded, digest, compareDigests); b.store != nil && (found || r.recorded == nil) {
+		rec, err = b.store.Get(ctx, b.key(it))
+	}
+	o := itemOutcome{status: itemFailed}
+	switch {
+	case errors.Is(err, idem.ErrNotFound):
+		r.notStarted = append(r.notStarted, digest)
+		return nil
+	case errors.Is(err, idem.ErrCorrupt):
+		err = nil
+	case err == nil:
+		o, err = b.compare(it, rec)
+	}
+	if o.status != itemSkipped {
+		r.unfinished = append(r.unfinished, digest)
+	}
+	return err
+}
+
+// scan sets recorded, unless it fails: reading the affected items then reports the error.
+func (r *rest) scan(ctx context.Context) {
+	keys := []itemDigest{}
+	for rec, err := range r.probe.store.Scan(ctx, idem.Query{Prefix: r.probe.flags.Scope + "/", OmitValues: true}) {
+		if err != nil {
+			return
+		}
+		keys = append(keys, digestOf(item{id: rec.Key.ID}))
+	}
+	r.recorded = distinct(keys)
+}
+
+func compareDigests(x, y itemDigest) int { return bytes.Compare(x[:], y[:]) }
+
+// distinct sorts digests and removes the duplicates.
+func distinct(digests []itemDigest) []itemDigest {
+	slices.SortFunc(digests, compareDigests)
+	return slices.Compact(digests)
+}

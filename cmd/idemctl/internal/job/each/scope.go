@@ -1,0 +1,151 @@
+package each
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/internal/housekeeping"
+)
+
+const (
+	// commandKind is the kind and the scope of the records that hold the fingerprint of a scope's command.
+	commandKind = "each.command"
+	// keyPart names the part of that fingerprint which holds the template of the keys.
+	keyPart = "key"
+	// commandMargin is how much longer than the retention such a record is kept at least, to outlive the items of a long batch.
+	commandMargin = 30 * 24 * time.Hour
+)
+
+// admitCommand is checkCommand before any item. If remembering the command would convert the file, that waits for the first claim.
+func (b *batch) admitCommand(ctx context.Context) error {
+	err := b.checkCommand(housekeeping.Mark(ctx))
+	if errors.Is(err, housekeeping.ErrPostponed) {
+		b.rememberCommand = sync.OnceValue(func() error { return b.checkCommand(ctx) })
+		return nil
+	}
+	return err
+}
+
+// admitItem returns why no item may be claimed now, or nil.
+func (b *batch) admitItem(context.Context) error {
+	if err := b.starting.Err(); err != nil || b.rememberCommand == nil {
+		return err
+	}
+	return b.rememberCommand()
+}
+
+// checkCommand compares the command with the scope's previous one, and remembers it. The items' own fingerprints would show a change
+// only after the new items before them had run.
+func (b *batch) checkCommand(ctx context.Context) error {
+	fp, err := b.commandFingerprint(b.list.command)
+	if err != nil {
+		return err
+	}
+	note := b.meaningNote(b.list.command)
+	key := idem.Key{Scope: commandKind, ID: b.flags.Scope}
+	old, err := b.store.Get(ctx, key)
+	for err == nil || errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrConflict) {
+		if old.Version != 0 {
+			if err := b.admitAfter(ctx, &old, fp); err != nil {
+				return err
+			}
+		}
+		same := old.Fingerprint.Equal(fp) && old.Note == note
+		now := idem.StoreNow(b.store)
+		needed := now.Add(b.flags.Retention).Add(commandMargin)
+		if b.flags.dryRun || same && old.ExpiresAt.After(needed) {
+			return nil
+		}
+		rec := idem.Record{
+			Key: key, State: idem.Completed, Kind: commandKind, Attempt: 1, Fingerprint: fp, Note: note, Value: old.Value,
+			CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: needed.Add(commandMargin),
+		}
+		if old.ExpiresAt.After(rec.ExpiresAt) {
+			rec.ExpiresAt = old.ExpiresAt
+		}
+		if old.Version == 0 {
+			old, err = b.store.Create(ctx, rec)
+		} else {
+			old, err = b.store.Swap(ctx, old.Version, rec)
+		}
+		if err == nil {
+			return nil
+		}
+	}
+	return err
+}
+
+// commandFingerprint identifies a command as it is spelled, which is all that the releases up to 2157fa0 compare.
+func (b *batch) commandFingerprint(t template) (idem.Fingerprint, error) {
+	command := job.ArgvInput(t.args)
+	if identity := b.list.identity(); identity != "" {
+		command = append(command, idem.Part{Name: keyPart, Data: []byte(identity)})
+	}
+	return idem.NewFingerprint(b.store.Secret(), command)
+}
+
+// admitAfter returns why the command, whose fingerprint is fp, may not follow the one in old, or nil.
+func (b *batch) admitAfter(ctx context.Context, old *idem.Record, fp idem.Fingerprint) error {
+	if slices.Contains(old.Fingerprint.Diff(fp), keyPart) {
+		return b.admitChange(ctx, app.Fail(app.ExitRunFailure,
+			"the previous --key, or --accept-command --dry-run to see which items would run under their new keys",
+			"the keys of scope %s are derived differently now, so completed items could run again; nothing ran", b.flags.Scope))
+	}
+	meant, err := b.recordedReadings(ctx, old)
+	if err != nil {
+		return err
+	}
+	current := b.list.command
+	reread := slices.IndexFunc(meant, func(t template) bool { return slices.Equal(t.given, current.given) })
+	switch {
+	case slices.ContainsFunc(meant, current.sameLines):
+		if len(meant) > 1 && b.rememberCommand == nil { // otherwise, this is the second check
+			b.report.warn(fmt.Sprintf("an earlier release began scope %s, and its records do not show whether braces other than {} were replaced: "+
+				"they are replaced without -I, and are text with -I {}", b.flags.Scope))
+		}
+		return nil
+	case reread >= 0:
+		was, try := "with {} as its only placeholder", "-I {}"
+		if meant[reread].replace == "" {
+			was, try = "without -I", "the same command without -I"
+		}
+		if b.flags.acceptCommand && b.rememberCommand == nil {
+			b.report.warn(fmt.Sprintf("scope %s began %s, so the remaining items get other command lines", b.flags.Scope, was))
+		}
+		return b.admitChange(ctx, app.Fail(app.ExitRunFailure, try+" to resume with the same command lines, or --accept-command to change them",
+			"scope %s began %s, so the remaining items would get other command lines; nothing ran", b.flags.Scope, was))
+	default:
+		return b.admitChange(ctx, app.Fail(app.ExitRunFailure,
+			"--accept-command to run the remaining items with it, or another --scope to run all items again",
+			"the command of scope %s has changed; nothing ran", b.flags.Scope))
+	}
+}
+
+// admitChange returns the rejection of a changed command, unless the user accepts the command or the previous one achieved nothing,
+// as after a typing error.
+func (b *batch) admitChange(ctx context.Context, rejection error) error {
+	if b.flags.acceptCommand {
+		return nil
+	}
+	if used, err := b.scopeIsUsed(ctx); err != nil || !used {
+		return err
+	}
+	return rejection
+}
+
+// scopeIsUsed reports whether a command has done work in the scope, or may have.
+func (b *batch) scopeIsUsed(ctx context.Context) (bool, error) {
+	for rec, err := range b.store.Scan(ctx, idem.Query{Prefix: b.flags.Scope + "/", OmitValues: true}) {
+		if err != nil || !rec.Resume && !rec.Imported() {
+			return true, err
+		}
+	}
+	return false, nil
+}

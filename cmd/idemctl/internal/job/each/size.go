@@ -1,0 +1,81 @@
+package each
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/housekeeping"
+	"github.com/idembolt/idem/internal/inspect/summary"
+)
+
+const (
+	// sizeAfter is how long items run before the size of their list is stored. A shorter call needs only the write at its end.
+	sizeAfter = 200 * time.Millisecond
+	// sizeTime bounds a write of the size, on which no item depends.
+	sizeTime = 2 * time.Second
+)
+
+// publishSize stores the size of the list while items run, for stats and in case of a kill, until the returned function is called.
+func (b *batch) publishSize() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var done sync.WaitGroup
+	done.Go(func() {
+		for started := false; !started; started = b.portion.taken.Load() > 0 {
+			if b.flags.dryRun || !app.Sleep(ctx, sizeAfter) {
+				return
+			}
+		}
+		size := b.queue.size.Load()
+		if _ = b.storeSize(summary.List{Items: size}); size != nil { // the write at the end reports a failure
+			return
+		}
+		select {
+		case <-b.queue.sized:
+			_ = b.storeSize(summary.List{Items: b.queue.size.Load()})
+		case <-ctx.Done():
+		}
+	})
+	return func() {
+		cancel()
+		done.Wait()
+	}
+}
+
+// rememberSize stores what the call has found out about its list.
+func (b *batch) rememberSize() {
+	if b.flags.dryRun {
+		return
+	}
+	err := b.storeSize(summary.List{Items: b.report.sum.ListItems, NotStarted: b.report.sum.NotStarted})
+	if cause := context.Cause(b.starting); err != nil && (cause == nil || isPlanned(cause)) {
+		b.report.note("the size of the list was not stored, so stats may show an earlier one: " + err.Error())
+	}
+}
+
+// storeSize updates the value of the scope's record if it differs. It creates no record and converts no file.
+func (b *batch) storeSize(list summary.List) error {
+	value, err := json.Marshal(list)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(housekeeping.Mark(context.Background()), sizeTime)
+	defer cancel()
+	rec, err := b.store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: b.flags.Scope})
+	for (err == nil || errors.Is(err, idem.ErrConflict)) && rec.Version != 0 && !bytes.Equal(rec.Value, value) {
+		rec.Value = value
+		if rec, err = b.store.Swap(ctx, rec.Version, rec); err == nil {
+			break
+		}
+	}
+	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrConflict) || errors.Is(err, housekeeping.ErrPostponed) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,112 @@
+package each
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/placeholder"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+)
+
+// template is the command of each.
+type template struct {
+	args  []string // as given, with {} appended if there is no placeholder
+	words placeholder.Template
+	lists int // 0 for rows
+
+	given   []string // the arguments of each
+	replace string   // the value of -I, or ""
+
+	inlineList error // the command ends like "::: a b", which is a mistake if standard input has no items
+}
+
+func parseCommand(p *placeholder.Parser, argv []string) (t template, err error) {
+	t = template{lists: p.Lists, given: argv, replace: p.Only}
+	t.args, t.words, err = p.Command(argv)
+	return t, err
+}
+
+// meaning is equal for two commands that give every item the same command line.
+func (t template) meaning() string { return t.words.Meaning(t.lists) }
+
+// expand returns the command of an item that runs in the given one of the --jobs slots, from 1. Slot 0 is for fingerprints: it
+// leaves {#} and {%}, which depend on the order of the items.
+func (t template) expand(it item, slot int) []string {
+	return t.words.Expand(it.listValues(), it.number, slot)
+}
+
+// fixedProgram reports whether all items start the same program.
+func (t template) fixedProgram() bool { return t.words.Fixed(0) }
+
+// parseTemplates parses the command, --input and --key, and prints the warnings about them.
+func (l *list) parseTemplates(a *app.App, f *eachFlags, argv []string) (err error) {
+	p := placeholder.Parser{Only: f.replace}
+	if f.format == listFormat {
+		p.Lists = max(1, len(f.files))
+	} else if f.replace != "" {
+		return app.Usage("-I does not apply to --format %s, whose placeholders are columns: remove it, and write { name } for braces that are text", f.format)
+	}
+	if l.command, err = parseCommand(&p, argv); err != nil {
+		return templateError("", err)
+	}
+	if l.command.inlineList = placeholder.InlineList(argv); l.command.inlineList != nil {
+		p.Warnings = append(p.Warnings, "GNU parallel's ::: and :::: are passed to the command, with the arguments after them")
+	}
+	if l.paths, err = p.Paths(f.Inputs); err != nil {
+		return templateError("--input: ", err)
+	}
+	if p.Lists == 0 {
+		key, err := p.Key(f.rowKey)
+		if err != nil {
+			return templateError("--key: ", err)
+		}
+		l.table, l.keyTemplate = &items.Table{JSON: f.format == jsonlFormat, Key: key, Columns: p.Columns, Encoding: f.encoding}, f.rowKey
+	} else if p.Lists > 1 {
+		l.keyTemplate = fmt.Sprint(p.Lists, " lists")
+	} else if f.replace == "" && len(f.files) == 1 && slices.Contains([]string{".csv", ".tsv", ".jsonl"}, strings.ToLower(filepath.Ext(f.files[0]))) {
+		if name := placeholder.LoneName(argv); name != "" {
+			if appended := len(l.command.args) > len(argv); appended && hasColumn(f.files[0], name) {
+				return app.Fail(app.ExitUsage, "--format csv or jsonl with --key, or -I {} to pass whole lines and keep the braces as text",
+					"%s is a column of %s, which is read as a list of lines", name, f.files[0])
+			}
+			p.Warnings = append(p.Warnings, name+" is passed as it is: it names a column only with --format csv or jsonl; if it is text, pass -I {}")
+		}
+	}
+	for _, warning := range p.Warnings {
+		a.Note("idemctl: %s", render.Printable(warning))
+	}
+	return nil
+}
+
+// hasColumn reports whether a regular file is a table with the column that the placeholder names.
+func hasColumn(path, name string) bool {
+	var p placeholder.Parser
+	key, err := p.Key(name)
+	if info, statErr := os.Stat(path); err != nil || statErr != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()
+	table := items.Table{JSON: strings.EqualFold(filepath.Ext(path), ".jsonl"), Key: key, Columns: p.Columns}
+	for _, err := range table.Rows(file) {
+		return err == nil
+	}
+	return false
+}
+
+func templateError(prefix string, err error) error {
+	var try string
+	if mistake := new(placeholder.Error); errors.As(err, &mistake) {
+		try = mistake.Try
+	}
+	return app.Fail(app.ExitUsage, try, "%s%w", prefix, err)
+}

@@ -1,0 +1,110 @@
+package job
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+)
+
+// Flags are the flags that run and each share.
+type Flags struct {
+	Scope         string
+	Retention     time.Duration
+	Lease         time.Duration
+	Timeout       time.Duration
+	Wait          time.Duration
+	OnFailure     string
+	OnInterrupted string
+	OnChange      string
+	Inputs        []string
+	RetentionSet  bool // by the user
+	WaitSet       bool
+	LeaseSet      bool
+
+	outcomes  outcomeFlags
+	maxOutput int64
+}
+
+// The values of --on-failure, --on-interrupted and --on-change.
+const (
+	RetryFailure     = "retry"
+	ReplayFailure    = "replay"
+	failInterrupted  = "fail"
+	RerunInterrupted = "rerun"
+	failChange       = "fail"
+	RerunChange      = "rerun"
+)
+
+const (
+	defaultMaxOutput = 64 << 20
+	mostOutput       = 1 << 30
+)
+
+// FlagVariant is where the flags that run and each share differ between the two.
+type FlagVariant struct {
+	Retention      time.Duration
+	RetentionUsage string
+	Changed        string   // completes "WHAT to do" in the usage of --on-change
+	OnChange       []string // its values besides fail, the default
+}
+
+// RegisterShared adds the flags that run and each share.
+func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
+	flags := cmd.Flags()
+	flags.Var(app.NewDurationFlag(&f.Timeout, 0), "timeout", "send the command SIGTERM after this time, then SIGKILL 5s later")
+	app.AddChoice(cmd, "on-failure", &f.OnFailure, RetryFailure, "`WHAT` later calls do about a failed command: retry, or replay the failure", RetryFailure, ReplayFailure)
+	app.AddChoice(cmd, "on-interrupted", &f.OnInterrupted, failInterrupted, "`WHAT` to do about an interrupted run: fail, or rerun if running twice does no harm",
+		failInterrupted, RerunInterrupted)
+	f.outcomes.register(cmd)
+	flags.StringArrayVar(&f.Inputs, "input", nil, "a `FILE` or directory whose content must be the same in later calls; may be repeated")
+	changes := append([]string{failChange}, v.OnChange...)
+	last := len(changes) - 1
+	app.AddChoice(cmd, "on-change", &f.OnChange, failChange, "`WHAT` to do "+v.Changed+": "+strings.Join(changes[:last], ", ")+" or "+changes[last], changes...)
+	flags.Var(app.NewDurationFlag(&f.Retention, v.Retention), "retention", v.RetentionUsage)
+	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per command, up to 1GiB")
+	flags.Var(app.NewDurationFlag(&f.Lease, idem.Orders.Lease), "lease",
+		"lease duration, used when the owner's process cannot be checked; on a server, the default is at least twice session_timeout")
+}
+
+func NeedsCommand(_ *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return app.Usage("no command is given: it comes after --")
+	}
+	return nil
+}
+
+func (f *Flags) policy() idem.Policy {
+	p := idem.Orders // a preset, so that the guard may extend its lease
+	if f.LeaseSet {
+		p = idem.Policy{Lease: f.Lease}
+	}
+	p.Retention, p.RetryWindow = f.Retention, 0
+	if f.OnInterrupted == RerunInterrupted {
+		p.OnInterrupted = idem.Rerun()
+	}
+	return p
+}
+
+// ExpiryOf returns when a record should expire: later than it does if the user has passed a longer --retention. That counts
+// from the end of the run, so repeating a call extends nothing.
+func (f *Flags) ExpiryOf(rec *idem.Record) time.Time {
+	if wanted := rec.UpdatedAt.Add(f.Retention).Truncate(time.Microsecond); f.RetentionSet && wanted.After(rec.ExpiresAt) {
+		return wanted
+	}
+	return rec.ExpiresAt
+}
+
+// Validate checks what the flags' own syntax does not.
+func (f *Flags) Validate() error {
+	if f.maxOutput > mostOutput {
+		return app.Usage("invalid --max-output: at most 1GiB can be kept")
+	}
+	if err := f.policy().Validate(); err != nil {
+		return app.Usage("%w", err)
+	}
+	return f.outcomes.validate()
+}

@@ -1,0 +1,231 @@
+package items
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/placeholder"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
+)
+
+// Table specifies how the rows of CSV or JSON Lines become items.
+type Table struct {
+	JSON    bool
+	Key     placeholder.Template
+	Columns []placeholder.Column // of the key and of all other templates
+
+	Encoding string // for sheet.NewReader
+	// Checking means that no row runs before all are read, so later lines may still show what the encoding is.
+	Checking bool
+}
+
+// Row is an item of a table.
+type Row struct {
+	Key    string     // the expanded template, from which ID derives the id
+	Values []string   // one for each of Table.Columns
+	Used   idem.Parts // the cells that templates other than the key use, sorted by name
+	Line   int
+
+	KeyParts []string // the names in Used of cells that are also in the key; shared between rows
+
+	Decoration string // what a spreadsheet or statement has probably added to a cell of the key, or ""
+}
+
+// Rows yields the rows as they arrive. An error ends the sequence.
+func (t *Table) Rows(from io.Reader) iter.Seq2[Row, error] {
+	return func(yield func(Row, error) bool) {
+		in := &source{Reader: from}
+		r := &rowReader{Table: t, lines: sheet.NewReader(in, t.Encoding)}
+		r.lines.Trim = true
+		for {
+			row, err := r.next()
+			var misread error
+			if err != nil || !t.Checking {
+				misread = r.lines.CheckEncoding()
+			}
+			switch {
+			case in.err != nil: // the row may be incomplete
+				err = fmt.Errorf("read the list: %w", in.err)
+			case r.lines.Err() != nil:
+				err = fmt.Errorf("%w: %w", ErrInvalid, r.lines.Err())
+			case misread != nil && (err == nil || errors.Is(err, io.EOF)):
+				err = fmt.Errorf("%w: %w", ErrInvalid, misread)
+			case errors.Is(err, io.EOF):
+				return
+			case err != nil:
+				err = fmt.Errorf("%w: line %d: %w", ErrInvalid, r.line, err)
+			}
+			if !yield(row, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// source distinguishes unreadable input from malformed input.
+type source struct {
+	io.Reader
+	err error
+}
+
+// Read implements io.Reader.
+func (s *source) Read(p []byte) (int, error) {
+	n, err := s.Reader.Read(p)
+	if !errors.Is(err, io.EOF) {
+		s.err = err
+	}
+	return n, err
+}
+
+// rowReader is one pass over a table.
+type rowReader struct {
+	*Table
+	lines    *sheet.Reader
+	line     int // where the current row begins
+	header   sheet.Header
+	bindings []binding // for the header, or for the fields of the previous object
+	keyParts []string
+}
+
+// next returns io.EOF after the last row.
+func (r *rowReader) next() (Row, error) {
+	for {
+		line, ok := r.lines.Peek(0)
+		r.line = r.lines.Line() + 1
+		var cells []string
+		var err error
+		switch {
+		case !ok:
+			return Row{}, io.EOF
+		case sheet.IsBlank(sheet.Content(line)):
+			r.lines.Next()
+		case r.JSON:
+			r.lines.Next()
+			cells, err = r.fields(line)
+		case r.bindings == nil:
+			err = r.readHeader(line)
+		default:
+			r.lines.Next()
+			cells, err = r.lines.Cells(r.header, line)
+		}
+		if err != nil {
+			return Row{}, err
+		}
+		if cells != nil {
+			return r.row(cells)
+		}
+	}
+}
+
+// readHeader takes the line that has the most of the required columns as the header.
+func (r *rowReader) readHeader(first string) error {
+	var best []int
+	for readings := range r.lines.Headers() {
+		for _, h := range readings {
+			if fit := r.fit(h.Names); slices.Compare(fit, best) > 0 {
+				r.header, best = h, fit
+			}
+		}
+		// A single word that only resembles the column may be a title.
+		if complete, filled := best[0] == 0, best[1]; complete && (filled > 1 || slices.Contains(r.header.Names, r.keyColumn())) {
+			break
+		}
+	}
+	r.line += r.header.Above
+	rowAbove := r.lines.RowAbove(r.header)
+	r.lines.Skip(r.header)
+	if _, err := sheet.Object(first); err == nil && strings.Contains(first, "{") {
+		return errors.New("this is JSON Lines: pass --format jsonl")
+	}
+	err := r.bind(r.header.Names)
+	if err != nil {
+		return cmp.Or(sheet.CheckText(strings.Join(r.header.Names, "")), err)
+	}
+	if rowAbove > 0 {
+		return fmt.Errorf("the header is below line %d, which looks like a row: move the header to the top, or remove that line if it is a title", rowAbove)
+	}
+	return nil
+}
+
+// fields returns the values of an object in the order of their names, which become the header.
+func (r *rowReader) fields(line string) ([]string, error) {
+	object, err := sheet.Object(line)
+	if err != nil {
+		return nil, cmp.Or(sheet.CheckNotArray(line), err)
+	}
+	missing := func(name string) bool { return object[name] == nil }
+	if r.bindings == nil || len(object) != len(r.header.Names) || slices.ContainsFunc(r.header.Names, missing) {
+		r.header.Names = slices.Sorted(maps.Keys(object))
+		if err := r.bind(r.header.Names); err != nil {
+			return nil, err
+		}
+	}
+	cells := make([]string, len(object))
+	for _, b := range r.bindings {
+		if b.cell < 0 {
+			continue
+		}
+		field := object[r.header.Names[b.cell]]
+		text, nested := sheet.Text(field)
+		if compact := new(bytes.Buffer); nested && json.Compact(compact, field) == nil {
+			text = compact.String()
+		}
+		cells[b.cell] = text
+	}
+	return cells, nil
+}
+
+func (r *rowReader) row(cells []string) (Row, error) {
+	row := Row{Values: make([]string, len(r.Columns)), Line: r.line, KeyParts: r.keyParts}
+	for i, b := range r.bindings {
+		if b.cell < 0 {
+			row.Values[i] = "{" + r.Columns[i].Name + "}"
+			continue
+		}
+		value, err := r.value(cells[b.cell], r.Columns[i].Use == placeholder.InKey)
+		if err != nil {
+			return Row{}, fmt.Errorf("column %.40q: %w", r.header.Names[b.cell], err)
+		}
+		if r.Columns[i].Use != placeholder.InKey {
+			row.Used = append(row.Used, idem.Part{Name: b.part, Data: []byte(value)})
+		} else if row.Decoration == "" {
+			_, row.Decoration = sheet.Undecorate(value)
+		}
+		row.Values[i] = placeholder.Modify(value, b.modifier)
+	}
+	if row.Key = r.Key.Expand(row.Values, 0, 0)[0]; sheet.IsBlank(row.Key) {
+		return Row{}, errEmptyKey
+	}
+	row.Used = packParts(row.Used)
+	return row, nil
+}
+
+var errEmptyKey = errors.New("the key is empty: fill it in, or remove the row")
+
+// value returns the text of a cell. The rules for keys are a stored format, and match those of import.
+func (r *rowReader) value(cell string, inKey bool) (string, error) {
+	if strings.Contains(cell, "\x00") {
+		return "", errors.New("the value contains a NUL, which an argument cannot hold")
+	}
+	if !r.JSON {
+		cell = strings.ReplaceAll(cell, "\r\n", "\n")
+	}
+	err := r.lines.Use(cell)
+	if inKey && !r.JSON {
+		cell = strings.TrimSpace(cell)
+		err = cmp.Or(err, sheet.CheckDigits(cell))
+	}
+	if inKey && (sheet.IsBlank(cell) || !r.JSON && sheet.IsNull(cell)) {
+		err = errEmptyKey
+	}
+	return strings.Clone(cell), err // a waiting item should not keep its whole line
+}

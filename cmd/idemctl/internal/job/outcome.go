@@ -1,0 +1,127 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+)
+
+// A shell exits with these codes when its last command died of SIGKILL or SIGTERM.
+const (
+	exitWorkerKilled     = 137
+	exitWorkerTerminated = 143
+)
+
+// outcomeFlags specify what the end of a command means for its key.
+type outcomeFlags struct {
+	done, retry, unknown exitCodes
+	graceful             bool
+}
+
+func (f *outcomeFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.Var(&f.done, "done-codes", "exit `CODES` besides 0 that mean the work is done, such as 1,20-24")
+	flags.Var(&f.retry, "retry-codes", "exit `CODES` that always mean the command may run again")
+	flags.Var(&f.unknown, "unknown-codes", "exit `CODES` besides 137 and 143 that mean the outcome is unknown")
+	flags.BoolVar(&f.graceful, "graceful", false, "the command finishes cleanly on a signal: trust its exit code")
+}
+
+func (f *outcomeFlags) validate() error {
+	if f.retry.has(0) || f.unknown.has(0) {
+		return app.Usage("exit code 0 always means done: remove it from --retry-codes and --unknown-codes")
+	}
+	for _, r := range slices.Concat(f.done, f.retry, f.unknown) { // an overlap includes the start of a range
+		if done, retry, unknown := f.done.has(r.from), f.retry.has(r.from), f.unknown.has(r.from); done && retry || unknown && (done || retry) {
+			return app.Usage("exit code %d has two meanings: list it in only one of --done-codes, --retry-codes and --unknown-codes", r.from)
+		}
+	}
+	return nil
+}
+
+// check turns what the runner returned into the error of the attempt: nil if the work is
+// done, *CommandError if it failed, *runner.CutShortError if its outcome is unknown.
+func (f *outcomeFlags) check(res runner.Result, err error, replayFailures bool) error {
+	switch code := res.ExitCode; {
+	case err != nil, code == 0, f.done.has(code):
+		return err
+	case f.unknown.has(code):
+		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, one of --unknown-codes", code)}
+	case (code == exitWorkerKilled || code == exitWorkerTerminated) && !f.retry.has(code):
+		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, which reports a killed process", code)}
+	default:
+		return &CommandError{Code: code, permanent: replayFailures && !f.retry.has(code), lastLine: res.LastLine}
+	}
+}
+
+// outcomeOf classifies an error of check. After any other error the command did not start.
+func outcomeOf(err error) idem.Outcome {
+	var cut *runner.CutShortError
+	var failed *CommandError
+	switch {
+	case errors.As(err, &cut):
+		return idem.OutcomeUnknown
+	case errors.As(err, &failed) && failed.permanent:
+		return idem.OutcomePermanent
+	}
+	return idem.OutcomeNothing
+}
+
+// exitCodes is a flag that lists exit codes and ranges of them.
+type exitCodes []codeRange
+
+type codeRange struct{ from, to int }
+
+func (c *exitCodes) has(code int) bool {
+	return slices.ContainsFunc(*c, func(r codeRange) bool { return r.from <= code && code <= r.to })
+}
+
+// Set adds a list such as "1,20-24".
+func (c *exitCodes) Set(list string) error {
+	for item := range strings.SplitSeq(list, ",") {
+		first, last, isRange := strings.Cut(strings.TrimSpace(item), "-")
+		if !isRange {
+			last = first
+		}
+		from, fromErr := strconv.Atoi(first)
+		to, toErr := strconv.Atoi(last)
+		if fromErr != nil || toErr != nil || from > to || to > runner.MaxExitCode {
+			return fmt.Errorf("expected exit codes up to %d or ranges of them, such as 1,20-24", runner.MaxExitCode)
+		}
+		*c = append(*c, codeRange{from, to})
+	}
+	return nil
+}
+
+// String returns the list in a form that Set accepts.
+func (c *exitCodes) String() string {
+	var items []string
+	for _, r := range *c {
+		items = append(items, fmt.Sprintf("%d-%d", r.from, r.to))
+	}
+	return strings.Join(items, ",")
+}
+
+// Type names the value in the help.
+func (*exitCodes) Type() string { return "codes" }
+
+// SucceededUnrecorded reports whether a command did its work, and its key, which no other attempt is known to have taken, lacks that outcome.
+func SucceededUnrecorded(err error) bool {
+	var notRecorded *idem.NotRecordedError
+	return errors.As(err, &notRecorded) && notRecorded.Func == nil && !errors.Is(notRecorded.Store, idem.ErrLeaseLost)
+}
+
+// CompletionHelp prints the commands that resolve such keys. Even --quiet does not omit them: no later call knows the outcome.
+func CompletionHelp(a *app.App, keys ...idem.Key) {
+	fmt.Fprintln(a.Err, "This work succeeded, so do not retry it. When the store is available and lists it as interrupted, record that:")
+	for _, key := range keys {
+		fmt.Fprintln(a.Err, "  "+a.KeyHint("resolve", key, "--completed --reason 'succeeded, but was not recorded'"))
+	}
+}

@@ -1,0 +1,34 @@
+package job
+
+import (
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/verdict"
+)
+
+// AnswersCommands reports whether rec can stand for a run of a command.
+func AnswersCommands(rec *idem.Record) bool { return rec.Kind == runlog.Kind || rec.Imported() }
+
+// ActionOn is the verdict on a record that the store has just returned. The caller decides what --on-interrupted makes of "reject".
+func ActionOn(s idem.Store, rec *idem.Record) verdict.Action {
+	return rec.Predict(time.Time{}, idem.Running(s, *rec), idem.RecoveryFailClosed)
+}
+
+// Failed reports whether a record replays a failure.
+func Failed(rec *idem.Record) bool { return rec.Predict(time.Time{}, false, 0) == verdict.Fail }
+
+// ImportedResult presents a finished imported key as a command that printed its value.
+func ImportedResult(rec *idem.Record) runner.Result {
+	res := runner.Result{Result: runvalue.Result{Chunks: []runvalue.Chunk{{Stream: runvalue.Stdout, Data: rec.Value}}}}
+	if Failed(rec) {
+		res.ExitCode = 1
+	}
+	return res
+}
+
+// Finished reports whether rec holds the result of a run.
+func Finished(rec *idem.Record) bool { return rec.Predict(time.Time{}, false, 0).Finished() }

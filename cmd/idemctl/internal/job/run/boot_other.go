@@ -1,0 +1,7 @@
+//go:build !linux && !darwin
+
+package run
+
+import "errors"
+
+func bootID() (string, error) { return "", errors.New("only Linux and macOS provide one") }

@@ -1,0 +1,82 @@
+package run
+
+import (
+	"fmt"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+)
+
+const runText = `Runs a command once per key. A duplicate within --retention replays the recorded
+output and exit code instead.
+
+The key ID identifies the operation, such as "report-2026-11". The command's
+arguments, --input files and --env variables form its fingerprint: reusing the
+key with different ones is rejected. Standard input is not compared.
+
+--on-change rerun runs the command whenever its fingerprint differs from the
+last run's, and --force runs it regardless. --mark-done records success without
+running it. None of them overrides a running or interrupted attempt.
+
+--once-per adds the current hour, day, week or month and its time zone to the
+key: backup becomes run/backup@2026-11-30@UTC, or with hours, weeks and months
+run/backup@2026-11-30T23+00:00@UTC, run/backup@2026-W49@UTC,
+run/backup@2026-11@UTC. The result is replayed until 24 hours after the period
+ends; a --retention that ends before the period does is rejected. While the run
+of another period is in progress, the call waits for it, at most until its own
+period ends or for --wait, and then exits with 75; --wait 0 does not wait.
+--once-per boot adds the boot ID instead (Linux and macOS).
+
+A non-zero exit code releases the key, so a retry runs the command again, unless
+--on-failure replay is given. The outcome is unknown if the command is killed,
+exits with 137 or 143, exits after a forwarded signal (even with 0, unless
+--graceful is given) or hits --timeout, or if idemctl dies. The key is then
+interrupted: later runs exit with 76 until an operator runs idemctl resolve,
+unless they use --on-interrupted rerun and no process of the command is left.
+idemctl get --run-output prints what it wrote. --done-codes, --retry-codes and
+--unknown-codes change what an exit code means.
+
+The error of a failed command includes the last line of its standard error,
+unless --max-output is 0. If both streams go to one place, such as a terminal,
+it is the last line of either. idemctl ls -o wide shows it.
+
+The store is not locked while the command runs, so commands can run
+concurrently. If it is locked afterwards, idemctl waits up to 30 seconds to
+store output over 64 KiB, which is buffered in a temporary file, and up to 30
+more to record the outcome. On a server, both limits are at least twice
+session_timeout.
+
+Output beyond --max-output is printed but not stored. An incomplete replay
+prints what was stored and exits with 77, unless --allow-incomplete is given or
+the command had failed. If the command succeeds but its output cannot be
+written, the exit code is 74; a closed pipe is not an error.
+
+Background processes must redirect their output. idemctl stops reading one
+second after the command exits, and later writes raise SIGPIPE. For example:
+
+  ./daemon >daemon.log 2>&1 &
+
+SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded to the command and its
+children (with a terminal: to the command). The command gets pipes, not a
+terminal, for its output, standard input as it is, and these variables:
+
+  IDEM_KEY        the key, scope/id
+  IDEM_ATTEMPT    1, or more after an interruption
+  IDEM_FENCE      the fencing token, which increases with every attempt:
+                  a resource that tracks the highest can reject stale attempts
+  IDEM_CHILD_KEY  32 hexadecimal digits that are the same in every attempt of
+                  the key: an idempotency key for a service that the command
+                  calls
+
+The exit code is the command's own, run or replayed, or one of those below that
+explain why it did not run. As a command may use these numbers too,
+--result-file distinguishes the two.
+
+`
+
+func runExitCodeHelp() string {
+	text := "Exit codes:\n"
+	for _, c := range append([]app.ExitCode{{Code: app.ExitUsage, Meaning: "usage: nothing ran"}, {Code: app.ExitLocked, Meaning: "the file is locked by another process: nothing ran"}}, app.RunExitCodes()...) {
+		text += fmt.Sprintf("  %-4d %s\n", c.Code, c.Meaning)
+	}
+	return text + "  128+n  the command was killed by signal n: its outcome is unknown"
+}

@@ -1,0 +1,118 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/private"
+)
+
+// onceRun is one call of run on its way to an outcome.
+type onceRun struct {
+	job.Call
+	flags   runFlags
+	signals *runner.Signals
+	waited  bool // for the run of another period
+}
+
+// do runs or replays, prints what there is to print, and returns the outcome.
+func (r *onceRun) do() runOutcome {
+	parts, err := r.input()
+	if err != nil {
+		return r.report(idem.Result[runner.Result]{}, err)
+	}
+	res, err := r.once(r.signals.Context(), parts)
+	o := r.report(res, err)
+	r.Tidy()
+	return o
+}
+
+func (r *onceRun) once(ctx context.Context, parts idem.Parts) (res idem.Result[runner.Result], err error) {
+	g, err := r.Open(ctx)
+	if err != nil {
+		return res, err
+	}
+	res, err = r.callInTurn(ctx, g, parts)
+	if r.Ran != nil {
+		res.Value = *r.Ran
+	}
+	return res, err
+}
+
+// execute runs the command of run. Its context ends only if the key is lost: signals
+// are the command's to answer, and then its end is still recorded.
+func (r *onceRun) execute(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
+	c := r.Command(at)
+	c.Stdin, c.Terminal = r.App.In, runner.Terminal(r.App.In)
+	c.Stdout, c.Stderr, c.Merge = r.App.Out, r.App.Err, runner.SameOutput(r.App.Out, r.App.Err)
+	res, err := runner.Run(ctx, c, r.signals)
+	return r.Keep(ctx, r.signals.Rest(), at, res, err)
+}
+
+// call runs, replays or marks the key, as the flags specify.
+func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wait time.Duration) (idem.Result[runner.Result], error) {
+	rules := private.Rules{Admit: r.admit}
+	if r.flags.markDone {
+		rules.Admit, rules.Note = nil, "marked as done without running"
+		rules.Supersedes = func(rec idem.Record, changed bool) bool { return !changed && job.Failed(&rec) }
+	}
+	opts := []idem.CallOption{idem.WithWait(wait)}
+	if r.flags.force {
+		opts = append(opts, idem.WithForce())
+	}
+	if r.flags.OnChange == job.RerunChange {
+		opts = append(opts, idem.WithRerunOnChange())
+	}
+	work := r.execute
+	if r.flags.markDone {
+		work = func(context.Context, *idem.Attempt) (runner.Result, error) {
+			return runner.Result{Result: runvalue.Result{StartedAt: time.Now()}}, nil
+		}
+	}
+	return r.Attempt(ctx, g, parts, rules, work, opts...)
+}
+
+// input is what must be the same in repeats: the arguments, the content of the
+// files, the values of the variables. The parts' names are what a mismatch
+// names.
+func (r *onceRun) input() (idem.Parts, error) {
+	parts := job.ArgvInput(r.Argv)
+	for _, path := range job.SortedSet(r.flags.Inputs) {
+		if err := job.RejectNamedPipe(path, r.Argv); err != nil {
+			return nil, err
+		}
+		part, err := job.InputPart(r.App, path)
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, part)
+	}
+	for _, name := range job.SortedSet(r.flags.envs) {
+		if name == "" || strings.ContainsAny(name, "=\x00") {
+			return nil, app.Usage("invalid --env %q: it is not the name of a variable", name)
+		}
+		parts = append(parts, idem.Part{Name: job.PartName("env ", name), Data: job.EnvValue(name)})
+	}
+	return parts, nil
+}
+
+// extendRetention applies a longer --retention to the record that run replays. The replay does not depend on it.
+func (r *onceRun) extendRetention(ctx context.Context, rec idem.Record) {
+	var err error
+	for job.Finished(&rec) && r.flags.ExpiryOf(&rec).After(rec.ExpiresAt) {
+		if rec, err = runlog.Amend(ctx, r.Store, rec, r.flags.ExpiryOf(&rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
+			r.App.Warn("%s", render.Printable(fmt.Sprintf("the longer --retention was not applied to %s: %v", r.Key, err)))
+			return
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/platform/procid"
+)
+
+// overlapPoll is the longest pause between two checks of another period's run.
+const overlapPoll = 500 * time.Millisecond
+
+// errPeriodEnded ends a call whose period is over before its turn has come.
+var errPeriodEnded = errors.New("the period ended while the call waited for the run of another period")
+
+// callInTurn is call, but waits for the run of another period: until this period ends, or for --wait if that is given and shorter.
+func (r *onceRun) callInTurn(ctx context.Context, g *idem.Guard, parts idem.Parts) (idem.Result[runner.Result], error) {
+	deadline, limit := time.Now().Add(r.flags.Wait), r.flags.periodEnd
+	if r.flags.WaitSet && deadline.Before(limit) {
+		limit = deadline
+	}
+	for {
+		res, err := r.call(ctx, g, parts, max(0, time.Until(deadline)))
+		var other *idem.InProgressError
+		if !errors.As(err, &other) || other.Record.Key == r.Key {
+			return res, err
+		}
+		// Check again even with --wait 0: if two calls yielded to each other, the last to withdraw must run.
+		for ctx.Err() != nil || errors.Is(r.excludeOtherPeriods(ctx), idem.ErrInProgress) {
+			if !r.pause(ctx, other.Record.Key, limit) {
+				if res.Record = other.Record; r.outwaitedPeriod() {
+					err = errPeriodEnded
+				}
+				return res, err
+			}
+		}
+	}
+}
+
+// pause sleeps until the next check of the other run. It reports false if the limit has passed or ctx ends.
+func (r *onceRun) pause(ctx context.Context, other idem.Key, limit time.Time) bool {
+	left := time.Until(limit)
+	if left <= 0 || ctx.Err() != nil {
+		return false
+	}
+	if !r.waited {
+		r.waited = true
+		r.App.Note("idemctl: %s is in progress: waiting up to %s for it to finish", render.Printable(other.String()), render.Age(left))
+	}
+	return app.Sleep(ctx, min(left, rand.N(overlapPoll)))
+}
+
+// outwaitedPeriod reports whether the period ended while the call waited. A call that did not wait keeps the period in which it
+// started, so that one at the last moment is not lost.
+func (r *onceRun) outwaitedPeriod() bool { return r.waited && !time.Now().Before(r.flags.periodEnd) }
+
+// admit returns an error if the command may not start now.
+func (r *onceRun) admit(ctx context.Context) error {
+	err := r.excludeOtherPeriods(ctx)
+	if r.outwaitedPeriod() {
+		return errPeriodEnded
+	}
+	return err
+}
+
+// excludeOtherPeriods returns an *idem.InProgressError if the job is running under the key of another period.
+func (r *onceRun) excludeOtherPeriods(ctx context.Context) error {
+	if r.flags.oncePer == "" || r.flags.oncePer == perBoot {
+		return nil
+	}
+	job := idem.Key{Scope: r.Key.Scope, ID: r.flags.key + "@"}
+	for rec, err := range r.Store.Scan(ctx, idem.Query{Prefix: job.String(), OmitValues: true}) {
+		if err != nil && rec.Key == (idem.Key{}) {
+			return err
+		}
+		if err != nil || rec.State != idem.Processing || rec.Kind != runlog.Kind || rec.Key == r.Key || schedule(rec.Key) != schedule(r.Key) {
+			continue
+		}
+		owner, _ := procid.Parse(procid.OfOwner(rec.Owner))                 // the liveness of the zero ID is unknown
+		if idem.Running(r.Store, rec) || owner.Liveness() == procid.Alive { // a suspended run outlives its lease
+			return &idem.InProgressError{Record: rec}
+		}
+	}
+	return nil
+}
+
+// schedule masks the date and offset in a key, which leaves the kind of period and the zone. A daily and a weekly job
+// may share a --key and start at the same time.
+func schedule(key idem.Key) string {
+	return strings.Map(func(c rune) rune {
+		if strings.ContainsRune("0123456789+-", c) {
+			return '0'
+		}
+		return c
+	}, key.ID)
+}

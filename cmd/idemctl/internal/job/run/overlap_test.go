@@ -1,0 +1,117 @@
+//go:build unix
+
+package run
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+)
+
+// waitNotice is a standard error that acts when the call reports that it waits.
+type waitNotice struct {
+	strings.Builder
+	then func()
+}
+
+func (w *waitNotice) Write(p []byte) (int, error) {
+	if strings.Contains(string(p), "waiting up to") {
+		w.then()
+	}
+	return w.Builder.Write(p)
+}
+
+// overlap is today's call while an earlier one holds a key.
+type overlap struct {
+	*onceRun
+	finishEarlier, cancel func()
+}
+
+func newOverlap(t *testing.T, held string, stderr io.Writer) *overlap {
+	t.Helper()
+	dir := t.TempDir()
+	a := &app.App{
+		Out: io.Discard, Err: stderr, Getenv: func(string) string { return "" },
+		Flags: app.GlobalFlags{DB: filepath.Join(dir, "idem.db"), LockTimeout: time.Minute},
+	}
+	r := &onceRun{
+		Call: job.Call{
+			App: a, Key: idem.Key{Scope: "run", ID: "job@2001-01-02@UTC"}, Argv: []string{"mkdir", filepath.Join(dir, "ran")},
+			Flags: job.Flags{Retention: time.Hour, Lease: time.Hour},
+		},
+		flags:   runFlags{key: "job", oncePer: "day", periodEnd: time.Now().Add(time.Hour)},
+		signals: runner.Catch(context.Background()),
+	}
+	t.Cleanup(func() { a.Close(); r.signals.Finish() })
+	g, err := r.Open(t.Context())
+	require.NoError(t, err)
+	started, finish, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	go func() {
+		_, err := idem.Do(context.Background(), g, idem.Key{Scope: "run", ID: held}, idem.Parts{}, func(context.Context, *idem.Attempt) (int, error) {
+			close(started)
+			<-finish
+			return 0, nil
+		})
+		ended <- err
+	}()
+	<-started
+	o := &overlap{onceRun: r, finishEarlier: sync.OnceFunc(func() { close(finish); require.NoError(t, <-ended) })}
+	t.Cleanup(o.finishEarlier)
+	return o
+}
+
+func TestWaitsForAnotherPeriod(t *testing.T) {
+	const yesterday, today = "job@2001-01-01@UTC", "job@2001-01-02@UTC"
+	endPeriod := func(o *overlap) { o.flags.periodEnd = time.Now(); o.finishEarlier() }
+	for _, tt := range []struct {
+		name, held   string
+		before       func(*overlap)
+		whileWaiting func(*overlap) // nil if the call must not wait
+		code         int
+		message      string
+	}{
+		{name: "by default", held: yesterday, whileWaiting: func(o *overlap) { o.finishEarlier() }},
+		{name: "not with --wait 0", held: yesterday, before: func(o *overlap) { o.flags.WaitSet = true }, code: 75, message: "did not run"},
+		{name: "not for its own period", held: today, code: 75, message: "in progress elsewhere"},
+		{name: "until it is cancelled", held: yesterday, whileWaiting: func(o *overlap) { o.cancel() }, code: 75, message: "in progress elsewhere"},
+		{name: "its turn comes too late", held: yesterday, whileWaiting: endPeriod, code: 75, message: "the period ended"},
+		{
+			name: "--wait does not outlast the period", held: yesterday, code: 75, message: "in progress elsewhere",
+			before: func(o *overlap) { o.flags.Wait, o.flags.WaitSet, o.flags.periodEnd = time.Hour, true, time.Now() },
+		},
+		{name: "a call at the last moment runs", held: yesterday, before: endPeriod},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			stderr := new(waitNotice)
+			o := newOverlap(t, tt.held, stderr)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			o.cancel, stderr.then = cancel, func() {
+				require.NotNil(t, tt.whileWaiting, "the call waits")
+				tt.whileWaiting(o)
+			}
+			if tt.before != nil {
+				tt.before(o)
+			}
+			outcome := o.report(o.once(ctx, idem.Parts{}))
+			require.Equal(t, tt.code, outcome.ExitCode, stderr.String())
+			require.Contains(t, outcome.Error, tt.message)
+			require.Equal(t, tt.whileWaiting != nil, strings.Contains(stderr.String(), "waiting up to"))
+			_, err := os.Stat(o.Argv[1])
+			require.Equal(t, tt.code == 0, err == nil, "whether the command ran")
+			require.Equal(t, tt.code != 0, outcome.Outcome == outcomeInProgress)
+		})
+	}
+}

@@ -1,0 +1,326 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/resolve"
+)
+
+// What a call of run came to, as --result-file names it.
+const (
+	outcomeExecuted    = "executed"
+	outcomeReplayed    = "replayed"
+	outcomeMarked      = "marked"
+	outcomeInProgress  = "in_progress"
+	outcomeInterrupted = "interrupted"
+	outcomeMismatch    = "mismatch"
+	outcomeTimeout     = "timeout"
+	outcomeLocked      = "locked"
+	outcomeError       = "error"
+)
+
+// runOutcome is what is written to --result-file.
+type runOutcome struct {
+	Outcome  string `json:"outcome"`
+	ExitCode int    `json:"exit_code"`
+	Key      string `json:"key"`
+	Attempt  int    `json:"attempt,omitempty"`
+	// CommandExitCode is the command's own code where ExitCode says something
+	// else although it ran.
+	CommandExitCode *int `json:"command_exit_code,omitempty"`
+	// Error is what was printed about it.
+	Error string `json:"error,omitempty"`
+}
+
+// report says what there is to say about the end of the call.
+func (r *onceRun) report(res idem.Result[runner.Result], err error) runOutcome {
+	o := r.judge(res, err)
+	o.Attempt = res.Record.Attempt
+	return o
+}
+
+// judge finds the outcome of a call and prints what goes with it. Order matters:
+// an outcome that could not be recorded carries the function's error, too.
+func (r *onceRun) judge(res idem.Result[runner.Result], err error) runOutcome {
+	var (
+		notRecorded *idem.NotRecordedError
+		cut         *runner.CutShortError
+		failed      *job.CommandError
+		start       *runner.StartError
+		replayed    *idem.FailedError
+		interrupted *idem.InterruptedError
+		own         *app.ExitError
+	)
+	if errors.As(err, &replayed) && replayed.Cause != nil { // it was recorded now
+		err = replayed.Cause
+	}
+	switch {
+	case res.Replayed && res.Record.Imported():
+		return r.replay(job.ImportedResult(&res.Record), &res.Record)
+	case err == nil && res.Replayed:
+		return r.replay(res.Value, &res.Record)
+	case err == nil && r.flags.markDone:
+		r.App.Note("idemctl: marked %s as done", render.Printable(r.Key.String()))
+		return runOutcome{Outcome: outcomeMarked}
+	case err == nil:
+		return r.executed(res.Value)
+	case errors.As(err, &notRecorded) && r.flags.markDone:
+		return r.refuse(outcomeError, app.ExitRunFailure, fmt.Errorf("mark as done: %w", notRecorded.Store), "")
+	case errors.As(err, &notRecorded):
+		return r.lostRecord(res.Value, err)
+	case errors.As(err, &cut):
+		return r.cutShort(res.Value, &res.Record, cut)
+	case errors.As(err, &failed):
+		return r.executed(res.Value)
+	case errors.As(err, &start):
+		return r.refuse(outcomeError, start.Code, err, "")
+	case errors.As(err, &replayed):
+		return r.replayFailure(&replayed.Record)
+	case errors.Is(err, idem.ErrInProgress):
+		return r.inProgress(&res.Record)
+	case r.signals.Caught() != nil:
+		return r.refuse(outcomeError, r.signals.Caught().ExitCode(), r.signals.Caught(), "")
+	case errors.Is(err, errPeriodEnded):
+		return r.refuse(outcomeInProgress, app.ExitRunInProgress, fmt.Errorf("%s did not run: %w", r.Key, errPeriodEnded), "again, to run it for the current period")
+	case errors.As(err, &interrupted):
+		return r.interrupted(&interrupted.Record)
+	case errors.Is(err, idem.ErrMismatch):
+		return r.mismatch(err)
+	case errors.Is(err, idem.ErrLocked):
+		return r.locked(err)
+	case errors.Is(err, idem.ErrInvalidInput):
+		return r.refuse(outcomeError, app.ExitUsage, err, "")
+	case errors.As(err, &own):
+		return r.refuse(outcomeError, own.Code, own.Err, own.Try)
+	}
+	return r.refuse(outcomeError, app.ExitRunFailure, err, "")
+}
+
+// refuse prints an error as every command does.
+func (r *onceRun) refuse(outcome string, code int, err error, try string) runOutcome {
+	o := runOutcome{Outcome: outcome, ExitCode: code, Error: r.tell("%w", err)}
+	if try != "" {
+		fmt.Fprintf(r.App.Err, "Try: %s\n", render.Printable(try))
+	}
+	return o
+}
+
+// tell prints what the result file is to say, too.
+func (r *onceRun) tell(format string, args ...any) string {
+	text := fmt.Errorf(format, args...).Error()
+	r.App.Warn("%s", render.Printable(text))
+	return text
+}
+
+// executed: the command came to its own end in this call.
+func (r *onceRun) executed(res runner.Result) runOutcome {
+	return r.withOutput(runOutcome{Outcome: outcomeExecuted, ExitCode: res.ExitCode}, r.notesAfter(res), app.ExitRunUnwritten)
+}
+
+// withOutput is the outcome of a command whose output has a problem, "" for none. The
+// command's own exit code goes first if it is not 0.
+func (r *onceRun) withOutput(o runOutcome, problem string, code int) runOutcome {
+	o.Error = problem
+	if problem != "" && o.ExitCode == app.ExitOK {
+		o.CommandExitCode, o.ExitCode = new(int), code
+	}
+	return o
+}
+
+// notesAfter tells what a repeat of the run that has just ended will lack. It returns
+// what kept output from being written now, or "".
+func (r *onceRun) notesAfter(res runner.Result) (unwritten string) {
+	switch {
+	case res.Lost != nil:
+		r.App.Warn("the last %s of the output were not kept for replay: %s", render.Bytes(res.NotKept), render.Printable(res.Lost.Error()))
+	case res.NotKept > 0:
+		r.App.Note("idemctl: output beyond --max-output was not kept for replay (%s)", render.Bytes(res.NotKept))
+	}
+	if res.NotKept > 0 && res.ExitCode == app.ExitOK && !r.flags.incomplete && !r.flags.silentReplay {
+		r.App.Note("Replays exit with code %d, or with --allow-incomplete as the command did.", app.ExitRunIncomplete)
+	}
+	if res.LeftBehind {
+		r.App.Note("idemctl: a background process still holds the command's output: further writes are lost and may terminate it")
+	}
+	return r.unwritten(res.Unwritten)
+}
+
+// unwritten tells why output could not be written, and returns it. A reader that has
+// gone has seen enough.
+func (r *onceRun) unwritten(err error) string {
+	if err == nil || runner.IsBrokenPipe(err) {
+		return ""
+	}
+	return r.tell("output could not be written: %w", err)
+}
+
+// replay prints what an earlier run has printed.
+func (r *onceRun) replay(res runner.Result, rec *idem.Record) runOutcome {
+	defer res.Input.Replay(r.signals.Context(), r.App.In)
+	r.extendRetention(r.signals.Context(), *rec)
+	if r.flags.silentReplay || r.flags.markDone {
+		return runOutcome{Outcome: outcomeReplayed, ExitCode: res.ExitCode}
+	}
+	to := runner.NewPrinter(r.App.Out, r.App.Err)
+	err := res.ReadOutput(r.signals.Context(), r.Store, r.Key, to.Print)
+	switch caught := r.signals.Caught(); {
+	case err == nil || errors.Is(err, runvalue.ErrIncomplete):
+	case caught != nil:
+		return r.refuse(outcomeError, caught.ExitCode(), caught, "")
+	case errors.Is(err, idem.ErrLocked):
+		return r.locked(err)
+	default:
+		return r.refuse(outcomeError, app.ExitRunFailure, fmt.Errorf("read the recorded output: %w", err), "")
+	}
+	o := runOutcome{Outcome: outcomeReplayed, ExitCode: res.ExitCode}
+	if problem := r.unwritten(to.Err()); problem != "" {
+		return r.withOutput(o, problem, app.ExitRunUnwritten)
+	}
+	what := fmt.Sprintf("ran %s ago, took %s", since(r.Store.Now(), rec.StartedAt), render.Age(res.Duration))
+	if rec.Note != "" {
+		what = rec.Note
+	}
+	r.App.Note("idemctl: replayed %s (%s, exit %d)", render.Printable(r.Key.String()), render.Printable(what), res.ExitCode)
+	records.WarnMerged(r.App, &res)
+	if to.Err() != nil || err == nil && res.NotKept == 0 {
+		return o
+	}
+	if err == nil {
+		err = fmt.Errorf("%s of the output of %s were not kept", render.Bytes(res.NotKept), r.Key)
+	}
+	if r.flags.incomplete {
+		r.App.Note("idemctl: the replay is not complete: %s", render.Printable(err.Error()))
+		return o
+	}
+	return r.withOutput(o, r.tell("the replay is not complete: %w", err), app.ExitRunIncomplete)
+}
+
+// replayFailure replays a run that was recorded as failed.
+func (r *onceRun) replayFailure(rec *idem.Record) runOutcome {
+	res, err := idem.DecodeValue[runner.Result](*rec)
+	if err == nil && rec.ValueOmitted > 0 {
+		err = idem.ErrValueNotKept
+	}
+	if err != nil {
+		failed := &idem.FailedError{Record: *rec}
+		failed.Record.Error = summary.PublicError(rec)
+		return r.refuse(outcomeError, app.ExitRunFailure, fmt.Errorf("%w: %w", failed, err), "")
+	}
+	return r.replay(res, rec)
+}
+
+func (r *onceRun) inProgress(rec *idem.Record) runOutcome {
+	what := fmt.Sprintf("%s is in progress elsewhere, for %s", rec.Key, since(r.Store.Now(), rec.StartedAt))
+	if pid := records.OwnerPID(rec.Owner); pid != 0 {
+		what += fmt.Sprintf(" (pid %d)", pid)
+	}
+	if rec.Key != r.Key {
+		what += fmt.Sprintf(", so %s did not run", r.Key)
+	}
+	if caught := r.signals.Caught(); caught != nil {
+		return r.refuse(outcomeInProgress, caught.ExitCode(), fmt.Errorf("%s; waiting was %w", what, caught), "")
+	}
+	return r.refuse(outcomeInProgress, app.ExitRunInProgress, errors.New(what), "again later, or with --wait 10m")
+}
+
+func (r *onceRun) mismatch(err error) runOutcome {
+	var m *idem.MismatchError
+	errors.As(err, &m)
+	return r.refuse(outcomeMismatch, app.ExitRunFailure,
+		fmt.Errorf("%s was used before with different input: %s", r.Key, strings.Join(m.Parts, ", ")),
+		"a different --key for a different operation, or --on-change rerun, or --mark-done --force to record it as done without running")
+}
+
+func (r *onceRun) locked(err error) runOutcome {
+	var e *idem.LockedError
+	try := ""
+	if errors.As(err, &e) {
+		try = app.LockedHint(e)
+	}
+	return r.refuse(outcomeLocked, app.ExitLocked, err, try)
+}
+
+// lostRecord: the command ran, but a repeat will not know how it ended.
+func (r *onceRun) lostRecord(res runner.Result, err error) runOutcome {
+	r.unwritten(res.Unwritten) // what repeats will lack is not worth a word
+	o := runOutcome{Outcome: outcomeError, ExitCode: app.ExitRunFailure, CommandExitCode: &res.ExitCode}
+	o.Error = r.tell("THE COMMAND RAN (exit %d), BUT THAT WAS NOT RECORDED: %w", res.ExitCode, err)
+	if job.SucceededUnrecorded(err) {
+		job.CompletionHelp(r.App, r.Key)
+	} else {
+		r.settleHelp(err)
+	}
+	return o
+}
+
+// cutShort: the command did not come to its own end in this call.
+func (r *onceRun) cutShort(res runner.Result, rec *idem.Record, cut *runner.CutShortError) runOutcome {
+	r.notesAfter(res)
+	o := runOutcome{Outcome: outcomeInterrupted, ExitCode: res.ExitCode}
+	if cut.TimedOut {
+		o.Outcome = outcomeTimeout
+	}
+	o.Error = r.tell("%w: the outcome of attempt %d of %s is unknown%s", cut, rec.Attempt, r.Key, resolve.StillRunning(rec))
+	r.settleHelp(cut)
+	return o
+}
+
+// interrupted: an earlier attempt did not come to its end; nothing ran now.
+func (r *onceRun) interrupted(rec *idem.Record) runOutcome {
+	why := "its process is gone"
+	switch {
+	case rec.Error != "":
+		why = summary.PublicError(rec)
+	case rec.State == idem.Processing && r.Store.Now().After(rec.LeaseUntil):
+		why = "its lease expired"
+	}
+	o := runOutcome{Outcome: outcomeInterrupted, ExitCode: app.ExitRunInterrupted}
+	o.Error = r.tell("attempt %d of %s was interrupted, its outcome is unknown: %s (began %s ago); nothing ran now%s", rec.Attempt,
+		r.Key, why, since(r.Store.Now(), rec.StartedAt), resolve.StillRunning(rec))
+	r.settleHelp(nil)
+	return o
+}
+
+// settleHelp says what to do about the key. An attempt that has lost it may have
+// nothing left to settle.
+func (r *onceRun) settleHelp(err error) {
+	if errors.Is(err, idem.ErrLeaseLost) {
+		if says := r.afterLoss(); says != "" {
+			fmt.Fprintln(r.App.Err, says)
+			return
+		}
+	}
+	records.SettleHelp(r.App, r.Key, runlog.Kind)
+	fmt.Fprintln(r.App.Err, "If running twice does no harm, run it with --on-interrupted rerun.")
+}
+
+// afterLoss looks at what is in the place of the record that the attempt has
+// lost. It returns "" if that can be settled, or if nobody knows.
+func (r *onceRun) afterLoss() string {
+	ctx, cancel := context.WithTimeout(context.Background(), r.App.Flags.LockTimeout+time.Second)
+	defer cancel()
+	rec, err := r.Store.Get(ctx, r.Key)
+	switch {
+	case errors.Is(err, idem.ErrNotFound):
+		return "There is nothing to resolve: the next call runs the command."
+	case err != nil || job.ActionOn(r.Store, &rec).Interrupted():
+		return ""
+	}
+	return "This call no longer owns the key: " + r.App.KeyHint("get", r.Key, "")
+}
+
+// since is how long ago t was, never negative.
+func since(now, t time.Time) string { return render.Age(max(0, now.Sub(t))) }

@@ -1,0 +1,208 @@
+// Package run is idemctl run, which runs a command once per key.
+package run
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+)
+
+// Commands returns the commands of the package.
+func Commands(a *app.App) []*cobra.Command {
+	return []*cobra.Command{newRunCommand(a)}
+}
+
+// runFlags are the flags of run.
+type runFlags struct {
+	job.Flags
+	key          string
+	oncePer, tz  string
+	force        bool
+	markDone     bool
+	silentReplay bool
+	envs         []string
+	incomplete   bool      // a replay may be
+	periodEnd    time.Time // zero without a calendar period
+}
+
+const (
+	defaultRunScope = "run"
+	// runLockTimeout replaces the default of --lock-timeout: a disk may take seconds for
+	// one sync, and nobody is there to call a nightly job again.
+	runLockTimeout = 5 * time.Second
+	// afterPeriod is how much longer than the period of --once-per a record is
+	// kept.
+	afterPeriod = 24 * time.Hour
+	// perBoot is the value of --once-per that is not a calendar period.
+	perBoot = "boot"
+)
+
+func newRunCommand(a *app.App) *cobra.Command {
+	var f runFlags
+	cmd := &cobra.Command{
+		Use:     "run --key ID [flags] -- COMMAND [ARG...]",
+		Short:   "Run a command once per key",
+		GroupID: app.GroupRun,
+		Args:    job.NeedsCommand,
+		Long:    runText + runExitCodeHelp(),
+		Example: `  idemctl run --key report-2026-11 -- ./report.sh 2026-11
+  idemctl run --key backup --once-per day --tz Europe/Berlin -- ./backup.sh
+  idemctl run --key import-42 --input data.csv --wait 10m -- ./import.sh data.csv`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f.RetentionSet, f.WaitSet = cmd.Flags().Changed("retention"), cmd.Flags().Changed("wait")
+			f.LeaseSet = cmd.Flags().Changed("lease")
+			if !cmd.Flags().Changed("lock-timeout") {
+				a.Flags.LockTimeout = runLockTimeout
+			}
+			return run(cmd.Context(), a, f, args)
+		},
+	}
+	f.register(a, cmd)
+	return cmd
+}
+
+func (f *runFlags) register(a *app.App, cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	flags.SetInterspersed(false) // what follows the command's name is the command's
+	flags.StringVar(&f.key, "key", "", "`ID` of the key (required)")
+	flags.StringVar(&f.Scope, "scope", defaultRunScope, "`SCOPE` of the key")
+	app.AddChoice(cmd, "once-per", &f.oncePer, "", "add the current `PERIOD` to the key: hour, day, week, month or boot",
+		string(perHour), string(perDay), string(perWeek), string(perMonth), perBoot)
+	flags.StringVar(&f.tz, "tz", "", "time `ZONE` of --once-per (default $TZ, else the system's)")
+	flags.StringArrayVar(&f.envs, "env", nil, "`NAME` of a variable whose value must be the same in duplicates; may be repeated")
+	flags.Var(app.NewDurationFlag(&f.Wait, 0), "wait", "wait this long for a run in progress elsewhere, and replay its result; for the run of another period, defaults to the end of this period")
+	f.RegisterShared(cmd, job.FlagVariant{
+		Retention:      app.DefaultRetention,
+		RetentionUsage: "how long to keep the result after the run; with --once-per, defaults to 24h past the end of the period; with --once-per boot or --on-change rerun, to 5 years",
+		Changed:        "if the arguments, --input or --env differ from the last run",
+		OnChange:       []string{job.RerunChange},
+	})
+	flags.BoolVar(&f.force, "force", false, "run even if the key has a result, and replace it")
+	flags.BoolVar(&f.markDone, "mark-done", false, "record success without running the command")
+	flags.BoolVar(&f.silentReplay, "silent-replay", false, "replay only the exit code and print nothing")
+	flags.BoolVar(&f.incomplete, "allow-incomplete", false, "replay the command's exit code even if the stored output is incomplete")
+	flags.Var(app.NewTextFlag("result-file", &a.ResultFile), "result-file", "write the outcome to `FILE`, as JSON; it is replaced")
+	_ = cmd.RegisterFlagCompletionFunc("scope", records.CompleteScopes(a))
+}
+
+// validate checks what the flags' own syntax does not.
+func (f *runFlags) validate() error {
+	switch {
+	case f.key == "":
+		return app.Usage("--key is required, and not empty")
+	case f.tz != "" && f.oncePer == "":
+		return app.Usage("--tz requires --once-per")
+	case f.tz != "" && f.oncePer == perBoot:
+		return app.Usage("--tz does not apply to --once-per boot")
+	}
+	return f.Validate()
+}
+
+// idemKey is the key of a run at the given time. With a period it sees to it that
+// the key is remembered until that is over.
+func idemKey(a *app.App, f *runFlags, now time.Time) (idem.Key, error) {
+	key := idem.Key{Scope: f.Scope, ID: f.key}
+	if !f.RetentionSet && (f.oncePer == perBoot || f.OnChange == job.RerunChange) {
+		f.Retention = idem.MaxRetention
+	}
+	if f.oncePer == perBoot {
+		id, err := bootID()
+		if err != nil {
+			return key, app.Fail(app.ExitRunFailure, "", "--once-per boot: read the boot ID: %w", err)
+		}
+		key.ID += "@boot-" + id
+	} else if f.oncePer != "" {
+		p := period(f.oncePer)
+		z, err := zoneOf(a, f.tz)
+		if err != nil {
+			return key, err
+		}
+		key.ID += "@" + p.key(now, z)
+		f.periodEnd = p.end(now, z)
+		if err := f.cover(p, f.periodEnd.Sub(now)); err != nil {
+			return key, err
+		}
+		if f.tz == "" && a.OnServer() {
+			a.Warn("--once-per without --tz uses this host's time zone, so a host in another zone runs the command again: " +
+				"pass the same zone on every host, such as --tz UTC")
+		}
+	}
+	if strings.HasPrefix(f.key, f.Scope+"/") {
+		a.Note("idemctl: the key is %s: --key takes the id alone", render.Printable(key.String()))
+	}
+	return key, key.Validate()
+}
+
+// cover makes the retention reach to the end of the period, so that the key is
+// not used twice in it.
+func (f *runFlags) cover(p period, left time.Duration) error {
+	switch {
+	case !f.RetentionSet:
+		f.Retention = left + afterPeriod
+	case f.Retention < left:
+		return app.Usage("--retention %s ends before the %s does, which has %s to go, so the command would run twice in it",
+			f.Retention, p, left.Round(time.Second))
+	}
+	return nil
+}
+
+// run is the command: it checks the call, runs, and says what happened.
+func run(ctx context.Context, a *app.App, f runFlags, argv []string) error {
+	signals := runner.Catch(context.WithoutCancel(ctx))
+	defer signals.Finish()
+	defer a.Close()       // Finish may end the process
+	if ctx.Err() != nil { // a signal that came before
+		if stopped := app.Interrupted(ctx); stopped != nil && stopped.Code() == app.ExitInterrupt {
+			runner.Interrupt()
+		}
+		return context.Cause(ctx)
+	}
+	file, err := newResultFile(a, f.Inputs) // first: it ends what an earlier call said
+	if err != nil {
+		return err
+	}
+	if _, err := a.NewPrinter("run"); err != nil {
+		return err
+	}
+	if err := f.validate(); err != nil {
+		return err
+	}
+	key, err := idemKey(a, &f, time.Now())
+	if err != nil {
+		return err
+	}
+	if err := file.open(signals.Context()); err != nil {
+		return notOpened(a, signals, err)
+	}
+
+	o := (&onceRun{Call: job.Call{App: a, Flags: f.Flags, Key: key, Argv: argv}, flags: f, signals: signals}).do()
+	o.Key = key.String()
+	if err := file.write(o); err != nil {
+		a.Warn("the result file was not written: %s", render.Printable(err.Error()))
+		if o.ExitCode == app.ExitOK {
+			return app.Silent(app.ExitRunFailure)
+		}
+	}
+	if o.ExitCode == app.ExitOK {
+		return nil
+	}
+	return app.Silent(o.ExitCode)
+}
+
+// notOpened is the error for a result file that is a pipe or a device.
+func notOpened(a *app.App, signals *runner.Signals, err error) error {
+	if caught := signals.Caught(); caught != nil {
+		return app.Fail(caught.ExitCode(), "", "%w", caught)
+	}
+	return app.Fail(app.ExitRunFailure, "", "result file: %w", err)
+}
