@@ -55,7 +55,7 @@ func compareEntries(a, b doneEntry) int {
 func scanDone(ctx context.Context, store idem.Store, f *job.Flags, rows bool) *doneIndex {
 	x := &doneIndex{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, made: time.Now(), now: idem.StoreNow(store).Truncate(time.Second)}
 	x.entries = make([]doneEntry, 0, maxIndexed) // 16 MiB; growing it would need several times as much
-	for rec, err := range store.Scan(ctx, idem.Query{Prefix: f.Scope + "/", OmitValues: true}) {
+	for rec, err := range scanScope(ctx, store, f.Scope) {
 		if err != nil || len(x.entries) == maxIndexed { // reading the affected items reports the error
 			break
 		}

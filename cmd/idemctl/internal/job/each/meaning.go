@@ -71,7 +71,7 @@ func (b *batch) recordedReadings(ctx context.Context, old *idem.Record) (meant [
 // usedByItems returns the only reading whose command lines the scope's items ran, or else all readings.
 func (b *batch) usedByItems(ctx context.Context, readings []template) ([]template, error) {
 	var used []template
-	for rec, err := range b.store.Scan(ctx, idem.Query{Prefix: b.flags.Scope + "/", OmitValues: true}) {
+	for rec, err := range scanScope(ctx, b.store, b.flags.Scope) {
 		if err != nil {
 			return nil, err
 		}

@@ -108,7 +108,7 @@ func (b *batch) respellings() (*items.Spellings, error) {
 		}
 		defer func() { b.listed = items.IDSet{} }() // the index excludes them all
 	}
-	for rec, err := range b.store.Scan(b.starting, idem.Query{Prefix: b.flags.Scope + "/", OmitValues: true}) {
+	for rec, err := range scanScope(b.starting, b.store, b.flags.Scope) {
 		if err == nil && !b.listed.Has(rec.Key.ID) && b.holdsBack(&rec) {
 			err = b.list.gone.Add(rec.Key.ID)
 		}
@@ -121,7 +121,7 @@ func (b *batch) respellings() (*items.Spellings, error) {
 
 // scopeHoldsBack reports whether any record of the scope keeps its item from running.
 func (b *batch) scopeHoldsBack() (bool, error) {
-	for rec, err := range b.store.Scan(b.starting, idem.Query{Prefix: b.flags.Scope + "/", OmitValues: true}) {
+	for rec, err := range scanScope(b.starting, b.store, b.flags.Scope) {
 		if err != nil && !errors.Is(err, idem.ErrCorrupt) {
 			return false, err
 		}

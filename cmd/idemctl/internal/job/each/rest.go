@@ -93,7 +93,7 @@ func (r *rest) add(ctx context.Context, it item) error {
 // scan sets recorded, unless it fails: reading the affected items then reports the error.
 func (r *rest) scan(ctx context.Context) {
 	keys := []itemDigest{}
-	for rec, err := range r.probe.store.Scan(ctx, idem.Query{Prefix: r.probe.flags.Scope + "/", OmitValues: true}) {
+	for rec, err := range scanScope(ctx, r.probe.store, r.probe.flags.Scope) {
 		if err != nil {
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -22,6 +23,11 @@ const (
 	// commandMargin is how much longer than the retention such a record is kept at least, to outlive the items of a long batch.
 	commandMargin = 30 * 24 * time.Hour
 )
+
+// scanScope returns the records of a scope's items, without their values.
+func scanScope(ctx context.Context, store idem.Store, scope string) iter.Seq2[idem.Record, error] {
+	return store.Scan(ctx, idem.Query{Prefix: scope + "/", OmitValues: true})
+}
 
 // admitCommand is checkCommand before any item. If remembering the command would convert the file, that waits for the first claim.
 func (b *batch) admitCommand(ctx context.Context) error {
@@ -142,7 +148,7 @@ func (b *batch) admitChange(ctx context.Context, rejection error) error {
 
 // scopeIsUsed reports whether a command has done work in the scope, or may have.
 func (b *batch) scopeIsUsed(ctx context.Context) (bool, error) {
-	for rec, err := range b.store.Scan(ctx, idem.Query{Prefix: b.flags.Scope + "/", OmitValues: true}) {
+	for rec, err := range scanScope(ctx, b.store, b.flags.Scope) {
 		if err != nil || !rec.Resume && !rec.Imported() {
 			return true, err
 		}
