@@ -52,7 +52,7 @@ var miniature = map[string]string{
 func writeMiniature(t *testing.T, edit func(string) string) string {
 	tree := t.TempDir()
 	for name, text := range miniature {
-		write(t, filepath.Join(tree, name), strings.ReplaceAll(edit(text), `"; "`, "\"\n\""))
+		write(t, filepath.Join(tree, edit(name)), strings.ReplaceAll(edit(text), `"; "`, "\"\n\""))
 	}
 	return tree
 }
@@ -61,6 +61,7 @@ func TestReleasedTests(t *testing.T) {
 	release := writeMiniature(t, strings.Clone)
 	testChanges(t, map[string]change{
 		"internals renamed": {[]string{"secret", "hidden", "e.Limit", "e.Max", "const Limit", "const Max"}, ""},
+		"internals moved":   {[]string{"internal/e", "internal/moved/e", "internal/kit", "internal/kittest", "idem.go", "merged.go"}, ""},
 		"reworded":          {[]string{"is in use", "has an owner"}, ""},
 		"default":           {[]string{"Limit = 5", "Limit = 6", "5, idem", "6, idem"}, ". TestLimit/default"},
 		"number in a text":  {[]string{"409", "422"}, ". Example"},

@@ -1,9 +1,10 @@
 // Command compat reports how the working tree differs from the commits in .ci/releases. Run it with .ci/compat.
 //
-// It builds and runs the releases themselves, so there are no expected results to update. It makes three comparisons:
+// It builds and runs the releases themselves, so there are no expected results to update. It makes four comparisons:
 //
 //   - Go APIs, with apidiff.
 //   - Facts, one line each, about flags, routes, exit codes and JSON. Every fact about a release must hold for the working tree.
+//   - Adapters. The release's nested modules must compile with the working tree's root module, whose internal packages they import.
 //   - Behaviour. The release's Examples must pass with the working tree's product. So must the black-box tests, example programs and
 //     CLI scripts of the newest two releases.
 //
@@ -86,8 +87,12 @@ func compare(root, commit string, current surface, tests suite) (found []differe
 	for _, change := range append(released.api.brokenBy(current.api), released.facts.missingFrom(current.facts)...) {
 		found = append(found, difference{name: change})
 	}
+	broken, err := compileAdapters(root, tree)
+	if err != nil {
+		return nil, err
+	}
 	failed, err := runReleasedTests(root, commit, tree, tests)
-	return append(found, failed...), err
+	return slices.Concat(found, broken, failed), err
 }
 
 // surface is what programs can depend on in one source tree.
