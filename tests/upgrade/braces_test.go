@@ -23,7 +23,7 @@ func TestBracesKeepTheirMeaning(t *testing.T) {
 	}{
 		"literal":   {stored.ThirdRelease, "{}", nil, only, literal},
 		"respelled": {stored.ThirdRelease, "@@", nil, []string{"-I", "@@"}, literal},
-		"replaced":  {"2157fa0", "{}", only, nil, replaced},
+		"replaced":  {stored.FourthRelease, "{}", only, nil, replaced},
 	} {
 		t.Run(name, func(t *testing.T) {
 			old := idemctl{program, stored.Unpack(t, "testdata/"+c.release+"/closed.db")}

@@ -4,6 +4,7 @@ package upgrade_test
 
 import (
 	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 
@@ -40,4 +41,22 @@ func TestRecordAnswers(t *testing.T) {
 	g := stored.Open(t, release.db)
 	stored.Records().Record(t, g, "records.json")
 	stored.FileStore().Record(t, g, "file-store.json")
+}
+
+func TestRecordPurge(t *testing.T) {
+	stored.Create(t, release.db)
+	release.purged().Write(t, nil)
+	succeed(t, release.command("purge", "--kind", "run", "--backup", release.db+".jsonl", "--yes"))
+}
+
+func TestRecordPurgeAnswers(t *testing.T) {
+	succeed(t, release.command("import", release.db+".jsonl"))
+	release.purged().Record(t, nil, "backup.json")
+}
+
+func TestRecordHolders(t *testing.T) {
+	require.NoError(t, os.Mkdir(release.db, 0o700))
+	for name, h := range holders {
+		h.write(t, filepath.Join(release.db, name+".db"))
+	}
 }

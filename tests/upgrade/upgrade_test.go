@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -105,6 +107,61 @@ func TestCLI(t *testing.T) {
 				stored.FileStore().Verify(t, g, dir+"file-store.json")
 			}
 		})
+	}
+}
+
+// sinceFifth lists the releases that have purge backups and tell a service from a short program.
+func sinceFifth(t *testing.T) []string {
+	return stored.Releases(t, root, stored.FirstRelease, stored.SecondRelease, stored.ThirdRelease, stored.FourthRelease)
+}
+
+func TestPurgeBackup(t *testing.T) {
+	t.Parallel()
+	program := buildIdemctl(t)
+	for _, release := range sinceFifth(t) {
+		t.Run(release, func(t *testing.T) {
+			dir, backup := "testdata/"+release+"/", filepath.Join(t.TempDir(), "backup")
+			require.NoError(t, os.WriteFile(backup, stored.Fixture(t, dir+"backup.jsonl.gz"), 0o600))
+			old := idemctl{program, stored.Unpack(t, dir+"purged.db")}
+			left, err := old.command("ls", "--kind", "run,each.command", "-o", "name").Output()
+			require.NoError(t, err)
+			require.Empty(t, string(left))
+			succeed(t, old.command("import", backup))
+			old.purged().Verify(t, nil, dir+"backup.json")
+		})
+	}
+}
+
+// A key expired while the file was closed. Only the file of a service keeps it, and only for that service's grace period.
+func TestGracePeriod(t *testing.T) {
+	t.Parallel()
+	for _, release := range sinceFifth(t) {
+		for name, h := range holders {
+			t.Run(release+"/"+name, func(t *testing.T) {
+				db := stored.Unpack(t, "testdata/"+release+"/"+name+".db")
+				synctest.Test(t, func(t *testing.T) {
+					time.Sleep(time.Until(heldAt.Add(24 * time.Hour)))
+					tool, err := idem.OpenBoltStore(t.Context(), db, idem.BoltConfig{ReadOnly: true})
+					require.NoError(t, err)
+					rec, err := tool.Get(t.Context(), hourlyKey)
+					if h.keeps == 0 {
+						require.ErrorIs(t, err, idem.ErrNotFound)
+					} else {
+						require.NoError(t, err)
+						require.Equal(t, h.keeps, rec.GraceUntil.Sub(idem.StoreNow(tool)))
+					}
+					require.NoError(t, tool.Close())
+
+					g := h.open(t, db)
+					if h.keeps > 0 {
+						time.Sleep(h.keeps - time.Second)
+						require.Equal(t, "original", hourly(t, g, "too early"))
+						time.Sleep(2 * time.Second)
+					}
+					require.Equal(t, "again", hourly(t, g, "again"))
+				})
+			})
+		}
 	}
 }
 

@@ -31,6 +31,9 @@ const SecondRelease = "ad5e184"
 // ThirdRelease has no SQL markers.
 const ThirdRelease = "92833ef"
 
+// FourthRelease has no purge backups, and gives every file grace periods.
+const FourthRelease = "2157fa0"
+
 // Cases maps a name to calls that first write records and later meet them again. Cases run in the order of their names.
 type Cases map[string]func(*Run)
 
