@@ -334,12 +334,29 @@ func StandsForWork(name string) bool {
 // they come and go with: that of a response, or of what a command has printed. To classify a record, pass its BuiltinKind.
 func IsPart(name string) bool { return kind.Of(name).Role == kind.Part }
 
-// Predict returns what a call with the record's input does about it: "run" if the record has expired, else "replay", "fail" (it
-// replays a failure), "wait", "rerun", "continue" (after the last step), "reconcile" or "reject". The guard and idemctl both decide by it.
+// Action is what a call does about the record of its key. It is a string type, and its values appear in JSON.
+//
+// Its method Finished reports whether the call replays an outcome, Retries whether it starts another attempt, and Interrupted
+// whether the last attempt ended without an outcome. Words describes the action for people.
+type Action = verdict.Action
+
+// The actions of a call.
+const (
+	ActionRun       Action = verdict.Run       // "run": runs the function as for a new key
+	ActionReplay    Action = verdict.Replay    // "replay": returns the result
+	ActionFail      Action = verdict.Fail      // "fail": returns the recorded failure
+	ActionWait      Action = verdict.Wait      // "wait": waits for the running attempt, or returns ErrInProgress
+	ActionRerun     Action = verdict.Rerun     // "rerun": starts the next attempt
+	ActionContinue  Action = verdict.Continue  // "continue": starts the next attempt after the last finished step
+	ActionReconcile Action = verdict.Reconcile // "reconcile": asks for the outcome of the interrupted attempt
+	ActionReject    Action = verdict.Reject    // "reject": returns ErrInterrupted until an operator resolves the key
+)
+
+// Predict returns what a call with the record's input does about it. The guard and idemctl both decide by it.
 //
 // now is the store's time, or zero for a record that a store has just returned and that is therefore live. running is the result of
 // Running. recovery is that of the call's policy, or zero for the policy with which the key was claimed.
-func (r *Record) Predict(now time.Time, running bool, recovery RecoveryKind) verdict.Action {
+func (r *Record) Predict(now time.Time, running bool, recovery RecoveryKind) Action {
 	switch {
 	case running:
 		return verdict.Wait

@@ -73,7 +73,7 @@ func (j Judge) state(rec *idem.Record, damage error) (state string, ownerAlive *
 }
 
 // Action is idem.Record.Predict at the moment when the record was judged. It is "" for a damaged record.
-func (f *Found) Action() verdict.Action {
+func (f *Found) Action() idem.Action {
 	switch f.State {
 	case StateDamaged:
 		return ""

@@ -19,8 +19,8 @@ type Filter struct {
 	State string // see Found; in any case, or several separated by commas
 	Kind  string // see idem.WithKind; or several separated by commas
 	ID    string // the id of a key in any scope, or its id_hash from a log line
-	// Matcher, unless nil, replaces the other fields. It serves idemctl and package ui; other programs find all of its conditions
-	// in GET /v1/records.
+	// Matcher is not for applications: its type is internal. Unless nil, it replaces the other fields for idemctl and package ui.
+	// Other programs find all of its conditions in GET /v1/records.
 	Matcher *selector.Matcher
 }
 

@@ -13,6 +13,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -57,6 +58,9 @@ func check(root string, commits []string) error {
 	current, err := inspect(root)
 	if err != nil {
 		return fmt.Errorf("working tree: %w", err)
+	}
+	if hidden := current.api.unnameable(); len(hidden) > 0 {
+		return errors.New(strings.Join(hidden, "\n"))
 	}
 	problems := current.failedSteps
 	for _, commit := range commits {
