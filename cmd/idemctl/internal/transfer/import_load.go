@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/transfer"
@@ -275,7 +276,7 @@ func put(ctx context.Context, s idem.Store, rec idem.Record, replace bool) (fate
 		return fateAdded, err
 	}
 	f := conflict(s, there, rec, replace)
-	if extends := f == fatePresent && rec.Imported() && rec.ExpiresAt.After(there.ExpiresAt); f != fateReplaced && !extends {
+	if f != fateReplaced && (f != fatePresent || !refreshes(rec, there)) {
 		return f, nil
 	}
 	if _, err = s.Swap(ctx, there.Version, rec); errors.Is(err, idem.ErrConflict) {
@@ -289,12 +290,24 @@ func conflict(s idem.Store, there, rec idem.Record, replace bool) fate {
 	switch {
 	case sameRecord(there, rec):
 		return fatePresent
+	case sameCommand(there, rec) && !replace:
+		return fatePresent
 	case there.State == idem.Processing && idem.Running(s, there):
 		return fateInUse
 	case replace:
 		return fateReplaced
 	}
 	return fateSkipped
+}
+
+// refreshes reports whether rec takes the place of an equivalent record, because it expires later or has another size of its batch.
+func refreshes(rec, there idem.Record) bool {
+	return rec.ExpiresAt.After(there.ExpiresAt) || rec.ExpiresAt.Equal(there.ExpiresAt) && !bytes.Equal(rec.Value, there.Value)
+}
+
+// sameCommand reports whether two records describe the same command of a batch. Their times and the size of the list may differ.
+func sameCommand(a, b idem.Record) bool {
+	return a.Kind == kind.EachCommand && b.Kind == kind.EachCommand && a.Fingerprint.Equal(b.Fingerprint) && a.Note == b.Note
 }
 
 // expired leaves out what would answer nothing. A lease is no reason to keep a record: its attempt does not know this store.
