@@ -33,18 +33,18 @@ var layout = map[string]string{
 
 	// The model against which idemctl and idemctl-cluster test the selector.
 	"selectortest": "chunks idem idemhttp runvalue",
-	"cli":          "app change each idemctl/probe idemctl/transfer inspect manpage patterns render repair report run serve spell",
+	"cli":          "app change each idemctl/probe idemctl/transfer inspect job/run manpage patterns render repair report serve spell",
 
 	// The families of commands share what is below them, and never each other.
 	"idemctl/probe":    "app probe render spelling",
 	"inspect":          "admin app idem procid proxy records render runlog runner runvalue spell spelling summary ui walltime",
 	"change":           "admin app exporter idem kind outfile records render resolve runlog runner runvalue selector spelling summary survivors verdict walltime",
-	"idemctl/transfer": "admin app archive chunks exporter format idem imported keylist proxy records render sheet spelling transfer walltime",
+	"idemctl/transfer": "admin app archive chunks exporter format idem imported keylist kind proxy records render sheet spelling transfer walltime",
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
 	"patterns":         "admin app fsm idem outbox records render spelling token walltime",
 	"report":           "admin app chart htmlreport idem outbox quantity records render selector summary traffic walltime",
 	"each":             "app housekeeping idem imported items job kind placeholder private records render resolve runlog runner runvalue sheet summary verdict walltime",
-	"run":              "app idem job outfile private procid records render resolve runlog runner runvalue spelling summary",
+	"job/run":          "app idem job outfile private procid records render resolve runlog runner runvalue spelling summary",
 	"job":              "app chunks housekeeping idem private procid render runlog runner runvalue verdict",
 	"serve":            "admin app idem proxy render",
 	"records":          "admin app chunks flockinfo idem kind kinds procid released render resolve runlog runner runvalue selector spell summary table traffic verdict walltime",
@@ -151,11 +151,14 @@ var layout = map[string]string{
 	"clock":    "procid",
 }
 
-// layoutName is the last element of an import path. Two packages of idemctl have namesakes in the library, and get a prefix.
+// layoutName is the last element of an import path. Three packages of idemctl have namesakes in the library, and get a prefix.
 func layoutName(importPath string) string {
 	dir, name := path.Split(importPath)
 	if strings.HasSuffix(dir, "/cmd/idemctl/internal/") && (name == "probe" || name == "transfer") {
 		return "idemctl/" + name
+	}
+	if strings.HasSuffix(importPath, "/job/run") {
+		return "job/run"
 	}
 	return name
 }
