@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261227060405-cc221ce19530
+	github.com/idembolt/idem v0.0.0-20261228001153-5df3c3cf1942
 	github.com/idembolt/idem/idempg v0.0.0-20261227060406-bec8cae40664
 	github.com/idembolt/idem/idemredis v0.0.0-20261227060406-c6f625b60e96
 	github.com/jackc/pgx/v5 v5.12.0
