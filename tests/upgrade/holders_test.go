@@ -3,7 +3,6 @@ package upgrade_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -36,14 +35,6 @@ func (h holder) open(t *testing.T, path string) *idem.Guard {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, g.Close()) })
 	return g
-}
-
-func (h holder) write(t *testing.T, path string) {
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(heldAt))
-		hourly(t, h.open(t, path), "original")
-		time.Sleep(h.holds)
-	})
 }
 
 // hourly calls a key with a retention of an hour. It returns effect if the work ran, and otherwise the stored result.

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -59,4 +61,12 @@ func TestRecordHolders(t *testing.T) {
 	for name, h := range holders {
 		h.write(t, filepath.Join(release.db, name+".db"))
 	}
+}
+
+func (h holder) write(t *testing.T, path string) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(heldAt))
+		hourly(t, h.open(t, path), "original")
+		time.Sleep(h.holds)
+	})
 }

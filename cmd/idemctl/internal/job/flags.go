@@ -70,6 +70,7 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 		"lease duration, used when the owner's process cannot be checked; on a server, the default is at least twice session_timeout")
 }
 
+// NeedsCommand rejects a call that names no command.
 func NeedsCommand(_ *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return app.Usage("no command is given: it comes after --")

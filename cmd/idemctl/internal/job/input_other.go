@@ -13,4 +13,5 @@ func copyInput(w io.Writer, f *os.File) error {
 	return err
 }
 
+// RejectNamedPipe accepts every input: no path names a pipe here.
 func RejectNamedPipe(string, []string) error { return nil }

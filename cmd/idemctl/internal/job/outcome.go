@@ -120,8 +120,8 @@ func SucceededUnrecorded(err error) bool {
 
 // CompletionHelp prints the commands that resolve such keys. Even --quiet does not omit them: no later call knows the outcome.
 func CompletionHelp(a *app.App, keys ...idem.Key) {
-	fmt.Fprintln(a.Err, "This work succeeded, so do not retry it. When the store is available and lists it as interrupted, record that:")
+	_, _ = fmt.Fprintln(a.Err, "This work succeeded, so do not retry it. When the store is available and lists it as interrupted, record that:")
 	for _, key := range keys {
-		fmt.Fprintln(a.Err, "  "+a.KeyHint("resolve", key, "--completed --reason 'succeeded, but was not recorded'"))
+		_, _ = fmt.Fprintln(a.Err, "  "+a.KeyHint("resolve", key, "--completed --reason 'succeeded, but was not recorded'"))
 	}
 }
