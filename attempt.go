@@ -184,6 +184,9 @@ func (a *Attempt) stop() (Record, error) {
 // lost its lease, or nil.
 func (a *Attempt) conclude(end *attemptEnd, lost error) (Record, error) {
 	stored, storeErr := a.settle(end.rec, end.kind == EventReleased && !end.rec.Resume)
+	if a.call.inherited && storeErr == nil {
+		a.keepParts(&stored)
+	}
 	return a.report(end, stored, storeErr, lost)
 }
 

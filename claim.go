@@ -41,6 +41,9 @@ func (g *Guard) begin(ctx context.Context, c *call) (Record, *Attempt, error) {
 		case err != nil:
 			return Record{}, nil, g.storeError(ctx, c, "claim", err)
 		default:
+			if c.sliding || c.rerunOnChange {
+				rec = g.refresh(ctx, c, rec)
+			}
 			todo, refusal := g.judge(ctx, c, &rec)
 			switch todo {
 			case answer:
@@ -59,8 +62,10 @@ func (g *Guard) begin(ctx context.Context, c *call) (Record, *Attempt, error) {
 				if c.rules.Replacing != nil {
 					c.rules.Replacing(rec)
 				}
+				c.inherit(&rec, g.now())
 				rec, a, err = g.claim(ctx, c, &rec)
 			case reconcile:
+				c.inherit(&rec, g.now())
 				rec, a, err = g.reconcile(ctx, c, &rec)
 			}
 		}
@@ -116,54 +121,56 @@ func (g *Guard) predict(ctx context.Context, c *call, rec *Record) verdict.Actio
 	return rec.Predict(time.Time{}, running, recovery)
 }
 
-// judge compares the input of a call with a live record, and turns the verdict into what the call does
-// next. It emits the event of a call that ends here.
-func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
+// decide compares the input of a call with a live record and returns the verdict. It changes nothing. A mismatch comes without
+// an action, unless it only concerns the steps of an interrupted attempt.
+func (g *Guard) decide(ctx context.Context, c *call, rec *Record) (Action, *MismatchError) {
 	fp := c.fingerprintFor(g.secret, rec)
-	changed := !rec.Fingerprint.Equal(fp) && !rec.Imported()
+	changed := !rec.Fingerprint.Equal(fp) && (!rec.Imported() || c.rerunOnChange && !rec.Fingerprint.IsZero())
 	superseded := c.supersedes(rec, changed)
-	if changed && !superseded {
-		return answer, g.mismatch(ctx, c, rec, fp)
-	}
 	if superseded && ended(rec) {
-		return takeOver, nil
+		return ActionRerun, nil
 	}
-	rec.exposeImportedFailure()
-	mayBeStale := rec.State == Processing && rec.Version != c.reread
-	foreignSteps := changed && len(rec.Steps) > 0 // their results belong to the other input
-	switch action := g.predict(ctx, c, rec); {
+	var action Action
+	if superseded || !changed {
+		action = g.predict(ctx, c, rec)
+	}
+	if changed && (!superseded || action.Interrupted() && len(rec.Steps) > 0) { // the results of steps belong to the other input
+		return action, &MismatchError{Record: *rec, Parts: rec.Fingerprint.Diff(fp)}
+	}
+	return action, nil
+}
+
+// judge turns the verdict on a live record into what the call does next. It emits the event of a call that ends here.
+func (g *Guard) judge(ctx context.Context, c *call, rec *Record) (todo, error) {
+	action, mismatch := g.decide(ctx, c, rec)
+	switch {
 	case action == verdict.Replay && c.rules.SilentReplay:
 		return answer, nil
 	case action == verdict.Replay:
 		g.emitAnswer(ctx, rec, c.event(EventReplayed, rec, nil))
 		return answer, nil
 	case action == verdict.Fail:
+		rec.exposeImportedFailure()
 		err := g.failed(*rec, nil)
 		g.emitAnswer(ctx, rec, c.event(EventReplayed, rec, err))
 		return answer, err
 	case action == verdict.Wait:
 		return waitFor, nil
-	case action.Retries() && !foreignSteps:
+	case action.Retries() && mismatch == nil:
 		return takeOver, nil
-	case mayBeStale:
+	case action.Interrupted() && rec.State == Processing && rec.Version != c.reread:
 		return reread, nil
-	case foreignSteps:
-		return answer, g.mismatch(ctx, c, rec, fp)
+	case mismatch != nil:
+		e := c.event(EventMismatch, rec, mismatch)
+		e.Parts, e.Fingerprint = mismatch.Parts, c.fp
+		g.emitAnswer(ctx, rec, e)
+		return answer, mismatch
 	case action == verdict.Reconcile:
 		return reconcile, nil
 	}
 	err := &InterruptedError{Record: *rec}
 	g.emitAnswer(ctx, rec, c.event(EventInterrupted, rec, err))
 	return answer, err
-}
-
-// mismatch emits and returns the error of a call whose input, with the fingerprint fp, differs from that of rec.
-func (g *Guard) mismatch(ctx context.Context, c *call, rec *Record, fp Fingerprint) error {
-	err := &MismatchError{Record: *rec, Parts: rec.Fingerprint.Diff(fp)}
-	e := c.event(EventMismatch, rec, err)
-	e.Parts, e.Fingerprint = err.Parts, c.fp
-	g.emitAnswer(ctx, rec, e)
-	return err
 }
 
 // ended reports whether rec leaves nothing for another attempt to continue.
@@ -472,7 +479,9 @@ func (g *Guard) retryAfter(rec *Record) time.Duration {
 
 // WithRerunOnChange makes a call whose input differs replace a completed or failed record by a new run, instead of
 // returning a *MismatchError. Only the latest input is remembered: changing it back runs the function again. A call that
-// finds other input follows the rules of WithForce.
+// finds other input follows the rules of WithForce, except that the new record expires no earlier than the old one.
+//
+// An imported record has no input. The first call with this option replays it and stores its own input for later comparisons.
 //
 // As a guard's default, it does not apply to calls that set another kind with WithKind, as idemhttp and the other adapters do.
 func WithRerunOnChange() CallOption {
@@ -487,6 +496,7 @@ func WithRerunOnChange() CallOption {
 // policy. Finished steps are resumed only with the input that they ran for: other input is a *MismatchError. A record of
 // another kind (see WithKind) is never replaced.
 //
+// The new result gets the call's retention, even if the old one was kept for longer.
 // The old result is gone once the new run begins, even if that run fails. The exception is this package's DoTx, if it
 // commits nothing. The marker of idemsql.DoTx is never replaced: use idemsql.Forget.
 func WithForce() CallOption { return callOption(func(c *callSettings) { c.force = true }) }

@@ -32,7 +32,7 @@ type Result[T any] struct {
 // Results are stored as JSON, a T of []byte as it is, and returned as they are read
 // back, also by the call that runs fn: its caller gets what a repeat gets. An unexported
 // field is lost, a time has no monotonic clock, a number in an any is a float64. A T that
-// JSON can never hold is refused before fn runs. The context of fn is
+// JSON can never hold is refused before fn runs, and one that holds nothing, such as struct{}, needs no stored value. The context of fn is
 // derived from ctx and cancelled with cause ErrLeaseLost if the attempt loses
 // its key. The end of the run is recorded even if ctx has ended by then.
 //
@@ -103,7 +103,7 @@ func Func[In, Out any](g *Guard, scope string, id func(In) string,
 
 func replayed[T any](rec Record) (Result[T], error) {
 	res := Result[T]{Replayed: true, Record: rec}
-	if rec.ValueOmitted > 0 {
+	if rec.ValueOmitted > 0 && !holdsNothing[T]() {
 		return res, fmt.Errorf("%q: %w", rec.Key.String(), ErrValueNotKept)
 	}
 	var err error
@@ -212,6 +212,9 @@ func isRaw[T any]() bool {
 	return raw
 }
 
+// holdsNothing reports whether T has only one value, as struct{} does, so that a replay needs no stored one.
+func holdsNothing[T any]() bool { return reflect.TypeFor[T]().Size() == 0 }
+
 // encodeValue is the stored form of a result: JSON, or the bytes themselves.
 func encodeValue[T any](v T) ([]byte, error) {
 	if isRaw[T]() {
@@ -221,13 +224,13 @@ func encodeValue[T any](v T) ([]byte, error) {
 }
 
 // DecodeValue reads the result that Do stored in a record. It returns an error
-// that matches ErrUndecodable if it does not fit T.
+// that matches ErrUndecodable if it does not fit T. A T that holds nothing, such as struct{}, fits every record.
 func DecodeValue[T any](rec Record) (T, error) {
 	if isRaw[T]() {
 		return any(rec.Value).(T), nil
 	}
 	var v T
-	if err := json.Unmarshal(rec.Value, &v); err != nil {
+	if err := json.Unmarshal(rec.Value, &v); err != nil && !holdsNothing[T]() {
 		return v, fmt.Errorf("%w: %q into %T: %w", ErrUndecodable, rec.Key.String(), v, err)
 	}
 	return v, nil
@@ -243,6 +246,9 @@ type markedCall struct {
 func (c *call) marked(input any) (*markedCall, error) {
 	if c.rules.Decider == nil {
 		return nil, nil
+	}
+	if c.sliding {
+		return nil, fmt.Errorf("%w: WithSlidingRetention cannot renew the marker in the database: use a guard and a call without it", ErrInvalidInput)
 	}
 	c.policy.Durability = Relaxed // with options, the settings are the call's own copy
 	// Every host must derive the same secret. It is part of the marker's stored format.

@@ -170,7 +170,7 @@ func (c *call) formFor(secret []byte, form any, rec *Record) Fingerprint {
 
 // aligned returns fp with the record's parts in place of those that the call does not compare.
 func (c *call) aligned(fp Fingerprint, rec *Record) Fingerprint {
-	if c.rules.Uncompared == nil || rec.Kind != c.kind || fp.Equal(rec.Fingerprint) {
+	if c.rules.Uncompared == nil || rec.Kind != c.kind && !rec.Imported() || fp.Equal(rec.Fingerprint) {
 		return fp
 	}
 	fp.parts = slices.DeleteFunc(slices.Clone(fp.parts), func(p partSum) bool { return c.rules.Uncompared(*rec, p.name) })

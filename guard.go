@@ -281,6 +281,8 @@ type call struct {
 	began   time.Time // zero until the call has to wait
 	waited  time.Duration
 	reread  uint64 // version of the claim that was read again after its owner had gone
+
+	inherited bool // the retention is that of the replaced record
 }
 
 // transactional reports whether the work of a call of Do is a transaction, which is undone unless it commits.

@@ -181,6 +181,32 @@ func ParseKey(s string) (Key, error) {
 	return k, k.Validate()
 }
 
+// These are part of the format of IDFor, so they do not follow the limits of Key.
+const (
+	maxItemID     = 255
+	hashMark      = "#sha256:"
+	maxItemPrefix = maxItemID - len(hashMark) - 2*sha256.Size
+)
+
+// IDFor returns a valid Key.ID for any non-empty text, such as a URL or a path. A text that is a valid id is its own id. One
+// that is too long or unprintable, or that contains "#sha256:", gets a readable prefix and its SHA-256, so different texts
+// get different ids. Apply IDFor once: it hashes its own hashed results again.
+//
+// idemctl each derives the ids of its items by the same rule, which is a stored format and will not change.
+func IDFor(text string) string {
+	if len(text) <= maxItemID && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl) && !strings.Contains(text, hashMark) {
+		return text
+	}
+	prefix := strings.Map(func(r rune) rune {
+		if r == utf8.RuneError || unicode.IsControl(r) {
+			return '?'
+		}
+		return r
+	}, text[:min(len(text), maxItemPrefix)])
+	sum := sha256.Sum256([]byte(text))
+	return prefix + hashMark + hex.EncodeToString(sum[:])
+}
+
 // scopeAdvice names an encoding that fits any name into a scope and keeps different names apart.
 const scopeAdvice = "; to include an arbitrary name, use its SHA-256 in hexadecimal"
 

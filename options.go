@@ -51,7 +51,7 @@ type callSettings struct {
 	classify Classifier
 	commit   func(context.Context, Record) (Record, error) // nil if the work is no transaction
 
-	rerunOnChange, force, keepFailure bool
+	rerunOnChange, force, keepFailure, sliding bool
 }
 
 type guardOption func(*settings)

@@ -122,7 +122,7 @@ func (r *Record) Unresolved() bool {
 }
 
 // Imported reports whether idemctl import made the record from another system's key. Its input is unknown, so it matches
-// every input. Its Value is the result as that system stored it.
+// every input, except under WithRerunOnChange. Its Value is the result as that system stored it.
 func (r *Record) Imported() bool {
 	return r.Kind == imported.Kind && r.Owner == "" // an application may use the same kind, but its attempts have owners
 }
@@ -346,10 +346,10 @@ const (
 	ActionReplay    Action = verdict.Replay    // "replay": returns the result
 	ActionFail      Action = verdict.Fail      // "fail": returns the recorded failure
 	ActionWait      Action = verdict.Wait      // "wait": waits for the running attempt, or returns ErrInProgress
-	ActionRerun     Action = verdict.Rerun     // "rerun": starts the next attempt
+	ActionRerun     Action = verdict.Rerun     // "rerun": runs the function again
 	ActionContinue  Action = verdict.Continue  // "continue": starts the next attempt after the last finished step
 	ActionReconcile Action = verdict.Reconcile // "reconcile": asks for the outcome of the interrupted attempt
-	ActionReject    Action = verdict.Reject    // "reject": returns ErrInterrupted until an operator resolves the key
+	ActionReject    Action = verdict.Reject    // "reject": returns ErrInterrupted until an operator resolves the key, or a mismatch
 )
 
 // Predict returns what a call with the record's input does about it. The guard and idemctl both decide by it.

@@ -126,3 +126,20 @@ func TestKeyTextIsUnambiguous(t *testing.T) {
 		}
 	})
 }
+
+// The expected ids are a stored format. Their hashes come from sha256sum.
+func TestIDFor(t *testing.T) {
+	for item, id := range map[string]string{
+		"./a b/é.csv ":           "./a b/é.csv ",
+		strings.Repeat("x", 255): strings.Repeat("x", 255),
+		strings.Repeat("é", 128): strings.Repeat("é", 91) + "?#sha256:e42dd264fd5cf1bc947505b995dceb9ae0a2d2a4c99b4ce5ea02f36526819280",
+		"caf\xe9":                "caf?#sha256:dafd66c0b98965e688be1fc12942c09f0350e6be0685017c3f234e97d0adc92e",
+		"a\tb":                   "a?b#sha256:894891f8b78a9945b0aa07e70d5f71f10b1f1990af127de561cc0ac36024c188",
+	} {
+		require.Equal(t, id, idem.IDFor(item))
+		require.NoError(t, idem.Key{Scope: "s", ID: id}.Validate())
+		if id != item {
+			require.NotEqual(t, id, idem.IDFor(id), "an item that spells the id of another one")
+		}
+	}
+}

@@ -10,8 +10,6 @@ package chunks
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"iter"
@@ -20,6 +18,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/retry"
 )
 
@@ -46,12 +45,9 @@ func (v Value) chunk(n int) idem.Key {
 func (v Value) prefix() string { return fmt.Sprintf("%s%d%s", keyPrefix(v.Key), v.Version, mark) }
 
 // keyPrefix is what the ids of all chunks of a key begin with.
-func keyPrefix(key idem.Key) string {
-	sum := sha256.Sum256([]byte(key.String())) // an id may be as long as a key allows
-	return mark + hex.EncodeToString(sum[:16]) + mark
-}
+func keyPrefix(key idem.Key) string { return kind.PartTag(key.String()) }
 
-const mark = "·"
+const mark = kind.PartMark
 
 // Parse says which chunk a key names: that of the attempt with this version, the n-th
 // from 0. It reports false for another key.

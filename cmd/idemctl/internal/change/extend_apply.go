@@ -6,10 +6,10 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/private"
 )
 
 // apply carries the plan out. What a record needs is extended before the record, so stopping at any point is safe.
@@ -74,19 +74,20 @@ func (c *extendCommand) extendCompanions(ctx context.Context, r *records.Reader,
 // extend keeps the current record of a key until the plan's time. It reports false if the record is gone or in use.
 func (p *extendPlan) extend(ctx context.Context, s app.Store, key idem.Key) (bool, error) {
 	rec, err := s.Get(ctx, key)
-	for err == nil || errors.Is(err, idem.ErrConflict) { // after a conflict, rec is the current record
-		if found := records.NewJudge(s).Look(ctx, rec, nil); rec.Version == 0 || mayFinish(&found) {
-			return false, nil
-		}
-		if p.lasts(&rec) {
-			return true, nil
-		}
-		if rec, err = runlog.Amend(ctx, s, rec, p.until); err == nil {
-			return true, nil
-		}
-	}
 	if errors.Is(err, idem.ErrNotFound) {
 		return false, nil
 	}
-	return false, err
+	if err != nil {
+		return false, err
+	}
+	idle := func(rec idem.Record) bool {
+		found := records.NewJudge(s).Look(ctx, rec, nil)
+		return !mayFinish(&found)
+	}
+	rec, err = private.Amend(ctx, s, rec, func(next *idem.Record) bool {
+		due := idle(*next) && !p.lasts(next)
+		next.ExpiresAt = p.until
+		return due
+	})
+	return err == nil && rec.Version != 0 && idle(rec), err
 }

@@ -90,13 +90,15 @@ func (f *Flags) policy() idem.Policy {
 	return p
 }
 
-// ExpiryOf returns when a record should expire: later than it does if the user has passed a longer --retention. That counts
+// Extend moves the expiry of rec if the user has passed a longer --retention, and reports whether it did. That retention counts
 // from the end of the run, so repeating a call extends nothing.
-func (f *Flags) ExpiryOf(rec *idem.Record) time.Time {
-	if wanted := rec.UpdatedAt.Add(f.Retention).Truncate(time.Microsecond); f.RetentionSet && wanted.After(rec.ExpiresAt) {
-		return wanted
+func (f *Flags) Extend(rec *idem.Record) bool {
+	wanted := rec.UpdatedAt.Add(f.Retention).Truncate(time.Microsecond)
+	longer := f.RetentionSet && wanted.After(rec.ExpiresAt)
+	if longer {
+		rec.ExpiresAt = wanted
 	}
-	return rec.ExpiresAt
+	return longer
 }
 
 // Validate checks what the flags' own syntax does not.

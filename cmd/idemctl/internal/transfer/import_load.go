@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -276,13 +277,19 @@ func put(ctx context.Context, s idem.Store, rec idem.Record, replace bool) (fate
 		return fateAdded, err
 	}
 	f := conflict(s, there, rec, replace)
-	if f != fateReplaced && (f != fatePresent || !refreshes(rec, there)) {
-		return f, nil
+	switch f {
+	case fatePresent:
+		_, err = private.Amend(ctx, s, there, func(next *idem.Record) bool {
+			return conflict(s, *next, rec, replace) == fatePresent && refresh(next, &rec)
+		})
+		return f, err
+	case fateReplaced:
+		if _, err = s.Swap(ctx, there.Version, rec); errors.Is(err, idem.ErrConflict) {
+			return fateInUse, nil
+		}
+		return f, err
 	}
-	if _, err = s.Swap(ctx, there.Version, rec); errors.Is(err, idem.ErrConflict) {
-		return fateInUse, nil
-	}
-	return f, err
+	return f, nil
 }
 
 // conflict returns the fate of a record whose key has one here.
@@ -300,9 +307,18 @@ func conflict(s idem.Store, there, rec idem.Record, replace bool) fate {
 	return fateSkipped
 }
 
-// refreshes reports whether rec takes the place of an equivalent record, because it expires later or has another size of its batch.
-func refreshes(rec, there idem.Record) bool {
-	return rec.ExpiresAt.After(there.ExpiresAt) || rec.ExpiresAt.Equal(there.ExpiresAt) && !bytes.Equal(rec.Value, there.Value)
+// refresh gives a stored record what an equivalent one adds: a later expiry, the newer size of a batch, or the input that an
+// imported key has adopted. It reports whether there was any.
+func refresh(there, rec *idem.Record) bool {
+	newer := rec.ExpiresAt.After(there.ExpiresAt) || rec.ExpiresAt.Equal(there.ExpiresAt) && !bytes.Equal(rec.Value, there.Value)
+	if newer {
+		there.ExpiresAt, there.Value = rec.ExpiresAt, rec.Value
+	}
+	adopted := there.Fingerprint.IsZero() && !rec.Fingerprint.IsZero()
+	if adopted {
+		there.Fingerprint = rec.Fingerprint
+	}
+	return newer || adopted
 }
 
 // sameCommand reports whether two records describe the same command of a batch. Their times and the size of the list may differ.
@@ -315,11 +331,14 @@ func expired(s idem.Store, rec idem.Record) bool {
 	return !idem.StoreNow(s).Truncate(time.Microsecond).Before(rec.ExpiresAt)
 }
 
-// sameRecord reports whether two records differ in their versions only, which are the stores' own.
+// sameRecord reports whether two records differ only in their versions, which are the stores' own, and in how long they are kept.
 func sameRecord(a, b idem.Record) bool {
-	a.Version = b.Version
+	a.Version, a.ExpiresAt = b.Version, b.ExpiresAt
 	if a.Imported() { // its times may depend on when it was imported
-		a.CreatedAt, a.StartedAt, a.UpdatedAt, a.ExpiresAt = b.CreatedAt, b.StartedAt, b.UpdatedAt, b.ExpiresAt
+		a.CreatedAt, a.StartedAt, a.UpdatedAt = b.CreatedAt, b.StartedAt, b.UpdatedAt
+		if a.Fingerprint.IsZero() || b.Fingerprint.IsZero() {
+			a.Fingerprint = b.Fingerprint
+		}
 	}
 	one, err := idem.MarshalRecord(a)
 	if err != nil {

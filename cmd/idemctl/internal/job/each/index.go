@@ -60,7 +60,7 @@ func scanDone(ctx context.Context, store idem.Store, f *job.Flags, rows bool) *d
 			break
 		}
 		// The verdict must still hold when the index is last used.
-		if rec.Predict(x.now.Add(2*indexLife), false, 0) != verdict.Replay || !job.AnswersCommands(&rec) || f.ExpiryOf(&rec).After(rec.ExpiresAt) {
+		if rec.Predict(x.now.Add(2*indexLife), false, 0) != verdict.Replay || !job.AnswersCommands(&rec) || f.Extend(&rec) {
 			continue
 		}
 		if !rows || rec.Imported() {

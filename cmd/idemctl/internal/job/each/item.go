@@ -86,10 +86,6 @@ func (b *batch) attempt(ctx context.Context, it item, slot int, out *itemOutput,
 	if claim.rerun {
 		opts = append(opts, idem.WithRerunOnChange())
 	}
-	if claim.rerun || b.flags.OnInterrupted == job.RerunInterrupted {
-		r.Flags.Retention = b.rerunRetention(r.Key)
-		opts = append(opts, idem.WithRetention(r.Flags.Retention))
-	}
 	res, err := r.Attempt(ctx, b.guard, claim.input, claim.rules, func(holding context.Context, at *idem.Attempt) (runner.Result, error) {
 		c := r.Command(at)
 		c.Stdout, c.Stderr, c.Merge = out.begin()

@@ -265,7 +265,7 @@ func (l *list) items(yield func(item, error) bool) {
 func (l *list) lines(yield func(item, error) bool) {
 	for text, err := range items.Read(l.from, l.null) {
 		if err != nil || l.others == nil {
-			if !yield(item{id: items.ID(text), text: text}, err) {
+			if !yield(item{id: idem.IDFor(text), text: text}, err) {
 				return
 			}
 			continue
@@ -285,7 +285,7 @@ func (l *list) tableRows(yield func(item, error) bool) {
 	}
 	for row, err := range rows {
 		l.checkKey(row)
-		if !yield(item{id: items.ID(row.Key), text: row.Key, values: row.Values, columns: row.Used, keyParts: row.KeyParts}, err) {
+		if !yield(item{id: idem.IDFor(row.Key), text: row.Key, values: row.Values, columns: row.Used, keyParts: row.KeyParts}, err) {
 			return
 		}
 	}

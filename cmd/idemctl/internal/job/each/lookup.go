@@ -14,7 +14,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/private"
@@ -212,24 +211,17 @@ func changed(rec *idem.Record, parts []string) itemOutcome {
 // retain stores a record that keeps its item from running, if the caller has edited it or a longer --retention applies. It leaves
 // the current record in rec, with version 0 if that has expired or was removed meanwhile.
 func (b *batch) retain(rec *idem.Record, edited bool) (err error) {
-	for ; rec.Version != 0 && !b.flags.dryRun && (edited || b.flags.ExpiryOf(rec).After(rec.ExpiresAt)); edited = false {
-		if action := job.ActionOn(b.store, rec); action.Retries() || action == verdict.Wait {
-			break
-		}
-		if *rec, err = runlog.Amend(b.starting, b.store, *rec, b.flags.ExpiryOf(rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
-			return fmt.Errorf("update the record of an item: %w", err)
-		}
+	if b.flags.dryRun {
+		return nil
+	}
+	read := rec.Version
+	*rec, err = private.Amend(b.starting, b.store, *rec, func(next *idem.Record) bool {
+		return (b.flags.Extend(next) || edited && next.Version == read) && !job.ActionOn(b.store, next).Retries()
+	})
+	if err != nil {
+		return fmt.Errorf("update the record of an item: %w", err)
 	}
 	return nil
-}
-
-// rerunRetention returns the retention with which a new record of the key expires no earlier than the one that it replaces.
-func (b *batch) rerunRetention(key idem.Key) time.Duration {
-	rec, err := b.store.Get(b.starting, key)
-	if err != nil { // the claim reports a failure of the store
-		return b.flags.Retention
-	}
-	return max(b.flags.Retention, min(rec.ExpiresAt.Sub(idem.StoreNow(b.store)), idem.MaxRetention))
 }
 
 // permanentFailure describes a failed record.

@@ -104,7 +104,7 @@ func (b *batch) respellings() (*items.Spellings, error) {
 			if err != nil {
 				return nil, err
 			}
-			b.listed.Add(items.ID(row.Key))
+			b.listed.Add(idem.IDFor(row.Key))
 		}
 		defer func() { b.listed = items.IDSet{} }() // the index excludes them all
 	}

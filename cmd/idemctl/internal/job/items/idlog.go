@@ -6,6 +6,8 @@ import (
 	"io"
 	"math"
 	"os"
+
+	"github.com/idembolt/idem"
 )
 
 // idLogMemory is how many bytes of ids an idLog holds in memory.
@@ -18,7 +20,7 @@ type idLog struct {
 	recent  []byte
 }
 
-// add returns the position of the id, which must not be longer than maxID.
+// add returns the position of the id, which must not be longer than idem.MaxIDBytes.
 func (l *idLog) add(id string) (uint32, error) {
 	if len(l.recent) >= idLogMemory {
 		if err := l.flush(); err != nil {
@@ -50,7 +52,7 @@ func (l *idLog) get(at uint32) (string, error) {
 	if int64(at) >= l.written {
 		entry = l.recent[int64(at)-l.written:]
 	} else {
-		entry = make([]byte, 1+maxID)
+		entry = make([]byte, 1+idem.MaxIDBytes)
 		if _, err := l.file.ReadAt(entry, int64(at)); err != nil && !errors.Is(err, io.EOF) {
 			return "", fmt.Errorf("read a temporary file: %w", err)
 		}

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/idembolt/idem"
 )
 
 var escapeValue = strings.NewReplacer("%", "%25", ":", "%3A")
@@ -15,7 +17,7 @@ func CombinedID(values []string) string {
 	for i, value := range values {
 		escaped[i] = escapeValue.Replace(value)
 	}
-	return ID(strings.Join(escaped, ":"))
+	return idem.IDFor(strings.Join(escaped, ":"))
 }
 
 // Combine yields first with every combination of one item from each list. The last list varies fastest.

@@ -1,3 +1,4 @@
+// Package items reads lists of work items and derives their keys.
 package items
 
 import (

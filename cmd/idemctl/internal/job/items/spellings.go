@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
@@ -54,9 +55,9 @@ func (t *Table) NewSpellings() *Spellings {
 // Close removes the temporary file of a large index.
 func (s *Spellings) Close() { s.ids.close() }
 
-// Add indexes an id. It ignores one that ID has hashed, whose cells are lost.
+// Add indexes an id. It ignores one that idem.IDFor has hashed, whose cells are lost.
 func (s *Spellings) Add(id string) error {
-	if ID(id) != id {
+	if idem.IDFor(id) != id {
 		return nil
 	}
 	at, err := s.ids.add(id)

@@ -163,5 +163,5 @@ func TestCombinedID(t *testing.T) {
 	require.Equal(t, "a%3Ab:c", CombinedID([]string{"a:b", "c"}))
 	require.Equal(t, "a:b%3Ac", CombinedID([]string{"a", "b:c"}))
 	require.Equal(t, "a%253Ab:c", CombinedID([]string{"a%3Ab", "c"}))
-	require.Equal(t, ID("a\t:b"), CombinedID([]string{"a\t", "b"}))
+	require.Equal(t, idem.IDFor("a\t:b"), CombinedID([]string{"a\t", "b"}))
 }

@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/runvalue"
@@ -108,11 +106,8 @@ func (r *onceRun) input() (idem.Parts, error) {
 
 // extendRetention applies a longer --retention to the record that run replays. The replay does not depend on it.
 func (r *onceRun) extendRetention(ctx context.Context, rec idem.Record) {
-	var err error
-	for job.Finished(&rec) && r.flags.ExpiryOf(&rec).After(rec.ExpiresAt) {
-		if rec, err = runlog.Amend(ctx, r.Store, rec, r.flags.ExpiryOf(&rec)); err != nil && !errors.Is(err, idem.ErrConflict) {
-			r.App.Warn("%s", render.Printable(fmt.Sprintf("the longer --retention was not applied to %s: %v", r.Key, err)))
-			return
-		}
+	_, err := private.Amend(ctx, r.Store, rec, func(next *idem.Record) bool { return job.Finished(next) && r.flags.Extend(next) })
+	if err != nil {
+		r.App.Warn("%s", render.Printable(fmt.Sprintf("the longer --retention was not applied to %s: %v", r.Key, err)))
 	}
 }

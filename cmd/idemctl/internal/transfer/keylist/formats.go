@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
@@ -69,7 +69,7 @@ func (p *parser) checkHeaderText() error {
 // listRow rejects what may be part of a table, unless the format was specified: a misread key would run again.
 func (p *parser) listRow(line string) (*values, error) {
 	item := sheet.Content(line)
-	id := items.ID(item)
+	id := idem.IDFor(item)
 	if p.Format != List && (id != item || item != strings.TrimSpace(item) || strings.ContainsAny(item, sheet.Separators+`"`)) {
 		if err := sheet.CheckText(item); err != nil {
 			return nil, err

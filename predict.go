@@ -1,0 +1,41 @@
+package idem
+
+import (
+	"context"
+	"errors"
+)
+
+// Predict returns what Do would do with the same key, input and options, and the key's record if it has one. It runs nothing,
+// waits for nothing, and writes nothing: it renews no retention and counts no replay. Another caller may change the record
+// at any time, so use Predict for a dry run and Do for the work.
+//
+// The action is ActionRun for a new key, and ActionRerun for a result that WithRerunOnChange or WithForce would replace.
+// If the input differs and Do would reject it, Predict returns ActionReject and the same *MismatchError. Its other errors are
+// those of Do for bad arguments and for a store that cannot be read. It does not read the markers of idemsql.
+func (g *Guard) Predict(ctx context.Context, key Key, input any, opts ...CallOption) (Action, Record, error) {
+	if err := key.Validate(); err != nil { // newCall would count it
+		return "", Record{}, err
+	}
+	c, err := g.newCall(ctx, key, input, opts)
+	if err != nil {
+		return "", Record{}, err
+	}
+	var rec Record
+	if err = g.adoptFormerKey(ctx, &c); err == nil {
+		rec, err = g.store.Get(ctx, c.key)
+	}
+	if errors.Is(err, ErrNotFound) {
+		if err = g.complete.check(ctx, g.store); err == nil {
+			return ActionRun, Record{}, nil
+		}
+	}
+	if err != nil {
+		return "", Record{}, &storeCallError{"read", c.key, err}
+	}
+	action, mismatch := g.decide(ctx, &c, &rec)
+	if mismatch != nil {
+		return ActionReject, rec, mismatch
+	}
+	rec.exposeImportedFailure()
+	return action, rec, nil
+}

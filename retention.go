@@ -1,0 +1,160 @@
+package idem
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+// WithSlidingRetention makes a call that finds a completed, failed or interrupted record keep it for at least the retention
+// from now, even if the call's input is a mismatch. A key is then remembered for as long as calls keep naming it, provided
+// that the retention exceeds the longest gap between two of them.
+//
+// When less than the retention remains, the call renews the record, and the chunks of a large result, to the retention plus
+// a quarter. Most replays therefore write nothing. A renewal never shortens a record and does not change its UpdatedAt. If it
+// fails, the call is still answered and the guard emits an EventStoreError: see WithLogger.
+//
+// As a guard's default, the option also applies to adapters such as idemhttp. idemsql.DoTx rejects it, because its marker
+// would expire first.
+func WithSlidingRetention() CallOption {
+	return slidingOption{func(c *callSettings) { c.sliding = true }}
+}
+
+// slidingOption also gives package private, which cannot call unexported functions, access to amend.
+type slidingOption struct{ callOption }
+
+var _ rules.Amender[Store, Record] = slidingOption{}
+
+// Amend implements rules.Amender.
+func (slidingOption) Amend(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error) {
+	return amend(ctx, s, rec, change)
+}
+
+// refresh renews the record that a call has found, and stores the call's input in an imported record that needs one. It
+// returns the record to judge. The answer does not depend on the write.
+func (g *Guard) refresh(ctx context.Context, c *call, rec Record) Record {
+	if !c.renews(&rec, g.now()) && !c.adopts(&rec) {
+		return rec
+	}
+	current, err := amend(ctx, g.store, rec, func(next *Record) bool {
+		if action, mismatch := g.decide(ctx, c, next); action.Retries() && mismatch == nil {
+			return false // the claim replaces it
+		}
+		now := g.now()
+		renews, adopts := c.renews(next, now), c.adopts(next)
+		if renews {
+			next.ExpiresAt, _ = rules.Renewal(next.ExpiresAt, now, c.policy.Retention)
+		}
+		if adopts {
+			next.Fingerprint = c.fp
+		}
+		return renews || adopts
+	})
+	if err != nil {
+		_ = g.storeError(ctx, c, "renew", err)
+	}
+	if current.Version == 0 { // it was live when the call read it
+		return rec
+	}
+	return current
+}
+
+// renews reports whether a sliding retention requires a write to rec.
+func (c *call) renews(rec *Record, now time.Time) bool {
+	if !c.sliding {
+		return false
+	}
+	_, due := rules.Renewal(rec.ExpiresAt, now, c.policy.Retention)
+	return due && StandsForWork(rec.BuiltinKind())
+}
+
+// adopts reports whether the call's input becomes that of an imported record, so that later changes can be noticed.
+func (c *call) adopts(rec *Record) bool {
+	return c.rerunOnChange && rec.Imported() && rec.Fingerprint.IsZero() && !c.fp.IsZero()
+}
+
+// inherit lengthens the call's retention if the record that it replaces was kept for longer, as by idemctl extend.
+// Only WithForce starts afresh.
+func (c *call) inherit(prev *Record, now time.Time) {
+	from := now
+	if prev.LeaseUntil.After(now) { // a claim's expiry counts from the end of its lease
+		from = prev.LeaseUntil
+	}
+	if c.force || prev.ExpiresAt.Sub(from) <= c.policy.Retention {
+		return
+	}
+	own := *c.callSettings
+	own.policy.Retention = min(prev.ExpiresAt.Sub(now), MaxRetention)
+	c.callSettings, c.inherited = &own, true
+}
+
+// keepParts extends the chunks that the attempt's function has written for a shorter retention than the call has inherited.
+func (a *Attempt) keepParts(end *Record) {
+	ctx, cancel := a.guard.recording()
+	defer cancel()
+	if err := extendParts(ctx, a.guard.store, end); err != nil {
+		a.guard.emit(a.call.event(EventStoreError, end, err))
+	}
+}
+
+// amend is described at private.Amend.
+func amend(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error) {
+	for rec.Version != 0 && !Running(s, rec) {
+		next := rec.Carried() // a write changes the version and ends a grace period
+		next.GraceUntil = time.Time{}
+		least := next.ExpiresAt
+		if !change(&next) {
+			break
+		}
+		if next.ExpiresAt.Before(least) {
+			next.ExpiresAt = least
+		}
+		if next.ExpiresAt.After(rec.ExpiresAt) {
+			if err := extendParts(ctx, s, &next); err != nil {
+				return rec, err
+			}
+		}
+		stored, err := s.Swap(ctx, rec.Version, next)
+		if err == nil {
+			next.Version = stored.Version // unlike stored, next still has the counts
+			return next, nil
+		}
+		if !errors.Is(err, ErrConflict) {
+			return rec, err
+		}
+		rec = stored
+	}
+	return rec, nil
+}
+
+// partMargin is how long chunks outlive their record, so that a replay that has begun can finish.
+const partMargin = 10 * time.Minute
+
+// extendParts keeps the chunks of a record's value beyond its ExpiresAt. It skips corrupt ones, which a replay reports.
+func extendParts(ctx context.Context, s Store, rec *Record) error {
+	scope, ok := kind.PartsOf(rec.Kind, rec.Value)
+	if !ok {
+		return nil
+	}
+	until := rec.ExpiresAt.Add(partMargin)
+	for part, err := range s.Scan(ctx, Query{Prefix: Key{Scope: scope, ID: kind.PartTag(rec.Key.String())}.String()}) {
+		if err != nil && part.Key != (Key{}) {
+			continue
+		}
+		if err == nil {
+			_, err = amend(ctx, s, part, func(next *Record) bool {
+				short := next.ExpiresAt.Before(until)
+				next.ExpiresAt = until
+				return short
+			})
+		}
+		if err != nil {
+			return fmt.Errorf("extend the chunks of the result: %w", err)
+		}
+	}
+	return nil
+}
