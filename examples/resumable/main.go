@@ -36,7 +36,7 @@ func send(address string) error {
 }
 
 func invite(ctx context.Context, path string, addresses io.Reader, send func(string) error) error {
-	guard, err := idem.OpenShared(path, idem.WithRetention(30*24*time.Hour))
+	guard, err := idem.OpenShared(path, idem.WithRetention(30*24*time.Hour), idem.WithSlidingRetention())
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,8 @@ func send(ctx context.Context, name string, content []byte) error {
 
 func uploadAll(ctx context.Context, path string, files []string, send sender, opts ...idem.CallOption) error {
 	guard, err := idem.OpenShared(path,
-		idem.WithRetention(idem.MaxRetention),
+		idem.WithRetention(365*24*time.Hour),
+		idem.WithSlidingRetention(),     // the year counts from the last run that named the file
 		idem.WithRerunOnChange(),        // an edited file is no mismatch
 		idem.WithRecovery(idem.Rerun()), // an upload that Ctrl-C or a crash interrupted needs no operator
 		idem.WithKeepFailure(),          // idemctl get shows why an upload failed
@@ -69,7 +70,7 @@ func uploadAll(ctx context.Context, path string, files []string, send sender, op
 }
 
 func upload(ctx context.Context, guard *idem.Guard, name string, send sender, opts []idem.CallOption) error {
-	id, err := filepath.Abs(name)
+	path, err := filepath.Abs(name)
 	if err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ func upload(ctx context.Context, guard *idem.Guard, name string, send sender, op
 	if err != nil {
 		return err
 	}
-	_, err = idem.Do(ctx, guard, idem.Key{Scope: "upload", ID: id}, content, // only a hash of the content is stored
+	_, err = idem.Do(ctx, guard, idem.Key{Scope: "upload", ID: idem.IDFor(path)}, content, // only a hash of the content is stored
 		func(ctx context.Context, _ *idem.Attempt) (struct{}, error) {
 			return struct{}{}, send(ctx, name, content)
 		}, opts...)
