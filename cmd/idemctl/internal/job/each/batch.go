@@ -89,7 +89,7 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 		}
 		if j.out == nil {
 			if o.status == itemSkipped && !b.replays() {
-				b.report.count(b.key(j.item), o)
+				b.count(j.item, o)
 				continue
 			}
 			if !b.take(j.item) {
@@ -232,7 +232,7 @@ func (b *batch) finish(ctx context.Context, j task, o itemOutcome) {
 		j.out.replay(ctx, o.status)
 	}
 	j.out.close()
-	b.report.count(b.key(j.item), o)
+	b.count(j.item, o)
 }
 
 // failsFast reports whether an outcome triggers --fail-fast. Resolving an item as failed lets a batch pass it, unless failures are

@@ -40,6 +40,7 @@ type batch struct {
 	guard  *idem.Guard
 	runner *runner.Supervisor
 	report *eachReport
+	keeper *keeper
 
 	starting context.Context // ends when no further item may start
 	stop     context.CancelCauseFunc
@@ -86,7 +87,7 @@ func (f *eachFlags) register(a *app.App, cmd *cobra.Command) {
 	f.registerAttempt(cmd)
 	f.RegisterShared(cmd, job.FlagVariant{
 		Retention:      defaultEachRetention,
-		RetentionUsage: "how long to remember an item after it ran; also extends existing records",
+		RetentionUsage: "how long to remember an item after it ran, or with --keep-listed after it was last listed; also extends existing records",
 		Changed:        "about a completed item whose --input or row has changed",
 		OnChange:       []string{job.RerunChange, acceptChange},
 	})
@@ -142,13 +143,14 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 		b.report.sum.firstRun = b.isFirstRun()
 		b.queue = readAhead(signals.Context(), b.list, wantsProgress(a))
 		defer b.queue.close()
-		b.runner = runner.NewSupervisor(signals)
+		b.runner, b.keeper = runner.NewSupervisor(signals), newKeeper(ctx, b)
 		b.process(signals.Rest())
 		b.runner.Close()
 	}
 	stopExplaining()
 	if b.queue != nil {
 		b.account(signals.Context())
+		b.keeper.finish(signals.Rest())
 	}
 	owner.Tidy()
 	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
@@ -222,6 +224,8 @@ func (b *batch) conclude(pr app.Printer, cause error) error {
 	}
 	b.report.warnUnnamed()
 	b.warnNoProgress()
+	b.warnExpiring(pr)
+	s.keepListed = b.flags.keepListed
 	if s.FirstExpiry != nil {
 		s.showsExpiry = s.firstRun && !b.report.isSignalled() || s.FirstExpiry.Sub(idem.StoreNow(b.store)) < min(soon, b.flags.Retention/4)
 		walltime.Measure(b.store).Convert(s.FirstExpiry)

@@ -26,11 +26,18 @@ flock -c run their arguments as code, so give them only trusted items.
 A completed item whose --input or row has changed is reported as failed. It
 runs again with --on-change rerun, and stays done with --on-change accept. A new
 row does not run if its key looks like a spreadsheet's respelling of a key that
-has left the file, such as 123 for 00123: decide with --on-respelled. A longer
---retention extends existing records.
+has left the file, such as 123 for 00123: decide with --on-respelled.
+
+An item is remembered for --retention after it ran, and can then run again. A
+longer --retention extends existing records. For a recurring list, --keep-listed
+counts from the last call that listed the item instead, so the retention must
+exceed the longest gap between calls. A record that has less than the retention
+left is renewed to the retention plus a quarter. A dry run and --limit 0 renew
+nothing.
 
 --limit and --max-failures stop a batch early, and its summary states what
-remains. The same command continues it.
+remains. The same command continues it. A call that completes an item and stops
+at --limit with items left renews the listed items as --keep-listed does.
 
 An item's output is printed when the item ends, and stored for idemctl get.
 Standard output carries only its last attempt. --replay-output also prints the

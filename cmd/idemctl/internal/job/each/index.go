@@ -63,7 +63,7 @@ func scanDone(ctx context.Context, store idem.Store, f *job.Flags, rows bool) *d
 		if rec.Predict(x.now.Add(2*indexLife), false, 0) != verdict.Replay || !job.AnswersCommands(&rec) || f.Extend(&rec) {
 			continue
 		}
-		if !rows || rec.Imported() {
+		if !rows || matchesAnything(f, &rec) {
 			rec.Fingerprint = idem.Fingerprint{}
 		} else if rec.Fingerprint.IsZero() { // it has yet to get its row's
 			continue

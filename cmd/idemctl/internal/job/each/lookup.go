@@ -26,10 +26,11 @@ const defaultEachRetention = 30 * 24 * time.Hour
 const acceptChange = "accept"
 
 // skipFlags specify which earlier work still counts.
-type skipFlags struct{ acceptCommand bool }
+type skipFlags struct{ keepListed, acceptCommand bool }
 
 func (f *eachFlags) registerSkip(cmd *cobra.Command) {
 	flags := cmd.Flags()
+	flags.BoolVar(&f.keepListed, "keep-listed", false, "remember an item until --retention has passed since the last call that listed it")
 	flags.BoolVar(&f.acceptCommand, "accept-command", false, "continue the scope with a changed command; completed items stay completed")
 }
 
@@ -163,13 +164,19 @@ func (b *batch) indexed(it item) (time.Time, bool) {
 
 // compare is the outcome of an item that has a record, given what the item is made of now.
 func (b *batch) compare(it item, rec idem.Record) (itemOutcome, error) {
-	if !job.Finished(&rec) || rec.Imported() || !b.hasContent(it) {
+	if !job.Finished(&rec) || matchesAnything(&b.flags.Flags, &rec) || !b.hasContent(it) {
 		return b.found(&rec), nil
 	}
 	if !b.flags.dryRun && b.slowToCompare(it, &rec) {
 		return itemOutcome{}, nil
 	}
 	return b.compareContent(it, rec)
+}
+
+// matchesAnything reports whether no content counts as a change of rec. Only --on-change rerun compares an imported record, which
+// adopts the first content that it meets.
+func matchesAnything(f *job.Flags, rec *idem.Record) bool {
+	return rec.Imported() && f.OnChange != job.RerunChange
 }
 
 // compareContent is compare for a finished record, however long reading the inputs takes.

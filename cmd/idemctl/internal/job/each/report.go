@@ -37,6 +37,9 @@ type eachSummary struct {
 	reachedAll            bool   // every item of the list has an outcome
 	stoppedBy             string // the flag that ended a portion
 	firstRun, showsExpiry bool
+	keepListed            bool
+	kept                  bool       // the call has renewed its items
+	firstSkipped          time.Time  // the first expiry of a skipped item, before any renewal
 	unrecorded            []idem.Key // interrupted items that are known to have succeeded
 }
 
@@ -102,6 +105,7 @@ func (r *eachReport) count(key idem.Key, o itemOutcome) {
 		s.Completed++
 	case itemSkipped:
 		s.Skipped++
+		s.firstSkipped = earlierOf(s.firstSkipped, o.expires)
 	case itemFailed:
 		s.Failed++
 		r.warnOf(key, "failed", o.reason)
@@ -114,8 +118,21 @@ func (r *eachReport) count(key idem.Key, o itemOutcome) {
 	case itemElsewhere:
 		s.InProgress++
 	}
-	if !o.expires.IsZero() && (s.FirstExpiry == nil || o.expires.Before(*s.FirstExpiry)) {
-		first := o.expires
+	if !o.renewing {
+		s.addExpiry(o.expires)
+	}
+}
+
+// expires adds the expiry of a record that count has left to the keeper.
+func (r *eachReport) expires(at time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sum.addExpiry(at)
+}
+
+func (s *eachSummary) addExpiry(at time.Time) {
+	if !at.IsZero() && (s.FirstExpiry == nil || at.Before(*s.FirstExpiry)) {
+		first := at
 		s.FirstExpiry = &first
 	}
 }
@@ -221,8 +238,13 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 	if s.listIsEmpty() {
 		a.Note("The list is empty, so nothing ran.")
 	}
-	if s.showsExpiry {
+	if s.showsExpiry && s.keepListed {
+		a.Note("The first record expires %s, unless a later call lists its item.", pr.Moment(*s.FirstExpiry, time.Now()))
+	} else if s.showsExpiry {
 		a.Note("The first record expires %s; its item can then run again.", pr.Moment(*s.FirstExpiry, time.Now()))
+		if s.firstRun {
+			a.Note("To change that, %s.", keepAdvice)
+		}
 	}
 	if s.Interrupted > 0 && len(s.unrecorded) == 0 {
 		a.Note("Check whether the interrupted items did their work, then resolve them with --completed or --retry:\n  %s\n  %s",

@@ -26,9 +26,6 @@ const (
 
 // lookUpRespelled is lookUp for an item that its own key would let run. version is that of its retryable record, or 0.
 func (b *batch) lookUpRespelled(it item, version uint64) (itemOutcome, error) {
-	if b.list.table == nil || b.flags.onRespelled == newRespelled {
-		return itemOutcome{}, nil
-	}
 	earlier, err := b.earlierSpelling(it)
 	switch {
 	case err != nil:
@@ -36,9 +33,9 @@ func (b *batch) lookUpRespelled(it item, version uint64) (itemOutcome, error) {
 	case earlier == nil:
 		return itemOutcome{}, nil
 	case b.flags.onRespelled == failRespelled:
-		return itemOutcome{status: itemFailed, reason: b.describeRespelled(it, earlier), expires: earlier.ExpiresAt}, nil
+		return itemOutcome{status: itemFailed, reason: b.describeRespelled(it, earlier), expires: earlier.ExpiresAt, earlierID: earlier.Key.ID}, nil
 	case b.inherited.Has(earlier.Key.ID):
-		return itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, reason: fmt.Sprintf(
+		return itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, earlierID: earlier.Key.ID, reason: fmt.Sprintf(
 			"not run, because another row of the file is already taken as the same row as %q: pass --on-respelled new to run it", earlier.Key.ID)}, nil
 	case job.ActionOn(b.store, earlier) == verdict.Replay:
 		return b.inherit(it, version, *earlier)
@@ -48,13 +45,16 @@ func (b *batch) lookUpRespelled(it item, version uint64) (itemOutcome, error) {
 	if o.status == itemInterrupted && b.flags.OnInterrupted == job.RerunInterrupted {
 		return itemOutcome{}, nil
 	}
-	o.reason = fmt.Sprintf("under its earlier key %s: %s", earlier.Key, o.reason)
+	o.reason, o.earlierID = fmt.Sprintf("under its earlier key %s: %s", earlier.Key, o.reason), earlier.Key.ID
 	return o, nil
 }
 
 // earlierSpelling returns a record that would keep the row from running if its key were spelled as before, or nil. Of several,
 // it prefers one with the row's other values.
 func (b *batch) earlierSpelling(it item) (earlier *idem.Record, err error) {
+	if b.list.table == nil || b.flags.onRespelled == newRespelled {
+		return nil, nil
+	}
 	gone, err := b.respellings()
 	if err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func (b *batch) inherit(it item, version uint64, earlier idem.Record) (itemOutco
 	}
 	rec := earlier.Carried()
 	rec.Key = b.key(it)
-	if same && !rec.Imported() { // the respelling is not a change, even if the command uses the cells of the key
+	if same && (!rec.Imported() || !rec.Fingerprint.IsZero()) { // the respelling is not a change, even if the command uses the cells of the key
 		rec.Fingerprint = fp
 	}
 	if res, ok := runvalue.Of(&rec); ok && res.Stored != nil { // large output is stored under the earlier key

@@ -17,9 +17,10 @@ const (
 	stallTime = 200 * time.Millisecond
 )
 
-// rest counts the items that a call did not get to. It only reads the store.
+// rest counts the items that a call did not get to. It only reads the store, and tells the keeper which records are listed.
 type rest struct {
-	probe *batch // a dry run of the batch
+	probe  *batch // a dry run of the batch
+	keeper *keeper
 
 	seen                   int
 	recorded               []itemDigest // the scope's keys, sorted; nil until a scan is cheaper than a read per item
@@ -37,7 +38,8 @@ func (b *batch) countRest(signalled context.Context) {
 	}
 	defer cancel()
 	r := rest{probe: &batch{app: b.app, flags: b.flags, list: b.list, store: b.store, report: b.report, starting: ctx, stop: func(error) { cancel() }}}
-	r.probe.flags.dryRun, r.probe.done = true, b.done
+	r.probe.flags.dryRun, r.probe.done, r.probe.listed, r.keeper = true, b.done, b.listed, b.keeper
+	defer b.keepUncounted()
 	for _, it := range b.left {
 		if r.add(ctx, it) != nil {
 			return
@@ -53,7 +55,11 @@ func (b *batch) countRest(signalled context.Context) {
 			sum.reachedAll = !unread && len(b.left) == 0
 			break
 		}
-		if _, duplicate := b.taken[digestOf(it)]; !ok || !duplicate && r.add(ctx, it) != nil {
+		if !ok {
+			return
+		}
+		if _, duplicate := b.taken[digestOf(it)]; !duplicate && r.add(ctx, it) != nil {
+			b.keeper.postpone(it.id, time.Time{})
 			return
 		}
 	}
@@ -62,9 +68,23 @@ func (b *batch) countRest(signalled context.Context) {
 	sum.NotStarted, sum.Remaining = &notStarted, &remaining
 }
 
+// keepUncounted passes the keeper the items that have been read, if the counting has ended before it got to all of them.
+func (b *batch) keepUncounted() {
+	if b.report.sum.Remaining != nil {
+		return
+	}
+	for _, it := range b.left {
+		b.keeper.postpone(it.id, time.Time{})
+	}
+	for range len(b.queue.items) {
+		b.keeper.postpone((<-b.queue.items).id, time.Time{})
+	}
+}
+
 func (r *rest) add(ctx context.Context, it item) error {
 	b, digest := r.probe, digestOf(it)
-	if _, done := b.indexed(it); done {
+	if expires, done := b.indexed(it); done {
+		r.keeper.postpone(it.id, expires)
 		return nil
 	}
 	if r.seen++; r.seen == indexAfter && b.store != nil {
@@ -78,14 +98,29 @@ func (r *rest) add(ctx context.Context, it item) error {
 	switch {
 	case errors.Is(err, idem.ErrNotFound):
 		r.notStarted = append(r.notStarted, digest)
-		return nil
+		return r.keepEarlier(it)
 	case errors.Is(err, idem.ErrCorrupt):
 		err = nil
+	case err == nil && !b.holdsBack(&rec):
+		err = r.keepEarlier(it)
 	case err == nil:
+		r.keeper.postpone(it.id, rec.ExpiresAt)
 		o, err = b.compare(it, rec)
 	}
 	if o.status != itemSkipped {
 		r.unfinished = append(r.unfinished, digest)
+	}
+	return err
+}
+
+// keepEarlier passes the keeper the record that holds back a respelled row, if there is one.
+func (r *rest) keepEarlier(it item) error {
+	if !r.keeper.batch.flags.mayKeep() {
+		return nil
+	}
+	earlier, err := r.probe.earlierSpelling(it)
+	if earlier != nil {
+		r.keeper.postpone(earlier.Key.ID, earlier.ExpiresAt)
 	}
 	return err
 }

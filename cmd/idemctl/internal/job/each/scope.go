@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/internal/housekeeping"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 	commandKind = "each.command"
 	// keyPart names the part of that fingerprint which holds the template of the keys.
 	keyPart = "key"
-	// commandMargin is how much longer than the retention such a record is kept at least, to outlive the items of a long batch.
+	// commandMargin is how much longer than its items such a record is kept at least, to outlive the items of a long batch.
 	commandMargin = 30 * 24 * time.Hour
 )
 
@@ -31,6 +32,9 @@ func scanScope(ctx context.Context, store idem.Store, scope string) iter.Seq2[id
 
 // admitCommand is checkCommand before any item. If remembering the command would convert the file, that waits for the first claim.
 func (b *batch) admitCommand(ctx context.Context) error {
+	if b.flags.keepsListed() { // a renewal converts the file too, and must not outlast the command's record
+		return b.checkCommand(ctx)
+	}
 	err := b.checkCommand(housekeeping.Mark(ctx))
 	if errors.Is(err, housekeeping.ErrPostponed) {
 		b.rememberCommand = sync.OnceValue(func() error { return b.checkCommand(ctx) })
@@ -65,7 +69,11 @@ func (b *batch) checkCommand(ctx context.Context) error {
 		}
 		same := old.Fingerprint.Equal(fp) && old.Note == note
 		now := idem.StoreNow(b.store)
-		needed := now.Add(b.flags.Retention).Add(commandMargin)
+		lastItem := now.Add(b.flags.Retention)
+		if b.flags.mayKeep() {
+			lastItem, _ = rules.Renewal(now, now, b.flags.Retention)
+		}
+		needed := lastItem.Add(commandMargin)
 		if b.flags.dryRun || same && old.ExpiresAt.After(needed) {
 			return nil
 		}

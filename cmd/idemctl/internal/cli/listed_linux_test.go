@@ -1,0 +1,192 @@
+package cli_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const fullDay = 24 * time.Hour
+
+// mailer calls each with a command that logs its item. An item named bad* then fails, and one named killed* is killed.
+type mailer struct {
+	*machine
+	log string
+}
+
+func newMailer(t *testing.T) mailer {
+	t.Helper()
+	m := newMachine(t)
+	return mailer{m, filepath.Join(m.root, "sent")}
+}
+
+func (m mailer) call(stdin string, args ...string) (p printed) {
+	m.really(func() { p = m.idemctl(nil, stdin, args...) })
+	return p
+}
+
+func (m mailer) each(list, flags string) printed {
+	file := filepath.Join(m.root, "list")
+	require.NoError(m.t, os.WriteFile(file, []byte(strings.Join(strings.Fields(list), "\n")+"\n"), 0o600))
+	args := append([]string{"each", "--scope", "s", "--on-failure", "replay", "--file", file}, strings.Fields(flags)...)
+	item := "{}"
+	if strings.Contains(flags, "csv") {
+		item = "{v}"
+	}
+	return m.call("", append(args, "--", "sh", "-c", `echo "$1" >>"$0"; case $1 in bad*) exit 1;; killed*) kill -9 $$;; esac`, m.log, item)...)
+}
+
+func (m mailer) sent() []string {
+	data, err := os.ReadFile(m.log)
+	if !os.IsNotExist(err) {
+		require.NoError(m.t, err)
+	}
+	return strings.Fields(string(data))
+}
+
+// remembered returns the ids of the scope's records, sorted.
+func (m mailer) remembered() (ids []string) {
+	m.really(func() {
+		for key := range m.listed(nil, "--scope", "s", "--limit", "0") {
+			ids = append(ids, strings.TrimPrefix(key, "s/"))
+		}
+	})
+	slices.Sort(ids)
+	return ids
+}
+
+func TestEachKeepsListedItems(t *testing.T) {
+	const csv = "--format csv --key {id} "
+	for _, c := range []struct{ name, first, second, flags, kept string }{
+		{"default", "a b", "a b", "", ""},
+		{"every outcome", "a bad killed gone", "a bad killed", "--keep-listed", "a bad killed"},
+		{"replayed output", "a gone", "a", "--keep-listed --replay-output", "a"},
+		{"not reached", "a killed b gone", "a killed b", "--keep-listed --fail-fast", "a b killed"},
+		{"changed row", "id,v 1,a 2,b", "id,v 1,c", csv + "--keep-listed", "1"},
+		{"respelled row", "id,v 007,a 2,b", "id,v 7,a", csv + "--keep-listed", "007"},
+		{"respelled row not reached", "id,v 007,a 2,killed", "id,v 2,killed 7,a", csv + "--keep-listed --fail-fast", "007 2"},
+		{"dry run", "a", "a", "--keep-listed --dry-run", ""},
+		{"limit 0", "a", "a new", "--keep-listed --limit 0", ""},
+		{"portion", "a bad b gone", "a bad new b later", "--limit 1", "a b bad new"},
+		{"last portion", "a b", "a new b", "--limit 1", "new"},
+		{"portion without progress", "a", "a bad later", "--limit 1", "bad"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := newMailer(t)
+			if strings.HasPrefix(c.flags, csv) {
+				m.each(c.first, csv)
+			} else {
+				m.each(c.first, "")
+			}
+			m.now = m.now.Add(20 * fullDay)
+			m.each(c.second, c.flags)
+			m.now = m.now.Add(29 * fullDay)
+			require.Equal(t, c.kept, strings.Join(m.remembered(), " "))
+			m.now = m.now.Add(9 * fullDay)
+			require.Empty(t, m.remembered())
+		})
+	}
+}
+
+func TestEachWarnsBeforeSkippedItemsExpire(t *testing.T) {
+	const advice = `--keep-listed .* --retention`
+	m := newMailer(t)
+	require.Regexp(t, advice, m.each("a", "").err, "the first run")
+	m.now = m.now.Add(26 * fullDay)
+	require.Empty(t, m.each("a", "--quiet").err)
+	m.now = m.now.Add(2 * fullDay)
+	require.Regexp(t, advice, m.each("a", "--quiet").err)
+	require.Empty(t, m.each("a", "--quiet --retention 30d").err)
+	p := m.each("a", "--quiet --keep-listed -o json")
+	require.Empty(t, p.err)
+	first := decode[struct {
+		At time.Time `json:"first_expires_at"`
+	}](t, p.out).At
+	require.WithinDuration(t, time.Now().Add(30*fullDay*5/4), first, time.Hour)
+}
+
+func TestEachKeepsTheCommandAsLongAsItsItems(t *testing.T) {
+	m := newMailer(t)
+	m.each("a", "--retention 400d --keep-listed")
+	m.each("a", "--retention 400d --keep-listed")
+	m.now = m.now.Add(499 * fullDay)
+	require.Contains(t, m.call("a\nb\n", "each", "--scope", "s", "--", "true").err, "the command of scope s has changed")
+}
+
+// The list is long enough for the index of completed items.
+func TestEachRenewsAndComparesImportedRows(t *testing.T) {
+	const csv, rows = "--format csv --key {id} ", 1200
+	var ids, table string
+	for i := range rows - 1 {
+		ids, table = ids+fmt.Sprintf("k%d\n", i), table+fmt.Sprintf(" k%d,same", i)
+	}
+	m := newMailer(t)
+	m.each("", "") // creates the store with the clocks of the machine
+	require.Zero(t, m.call(ids+"007\n", "import", "-", "--scope", "s", "--retention", "10d").code)
+	each := func(last, flags string) {
+		p := m.each("id,v"+table+" "+last, csv+flags)
+		require.Zero(t, p.code, p.err)
+	}
+	each("007,a", "--keep-listed")
+	require.Empty(t, m.sent())
+	m.now = m.now.Add(29 * fullDay)
+	require.Len(t, m.remembered(), rows)
+	each("007,b", "--on-change rerun --dry-run")
+	each("007,c", "--on-change rerun")
+	each("007,d", "--on-change fail")
+	each("007,e", "--on-change accept")
+	each("007,c", "--on-change rerun")
+	each("7,c", "--on-change rerun --on-respelled same")
+	require.Empty(t, m.sent())
+	each("007,f", "--on-change rerun")
+	require.Equal(t, []string{"f"}, m.sent())
+}
+
+func TestEachRunsAChangingListDaily(t *testing.T) {
+	const retention, slack = 8, 2 // days
+	days := 400
+	if testing.Short() {
+		days = 60
+	}
+	m, random := newMailer(t), rand.New(rand.NewPCG(1, 2))
+	list := []string{"first"}
+	lastListed := map[string]int{}
+	for today, missed := 0, 0; today < days; today++ {
+		m.now = m.now.Add(fullDay).Truncate(fullDay)
+		for i := range random.IntN(3) {
+			name := []string{"bad", "killed", "ok", "ok", "ok", "ok"}[random.IntN(6)] + fmt.Sprintf("%d.%d", today, i)
+			list = slices.Insert(list, random.IntN(len(list)+1), name)
+		}
+		for len(list) > 25 {
+			if i := random.IntN(len(list)); list[i] != "first" {
+				list = slices.Delete(list, i, i+1)
+			}
+		}
+		if missed++; missed < retention-1 && random.IntN(3) == 0 {
+			continue
+		}
+		if missed = 0; random.IntN(10) == 0 {
+			m.reboot()
+		}
+		flags := []string{"", "-j 3", "--limit 1", "--fail-fast", "--max-failures 1"}[random.IntN(5)]
+		m.each(strings.Join(list, " "), flags+" --keep-listed --retention "+strconv.Itoa(retention)+"d")
+		for _, id := range list {
+			lastListed[id] = today
+		}
+		for _, id := range m.remembered() {
+			require.LessOrEqual(t, today-lastListed[id], retention+slack, "%s on day %d", id, today)
+		}
+	}
+	m.each(strings.Join(list, " "), "")
+	sent := m.sent()
+	require.Subset(t, sent, list)
+	require.Equal(t, slices.Sorted(slices.Values(sent)), slices.Compact(slices.Sorted(slices.Values(sent))), "an item ran twice")
+}
