@@ -129,7 +129,8 @@ func TestEachRenewsAndComparesImportedRows(t *testing.T) {
 		ids, table = ids+fmt.Sprintf("k%d\n", i), table+fmt.Sprintf(" k%d,same", i)
 	}
 	m := newMailer(t)
-	m.each("", "") // creates the store with the clocks of the machine
+	m.now = time.Now().UTC() // import dates its keys by the real clock
+	m.booted = m.now
 	require.Zero(t, m.call(ids+"007\n", "import", "-", "--scope", "s", "--retention", "10d").code)
 	each := func(last, flags string) {
 		p := m.each("id,v"+table+" "+last, csv+flags)
