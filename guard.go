@@ -63,6 +63,8 @@ func New(store Store, opts ...Option) (*Guard, error) {
 	return newGuard(store, s)
 }
 
+var errSecondSecret = errors.New("the store keeps a secret, with another one every duplicate would be a mismatch: omit WithSecret")
+
 func newGuard(store Store, s settings) (*Guard, error) {
 	if store == nil {
 		return nil, errors.New("a guard needs a store")
@@ -76,7 +78,7 @@ func newGuard(store Store, s settings) (*Guard, error) {
 	if keeper, ok := store.(SecretKeeper); ok {
 		kept := keeper.Secret() // nil where it is not told, see admin.Connect
 		if kept != nil && g.secret != nil {
-			return nil, errors.New("the store keeps a secret, with another one every duplicate would be a mismatch: omit WithSecret")
+			return nil, errSecondSecret
 		}
 		if kept != nil {
 			g.secret = kept

@@ -19,9 +19,10 @@ import (
 // guard on it with a janitor running. Close stops both. The file is held locked
 // until then: pass admin.Socket to let idemctl reach the running service.
 //
-// Errors are those of OpenBoltStore and New.
+// Errors are those of OpenBoltStore and New. Invalid options create no file. If a companion fails, a new file stays, because
+// another process may already use it.
 func Open(path string, opts ...Option) (*Guard, error) {
-	s, err := newSettings(opts)
+	s, err := fileSettings(opts)
 	if err != nil {
 		return nil, err
 	}
@@ -37,6 +38,19 @@ func Open(path string, opts ...Option) (*Guard, error) {
 		return nil, errors.Join(err, store.Close())
 	}
 	return g, nil
+}
+
+// fileSettings is newSettings with the checks that would otherwise fail only after the file was created.
+func fileSettings(opts []Option) (settings, error) {
+	s, err := newSettings(opts)
+	switch {
+	case err != nil:
+	case s.secret != nil:
+		err = errSecondSecret
+	case !s.bolt.ReadOnly: // a reader starts no janitor
+		_, err = s.janitor.withDefaults()
+	}
+	return s, err
 }
 
 // Start is Open for a store that is there already, such as one of idempg: it returns a guard on it with a janitor
@@ -117,7 +131,7 @@ func (g *Guard) reportRound(removed int, err error) {
 // It takes the options of Open. admin.Socket serves nothing, because idemctl opens a shared file itself. Transactions need
 // Open. docs/concepts.md lists the other differences.
 func OpenShared(path string, opts ...Option) (*Guard, error) {
-	s, err := newSettings(opts)
+	s, err := fileSettings(opts)
 	if err != nil {
 		return nil, err
 	}

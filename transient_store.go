@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/backlog"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
 
@@ -33,7 +34,8 @@ var (
 // no lock, finished records are cached, and busy writers share a journal, which the last
 // of them removes in Close. A read sees every change that was acknowledged before it began.
 // If another program removes or replaces the file, Get notices that within a millisecond,
-// and every other call immediately.
+// and every other call immediately. If the successor has another secret, as a new store does,
+// Get, Create and Swap return ErrPoisoned for every record that has a fingerprint: open the store again.
 //
 // Nobody holds the file's lock while a function runs, so claims carry the
 // identity of the process (boot, process id, start time) instead. Where another
@@ -117,7 +119,7 @@ func (t *TransientStore) finish(ctx context.Context, file *BoltStore, fn func(*B
 }
 
 func withoutPoison(err error) error {
-	if poisoned := (*PoisonedError)(nil); errors.As(err, &poisoned) {
+	if poisoned := (*PoisonedError)(nil); errors.As(err, &poisoned) && !errors.Is(err, storage.ErrOtherSecret) {
 		return poisoned.Cause // it was this opening's; the next call reads the truth
 	}
 	return err
@@ -171,8 +173,17 @@ func (t *TransientStore) Now() time.Time {
 	return now
 }
 
-// Secret returns the secret that fingerprints in this file are keyed with.
+// Secret returns the secret that fingerprints are keyed with: that of the file which OpenTransient found.
 func (t *TransientStore) Secret() []byte { return bytes.Clone(t.secret) }
+
+// checkSecret keeps a fingerprint from passing between the caller, who uses Secret, and a file with another secret. The same input
+// would look different, and finished work could run again.
+func (t *TransientStore) checkSecret(file *BoltStore, fp Fingerprint) error {
+	if fp.IsZero() || bytes.Equal(file.db.Reader().About.Secret, t.secret) {
+		return nil
+	}
+	return &PoisonedError{Path: t.path, Cause: storage.ErrOtherSecret}
+}
 
 // Owner returns the identity of this process. See Liveness.
 func (t *TransientStore) Owner() string { return t.self }
@@ -391,6 +402,9 @@ func (t *TransientStore) Swap(ctx context.Context, version uint64, rec Record) (
 func (t *TransientStore) write(ctx context.Context, rec Record, put func(*BoltStore, Record) (Record, error)) (stored Record, err error) {
 	datedBy := t.last.Load()
 	err = t.call(ctx, access{}, func(s *BoltStore) (err error) {
+		if err := t.checkSecret(s, rec.Fingerprint); err != nil {
+			return err
+		}
 		if s.db.Clock() != datedBy {
 			if ahead := s.Now().Sub(datedBy.Resumed()); ahead > time.Second {
 				rec = rec.shifted(ahead)
@@ -410,7 +424,12 @@ func (t *TransientStore) Delete(ctx context.Context, key Key, version uint64) er
 // Get implements Store.
 func (t *TransientStore) Get(ctx context.Context, key Key) (rec Record, err error) {
 	err = t.call(ctx, access{readOnly: true, key: []byte(key.String())}, func(s *BoltStore) (err error) {
-		rec, err = s.Get(ctx, key)
+		if rec, err = s.Get(ctx, key); err != nil {
+			return err
+		}
+		if err = t.checkSecret(s, rec.Fingerprint); err != nil {
+			rec = Record{}
+		}
 		return err
 	})
 	return rec, err

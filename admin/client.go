@@ -118,6 +118,9 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 		return nil, err
 	}
 	r.Header.Set(timesHeader, storeTimes)
+	if c.about.SecretSHA256 != "" {
+		r.Header.Set(secretHeader, c.about.SecretSHA256)
+	}
 	resp, err := c.http.Do(r)
 	if err != nil {
 		return nil, unreachable(ctx, err)

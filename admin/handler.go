@@ -65,6 +65,8 @@ type Handler struct {
 
 	closing chan struct{}
 	close   func()
+
+	secretSHA256 func() string
 }
 
 // New returns a handler for the store of g.
@@ -74,6 +76,7 @@ func New(g *idem.Guard, c Config) *Handler {
 	}
 	h := &Handler{guard: g, config: c, log: slog.New(c.Log), mux: http.NewServeMux(), closing: make(chan struct{})}
 	h.close = sync.OnceFunc(func() { close(h.closing) })
+	h.secretSHA256 = sync.OnceValue(func() string { return secretSHA256(g.Store()) })
 	h.survey = &survey{judge: h.judge, closing: h.closing, first: make(chan struct{})}
 	h.read("GET /v1/info", h.info)
 	h.read("GET /v1/counters", h.counters)

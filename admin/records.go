@@ -152,6 +152,9 @@ func (h *Handler) get(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := h.checkSecret(r, rec.Fingerprint); err != nil {
+		return nil, err
+	}
 	return newItem(h.judge().Look(ctx, rec, nil), isSet(form, "stored"))
 }
 
@@ -170,6 +173,9 @@ func (h *Handler) put(r *http.Request) (any, error) {
 	rec, err := idem.UnmarshalRecord(key, body.Stored)
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "invalid_record", err.Error())
+	}
+	if err := h.checkSecret(r, rec.Fingerprint); err != nil {
+		return nil, err
 	}
 	if !r.URL.Query().Has("version") {
 		rec, err = h.guard.Store().Create(r.Context(), rec)

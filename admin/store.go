@@ -2,8 +2,6 @@ package admin
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -55,11 +53,9 @@ func (h *Handler) info(r *http.Request) (_ any, err error) {
 	if l, ok := h.guard.Store().(idem.Liveness); ok {
 		a.Owner = l.Owner()
 	}
-	if k, ok := h.guard.Store().(idem.SecretKeeper); ok && k.Secret() != nil {
-		a.SecretSHA256 = fmt.Sprintf("%x", sha256.Sum256(k.Secret()))
-		if h.config.trusted {
-			a.Secret = k.Secret()
-		}
+	a.SecretSHA256 = h.secretSHA256()
+	if k, ok := h.guard.Store().(idem.SecretKeeper); ok && h.config.trusted {
+		a.Secret = k.Secret()
 	}
 	return a, nil
 }

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view/live"
 )
 
@@ -179,7 +181,8 @@ func (h *Handle) Close() {
 }
 
 // try runs call on what reach returns. It is the only fallback between a service and its file: call runs again if a service has
-// taken the file, or if call only reads and the service has stopped. The outcome of a write is unknown then, and left to the caller.
+// taken the file, or if call only reads and the service has stopped or the store was replaced. The outcome of a write is unknown
+// then, and left to the caller.
 func (h *Handle) try(ctx context.Context, reads bool, call func(idem.Store) error) (err error) {
 	for again := false; ; again = true {
 		store, unreached := h.reach(ctx)
@@ -194,8 +197,13 @@ func (h *Handle) try(ctx context.Context, reads bool, call func(idem.Store) erro
 		if gone {
 			h.leaveService()
 		}
+		replaced := errors.Is(err, idem.ErrPoisoned) && !h.fingerprints()
+		if replaced {
+			h.leaveFile()
+			h.leaveService()
+		}
 		taken := errors.Is(err, idem.ErrLocked) && (store == nil || h.access.has(Transient|Shared))
-		if retry := taken || reads && gone; again || !retry {
+		if retry := taken || reads && (gone || replaced); again || !retry {
 			return err
 		}
 	}
@@ -220,6 +228,9 @@ func (h *Handle) reach(ctx context.Context) (idem.Store, error) {
 	service, err := h.app.dial(ctx, h.Path)
 	switch {
 	case err == nil:
+		if err := h.checkSecret(service); err != nil {
+			return nil, errors.Join(err, service.Close())
+		}
 		h.service, h.last = service, service
 		return service, nil
 	case !errors.Is(err, admin.ErrUnreachable):
@@ -227,12 +238,34 @@ func (h *Handle) reach(ctx context.Context) (idem.Store, error) {
 	case !h.access.has(Transient | Shared):
 		return nil, nil
 	case h.file == nil:
-		if err := unsuspended(func() (err error) { h.file, err = idem.OpenTransient(ctx, h.Path, h.Config); return err }); err != nil {
+		var file *idem.TransientStore
+		if err := unsuspended(func() (err error) { file, err = idem.OpenTransient(ctx, h.Path, h.Config); return err }); err != nil {
 			return nil, h.openError(err)
 		}
-		h.last = h.file
+		if err := h.checkSecret(file); err != nil {
+			return nil, errors.Join(err, unsuspended(file.Close))
+		}
+		h.file, h.last = file, file
 	}
 	return h.file, nil
+}
+
+// fingerprints reports whether the command may have computed fingerprints with the store's secret.
+func (h *Handle) fingerprints() bool { return h.access.has(Job | Shared) }
+
+// checkSecret keeps a command that uses fingerprints from continuing on a store with another secret. The caller holds mu.
+func (h *Handle) checkSecret(next idem.SecretKeeper) error {
+	if !h.fingerprints() || h.last == nil || bytes.Equal(h.last.Secret(), next.Secret()) {
+		return nil
+	}
+	return &idem.PoisonedError{Path: h.Path, Cause: storage.ErrOtherSecret}
+}
+
+// leaveFile makes the next call open the file again. Without Shared there is nothing to close.
+func (h *Handle) leaveFile() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.file = nil
 }
 
 // leaveService makes the next call look for a service again.
