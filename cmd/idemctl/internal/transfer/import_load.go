@@ -295,9 +295,7 @@ func put(ctx context.Context, s idem.Store, rec idem.Record, replace bool) (fate
 // conflict returns the fate of a record whose key has one here.
 func conflict(s idem.Store, there, rec idem.Record, replace bool) fate {
 	switch {
-	case sameRecord(there, rec):
-		return fatePresent
-	case sameCommand(there, rec) && !replace:
+	case sameRecord(there, rec), sameCommand(there, rec):
 		return fatePresent
 	case there.State == idem.Processing && idem.Running(s, there):
 		return fateInUse
@@ -309,16 +307,17 @@ func conflict(s idem.Store, there, rec idem.Record, replace bool) fate {
 
 // refresh gives a stored record what an equivalent one adds: a later expiry, the newer size of a batch, or the input that an
 // imported key has adopted. It reports whether there was any.
-func refresh(there, rec *idem.Record) bool {
-	newer := rec.ExpiresAt.After(there.ExpiresAt) || rec.ExpiresAt.Equal(there.ExpiresAt) && !bytes.Equal(rec.Value, there.Value)
-	if newer {
-		there.ExpiresAt, there.Value = rec.ExpiresAt, rec.Value
+func refresh(there, rec *idem.Record) (changed bool) {
+	if rec.ExpiresAt.After(there.ExpiresAt) {
+		there.ExpiresAt, changed = rec.ExpiresAt, true
 	}
-	adopted := there.Fingerprint.IsZero() && !rec.Fingerprint.IsZero()
-	if adopted {
-		there.Fingerprint = rec.Fingerprint
+	if rec.Kind == kind.EachCommand && rec.UpdatedAt.After(there.UpdatedAt) {
+		there.Value, there.UpdatedAt, changed = rec.Value, rec.UpdatedAt, true
 	}
-	return newer || adopted
+	if there.Fingerprint.IsZero() && !rec.Fingerprint.IsZero() {
+		there.Fingerprint, changed = rec.Fingerprint, true
+	}
+	return changed
 }
 
 // sameCommand reports whether two records describe the same command of a batch. Their times and the size of the list may differ.

@@ -69,7 +69,7 @@ func (b *batch) storeSize(list summary.List) error {
 	defer cancel()
 	rec, err := b.store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: b.flags.Scope})
 	for (err == nil || errors.Is(err, idem.ErrConflict)) && rec.Version != 0 && !bytes.Equal(rec.Value, value) {
-		rec.Value = value
+		rec.Value, rec.UpdatedAt = value, idem.StoreNow(b.store) // import keeps the newer size
 		if rec, err = b.store.Swap(ctx, rec.Version, rec); err == nil {
 			break
 		}
