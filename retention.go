@@ -55,7 +55,7 @@ func (g *Guard) refresh(ctx context.Context, c *call, rec Record) Record {
 		return renews || adopts
 	})
 	if err != nil {
-		_ = g.storeError(ctx, c, "renew", err)
+		_ = g.storeError(ctx, c, "update", fmt.Errorf("renew the record: %w", err))
 	}
 	if current.Version == 0 { // it was live when the call read it
 		return rec

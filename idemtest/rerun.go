@@ -19,6 +19,8 @@ func rerunChecks() []check {
 		{name: "forgotten key is new", run: everyWay(rerunForgotten)},
 		{name: "running attempt is not overridden", overlaps: true, run: everyWay(rerunRunning)},
 		{name: "unresolved attempt is left to the recovery", run: everyWay(rerunUnresolved)},
+		{name: "sliding retention renews once", run: everyWay(retentionSlides)},
+		{name: "retry keeps a longer retention", run: everyWay(retentionSurvives)},
 	}
 }
 

@@ -386,3 +386,11 @@ func TestGuardRejectsIsolation(t *testing.T) {
 	_, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}), idemsql.WithIsolation(sql.LevelSerializable))
 	require.ErrorContains(t, err, "pass it to idemsql.DoTx")
 }
+
+func TestSlidingRetentionIsRejected(t *testing.T) {
+	onEach(t, func(t *testing.T, d *database) {
+		_, err := idemsql.DoTx(t.Context(), host(t), d.DB, keyOf("k"), order{}, insert("k"), idem.WithSlidingRetention())
+		require.ErrorIs(t, err, idem.ErrInvalidInput)
+		require.Zero(t, d.count("orders"))
+	})
+}

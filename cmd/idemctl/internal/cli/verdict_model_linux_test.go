@@ -356,7 +356,12 @@ func (m *verdictModel) call(k *modelKey, end ending) (died bool) {
 		_, err := idem.Do(m.t.Context(), m.guard, k.Key, "input", fn, idem.WithPolicy(policy), idem.WithWait(0))
 		return err
 	}
-	failure := errors.New("declined")
+	predict := func() verdict.Action {
+		action, _, err := m.guard.Predict(m.t.Context(), k.Key, "input", idem.WithPolicy(policy))
+		require.NoError(m.t, err)
+		return action
+	}
+	failure, predicted := errors.New("declined"), predict()
 	err := do(func(ctx context.Context, a *idem.Attempt) (int, error) {
 		if ran = true; k.steps {
 			_, err := idem.Step(ctx, a, "first", func(context.Context) (int, error) { stepped = true; return 1, nil })
@@ -366,6 +371,7 @@ func (m *verdictModel) call(k *modelKey, end ending) (died bool) {
 			running := *k
 			running.next, running.leaseEnds = verdict.Wait, m.now.Add(modelLease)
 			said := m.ask(&running).NextCall
+			require.Equal(m.t, said, predict())
 			m.agree(k, caller, said, m.answer(do(func(context.Context, *idem.Attempt) (int, error) { return 0, errors.New("ran twice") })))
 		}
 		if died = end == killed; died {
@@ -384,6 +390,7 @@ func (m *verdictModel) call(k *modelKey, end ending) (died bool) {
 		did = verdict.Continue
 	}
 	m.agree(k, caller, s.NextCall, did)
+	m.agree(k, "Predict", predicted, did)
 	if ran {
 		require.Equal(m.t, end == succeeds || died, err == nil, "%v", err)
 		m.ran(k, end, m.holds)
