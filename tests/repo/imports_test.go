@@ -38,12 +38,12 @@ var layout = map[string]string{
 	// The families of commands share what is below them, and never each other.
 	"idemctl/probe":    "app probe render spelling",
 	"inspect":          "admin app idem procid proxy records render runlog runner runvalue spell spelling summary ui walltime",
-	"change":           "admin app exporter idem kind outfile records render resolve runlog runner runvalue selector spelling summary survivors verdict walltime",
-	"idemctl/transfer": "admin app archive chunks exporter format idem imported keylist kind proxy records render sheet spelling transfer walltime",
+	"change":           "admin app exporter idem kind outfile private records render resolve runlog runner runvalue selector spelling summary survivors verdict walltime",
+	"idemctl/transfer": "admin app archive chunks exporter format idem imported keylist kind private proxy records render sheet spelling transfer walltime",
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
 	"patterns":         "admin app fsm idem outbox records render spelling token walltime",
 	"report":           "admin app chart htmlreport idem outbox quantity records render selector summary traffic walltime",
-	"each":             "app housekeeping idem imported items job kind placeholder private records render resolve runlog runner runvalue sheet summary verdict walltime",
+	"each":             "app housekeeping idem imported items job kind placeholder private records render resolve rules runner runvalue sheet summary verdict walltime",
 	"job/run":          "app idem job outfile private procid records render resolve runlog runner runvalue spelling summary",
 	"job":              "app chunks housekeeping idem private procid render runlog runner runvalue verdict",
 	"serve":            "admin app idem proxy render",
@@ -55,7 +55,7 @@ var layout = map[string]string{
 	"proxy":       "capability fields idem idemhttp payload proxied refusal reqheader routecount sleep spell spelling",
 	"exporter":    "admin app archive dump idem kind records render transfer",
 	"archive":     "admin format idem render sheet transfer txn",
-	"keylist":     "idem imported items sheet",
+	"keylist":     "idem imported sheet",
 	"items":       "idem placeholder sheet spell",
 	"sheet":       "idem",
 	"htmlreport":  "chart render",
@@ -98,7 +98,7 @@ var layout = map[string]string{
 	"token":     "idem idemhttp",
 	"idemhttp":  "canonjson chunks fields housekeeping idem imported payload private proxied refusal reqheader routecount",
 	"private":   "idem rules",
-	"chunks":    "idem liveness procid retry",
+	"chunks":    "idem kind liveness procid retry",
 	"traffic":   "chart idem quantity",
 
 	// What the adapters for HTTP and for RPC share.
