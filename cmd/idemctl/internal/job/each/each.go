@@ -120,6 +120,9 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if err := f.validate(); err != nil {
 		return err
 	}
+	if f.keepsListed() { // a renewal reaches further than the extension to a longer --retention, and holds up no item
+		f.RetentionSet = false
+	}
 	b := &batch{app: a, flags: f, report: newEachReport(a, f.Scope, pr.IsJSON())}
 	if b.list, err = openList(a, &f, argv, b.report.warn); err != nil {
 		return err
