@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261228001153-5df3c3cf1942
+	github.com/idembolt/idem v0.0.0-20261228014607-3a2e47ec2f2b
 	github.com/idembolt/idem/idempg v0.0.0-20261228001502-18357862874f
 	github.com/idembolt/idem/idemredis v0.0.0-20261228001501-cfd505b327a8
 	github.com/jackc/pgx/v5 v5.12.0
