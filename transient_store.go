@@ -13,7 +13,6 @@ import (
 	"github.com/idembolt/idem/internal/backlog"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/clock"
-	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
 
@@ -119,7 +118,7 @@ func (t *TransientStore) finish(ctx context.Context, file *BoltStore, fn func(*B
 }
 
 func withoutPoison(err error) error {
-	if poisoned := (*PoisonedError)(nil); errors.As(err, &poisoned) && !errors.Is(err, storage.ErrOtherSecret) {
+	if poisoned := (*PoisonedError)(nil); errors.As(err, &poisoned) && !errors.Is(err, errOtherSecret) {
 		return poisoned.Cause // it was this opening's; the next call reads the truth
 	}
 	return err
@@ -176,13 +175,15 @@ func (t *TransientStore) Now() time.Time {
 // Secret returns the secret that fingerprints are keyed with: that of the file which OpenTransient found.
 func (t *TransientStore) Secret() []byte { return bytes.Clone(t.secret) }
 
+var errOtherSecret = errors.New("the store was replaced by one with another fingerprint secret")
+
 // checkSecret keeps a fingerprint from passing between the caller, who uses Secret, and a file with another secret. The same input
 // would look different, and finished work could run again.
 func (t *TransientStore) checkSecret(file *BoltStore, fp Fingerprint) error {
 	if fp.IsZero() || bytes.Equal(file.db.Reader().About.Secret, t.secret) {
 		return nil
 	}
-	return &PoisonedError{Path: t.path, Cause: storage.ErrOtherSecret}
+	return &PoisonedError{Path: t.path, Cause: errOtherSecret}
 }
 
 // Owner returns the identity of this process. See Liveness.

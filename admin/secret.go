@@ -2,11 +2,11 @@ package admin
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/engine/storage"
 )
 
 // secretHeader has the secret_sha256 that a client received when it connected.
@@ -27,5 +27,5 @@ func (h *Handler) checkSecret(r *http.Request, fp idem.Fingerprint) error {
 	if fp.IsZero() || known == "" || known == h.secretSHA256() {
 		return nil
 	}
-	return &idem.PoisonedError{Path: "the connection to the store", Cause: storage.ErrOtherSecret}
+	return &idem.PoisonedError{Path: "the connection to the store", Cause: errors.New("the service now has a store with another fingerprint secret")}
 }

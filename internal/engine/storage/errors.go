@@ -51,6 +51,3 @@ var (
 	ErrInvalidKey    = errors.New("invalid key")
 	ErrElsewhere     = errors.New("records of this store are in another one")
 )
-
-// ErrOtherSecret is why a store is poisoned for a program that would use fingerprints with the secret of its predecessor.
-var ErrOtherSecret = errors.New("the store was replaced by one with another fingerprint secret")

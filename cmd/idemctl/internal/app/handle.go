@@ -12,7 +12,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/engine"
-	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view/live"
 )
 
@@ -258,7 +257,7 @@ func (h *Handle) checkSecret(next idem.SecretKeeper) error {
 	if !h.fingerprints() || h.last == nil || bytes.Equal(h.last.Secret(), next.Secret()) {
 		return nil
 	}
-	return &idem.PoisonedError{Path: h.Path, Cause: storage.ErrOtherSecret}
+	return &idem.PoisonedError{Path: h.Path, Cause: errors.New("the store was replaced by one with another fingerprint secret")}
 }
 
 // leaveFile makes the next call open the file again. Without Shared there is nothing to close.
