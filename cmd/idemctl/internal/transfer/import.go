@@ -47,7 +47,8 @@ A key that already has a different record is a conflict. With --on-conflict
 fail, the default, nothing is imported; skip keeps the existing record; replace
 overwrites it unless its attempt is running. Identical records do not conflict,
 so a stopped import can be rerun. Nor do two records of the same each command,
-or records that differ only in their expiry: the later expiry is kept.
+or records that differ only in their expiry: the later expiry is kept, except
+with replace.
 A record and its chunks or unique entries are imported or skipped together.
 Bucket keys conflict like records, but an outbox is imported only if the store
 has not used it and its relay is stopped.

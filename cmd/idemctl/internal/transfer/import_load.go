@@ -294,8 +294,9 @@ func put(ctx context.Context, s idem.Store, rec idem.Record, replace bool) (fate
 
 // conflict returns the fate of a record whose key has one here.
 func conflict(s idem.Store, there, rec idem.Record, replace bool) fate {
+	restoresExpiry := replace && !rec.Imported() && !rec.ExpiresAt.Equal(there.ExpiresAt)
 	switch {
-	case sameRecord(there, rec), sameCommand(there, rec):
+	case sameRecord(there, rec) && !restoresExpiry, sameCommand(there, rec):
 		return fatePresent
 	case there.State == idem.Processing && idem.Running(s, there):
 		return fateInUse
