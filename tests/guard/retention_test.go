@@ -92,10 +92,12 @@ func TestRenewalKeepsReplayCounts(t *testing.T) {
 	g, err := idem.Open(path)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, g.Close()) }()
+	var replays uint64
 	for rec, err := range g.Store().Scan(t.Context(), idem.Query{}) {
 		require.NoError(t, err)
-		require.EqualValues(t, 3, rec.Replays)
+		replays += rec.Replays
 	}
+	require.EqualValues(t, 3, replays)
 }
 
 type noSwaps struct{ *idem.MemoryStore }
