@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261228014607-3a2e47ec2f2b
+	github.com/idembolt/idem v0.0.0-20261228041729-4c28ceac7789
 	github.com/idembolt/idem/idempg v0.0.0-20261228033817-537aeee65f73
 	github.com/idembolt/idem/idemredis v0.0.0-20261228033817-2c9b69cc54e3
 	github.com/jackc/pgx/v5 v5.12.0
