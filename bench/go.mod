@@ -9,7 +9,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20261228041729-4c28ceac7789
 	github.com/idembolt/idem/idempg v0.0.0-20261228033817-537aeee65f73
-	github.com/idembolt/idem/idemredis v0.0.0-20261228033817-2c9b69cc54e3
+	github.com/idembolt/idem/idemredis v0.0.0-20261228041729-582a1c1cdc3f
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
