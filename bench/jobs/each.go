@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 
 	"github.com/idembolt/idem"
@@ -85,7 +86,10 @@ func (b *bench) eachDone(ctx context.Context, size int) error {
 	if err != nil {
 		return err
 	}
-	contenders, items := []contender{each}, list(size)
+	items := list(size)
+	// The records have 30 days left, so no renewal is due.
+	keeping := contender{"each --keep-listed", size, func(int) error { return b.skip(ctx, items, b.keeper(b.path("done", size), "7d")...) }}
+	contenders := []contender{each, keeping}
 	const header = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n"
 	for _, peer := range []struct {
 		name string
@@ -120,13 +124,37 @@ func (b *bench) eachLarge(ctx context.Context, size int) error {
 	if err := compare("each, by number of completed items", b.rounds, contenders...); err != nil || !installed("time") {
 		return err
 	}
+	return b.peak(ctx, size, b.runner("each", b.path("done", size), "./job"))
+}
+
+// eachRenew renews every item of a list, in a copy of the store that the other rows use.
+func (b *bench) eachRenew(ctx context.Context, size int) error {
+	path, err := b.completed(ctx, size)
+	if err != nil || !installed("time") {
+		return err
+	}
+	renewed := b.path("renewed", size)
+	if err := b.feed(ctx, nil, "cp", path, renewed); err != nil {
+		return err
+	}
+	fmt.Printf("renewing %d items\n", size)
+	return b.peak(ctx, size, b.keeper(renewed, "60d"))
+}
+
+// keeper is the runner each with --keep-listed.
+func (b *bench) keeper(state, retention string) []string {
+	return slices.Insert(b.runner("each", state, "./job"), 2, "--keep-listed", "--retention", retention)
+}
+
+// peak prints the time and the memory that a runner takes for completed items.
+func (b *bench) peak(ctx context.Context, size int, runner []string) error {
 	// The kernel would include this process's memory in the peak of a direct child.
-	timed := append([]string{"time", "-f", "%M KiB", "-o", b.path("peak")}, b.runner("each", b.path("done", size), "./job")...)
+	timed := append([]string{"time", "-f", "%e s, %M KiB", "-o", b.path("peak")}, runner...)
 	if err := b.skip(ctx, list(size), timed...); err != nil {
 		return err
 	}
 	peak, err := os.ReadFile(b.path("peak"))
-	fmt.Printf("  peak memory, including mapped pages: %s", peak)
+	fmt.Printf("  time and peak memory, including mapped pages: %s", peak)
 	return err
 }
 

@@ -150,9 +150,18 @@ func missingStore(path string, named bool) error {
 
 // Turns runs work on the open store until it says that there is no more. It leaves the file to others now and then.
 func (a *App) Turns(ctx context.Context, work func(Store) (more bool, err error)) error {
+	return turns(ctx, func(ctx context.Context, fn func(Store) error) error { return a.Use(ctx, Write, fn) }, work)
+}
+
+// Turns is App.Turns on an open handle.
+func (h *Handle) Turns(ctx context.Context, work func(Store) (more bool, err error)) error {
+	return turns(ctx, h.Use, work)
+}
+
+func turns(ctx context.Context, use func(context.Context, func(Store) error) error, work func(Store) (more bool, err error)) error {
 	for {
 		more := true
-		err := a.Use(ctx, Write, func(s Store) (err error) {
+		err := use(ctx, func(s Store) (err error) {
 			for began := time.Now(); more && err == nil && time.Since(began) < HoldTime; {
 				more, err = work(s)
 			}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -19,13 +20,14 @@ const fullDay = 24 * time.Hour
 // mailer calls each with a command that logs its item. An item named bad* then fails, and one named killed* is killed.
 type mailer struct {
 	*machine
-	log string
+	log   string
+	piped bool // the list is standard input
 }
 
 func newMailer(t *testing.T) mailer {
 	t.Helper()
 	m := newMachine(t)
-	return mailer{m, filepath.Join(m.root, "sent")}
+	return mailer{machine: m, log: filepath.Join(m.root, "sent")}
 }
 
 func (m mailer) call(stdin string, args ...string) (p printed) {
@@ -34,14 +36,17 @@ func (m mailer) call(stdin string, args ...string) (p printed) {
 }
 
 func (m mailer) each(list, flags string) printed {
-	file := filepath.Join(m.root, "list")
-	require.NoError(m.t, os.WriteFile(file, []byte(strings.Join(strings.Fields(list), "\n")+"\n"), 0o600))
+	file, text := "-", strings.Join(strings.Fields(list), "\n")+"\n"
+	if !m.piped {
+		file = filepath.Join(m.root, "list")
+		require.NoError(m.t, os.WriteFile(file, []byte(text), 0o600))
+	}
 	args := append([]string{"each", "--scope", "s", "--on-failure", "replay", "--file", file}, strings.Fields(flags)...)
 	item := "{}"
 	if strings.Contains(flags, "csv") {
 		item = "{v}"
 	}
-	return m.call("", append(args, "--", "sh", "-c", `echo "$1" >>"$0"; case $1 in bad*) exit 1;; killed*) kill -9 $$;; esac`, m.log, item)...)
+	return m.call(text, append(args, "--", "sh", "-c", `echo "$1" >>"$0"; case $1 in bad*) exit 1;; killed*) kill -9 $$;; esac`, m.log, item)...)
 }
 
 func (m mailer) sent() []string {
@@ -63,6 +68,17 @@ func (m mailer) remembered() (ids []string) {
 	return ids
 }
 
+func forFileAndPipe(t *testing.T, name string, test func(*testing.T, mailer)) {
+	t.Helper()
+	for _, source := range []string{"file", "pipe"} {
+		t.Run(name+"/"+source, func(t *testing.T) {
+			m := newMailer(t)
+			m.piped = source == "pipe"
+			test(t, m)
+		})
+	}
+}
+
 func TestEachKeepsListedItems(t *testing.T) {
 	const csv = "--format csv --key {id} "
 	for _, c := range []struct{ name, first, second, flags, kept string }{
@@ -79,8 +95,7 @@ func TestEachKeepsListedItems(t *testing.T) {
 		{"last portion", "a b", "a new b", "--limit 1", "new"},
 		{"portion without progress", "a", "a bad later", "--limit 1", "bad"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			m := newMailer(t)
+		forFileAndPipe(t, c.name, func(t *testing.T, m mailer) {
 			if strings.HasPrefix(c.flags, csv) {
 				m.each(c.first, csv)
 			} else {
@@ -119,6 +134,22 @@ func TestEachKeepsTheCommandAsLongAsItsItems(t *testing.T) {
 	m.each("a", "--retention 400d --keep-listed")
 	m.now = m.now.Add(499 * fullDay)
 	require.Contains(t, m.call("a\nb\n", "each", "--scope", "s", "--", "true").err, "the command of scope s has changed")
+}
+
+func TestEachKeepsRejectingAChangedCommand(t *testing.T) {
+	for name, change := range map[string][]string{"command": {"true"}, "key": {"--format", "csv", "--key", "x{id}", "true", "{id}"}} {
+		t.Run(name, func(t *testing.T) {
+			m := newMailer(t)
+			m.each("id a", "--keep-listed")
+			for range 10 {
+				m.now = m.now.Add(25 * fullDay)
+				p := m.call("id\na\n", append([]string{"each", "--scope", "s", "--keep-listed"}, change...)...)
+				require.Equal(t, 125, p.code, p.err)
+			}
+			require.Zero(t, m.each("id a", "--keep-listed").code)
+			require.Equal(t, []string{"id", "a"}, m.sent())
+		})
+	}
 }
 
 // The list is long enough for the index of completed items.
@@ -178,6 +209,7 @@ func TestEachRunsAChangingListDaily(t *testing.T) {
 			m.reboot()
 		}
 		flags := []string{"", "-j 3", "--limit 1", "--fail-fast", "--max-failures 1"}[random.IntN(5)]
+		m.piped = today%2 == 0
 		m.each(strings.Join(list, " "), flags+" --keep-listed --retention "+strconv.Itoa(retention)+"d")
 		for _, id := range list {
 			lastListed[id] = today
@@ -190,4 +222,14 @@ func TestEachRunsAChangingListDaily(t *testing.T) {
 	sent := m.sent()
 	require.Subset(t, sent, list)
 	require.Equal(t, slices.Sorted(slices.Values(sent)), slices.Compact(slices.Sorted(slices.Values(sent))), "an item ran twice")
+}
+
+func TestEachWarnsOfAFailedRenewal(t *testing.T) {
+	m := newMailer(t)
+	args := []string{"each", "--scope", "s", "--keep-listed", "--quiet", "true"}
+	require.Zero(t, m.call("a\n", args...).code)
+	m.commit = func(func() error) error { return syscall.ENOSPC }
+	p := m.call("a\n", args...)
+	require.Zero(t, p.code, p.err)
+	require.Regexp(t, "not all listed items were renewed.*space", p.err)
 }

@@ -37,6 +37,8 @@ type machine struct {
 	now, booted time.Time
 	boots       int
 	read        clock.Source // nil outside virtually and really
+
+	commit func(next func() error) error // see engine.Hooks
 }
 
 func newMachine(t *testing.T) *machine {
@@ -112,7 +114,8 @@ func (m *machine) pullPlug() {
 // setClocks is hook.Of, which only the packages under tests may import.
 func (m *machine) setClocks(c *idem.BoltConfig) {
 	hooks := reflect.ValueOf(c).Elem().FieldByName("hooks")
-	reflect.NewAt(hooks.Type(), hooks.Addr().UnsafePointer()).Interface().(*engine.Hooks).Machine = m.read
+	h := reflect.NewAt(hooks.Type(), hooks.Addr().UnsafePointer()).Interface().(*engine.Hooks)
+	h.Machine, h.Commit = m.read, m.commit
 }
 
 // open calls idem.Open or idem.OpenShared. A second Close of the guard does no harm.

@@ -139,22 +139,24 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	defer b.stop(nil)
 	b.report.signalled = signals.Context().Done()
 	stopExplaining := b.explainSignal(signals)
+	b.keeper = newKeeper(signals.Rest(), b)
 	owner := &job.Call{App: a, Flags: f.Flags}
 	if err := b.open(b.starting, owner); err != nil {
 		b.stop(err)
 	} else {
 		b.report.sum.firstRun = b.isFirstRun()
-		b.queue = readAhead(signals.Context(), b.list, wantsProgress(a))
+		b.keeper.begin()
+		b.queue = b.readAhead(signals.Context())
 		defer b.queue.close()
-		b.runner, b.keeper = runner.NewSupervisor(signals), newKeeper(ctx, b)
+		b.runner = runner.NewSupervisor(signals)
 		b.process(signals.Rest())
 		b.runner.Close()
 	}
 	stopExplaining()
 	if b.queue != nil {
 		b.account(signals.Context())
-		b.keeper.finish(signals.Rest())
 	}
+	b.keeper.finish()
 	owner.Tidy()
 	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
 		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught))))

@@ -28,6 +28,8 @@ type doneIndex struct {
 	seeds   [2]maphash.Seed // random, so that no list can be made to collide
 	made    time.Time
 	now     time.Time // of the store, when made
+	flags   *job.Flags
+	rows    bool
 }
 
 // doneEntry stands for a record by a 96-bit hash of its id and of the fingerprint that an item must have.
@@ -51,27 +53,48 @@ func compareEntries(a, b doneEntry) int {
 	return cmp.Compare(a.low, b.low)
 }
 
-// scanDone indexes a scope. A record is listed with its fingerprint if rows are compared with it, and otherwise with the zero one.
+// newDoneIndex returns an empty index. A record is listed with its fingerprint if rows are compared with it, and otherwise with the
+// zero one.
+func newDoneIndex(store idem.Store, f *job.Flags, rows bool) *doneIndex {
+	return &doneIndex{
+		entries: make([]doneEntry, 0, maxIndexed), // 16 MiB; growing it would need several times as much
+		seeds:   [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
+		made:    time.Now(), now: idem.StoreNow(store).Truncate(time.Second), flags: f, rows: rows,
+	}
+}
+
+// scanDone indexes a scope.
 func scanDone(ctx context.Context, store idem.Store, f *job.Flags, rows bool) *doneIndex {
-	x := &doneIndex{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, made: time.Now(), now: idem.StoreNow(store).Truncate(time.Second)}
-	x.entries = make([]doneEntry, 0, maxIndexed) // 16 MiB; growing it would need several times as much
+	x := newDoneIndex(store, f, rows)
 	for rec, err := range scanScope(ctx, store, f.Scope) {
 		if err != nil || len(x.entries) == maxIndexed { // reading the affected items reports the error
 			break
 		}
-		// The verdict must still hold when the index is last used.
-		if rec.Predict(x.now.Add(2*indexLife), false, 0) != verdict.Replay || !job.AnswersCommands(&rec) || f.Extend(&rec) {
-			continue
-		}
-		if !rows || matchesAnything(f, &rec) {
-			rec.Fingerprint = idem.Fingerprint{}
-		} else if rec.Fingerprint.IsZero() { // it has yet to get its row's
-			continue
-		}
-		e := x.entry(rec.Key.ID, rec.Fingerprint)
-		e.seconds = uint32(min(max(0, rec.ExpiresAt.Sub(x.now))/time.Second, math.MaxUint32))
-		x.entries = append(x.entries, e)
+		x.add(rec)
 	}
+	return x.sorted()
+}
+
+// add lists a record if it skips its item and there is room. It reports whether the id alone then finds the record.
+func (x *doneIndex) add(rec idem.Record) (byID bool) {
+	// The verdict must still hold when the index is last used.
+	replays := rec.Predict(x.now.Add(2*indexLife), false, 0) == verdict.Replay
+	if !replays || !job.AnswersCommands(&rec) || x.flags.Extend(&rec) || len(x.entries) == maxIndexed {
+		return false
+	}
+	if !x.rows || matchesAnything(x.flags, &rec) {
+		rec.Fingerprint = idem.Fingerprint{}
+	} else if rec.Fingerprint.IsZero() { // it has yet to get its row's
+		return false
+	}
+	e := x.entry(rec.Key.ID, rec.Fingerprint)
+	e.seconds = uint32(min(max(0, rec.ExpiresAt.Sub(x.now))/time.Second, math.MaxUint32))
+	x.entries = append(x.entries, e)
+	return rec.Fingerprint.IsZero()
+}
+
+// sorted makes the index ready for use, after the last add.
+func (x *doneIndex) sorted() *doneIndex {
 	slices.SortFunc(x.entries, compareEntries)
 	return x
 }

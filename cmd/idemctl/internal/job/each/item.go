@@ -52,10 +52,9 @@ type itemOutcome struct {
 	expires time.Time // of a record that keeps the item from running
 	ran     bool
 
-	earlierID string // of that record, if it has an earlier spelling of the item's key
-	renewing  bool   // the keeper reports the expiry
-	recorded  bool   // the failure is the permanent one of an earlier call
-	succeeded bool   // the item is interrupted only because its success could not be recorded
+	renewing  bool // the keeper reports the expiry
+	recorded  bool // the failure is the permanent one of an earlier call
+	succeeded bool // the item is interrupted only because its success could not be recorded
 }
 
 // runItem attempts an item, up to --retries more times.

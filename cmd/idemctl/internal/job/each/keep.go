@@ -11,13 +11,18 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
 )
 
 const (
-	// renewers is the number of concurrent renewals, which share the syncs of the store.
-	renewers = 256
+	// keepWindow is how many records are renewed together.
+	keepWindow = 1 << 16
+	// keepAhead is how many items of a pipe --keep-listed reads ahead of the running ones.
+	keepAhead = 1 << 14
+	// keepDelay is how long a renewal waits for the further items of a pipe.
+	keepDelay = 100 * time.Millisecond
 	// lastDays is how near its expiry a skipped item must be for a warning.
 	lastDays = 3 * 24 * time.Hour
 	// keepAdvice names the two ways to keep completed items from running again.
@@ -32,124 +37,30 @@ func (f *eachFlags) mayKeep() bool {
 	return !f.dryRun && (f.limit > 0 || f.keepListed && f.limit == noLimit)
 }
 
-// keeper renews the records of listed items in the background.
+// keeper renews the records of items as the list is read, so that none expires while it waits for its turn.
 type keeper struct {
 	batch   *batch
 	ctx     context.Context // outlasts a stop of the batch
 	cancel  context.CancelFunc
-	ids     chan string
-	start   sync.Once
-	workers sync.WaitGroup
+	watcher sync.WaitGroup
+	began   time.Time // by the clock of the store
 
 	mu        sync.Mutex
-	postponed []itemDigest // records to renew at the end of the call, if at all
-	earliest  time.Time    // the first expiry among those of them that the summary counts
-	failures  int
-	failure   error // the first one
+	due       dueFinder
+	pending   []string    // ids to renew within keepDelay
+	timer     *time.Timer // flushes them; nil before the first
+	postpones bool
+	postponed items.IDSet // ids to renew at the end of the call, if at all
+
+	firstExpiry time.Time // of the renewed records
+	failure     error     // the first one
 }
 
-// newKeeper returns a keeper, whose finish must be called.
-func newKeeper(ctx context.Context, b *batch) *keeper {
-	k := &keeper{batch: b, ids: make(chan string, renewers)}
-	k.ctx, k.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	return k
-}
-
-// count adds the final outcome of an item to the summary, and keeps the record that the outcome stems from.
-func (b *batch) count(it item, o itemOutcome) {
-	if !o.ran && o.status != itemElsewhere && b.keeper.due(o.expires) {
-		b.keeper.keep(cmp.Or(o.earlierID, it.id), o.expires)
-		o.renewing = true
-	}
-	b.report.count(b.key(it), o)
-}
-
-// due reports whether the call may renew a record that expires at the given time, which is zero if unknown.
-func (k *keeper) due(expires time.Time) bool {
-	b := k.batch
-	if !b.flags.mayKeep() {
-		return false
-	}
-	_, due := rules.Renewal(expires, idem.StoreNow(b.store), b.flags.Retention)
-	return due
-}
-
-// keep renews a record. If the call is sure to, it does not wait for its end, which a kill may prevent.
-func (k *keeper) keep(id string, expires time.Time) {
-	if k.batch.flags.keepsListed() && k.submit(k.batch.starting, id) {
-		return
-	}
-	k.postpone(id, expires)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.earliest = earlierOf(k.earliest, expires)
-}
-
-// postpone leaves a record to finish.
-func (k *keeper) postpone(id string, expires time.Time) {
-	if !k.due(expires) {
-		return
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.postponed = append(k.postponed, digestOf(item{id: id}))
-}
-
-// submit passes a record to the workers, unless ctx ends first.
-func (k *keeper) submit(ctx context.Context, id string) bool {
-	k.start.Do(func() {
-		for range renewers {
-			k.workers.Go(func() {
-				for id := range k.ids {
-					k.fail(k.renew(id))
-				}
-			})
-		}
-	})
-	select {
-	case k.ids <- id:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// renew renews a record if it still keeps its item from running.
-func (k *keeper) renew(id string) error {
-	b := k.batch
-	rec, err := b.store.Get(k.ctx, idem.Key{Scope: b.flags.Scope, ID: id})
-	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrCorrupt) { // a corrupt record fails its item
-		return nil
-	} else if err != nil {
-		return err
-	}
-	rec, err = private.Amend(k.ctx, b.store, rec, func(next *idem.Record) (due bool) {
-		next.ExpiresAt, due = rules.Renewal(next.ExpiresAt, idem.StoreNow(b.store), b.flags.Retention)
-		return due && b.holdsBack(next)
-	})
-	if rec.Version != 0 && b.holdsBack(&rec) {
-		b.report.expires(rec.ExpiresAt)
-	}
-	return err
-}
-
-func (k *keeper) fail(err error) {
-	if err == nil {
-		return
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.failures++
-	k.failure = cmp.Or(k.failure, err)
-}
-
-// finish renews the postponed records if the call keeps its items, and waits for all renewals. It gives up soon after urged ends.
-func (k *keeper) finish(urged context.Context) {
-	b, sum := k.batch, &k.batch.report.sum
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
-	defer k.cancel()
-	watcher.Go(func() {
+// newKeeper returns a keeper, whose finish must be called. It gives up soon after urged ends.
+func newKeeper(urged context.Context, b *batch) *keeper {
+	k := &keeper{batch: b, due: dueFinder{batch: b}, postpones: !b.flags.keepsListed()}
+	k.ctx, k.cancel = context.WithCancel(context.WithoutCancel(urged))
+	k.watcher.Go(func() {
 		select {
 		case <-urged.Done():
 			app.Sleep(k.ctx, restTime)
@@ -157,42 +68,164 @@ func (k *keeper) finish(urged context.Context) {
 		case <-k.ctx.Done():
 		}
 	})
-	// Daily portions of a long list would otherwise return to its start before they reach its end.
-	midway := b.portion.full() && sum.Completed > 0 && !sum.reachedAll && (sum.Remaining == nil || *sum.Remaining > 0)
-	var err error
-	if sum.kept = b.flags.keepsListed() || midway; sum.kept {
-		err = k.submitPostponed()
+	return k
+}
+
+// count adds the final outcome of an item to the summary.
+func (b *batch) count(it item, o itemOutcome) {
+	o.renewing = !o.ran && b.flags.mayKeep() && b.renewalIsDue(o.expires, b.keeper.began)
+	b.report.count(b.key(it), o)
+}
+
+// begin keeps the items of a list in a regular file before any of them runs. The store is open.
+func (k *keeper) begin() {
+	b := k.batch
+	if !b.flags.mayKeep() {
+		return
 	}
-	close(k.ids)
-	k.workers.Wait()
-	if !sum.kept || err != nil {
-		b.report.expires(k.earliest)
+	k.began = idem.StoreNow(b.store)
+	file := b.list.again()
+	if file == nil {
+		return
 	}
-	if err != nil {
-		b.report.warn(fmt.Sprintf("not all listed items were renewed, so they may expire and run again: %v", err))
-	} else if k.failure != nil {
-		b.report.warn(fmt.Sprintf("%s could not be renewed, and may expire and run again: %v", app.Plural(k.failures, "listed item"), k.failure))
+	for it, err := range b.list.itemsOf(file) {
+		if err != nil || b.starting.Err() != nil || k.due.none() { // the batch reports the error when it gets there
+			break
+		}
+		k.keep(it)
+	}
+	k.flush()
+	k.due.reset()
+	if !b.done.Load().usable() { // the renewals have outlasted it, so the batch makes another
+		b.done.Store(nil)
 	}
 }
 
-// submitPostponed finds the postponed records in the scope, because their ids would take too much memory.
-func (k *keeper) submitPostponed() error {
-	wanted := distinct(k.postponed)
-	if len(wanted) == 0 {
+// keep renews the record that keeps a listed item from running.
+func (k *keeper) keep(it item) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !k.batch.flags.mayKeep() || k.ctx.Err() != nil {
+		return
+	}
+	ids, err := k.due.find(k.ctx, it)
+	k.failure = cmp.Or(k.failure, err)
+	for _, id := range ids {
+		if k.postpones {
+			k.postponed.Add(id)
+		} else {
+			k.submit(id)
+		}
+	}
+}
+
+// keepScope renews all records of the scope, for a call that cannot tell which of them are listed.
+func (k *keeper) keepScope() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.failure = k.batch.keepCommand(k.ctx); k.failure == nil {
+		k.submitScope(func(string) bool { return true })
+	}
+}
+
+// hurry keeps the store from delaying further items, because a stopped call has little time to read the rest of a pipe.
+func (k *keeper) hurry() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.batch.flags.mayKeep() {
+		k.renewPending()
+		k.postpones, k.failure = true, cmp.Or(k.failure, k.due.scan(k.ctx))
+	}
+}
+
+func (k *keeper) flush() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.renewPending()
+}
+
+// submit has a record renewed soon. The caller holds mu.
+func (k *keeper) submit(id string) {
+	switch k.pending = append(k.pending, id); len(k.pending) {
+	case 1:
+		k.timer = time.AfterFunc(keepDelay, k.flush)
+	case keepWindow:
+		k.renewPending()
+	}
+}
+
+// submitScope submits the wanted records of the scope that are due. The caller holds mu.
+func (k *keeper) submitScope(wanted func(id string) bool) {
+	b, now := k.batch, idem.StoreNow(k.batch.store)
+	err := b.scanHolders(k.ctx, func(rec *idem.Record) error {
+		if b.renewalIsDue(rec.ExpiresAt, now) && wanted(rec.Key.ID) {
+			k.submit(rec.Key.ID)
+		}
 		return nil
+	})
+	k.failure = cmp.Or(k.failure, err)
+}
+
+// renewPending writes the submitted records in the order of the store, and many with one sync. The caller holds mu.
+func (k *keeper) renewPending() {
+	if len(k.pending) == 0 {
+		return
 	}
-	for rec, err := range scanScope(k.ctx, k.batch.store, k.batch.flags.Scope) {
-		if errors.Is(err, idem.ErrCorrupt) {
-			continue
-		} else if err != nil {
-			return err
+	k.timer.Stop()
+	slices.Sort(k.pending)
+	ids := slices.Compact(k.pending)
+	err := k.batch.store.Turns(k.ctx, func(s app.Store) (more bool, err error) {
+		n := min(len(ids), app.WritesAtOnce)
+		expiries, err := app.AtOnce(k.ctx, ids[:n], func(id string) (time.Time, error) { return k.renew(s, id) })
+		for _, at := range expiries {
+			k.firstExpiry = earlierOf(k.firstExpiry, at)
 		}
-		_, found := slices.BinarySearchFunc(wanted, digestOf(item{id: rec.Key.ID}), compareDigests)
-		if found && !k.submit(k.ctx, rec.Key.ID) {
-			return k.ctx.Err()
-		}
+		ids = ids[n:]
+		return len(ids) > 0, err
+	})
+	k.pending, k.failure = k.pending[:0], cmp.Or(k.failure, err)
+}
+
+// renew renews a record if it still keeps its item from running, and then returns its expiry.
+func (k *keeper) renew(s app.Store, id string) (expires time.Time, err error) {
+	b := k.batch
+	rec, err := s.Get(k.ctx, idem.Key{Scope: b.flags.Scope, ID: id})
+	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrCorrupt) { // a corrupt record fails its item
+		return expires, nil
+	} else if err != nil {
+		return expires, err
 	}
-	return nil
+	rec, err = private.Amend(k.ctx, s, rec, func(next *idem.Record) (due bool) {
+		next.ExpiresAt, due = rules.Renewal(next.ExpiresAt, s.Now(), b.flags.Retention)
+		return due && holdsBack(s, next)
+	})
+	if rec.Version != 0 && holdsBack(s, &rec) {
+		expires = rec.ExpiresAt
+	}
+	return expires, err
+}
+
+// finish completes the renewals, including the postponed ones if the call keeps its items. The keeper then ignores further items.
+func (k *keeper) finish() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	defer k.watcher.Wait()
+	defer k.cancel()
+	defer k.due.reset()
+	b, sum := k.batch, &k.batch.report.sum
+	// Daily portions of a long list would otherwise return to its start before they reach its end.
+	midway := sum.Completed > 0 && b.portion.full() && !sum.reachedAll && (sum.Remaining == nil || *sum.Remaining > 0)
+	if sum.kept = b.flags.keepsListed() || midway; sum.kept && !k.postponed.IsEmpty() {
+		k.submitScope(k.postponed.Has)
+	}
+	k.renewPending()
+	sum.addExpiry(k.firstExpiry)
+	if k.firstExpiry.IsZero() || k.failure != nil {
+		sum.addExpiry(sum.firstDue)
+	}
+	if sum.kept && k.failure != nil {
+		b.report.warn(fmt.Sprintf("not all listed items were renewed, so they may expire and run again: %v", k.failure))
+	}
 }
 
 // warnExpiring warns that skipped items will soon run again, unless the user has chosen how long they are remembered.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -119,8 +120,8 @@ type list struct {
 	table  *items.Table // nil for lines
 	rows   int64        // of a table that has been checked
 
-	checked *io.SectionReader // a table in a regular file, to read it again
-	gone    *items.Spellings  // nil until a row needs it: see respellings
+	file *io.SectionReader // the first list as it was at the start, if it is a regular file
+	gone *items.Spellings  // nil until a row needs it: see respellings
 
 	warn   func(text string)
 	warned bool // of a decorated key
@@ -138,7 +139,7 @@ func openList(a *app.App, f *eachFlags, argv []string, warn func(string)) (*list
 		l.close()
 		return nil, err
 	}
-	if f.onRespelled == sameRespelled && l.checked == nil {
+	if f.onRespelled == sameRespelled && l.file == nil {
 		l.close()
 		return nil, app.Fail(app.ExitUsage, "saving the table, and --file",
 			"--on-respelled same requires a regular file: in a pipe, the earlier key may still follow as another row")
@@ -154,6 +155,7 @@ func (l *list) openFiles(a *app.App, names []string) (err error) {
 	if l.from, err = l.open(a, names[0]); err != nil {
 		return err
 	}
+	l.file = l.unread()
 	for _, name := range names[1:] {
 		from, err := l.open(a, name)
 		if err != nil {
@@ -214,16 +216,20 @@ func (l *list) unread() *io.SectionReader {
 	return io.NewSectionReader(f, offset, info.Size()-offset)
 }
 
+// again returns another reader of a list in a regular file, or nil.
+func (l *list) again() *io.SectionReader {
+	if l.file == nil {
+		return nil
+	}
+	return io.NewSectionReader(l.file, 0, l.file.Size())
+}
+
 // checkRows finds a bad row in a regular file before anything runs. The batch then reads only what was checked.
 func (l *list) checkRows() error {
-	if l.table == nil {
+	file := l.again()
+	if l.table == nil || file == nil {
 		return nil
 	}
-	file := l.unread()
-	if file == nil {
-		return nil
-	}
-	l.checked = file
 	checking := *l.table
 	checking.Checking = true
 	for row, err := range items.Distinct(checking.Rows(file)) {
@@ -248,22 +254,24 @@ func (l *list) checkKey(row items.Row) {
 	}
 }
 
-// items yields the items as they arrive. An error ends the sequence.
-func (l *list) items(yield func(item, error) bool) {
+// itemsOf yields the items as they arrive from a reader of the first list. An error ends the sequence.
+func (l *list) itemsOf(from io.Reader) iter.Seq2[item, error] {
 	read := l.lines
 	if l.table != nil {
 		read = l.tableRows
 	}
-	var number int64
-	read(func(it item, err error) bool {
-		number++
-		it.number = number
-		return yield(it, err)
-	})
+	return func(yield func(item, error) bool) {
+		var number int64
+		read(from, func(it item, err error) bool {
+			number++
+			it.number = number
+			return yield(it, err)
+		})
+	}
 }
 
-func (l *list) lines(yield func(item, error) bool) {
-	for text, err := range items.Read(l.from, l.null) {
+func (l *list) lines(from io.Reader, yield func(item, error) bool) {
+	for text, err := range items.Read(from, l.null) {
 		if err != nil || l.others == nil {
 			if !yield(item{id: idem.IDFor(text), text: text}, err) {
 				return
@@ -278,8 +286,8 @@ func (l *list) lines(yield func(item, error) bool) {
 	}
 }
 
-func (l *list) tableRows(yield func(item, error) bool) {
-	rows := l.table.Rows(l.from)
+func (l *list) tableRows(from io.Reader, yield func(item, error) bool) {
+	rows := l.table.Rows(from)
 	if l.rows == 0 {
 		rows = items.Distinct(rows)
 	}
@@ -293,7 +301,7 @@ func (l *list) tableRows(yield func(item, error) bool) {
 
 // count returns the length of a list in a regular file without consuming it, or 0.
 func (l *list) count() (n int64) {
-	file := l.unread()
+	file := l.again()
 	if file == nil || l.table != nil {
 		return l.rows
 	}

@@ -18,7 +18,7 @@ func TestListExpandsInputs(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "{id}", l.identity())
 	var got []item
-	for it, err := range l.items {
+	for it, err := range l.itemsOf(l.from) {
 		require.NoError(t, err)
 		got = append(got, it)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,7 +38,7 @@ func (f *eachFlags) registerSkip(cmd *cobra.Command) {
 // finder is the state of a batch's search for earlier work.
 type finder struct {
 	skipped   int // by reading their records
-	done      *doneIndex
+	done      atomic.Pointer[doneIndex]
 	common    commonInputs
 	listed    items.IDSet // the rows known to be in the table: see respellings
 	inherited items.IDSet // the earlier keys whose records this call has given to a row
@@ -113,7 +114,7 @@ func (b *batch) lookUp(it item) (itemOutcome, error) {
 	if b.store == nil {
 		return itemOutcome{}, nil
 	}
-	if b.list.table != nil && b.list.checked == nil {
+	if b.list.table != nil && b.list.file == nil {
 		b.listed.Add(it.id)
 	}
 	if expires, ok := b.indexed(it); ok {
@@ -138,8 +139,8 @@ func (b *batch) lookUp(it item) (itemOutcome, error) {
 	}
 	o, err := b.compare(it, rec)
 	if o.status == itemSkipped && len(b.flags.Inputs) == 0 {
-		if b.skipped++; b.skipped == indexAfter {
-			b.done = scanDone(b.starting, b.store, &b.flags.Flags, len(it.columns) > 0)
+		if b.skipped++; b.skipped == indexAfter && b.done.Load() == nil {
+			b.done.Store(scanDone(b.starting, b.store, &b.flags.Flags, len(it.columns) > 0))
 		}
 	}
 	if o.status == itemInterrupted && (!b.flags.dryRun || b.flags.OnInterrupted == job.RerunInterrupted) {
@@ -150,16 +151,17 @@ func (b *batch) lookUp(it item) (itemOutcome, error) {
 
 // indexed returns the expiry of an item's record if the index shows that the item is done.
 func (b *batch) indexed(it item) (time.Time, bool) {
-	if !b.done.usable() {
+	done := b.done.Load()
+	if !done.usable() {
 		return time.Time{}, false
 	}
 	if len(it.columns) > 0 {
 		fp, err := idem.NewFingerprint(b.store.Secret(), rowInput(it))
-		if expires, ok := b.done.expiry(it.id, fp); ok || err != nil {
+		if expires, ok := done.expiry(it.id, fp); ok || err != nil {
 			return expires, err == nil
 		}
 	}
-	return b.done.expiry(it.id, idem.Fingerprint{})
+	return done.expiry(it.id, idem.Fingerprint{})
 }
 
 // compare is the outcome of an item that has a record, given what the item is made of now.
@@ -215,15 +217,19 @@ func changed(rec *idem.Record, parts []string) itemOutcome {
 	return itemOutcome{status: itemFailed, expires: rec.ExpiresAt, reason: reason}
 }
 
-// retain stores a record that keeps its item from running, if the caller has edited it or a longer --retention applies. It leaves
+// retain stores a record that keeps its item from running, if the caller has edited its fingerprint or a longer --retention applies. It leaves
 // the current record in rec, with version 0 if that has expired or was removed meanwhile.
 func (b *batch) retain(rec *idem.Record, edited bool) (err error) {
 	if b.flags.dryRun {
 		return nil
 	}
-	read := rec.Version
+	read := *rec
 	*rec, err = private.Amend(b.starting, b.store, *rec, func(next *idem.Record) bool {
-		return (b.flags.Extend(next) || edited && next.Version == read) && !job.ActionOn(b.store, next).Retries()
+		edits := edited && next.Attempt == read.Attempt && next.UpdatedAt.Equal(read.UpdatedAt) // a renewal changes only the version
+		if edits {
+			next.Fingerprint = read.Fingerprint
+		}
+		return (b.flags.Extend(next) || edits) && !job.ActionOn(b.store, next).Retries()
 	})
 	if err != nil {
 		return fmt.Errorf("update the record of an item: %w", err)

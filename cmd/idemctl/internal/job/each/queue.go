@@ -19,23 +19,31 @@ type itemQueue struct {
 
 // readAhead starts to read a list. signalled ends with a signal. A read of standard input cannot be cancelled, so after close the
 // goroutine ends with that read or with the process.
-func readAhead(signalled context.Context, l *list, showsProgress bool) *itemQueue {
-	q, ahead := &itemQueue{sized: make(chan struct{})}, 1024
-	if n := l.count(); n > 0 || l.unread() != nil {
-		q.isFile = true
-		q.size.Store(&n)
-	} else if showsProgress {
+func (b *batch) readAhead(signalled context.Context) *itemQueue {
+	l := b.list
+	q, ahead := &itemQueue{sized: make(chan struct{}), isFile: l.file != nil}, 1024
+	var kept int64 // by keeper.begin
+	switch {
+	case q.isFile:
+		kept = l.count()
+		q.size.Store(&kept)
+	case wantsProgress(b.app):
 		ahead = 1 << 17 // to find the end of a pipe early
+	case b.flags.keepsListed():
+		ahead = keepAhead
 	}
 	open, cancel := context.WithCancel(context.Background())
 	q.items, q.close = make(chan item, ahead), cancel
 	go func() {
 		defer close(q.items)
 		var n int64
-		for it, err := range l.items {
+		for it, err := range l.itemsOf(l.from) {
 			if q.err = err; err != nil {
 				q.size.Store(nil)
 				return
+			}
+			if it.number > kept { // all of a pipe, and what was appended to a file
+				b.keeper.keep(it)
 			}
 			select {
 			case q.items <- it:

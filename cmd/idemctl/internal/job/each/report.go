@@ -40,6 +40,7 @@ type eachSummary struct {
 	keepListed            bool
 	kept                  bool       // the call has renewed its items
 	firstSkipped          time.Time  // the first expiry of a skipped item, before any renewal
+	firstDue              time.Time  // the same for the items whose expiry the keeper reports
 	unrecorded            []idem.Key // interrupted items that are known to have succeeded
 }
 
@@ -118,16 +119,11 @@ func (r *eachReport) count(key idem.Key, o itemOutcome) {
 	case itemElsewhere:
 		s.InProgress++
 	}
-	if !o.renewing {
+	if o.renewing {
+		s.firstDue = earlierOf(s.firstDue, o.expires)
+	} else {
 		s.addExpiry(o.expires)
 	}
-}
-
-// expires adds the expiry of a record that count has left to the keeper.
-func (r *eachReport) expires(at time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.sum.addExpiry(at)
 }
 
 func (s *eachSummary) addExpiry(at time.Time) {

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 
@@ -33,9 +32,9 @@ func (b *batch) lookUpRespelled(it item, version uint64) (itemOutcome, error) {
 	case earlier == nil:
 		return itemOutcome{}, nil
 	case b.flags.onRespelled == failRespelled:
-		return itemOutcome{status: itemFailed, reason: b.describeRespelled(it, earlier), expires: earlier.ExpiresAt, earlierID: earlier.Key.ID}, nil
+		return itemOutcome{status: itemFailed, reason: b.describeRespelled(it, earlier), expires: earlier.ExpiresAt}, nil
 	case b.inherited.Has(earlier.Key.ID):
-		return itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, earlierID: earlier.Key.ID, reason: fmt.Sprintf(
+		return itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, reason: fmt.Sprintf(
 			"not run, because another row of the file is already taken as the same row as %q: pass --on-respelled new to run it", earlier.Key.ID)}, nil
 	case job.ActionOn(b.store, earlier) == verdict.Replay:
 		return b.inherit(it, version, *earlier)
@@ -45,14 +44,14 @@ func (b *batch) lookUpRespelled(it item, version uint64) (itemOutcome, error) {
 	if o.status == itemInterrupted && b.flags.OnInterrupted == job.RerunInterrupted {
 		return itemOutcome{}, nil
 	}
-	o.reason, o.earlierID = fmt.Sprintf("under its earlier key %s: %s", earlier.Key, o.reason), earlier.Key.ID
+	o.reason = fmt.Sprintf("under its earlier key %s: %s", earlier.Key, o.reason)
 	return o, nil
 }
 
 // earlierSpelling returns a record that would keep the row from running if its key were spelled as before, or nil. Of several,
 // it prefers one with the row's other values.
 func (b *batch) earlierSpelling(it item) (earlier *idem.Record, err error) {
-	if b.list.table == nil || b.flags.onRespelled == newRespelled {
+	if !b.checksSpellings() {
 		return nil, nil
 	}
 	gone, err := b.respellings()
@@ -68,7 +67,7 @@ func (b *batch) earlierSpelling(it item) (earlier *idem.Record, err error) {
 		case errors.Is(err, idem.ErrNotFound):
 		case err != nil:
 			return nil, err
-		case b.holdsBack(&rec):
+		case holdsBack(b.store, &rec):
 			earlier = &rec
 			if _, same, err := b.sameApartFromKey(it, content{parts: rowInput(it)}, rec); err != nil || same {
 				return earlier, err
@@ -84,9 +83,9 @@ func (b *batch) sameApartFromKey(it item, c content, rec idem.Record) (fp idem.F
 	return fp, !slices.ContainsFunc(c.changes(rec, fp), func(part string) bool { return !slices.Contains(it.keyParts, part) }), err
 }
 
-// holdsBack reports whether a record keeps its item from running.
-func (b *batch) holdsBack(rec *idem.Record) bool {
-	return job.AnswersCommands(rec) && !job.ActionOn(b.store, rec).Retries()
+// checksSpellings reports whether a record can hold back a row with a similar key.
+func (b *batch) checksSpellings() bool {
+	return b.list.table != nil && b.flags.onRespelled != newRespelled
 }
 
 // respellings indexes, on first use, the keys of the scope that are not known to be in the table. Of a pipe, only the rows so far
@@ -99,8 +98,8 @@ func (b *batch) respellings() (*items.Spellings, error) {
 	if used, err := b.scopeHoldsBack(); err != nil || !used {
 		return b.list.gone, err
 	}
-	if file := b.list.checked; file != nil {
-		for row, err := range b.list.table.Rows(io.NewSectionReader(file, 0, file.Size())) {
+	if file := b.list.again(); file != nil {
+		for row, err := range b.list.table.Rows(file) {
 			if err != nil {
 				return nil, err
 			}
@@ -108,15 +107,12 @@ func (b *batch) respellings() (*items.Spellings, error) {
 		}
 		defer func() { b.listed = items.IDSet{} }() // the index excludes them all
 	}
-	for rec, err := range scanScope(b.starting, b.store, b.flags.Scope) {
-		if err == nil && !b.listed.Has(rec.Key.ID) && b.holdsBack(&rec) {
-			err = b.list.gone.Add(rec.Key.ID)
+	return b.list.gone, b.scanHolders(b.starting, func(rec *idem.Record) error {
+		if b.listed.Has(rec.Key.ID) {
+			return nil
 		}
-		if err != nil && !errors.Is(err, idem.ErrCorrupt) { // a corrupt record fails only its own item
-			return nil, err
-		}
-	}
-	return b.list.gone, nil
+		return b.list.gone.Add(rec.Key.ID)
+	})
 }
 
 // scopeHoldsBack reports whether any record of the scope keeps its item from running.
@@ -125,7 +121,7 @@ func (b *batch) scopeHoldsBack() (bool, error) {
 		if err != nil && !errors.Is(err, idem.ErrCorrupt) {
 			return false, err
 		}
-		if err != nil || b.holdsBack(&rec) {
+		if err != nil || holdsBack(b.store, &rec) {
 			return true, nil
 		}
 	}
@@ -144,7 +140,7 @@ func (b *batch) describeRespelled(it item, earlier *idem.Record) string {
 		state = "completed"
 	}
 	where, ways := "no longer in the file", "pass --on-respelled same if it is the same row"
-	if b.list.checked == nil {
+	if b.list.file == nil {
 		where, ways = "not among the rows piped so far", "pass the table with --file and --on-respelled same if it is the same row"
 	}
 	return fmt.Sprintf("not run, because %s may be a respelling of %s, which is %s and %s: %s, or --on-respelled new to run it",

@@ -17,10 +17,9 @@ const (
 	stallTime = 200 * time.Millisecond
 )
 
-// rest counts the items that a call did not get to. It only reads the store, and tells the keeper which records are listed.
+// rest counts the items that a call did not get to. It only reads the store.
 type rest struct {
-	probe  *batch // a dry run of the batch
-	keeper *keeper
+	probe *batch // a dry run of the batch
 
 	seen                   int
 	recorded               []itemDigest // the scope's keys, sorted; nil until a scan is cheaper than a read per item
@@ -31,6 +30,9 @@ type rest struct {
 func (b *batch) countRest(signalled context.Context) {
 	q, sum := b.queue, &b.report.sum
 	defer func() { sum.ListItems = q.size.Load() }()
+	if q.size.Load() == nil {
+		b.keeper.hurry()
+	}
 	ctx, cancel := context.WithCancel(signalled)
 	if cause := context.Cause(b.starting); signalled.Err() != nil || !q.isFile || cause != nil && !isPlanned(cause) {
 		cancel()
@@ -38,8 +40,8 @@ func (b *batch) countRest(signalled context.Context) {
 	}
 	defer cancel()
 	r := rest{probe: &batch{app: b.app, flags: b.flags, list: b.list, store: b.store, report: b.report, starting: ctx, stop: func(error) { cancel() }}}
-	r.probe.flags.dryRun, r.probe.done, r.probe.listed, r.keeper = true, b.done, b.listed, b.keeper
-	defer b.keepUncounted()
+	r.probe.flags.dryRun = true
+	r.probe.done.Store(b.done.Load())
 	for _, it := range b.left {
 		if r.add(ctx, it) != nil {
 			return
@@ -59,7 +61,6 @@ func (b *batch) countRest(signalled context.Context) {
 			return
 		}
 		if _, duplicate := b.taken[digestOf(it)]; !duplicate && r.add(ctx, it) != nil {
-			b.keeper.postpone(it.id, time.Time{})
 			return
 		}
 	}
@@ -68,23 +69,9 @@ func (b *batch) countRest(signalled context.Context) {
 	sum.NotStarted, sum.Remaining = &notStarted, &remaining
 }
 
-// keepUncounted passes the keeper the items that have been read, if the counting has ended before it got to all of them.
-func (b *batch) keepUncounted() {
-	if b.report.sum.Remaining != nil {
-		return
-	}
-	for _, it := range b.left {
-		b.keeper.postpone(it.id, time.Time{})
-	}
-	for range len(b.queue.items) {
-		b.keeper.postpone((<-b.queue.items).id, time.Time{})
-	}
-}
-
 func (r *rest) add(ctx context.Context, it item) error {
 	b, digest := r.probe, digestOf(it)
-	if expires, done := b.indexed(it); done {
-		r.keeper.postpone(it.id, expires)
+	if _, done := b.indexed(it); done {
 		return nil
 	}
 	if r.seen++; r.seen == indexAfter && b.store != nil {
@@ -98,29 +85,14 @@ func (r *rest) add(ctx context.Context, it item) error {
 	switch {
 	case errors.Is(err, idem.ErrNotFound):
 		r.notStarted = append(r.notStarted, digest)
-		return r.keepEarlier(it)
+		return nil
 	case errors.Is(err, idem.ErrCorrupt):
 		err = nil
-	case err == nil && !b.holdsBack(&rec):
-		err = r.keepEarlier(it)
-	case err == nil:
-		r.keeper.postpone(it.id, rec.ExpiresAt)
+	case err == nil && holdsBack(b.store, &rec):
 		o, err = b.compare(it, rec)
 	}
 	if o.status != itemSkipped {
 		r.unfinished = append(r.unfinished, digest)
-	}
-	return err
-}
-
-// keepEarlier passes the keeper the record that holds back a respelled row, if there is one.
-func (r *rest) keepEarlier(it item) error {
-	if !r.keeper.batch.flags.mayKeep() {
-		return nil
-	}
-	earlier, err := r.probe.earlierSpelling(it)
-	if earlier != nil {
-		r.keeper.postpone(earlier.Key.ID, earlier.ExpiresAt)
 	}
 	return err
 }

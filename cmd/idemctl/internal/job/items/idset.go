@@ -39,6 +39,9 @@ type IDSet struct{ hashes sortedWords }
 // Add puts an id into the set.
 func (s *IDSet) Add(id string) { s.hashes.add(maphash.String(seed, id)) }
 
+// IsEmpty reports whether no id was added.
+func (s *IDSet) IsEmpty() bool { return s.hashes == nil }
+
 // Has reports whether the id was added.
 func (s *IDSet) Has(id string) bool {
 	hash := maphash.String(seed, id)
