@@ -31,9 +31,9 @@ has left the file, such as 123 for 00123: decide with --on-respelled.
 An item is remembered for --retention after it ran, and can then run again. A
 longer --retention extends existing records. For a recurring list, --keep-listed
 counts from the last call that listed the item instead, so the retention must
-exceed the longest gap between calls. A record that has less than the retention
-left is renewed to the retention plus a quarter. A dry run and --limit 0 renew
-nothing.
+exceed the longest gap between the starts of two calls. A record that has less
+than the retention left is renewed to the retention plus a quarter. A dry run
+and --limit 0 renew nothing.
 
 --limit and --max-failures stop a batch early, and its summary states what
 remains. The same command continues it. A call that completes an item and stops
