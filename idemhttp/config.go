@@ -31,6 +31,8 @@ type config struct {
 	route          func(*http.Request) string
 	compareRoute   bool
 	compareHost    bool
+	ignoreHost     bool // it is recorded all the same, like an ignored query
+	ignoreQuery    bool
 	credentials    []string
 	traceID        func(*http.Request) string
 	maxWait        time.Duration
@@ -117,8 +119,8 @@ func (c *config) validateLists() error {
 		}
 	}
 	for _, status := range c.freeOn {
-		if status < 400 || status > 599 {
-			return fmt.Errorf("FreeOn: %d does not indicate a rejected request: it must be 400 to 599", status)
+		if !keepsMethod(status) && (status < 400 || status > 599) {
+			return fmt.Errorf("FreeOn: %d does not indicate a rejected request: it must be 400 to 599, 307 or 308", status)
 		}
 	}
 	var err error

@@ -76,7 +76,9 @@ func (x *exchange) tryDetour(ctx context.Context, opts []idem.CallOption) *detou
 		return &d
 	}
 	d.res, d.err = idem.Do(ctx, x.m.guard, d.key, input, x.run, append(slices.Clip(opts), private.With(rules))...)
-	if trusted && x.rec == nil && errors.Is(d.err, idem.ErrMismatch) {
+	// The same event at another host or query is rejected, as in the route's own scope. Any other difference may be a forgery's.
+	var mismatch *idem.MismatchError
+	if trusted && x.rec == nil && errors.As(d.err, &mismatch) && !onlyHostOrQuery(mismatch.Parts) {
 		return nil
 	}
 	return &d
@@ -84,3 +86,7 @@ func (x *exchange) tryDetour(ctx context.Context, opts []idem.CallOption) *detou
 
 // isDetour reports whether rec is from the scope for detours.
 func (x *exchange) isDetour(rec *idem.Record) bool { return rec.Key.Scope != x.key.Scope }
+
+func onlyHostOrQuery(parts []string) bool {
+	return len(parts) > 0 && !slices.ContainsFunc(parts, func(part string) bool { return part != "host" && part != "query" })
+}

@@ -115,7 +115,7 @@ func (x *exchange) meaning() idem.Outcome {
 	switch status := x.rec.status; {
 	case x.m.webhook:
 		return x.webhookMeaning()
-	case x.frees():
+	case x.frees(), x.redirectsSlash():
 		return idem.OutcomeNothing
 	case givesUp(status), status >= 500 && !x.m.failsClosed:
 		return idem.OutcomeUnknown
@@ -197,7 +197,7 @@ func (x *exchange) problem(p *Problem, s Status) Status {
 	if x.m.webhook && p.Type == ProblemResponseNotKept && (p.Original == nil || p.Original.Status < 400) {
 		return x.acknowledge()
 	}
-	return x.m.problem(x.w, x.r, refused{key: x.key, route: x.route, problem: p}, s)
+	return x.m.problem(x.w, x.r, refused{key: x.key, route: x.route, problem: p, advice: x.adviceOn(p)}, s)
 }
 
 func (x *exchange) expiry(rec *idem.Record) string {

@@ -62,7 +62,8 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 
 // matches tries the forms in which an earlier request may have been recorded. A mismatch names the parts of the last one.
 func (x *exchange) matches(ctx context.Context, rec idem.Record, same func(idem.Parts) bool) bool {
-	return x.choosesFields() && same(x.wholeParts(ctx, rec)) || // a record written before fields were chosen
+	return x.matchesRedirected(ctx, rec, same) ||
+		x.choosesFields() && same(x.wholeParts(ctx, rec)) || // a record written before fields were chosen
 		x.spellsPaths() && same(x.asWritten(ctx, rec)) ||
 		x.proxied.CompareAll && same(x.allAsField(ctx, rec)) ||
 		x.m.webhook && x.matchesDelivery(ctx, rec, same) ||
@@ -148,7 +149,7 @@ func (x *exchange) asWritten(ctx context.Context, rec idem.Record) idem.Parts {
 func (x *exchange) uncompared(rec idem.Record, part string) bool {
 	switch part {
 	case "method", "route", "host", refusal.Credentials, "path", "query":
-		return x.m.webhook && x.mayChange(&rec, part)
+		return part == "host" && x.m.ignoreHost || part == "query" && x.m.ignoreQuery || x.m.webhook && x.mayChange(&rec, part)
 	case overridesPart:
 		return !hasPart(rec, part)
 	case allFieldsPart, spelledPart:

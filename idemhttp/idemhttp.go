@@ -70,6 +70,8 @@
 // stored by a policy that fails closed; under Rerun and Reconcile it is an unknown
 // outcome, see Policy.
 //
+// A 307 or 308 that only adds or removes the final slash of the path also releases the key, so that the client can follow it.
+//
 // A handler that knows better than its status calls Fail.
 //
 // The response is held back until its record is durable. One that is larger than

@@ -127,6 +127,8 @@ func (k *keyReader) value(from source) (string, error) {
 		}
 		value, _ := k.inBody(from) // a field whose name starts with "path:", as in 92833ef
 		return value, nil
+	case wholeHost:
+		return strings.Clone(hostName(k.r.Host)), nil
 	case bodyHash:
 		if len(bytes.TrimSpace(k.body.plain)) == 0 {
 			return "", nil
@@ -171,6 +173,8 @@ func (s *keySpec) ambiguousID(r *http.Request, body *spooled) string {
 			texts = append(texts, r.URL.RawQuery)
 		case inPath:
 			texts = append(texts, r.PathValue(from.name))
+		case wholeHost:
+			texts = append(texts, hostName(r.Host))
 		}
 	}
 	return ambiguousID(texts)

@@ -21,6 +21,12 @@ const (
 	bodyHash = "body:sha256"
 )
 
+// These name parts of the URL. No path of a field can contain their asterisk.
+const (
+	wholeHost  = "host:*"
+	wholeQuery = "query:*"
+)
+
 // keySpec is the parsed argument of KeyFields.
 type keySpec struct {
 	parts []keyPart
@@ -109,8 +115,8 @@ func splitAlternatives(text string) (names []string) {
 }
 
 func parseSource(written string) (source, error) {
-	if written == bodyHash {
-		return source{origin: bodyHash}, nil
+	if written == bodyHash || written == wholeHost {
+		return source{origin: written}, nil
 	}
 	if name, ok := strings.CutPrefix(written, inHeader); ok {
 		if !reqheader.IsToken(name) {

@@ -13,13 +13,17 @@ type refused struct {
 	key     idem.Key // zero if the request has not got as far
 	route   string
 	problem *Problem
-	cause   error // nil if the problem says it all
+	cause   error  // nil if the problem says it all
+	advice  string // for the operator, or ""
 }
 
 func (why refused) log(l *slog.Logger, r *http.Request) {
 	var more []slog.Attr
 	if len(why.problem.Parts) > 0 {
 		more = append(more, slog.Any("parts", why.problem.Parts))
+	}
+	if why.advice != "" {
+		more = append(more, slog.String("advice", why.advice))
 	}
 	logRefusal(l, r, why.route, why.key, why.problem.Status, why.problem.Code(), why.cause, more...)
 }

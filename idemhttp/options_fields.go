@@ -15,6 +15,7 @@ import (
 //	"query:order"     a query parameter
 //	"header:X-Topic"  a header
 //	"path:bot"        a path parameter, from Request.PathValue
+//	"host:*"          the host, in lower case and without its port or a final dot
 //	"body:sha256"     the hash of the decompressed body, for batches: one id cannot protect several events
 //	"a.id|b.id"       the first of these that has a value
 //	"MsgId?"          a part that may be absent
@@ -42,8 +43,15 @@ func CompareFields(names ...string) Option {
 
 // IgnoreFields excludes the named body fields and query parameters, written as for KeyFields, from comparison. Use it
 // for those that a retry changes, such as a timestamp or signature. It takes precedence over CompareFields.
+//
+// For a URL that has moved, "host:*" excludes the host and "query:*" the whole query. Unlike a single parameter, these two
+// also apply to existing records.
 func IgnoreFields(names ...string) Option {
-	return func(c *config) { c.bodyChoice.Ignore, c.queryChoice.Ignore = splitFields(names) }
+	return func(c *config) {
+		c.ignoreHost, c.ignoreQuery = slices.Contains(names, wholeHost), slices.Contains(names, wholeQuery)
+		single := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == wholeHost || name == wholeQuery })
+		c.bodyChoice.Ignore, c.queryChoice.Ignore = splitFields(single)
+	}
 }
 
 func splitFields(names []string) (body, query []string) {
@@ -74,7 +82,7 @@ func (c *config) parseFields() (err error) {
 func checkCompared(option string, body, query []string) error {
 	for i, path := range slices.Concat(body, query) {
 		if strings.HasPrefix(path, inHeader) {
-			return fmt.Errorf("%s: %q: headers are not compared; name a body field or a query parameter", option, path)
+			return fmt.Errorf("%s: %q: headers are not compared; name a body field or a query parameter, or ignore the host as %s", option, path, wholeHost)
 		}
 		err := fields.CheckPath(path)
 		if i < len(body) {

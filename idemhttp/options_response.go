@@ -6,13 +6,15 @@ import (
 )
 
 // FreeOn replaces the statuses that free the key: they say that the request was
-// turned away before any work was done, so that a repeat runs. They are 400 to 599;
+// turned away before any work was done, so that a repeat runs. They are 400 to 599, 307 or 308;
 // the default is 401, 403, 407, 408, 425, 429 and 503. To add a status, list the
 // defaults too. For webhooks, use Webhook instead.
 //
 // 408, 503 and 504 free the key only with a Retry-After header. Without one they are also
 // what a timeout or a proxy in front of the handler answers when it has given up on
 // work that may still be done (http.TimeoutHandler does), so the outcome is unknown.
+//
+// A 307 or 308 that only adds or removes the final slash of the path always releases the key.
 func FreeOn(statuses ...int) Option {
 	return func(c *config) { c.freeOn = slices.Clone(statuses) }
 }

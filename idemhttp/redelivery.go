@@ -13,7 +13,7 @@ import (
 )
 
 // This file decides what may differ between two deliveries of a webhook's event. Days can pass between them, in which the
-// operator edits the route or the sender's URL, and a sender that gets 422 cannot correct its request.
+// operator edits the route. Another host or query may be another tenant, so only the configuration can excuse them.
 
 // mayChange reports whether a part of a webhook's request may differ from that of rec.
 func (x *exchange) mayChange(rec *idem.Record, part string) bool {
@@ -23,13 +23,13 @@ func (x *exchange) mayChange(rec *idem.Record, part string) bool {
 	case "route":
 		return !m.compareRoute || !hasPart(*rec, part)
 	case "host":
-		return route.AnyHost || !m.compareHost || !hasPart(*rec, part)
+		return !m.compareHost || !hasPart(*rec, part)
 	case refusal.Credentials:
 		return route.AnyCredentials || len(m.credentials) == 0 || !hasPart(*rec, part)
 	case "path":
 		return route.AnyPath && !x.isDetour(rec)
 	case "query":
-		return m.queryChoice.None() || route.AnyQuery && !x.queryIsContent()
+		return m.queryChoice.None()
 	case "media type":
 		return true
 	}
@@ -37,10 +37,16 @@ func (x *exchange) mayChange(rec *idem.Record, part string) bool {
 	return x.m.bodyChoice.None() || isField && x.m.compared.bodyChoice.Excludes(name)
 }
 
-// queryIsContent reports whether the query describes the event rather than the endpoint.
-func (x *exchange) queryIsContent() bool {
-	chosen := x.m.queryChoice
-	return x.body.size == 0 || len(chosen.Only)+len(chosen.Ignore) > 0 || x.m.key.has(func(from source) bool { return from.origin == inQuery })
+// otherURLAdvice is logged when an event is rejected for its host or query.
+const otherURLAdvice = "if the URL has moved, add " + wholeHost + " or " + wholeQuery + " to ignore-fields (IgnoreFields); " +
+	"if these are separate tenants, add " + wholeHost + " or query:NAME to key-fields (KeyFields), after which recorded events can run again"
+
+// adviceOn returns what an operator can do about a rejected event, or "".
+func (x *exchange) adviceOn(p *Problem) string {
+	if (x.m.webhook || len(x.m.keyFields) > 0) && (slices.Contains(p.Parts, "host") || slices.Contains(p.Parts, "query")) {
+		return otherURLAdvice
+	}
+	return ""
 }
 
 // fieldOf returns the top-level field of the body that a part holds, unless partName has hashed its name.
@@ -111,26 +117,16 @@ func (x *exchange) atPath(ctx context.Context, path string) idem.Parts {
 	return parts
 }
 
-// logMoved reports a replay at another URL than that of the first delivery. If the two URLs are separate endpoints, the
+// logMoved reports a replay at another path than that of the first delivery. If the two URLs are separate endpoints, the
 // second has missed the event, and nothing else would show it.
 func (x *exchange) logMoved(ctx context.Context, rec *idem.Record) {
 	keeper, ok := x.m.guard.Store().(idem.SecretKeeper)
 	if !ok || !x.m.webhook || !x.proxied.TakesEvents || x.m.logger == nil {
 		return
 	}
-	address := idem.Parts{
-		{Name: "host", Data: []byte(hostName(x.r.Host))},
-		{Name: "path", Data: []byte(x.r.URL.EscapedPath())},
-		{Name: "query", Data: []byte(chosenQuery(x.r.URL.RawQuery, x.m.compared.queryChoice))},
-	}
-	fp, err := idem.NewFingerprint(keeper.Secret(), address)
-	if err != nil {
-		return
-	}
-	compared := fp.Names()
-	changed := slices.DeleteFunc(rec.Fingerprint.Diff(fp), func(part string) bool { return !slices.Contains(compared, part) || !hasPart(*rec, part) })
-	if len(changed) > 0 {
+	fp, err := idem.NewFingerprint(keeper.Secret(), idem.Parts{{Name: "path", Data: []byte(x.r.URL.EscapedPath())}})
+	if err == nil && hasPart(*rec, "path") && slices.Contains(rec.Fingerprint.Diff(fp), "path") {
 		x.m.logger.LogAttrs(ctx, slog.LevelWarn, "event replayed at another URL: if that is a separate endpoint, give it a separate route and scope",
-			slog.String("route", x.route), slog.Attr{Value: rec.Key.LogValue()}, slog.Any("parts", changed))
+			slog.String("route", x.route), slog.Attr{Value: rec.Key.LogValue()}, slog.Any("parts", []string{"path"}))
 	}
 }

@@ -20,8 +20,8 @@ import (
 // fails. It is compared only with a finished record. A completed key without a stored response gets an empty 200.
 // An event that was imported as a failure reaches the handler.
 //
-// A redelivery may have another Content-Type. What the options exclude from comparison is also excluded for records that
-// were stored under other options.
+// A redelivery may have another Content-Type, but gets 422 for another host or query: see IgnoreFields and KeyFields. What the
+// options exclude from comparison is also excluded for records that were stored under other options.
 func Webhook(accepted func(status int, body []byte) bool) Option {
 	return func(c *config) { c.webhook, c.accepted = true, accepted }
 }

@@ -18,9 +18,8 @@ type Route struct {
 	TakesEvents bool
 	// Verified means that the proxy has checked the signature of every request.
 	Verified bool
-	// AnyHost, AnyPath and AnyQuery mean that this part of a webhook's URL does not select among several endpoints, so
-	// that it may change between two deliveries.
-	AnyHost, AnyPath, AnyQuery bool
+	// AnyPath means that a webhook's path does not select among several endpoints, so that it may change between two deliveries.
+	AnyPath bool
 	// AnyCredentials means that a webhook's credentials may change between two deliveries.
 	AnyCredentials bool
 }

@@ -9,18 +9,14 @@ import (
 	"github.com/idembolt/idem/internal/protocol/proxied"
 )
 
-// describe tells the middleware about a route. An event may be redelivered at another URL, but a sender may also deliver one
-// event to two endpoints, each of which must handle it. So a part of the URL is compared only where it can tell endpoints apart.
+// describe tells the middleware about a route. An event may be redelivered at another path, but a sender may also deliver one
+// event to two endpoints, each of which must handle it. So the path is compared only where it can tell endpoints apart.
 func (c *Config) describe(r *Route) proxied.Route {
 	d := proxied.Route{CompareAll: r.compareAll, TakesEvents: r.takesEvents(), Verified: r.verified()}
 	if !r.webhook.on {
 		return d
 	}
-	sharing := c.sharing(r)
-	namesHost := func(r *Route) bool { return r.Host() != "" }
-	d.AnyHost = len(sharing) == 0 || !namesHost(r) && !slices.ContainsFunc(sharing, namesHost)
-	d.AnyPath = len(sharing) == 0 && r.keyDeterminesPath()
-	d.AnyQuery = !r.compareAll
+	d.AnyPath = len(c.sharing(r)) == 0 && r.keyDeterminesPath()
 	d.AnyCredentials = r.verified() && r.credentials == nil && c.Credentials == nil // the signature identifies the sender
 	return d
 }

@@ -178,7 +178,7 @@ func TestParseErrors(t *testing.T) {
 		{"error format", "error-format: xml", `error-format: "xml" is not known: use problem, stripe, google, jsonapi, message`},
 		{"route scope", route("scope: a/b"), `route /x: scope: "a/b" is not a scope: 1 to 128 letters, digits and "._:@-"`},
 		{"route status", route("free-on: 4xx"), `route /x: free-on: "4xx" is not a status: write numbers such as 400`},
-		{"route status range", route("free-on: [400, 200]"), "route /x: free-on: 200 does not indicate a rejected request: it must be 400 to 599"},
+		{"route status range", route("free-on: [400, 200]"), "route /x: free-on: 200 does not indicate a rejected request: it must be 400 to 599, 307 or 308"},
 		{"route key header", route(`key-header: "a:b"`), `route /x: key-header: "a:b" is not the name of a header`},
 		{"route stored header", route("store-headers: [X-Id, Set-Cookie]"), "route /x: store-headers: Set-Cookie cannot be stored: it may hold a secret of one client"},
 		{"the old form", "listen 127.0.0.1:8080", "the file: want lines with NAME: VALUE"},

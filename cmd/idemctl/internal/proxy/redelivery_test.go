@@ -99,10 +99,10 @@ func TestEventStaysHandledAfterAChange(t *testing.T) {
 		"URL gains a slash":                 {plain, slash},
 		"URL gains a slash in shared scope": {at("POST /h HOOK + POST /other HOOK", "/h"), at("POST /h HOOK + POST /other HOOK", "/h/")},
 		"URL gains a slash with a wildcard": {at("POST /h/{token} HOOK", "/h/t"), at("POST /h/{token} HOOK", "/h/t/")},
-		"URL gains a query":                 {plain, at("POST /h HOOK", "/h?source=billing")},
-		"URL of a detour gains a query":     {slash, at("POST /h HOOK", "/h/?source=billing")},
-		"host changes":                      {plain, with(plain, "Host", "new.example")},
-		"host of a detour changes":          {slash, with(slash, "Host", "new.example")},
+		"URL gains a query":                 {plain, at("POST /h HOOK ignore-fields=query:*", "/h?source=billing")},
+		"URL of a detour gains a query":     {slash, at("POST /h HOOK ignore-fields=query:*", "/h/?source=billing")},
+		"host changes":                      {plain, at("POST /h HOOK ignore-fields=host:*", "http://new.example/h")},
+		"host of a detour changes":          {slash, at("POST /h HOOK ignore-fields=host:*", "http://new.example/h/")},
 		"gateway adds an override":          {plain, with(plain, "X-Original-Url", "/outer/h")},
 		"event is signed again":             {{routes: plain.routes, target: "/h", age: time.Minute}, plain},
 		"secret is rotated":                 {{routes: plain.routes, target: "/h", secret: oldSecret}, plain},
@@ -197,9 +197,21 @@ func TestReplayAtAnotherURLIsLogged(t *testing.T) {
 	p.deliver(t, d)
 	require.Equal(t, "200 replayed", p.deliver(t, d))
 	require.Empty(t, p.log.String())
-	d.target = "/h?tenant=b"
+	d = delivery{routes: "POST /v2" + verifiedHook, target: "/v2?tenant=a"}
 	require.Equal(t, "200 replayed", p.deliver(t, d))
-	require.Regexp(t, `event replayed at another URL.* parts=\[query\]`, p.log.String())
+	require.Regexp(t, `event replayed at another URL.* parts=\[path\]`, p.log.String())
+}
+
+func TestOtherHostOrQueryIsRejectedWithAdvice(t *testing.T) {
+	t.Parallel()
+	for second, first := range map[string]string{"http://b.example/h": "/h", "/h?t=b": "/h", "http://b.example/h/": "/h/", "/h/?t=b": "/h/"} {
+		for _, settings := range []string{unverifiedHook, verifiedHook} {
+			p := newRig(t, nil, "/unused")
+			require.Equal(t, "200 executed", p.deliver(t, delivery{routes: "POST /h" + unverifiedHook, target: first}))
+			require.Equal(t, "422 mismatch", p.deliver(t, delivery{routes: "POST /h" + settings, target: second}), second)
+			require.Regexp(t, `host:\* or query:\* to ignore-fields.*host:\* .* to key-fields`, p.log.String())
+		}
+	}
 }
 
 // The forgeries reach a handler that answers without checking them, or whose outcome is unknown.

@@ -57,6 +57,9 @@ func (r *Route) keyWarnings() (warnings []string) {
 		}
 		for name := range strings.SplitSeq(strings.TrimSuffix(part, "?"), "|") {
 			name = strings.TrimSpace(name)
+			if strings.EqualFold(name, "header:Host") {
+				warnings = append(warnings, "key-fields has header:Host, which never has a value; write host:*")
+			}
 			if param, ok := strings.CutPrefix(name, "path:"); ok && !r.hasParameter(param) {
 				warnings = append(warnings, fmt.Sprintf("key-fields has %s, but the route has no parameter {%s}", name, param))
 			}
