@@ -258,6 +258,9 @@ type RouteCounts struct {
 	// BadSignatures is the number of signed requests that the proxy has rejected since the last one that it accepted in this hour.
 	// They are not in the counts of calls.
 	BadSignatures uint64 `json:"bad_signatures,omitempty"`
+	// OtherHosts is the number of requests that matched routes of the proxy in everything but the host. Route is then their
+	// pattern with "*" for the host, KeySource is "", and KeyFound reports that another request matched one of them.
+	OtherHosts uint64 `json:"other_hosts,omitempty"`
 }
 
 const (
@@ -306,7 +309,7 @@ func (h hourCounts) appendRoutes(b []byte) []byte {
 	}
 	weight := func(name string) uint64 {
 		events := h[name].Events
-		return events[EventUnprotected] + events[EventMismatch] + events[EventRejected]
+		return events[EventUnprotected] + events[EventMismatch] + events[EventRejected] + events[EventInProgress]
 	}
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(weight(b), weight(a)), strings.Compare(a, b)) })
 	for _, name := range names {
@@ -334,7 +337,7 @@ func (h hourCounts) takeRoutes() (routes []RouteCounts) {
 			routes = append(routes, RouteCounts{
 				Route: route, KeySource: source,
 				KeyFound: events[EventExecuted] > 0, Keyless: events[EventUnprotected], Mismatches: events[EventMismatch],
-				BadSignatures: events[EventRejected],
+				BadSignatures: events[EventRejected], OtherHosts: events[EventInProgress],
 			})
 		}
 	}

@@ -28,7 +28,7 @@ func routeFindings(t *testing.T, s *shop) (found []string) {
 	}
 	require.NoError(t, json.Unmarshal([]byte(out), &report))
 	for _, f := range report.Findings {
-		if f.Name == "keyless-route" || f.Name == "webhook-mismatches" || f.Name == "bad-signatures" {
+		if f.Name == "keyless-route" || f.Name == "webhook-mismatches" || f.Name == "bad-signatures" || f.Name == "other-hosts" {
 			found = append(found, f.Severity+": "+f.Seen)
 		}
 	}
@@ -134,4 +134,31 @@ func TestDoctorReportsARouteThatRejectsEverySignature(t *testing.T) {
 	require.Empty(t, routeFindings(t, s), "accepted again")
 	stop()
 	require.Empty(t, routeFindings(t, s), "stopped")
+}
+
+func TestDoctorReportsRoutesThatMissByTheirHost(t *testing.T) {
+	t.Parallel()
+	s, service := newShop(t), httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(service.Close)
+	flags := []string{"--scope", "hooks"}
+	for _, pattern := range []string{"POST a.test/pay", "POST b.test/pay", "a.test/{x}/b", "b.test/a/{x}", "a.test/any", "/any"} {
+		flags = append(flags, "--route", pattern+" key-fields=id")
+	}
+	f := s.proxy(service.URL, flags...)
+	for path, times := range map[string]int{"/pay": 6, "/a/1": 1, "/any": 6, "/unrouted": 6} {
+		deliver(t, f.url+path, `{"id":1}`, times)
+	}
+	_, err := send(request(t, http.MethodGet, f.url+"/a/1", "", ""))
+	require.NoError(t, err)
+	const pay = ": Route POST */pay missed 6 requests in 14 days only because of the host"
+	require.ElementsMatch(t, []string{"warning" + pay, "note: Route */a/{x} missed 1 request in 14 days only because of the host"}, routeFindings(t, s))
+
+	corrected := request(t, http.MethodPost, f.url+"/pay", "", `{"id":2}`)
+	corrected.Host = "b.test"
+	_, err = send(corrected)
+	require.NoError(t, err)
+	require.NoError(t, f.Process.Signal(syscall.SIGTERM))
+	_, log := f.end(t)
+	require.Equal(t, 1, strings.Count(log, `route="POST */pay" host=127.0.0.1`), log)
+	require.Contains(t, routeFindings(t, s), "note"+pay)
 }

@@ -12,7 +12,8 @@ import (
 // Route is the sum of the counts of a route with one key source. BadSignatures counts only those since the last accepted request.
 type Route struct {
 	idem.RouteCounts
-	Last time.Time // the latest hour with counts
+	Last      time.Time // the latest hour with counts
+	FoundLast bool      // KeyFound of that hour
 }
 
 // ByRoute sums the routes of a history over a span. It sorts them by name.
@@ -39,7 +40,8 @@ func ByRoute(history []idem.HourCounts, span Span) []Route {
 			sum.Keyless += counts.Keyless
 			sum.Mismatches += counts.Mismatches
 			sum.BadSignatures += counts.BadSignatures
-			sum.Last = hour.Hour
+			sum.OtherHosts += counts.OtherHosts
+			sum.Last, sum.FoundLast = hour.Hour, counts.KeyFound
 		}
 	}
 	slices.SortFunc(routes, func(a, b Route) int {

@@ -25,7 +25,7 @@ func logDetours(route *Route, log *slog.Logger, next http.Handler) http.Handler 
 	var count atomic.Int64
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if proxied.From(r.Context()).Detour {
-			if total := count.Add(1); strings.TrimRight(strconv.FormatInt(total, 10), "0") == "1" {
+			if total := count.Add(1); isPowerOfTen(total) {
 				log.Warn("request took a detour, such as a trailing slash: if the sender always does, correct the route to match its URL",
 					"route", route.Pattern, "total", total, "caution", detourCaution)
 			}
@@ -33,6 +33,8 @@ func logDetours(route *Route, log *slog.Logger, next http.Handler) http.Handler 
 		next.ServeHTTP(w, r)
 	})
 }
+
+func isPowerOfTen(n int64) bool { return strings.TrimRight(strconv.FormatInt(n, 10), "0") == "1" }
 
 // asCompared forwards an event without the differences that duplicates are not compared by, but that can select another
 // handler: the spelling of the host and, for a webhook, a protocol upgrade, which would leave its key interrupted.

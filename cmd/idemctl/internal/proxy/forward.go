@@ -17,7 +17,8 @@ import (
 type protected struct {
 	http.Handler
 	about     proxied.Route
-	rejecter  *rejecter // nil unless the route verifies signatures
+	rejecter  *rejecter  // nil unless the route verifies signatures
+	hosts     *hostGroup // nil unless the route names a host
 	wildcards []wildcard
 	shape     shape
 	postOnly  bool // a webhook whose pattern has no method: senders do not use PATCH
@@ -28,6 +29,7 @@ type protected struct {
 // as it came.
 type forwarder struct {
 	mux        *http.ServeMux
+	hosts      hostWatch
 	verified   []*protected
 	upstream   http.Handler
 	every      bool // no route is named
@@ -45,7 +47,8 @@ func (f *forwarder) add(r Route, p *protected) error {
 }
 
 func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	m := f.match(r)
+	m := matchIn(f.mux, r)
+	f.hosts.observe(r, m.route)
 	switch v := f.bypassed(r, m); {
 	case v != nil:
 		v.rejecter.reject(w, r, misaddressed)
@@ -92,10 +95,10 @@ func isGRPC(r *http.Request) bool {
 	return r.ProtoMajor == 2 && (name == "application/grpc" || strings.HasPrefix(name, "application/grpc+"))
 }
 
-// match finds the route of a request. Services differ in what they make of dots,
+// matchIn finds the route of a request. Services differ in what they make of dots,
 // doubled slashes, one at the end and parameters of a segment (/charges;v=1), so none of
 // these leads past a route, and neither does the spelling of the host.
-func (f *forwarder) match(r *http.Request) match {
+func matchIn(mux *http.ServeMux, r *http.Request) match {
 	clean := cleanPath(r.URL.EscapedPath())
 	bare := cleanPath(withoutParameters(clean))
 	for _, p := range []string{clean, toggleSlash(clean), bare, toggleSlash(bare)} {
@@ -104,7 +107,7 @@ func (f *forwarder) match(r *http.Request) match {
 			return match{}
 		}
 		probe := &http.Request{Method: r.Method, Host: plainHost(r.Host), URL: &url.URL{Path: decoded, RawPath: p}}
-		h, _ := f.mux.Handler(probe)
+		h, _ := mux.Handler(probe)
 		if route, ok := h.(*protected); ok {
 			return match{route, p}
 		}

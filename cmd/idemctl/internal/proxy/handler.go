@@ -30,12 +30,16 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 		idemhttp.ProxyErrorHandler(func(w http.ResponseWriter, r *http.Request, p *idemhttp.Problem, _ error) { writeProblem(w, r, p) }),
 	}
 	pages := newCrossOrigin(c.Origins)
-	if len(c.Origins) > 0 {
-		opts = append(opts, idemhttp.ProxyModifyResponse(pages.dropSecondAnswer))
-	}
+	opts = append(opts, idemhttp.ProxyModifyResponse(func(res *http.Response) error {
+		noteStream(res)
+		if len(c.Origins) == 0 {
+			return nil
+		}
+		return pages.dropSecondAnswer(res)
+	}))
 	f := &forwarder{
 		mux: http.NewServeMux(), upstream: idemhttp.NewProxy(c.To, opts...), every: len(c.Routes) == 0,
-		guard: g, keyHeaders: []string{idemhttp.HeaderKey},
+		guard: g, keyHeaders: []string{idemhttp.HeaderKey}, hosts: hostWatch{guard: g, log: log},
 	}
 	slots := make(chan struct{}, parseSlots)
 	for _, r := range c.routes() {
@@ -46,6 +50,9 @@ func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error
 		p, err := c.protect(&r, f, options, log)
 		if err == nil {
 			err = f.add(r, p)
+		}
+		if err == nil && r.Host() != "" {
+			p.hosts, err = f.hosts.add(&r, p)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("route %s: %w", r.Pattern, err)

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync/atomic"
 	"time"
 )
 
@@ -41,20 +40,17 @@ func (e *DrainError) Error() string {
 
 // Serve answers on the listener until ctx ends. Then it accepts nothing more,
 // waits for the requests that are running, and shuts the guard down. It returns
-// nil if all of them were answered and recorded, else a *DrainError. Connections
-// that were taken over, as for web sockets, are not waited for.
+// nil if all of them were answered and recorded, else a *DrainError. Event streams
+// and WebSockets end when the other requests have finished: see noteStream.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
-	var running atomic.Int64
+	requests := &drain{streams: map[*request]struct{}{}}
 	server := &http.Server{
 		// No time limit on reading and writing: uploads and streams may take long.
 		ReadHeaderTimeout: headerTime, IdleTimeout: idleTime, MaxHeaderBytes: headerBytes,
 		ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelWarn), Protocols: new(http.Protocols),
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			running.Add(1)
-			defer running.Add(-1)
-			s.Front.ServeHTTP(w, r)
-		}),
+		Handler: requests.track(s.Front),
 	}
+	server.RegisterOnShutdown(requests.stop)
 	server.Protocols.SetHTTP1(true)
 	server.Protocols.SetUnencryptedHTTP2(true) // gRPC speaks nothing else
 	ended := make(chan error, 1)
@@ -67,7 +63,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Drain)
 	defer cancel()
 	err := server.Shutdown(limit)
-	left := running.Load()
+	left := requests.running()
 	<-ended
 	if err == nil || left == 0 { // connections on which no request has begun do not count
 		return errors.Join(server.Close(), s.Front.Shutdown(context.Background()))

@@ -29,6 +29,9 @@ func diagnoseRoutes(a *app.App, f *findings, s *statistics) {
 		if r.BadSignatures >= persistentRequests || r.BadSignatures > 0 && !r.KeyFound { // a working route also gets forgeries
 			reportBadSignatures(f, r)
 		}
+		if r.OtherHosts > 0 {
+			reportOtherHosts(f, r)
+		}
 	}
 }
 
@@ -52,8 +55,9 @@ func reportMismatches(a *app.App, f *findings, r traffic.Route) {
 			why: "If the sender uses one id for different events, the later ones were not handled. If it changes redeliveries, it keeps retrying.",
 			fix: "The log names the differing parts. Add fields that distinguish events to key-fields, and those that change in redeliveries " +
 				"to ignore-fields (idemhttp.KeyFields, IgnoreFields). Then have the sender redeliver the rejected events. " +
-				"If the path or host differs, the event arrived at two URLs: use one URL per endpoint, " +
-				"and give each endpoint a separate scope or add its path parameter to key-fields.",
+				"If the host or query differs, add host:* or query:* to ignore-fields for a URL that has moved, " +
+				"or host:* or query:NAME to key-fields for separate tenants. " +
+				"If the path differs, give each endpoint a separate scope or add its path parameter to key-fields.",
 			commands: []string{a.Hint("stats")},
 		})
 }
@@ -65,6 +69,20 @@ func reportBadSignatures(f *findings, r traffic.Route) {
 			why: "Unless these requests were forged, the sender's events are not reaching the service.",
 			fix: "The proxy's log has the reason. Compare secret-file and signature with the sender's settings, and check the clock. " +
 				"Then restart the proxy and have the sender redeliver. The finding ends when the route accepts a request.",
+		})
+}
+
+func reportOtherHosts(f *findings, r traffic.Route) {
+	level := severityOfCount(r.OtherHosts)
+	if r.FoundLast { // the gateway was corrected, or the other hosts are meant to pass
+		level = severityNote
+	}
+	f.add(level, "other-hosts",
+		fmt.Sprintf("%s missed %s in 14 days only because of the host", routeTitle(r), app.Plural(int(r.OtherHosts), "request")),
+		advice{
+			why: "These requests ran unprotected, so every duplicate ran again. A route that verifies signatures rejected them instead.",
+			fix: "The proxy's log names the host that arrived. Have the gateway pass the original one (nginx: proxy_set_header Host $host), " +
+				"or add a route for it.",
 		})
 }
 

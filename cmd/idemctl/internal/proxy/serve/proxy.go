@@ -77,6 +77,8 @@ func serve(ctx context.Context, a *app.App, f *proxyFlags) error {
 	if err != nil {
 		return errors.Join(err, front.Shutdown(ctx))
 	}
+	ctx, stop := untilHangup(ctx, log)
+	defer stop()
 	announce(a, c, l.Addr())
 	return (&proxy.Server{Front: front, Log: log, Drain: c.Drain}).Serve(ctx, l)
 }
