@@ -50,7 +50,8 @@ type keeper struct {
 	pending   []string    // ids to renew within keepDelay
 	timer     *time.Timer // flushes them; nil before the first
 	postpones bool
-	postponed items.IDSet // ids to renew at the end of the call, if at all
+	postponed []string    // ids to renew at the end of the call, if at all
+	overflow  items.IDSet // more of those, which a scan finds again
 
 	firstExpiry time.Time // of the renewed records
 	failure     error     // the first one
@@ -89,34 +90,36 @@ func (k *keeper) begin() {
 		return
 	}
 	for it, err := range b.list.itemsOf(file) {
-		if err != nil || b.starting.Err() != nil || k.due.none() { // the batch reports the error when it gets there
+		if err != nil || b.starting.Err() != nil || !k.keep(it) { // the batch reports the error when it gets there
 			break
 		}
-		k.keep(it)
 	}
-	k.flush()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.renewPending()
 	k.due.reset()
-	if !b.done.Load().usable() { // the renewals have outlasted it, so the batch makes another
-		b.done.Store(nil)
-	}
 }
 
-// keep renews the record that keeps a listed item from running.
-func (k *keeper) keep(it item) {
+// keep renews the record that keeps a listed item from running. It reports whether further items may need that.
+func (k *keeper) keep(it item) (more bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.batch.flags.mayKeep() || k.ctx.Err() != nil {
-		return
+		return false
 	}
 	ids, err := k.due.find(k.ctx, it)
 	k.failure = cmp.Or(k.failure, err)
 	for _, id := range ids {
-		if k.postpones {
-			k.postponed.Add(id)
-		} else {
+		switch {
+		case !k.postpones:
 			k.submit(id)
+		case len(k.postponed) < indexAfter:
+			k.postponed = append(k.postponed, id)
+		default:
+			k.overflow.Add(id)
 		}
 	}
+	return !k.due.none()
 }
 
 // keepScope renews all records of the scope, for a call that cannot tell which of them are listed.
@@ -132,9 +135,9 @@ func (k *keeper) keepScope() {
 func (k *keeper) hurry() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.batch.flags.mayKeep() {
-		k.renewPending()
-		k.postpones, k.failure = true, cmp.Or(k.failure, k.due.scan(k.ctx))
+	k.renewPending()
+	if k.postpones = true; k.due.reads >= indexAfter {
+		k.failure = cmp.Or(k.failure, k.due.scan(k.ctx))
 	}
 }
 
@@ -183,6 +186,11 @@ func (k *keeper) renewPending() {
 		ids = ids[n:]
 		return len(ids) > 0, err
 	})
+	if len(k.pending) >= indexAfter && time.Since(k.due.scanned) > indexLife/2 {
+		// The next scan replaces the batch's index in time. Reading its items one by one would contend with the renewals.
+		k.due.reset()
+		k.batch.done.Store(nil)
+	}
 	k.pending, k.failure = k.pending[:0], cmp.Or(k.failure, err)
 }
 
@@ -215,8 +223,13 @@ func (k *keeper) finish() {
 	b, sum := k.batch, &k.batch.report.sum
 	// Daily portions of a long list would otherwise return to its start before they reach its end.
 	midway := sum.Completed > 0 && b.portion.full() && !sum.reachedAll && (sum.Remaining == nil || *sum.Remaining > 0)
-	if sum.kept = b.flags.keepsListed() || midway; sum.kept && !k.postponed.IsEmpty() {
-		k.submitScope(k.postponed.Has)
+	if sum.kept = b.flags.keepsListed() || midway; sum.kept {
+		for _, id := range k.postponed {
+			k.submit(id)
+		}
+		if !k.overflow.IsEmpty() {
+			k.submitScope(k.overflow.Has)
+		}
 	}
 	k.renewPending()
 	sum.addExpiry(k.firstExpiry)
