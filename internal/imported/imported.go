@@ -24,6 +24,7 @@ func Note(status int) string {
 // Status is the inverse of Note.
 func Status(note string) int {
 	text, found := strings.CutPrefix(note, statusNote)
+	text, _, _ = strings.Cut(text, ";") // see kind.MarkRespelled
 	if status, _ := strconv.Atoi(text); found && ValidStatus(status) {
 		return status
 	}

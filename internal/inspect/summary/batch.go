@@ -71,6 +71,7 @@ func (b *Batch) Add(r *idem.Record, state string, ownerAlive *bool) {
 		b.UpdatedAt = r.UpdatedAt
 	}
 	switch {
+	case state == "completed" && kind.IsRespelled(r.Note): // its copy counts
 	case state == "completed":
 		b.Done++
 	case state == "processing":

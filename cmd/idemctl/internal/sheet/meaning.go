@@ -14,10 +14,11 @@ import (
 )
 
 // Meaning is a value apart from how a program has spelled it. Two values may be the same if they have the same Plain, or if the Plain
-// of one is among the Guesses of the other. A common guess means nothing: neighbouring long numbers round alike.
+// of one is among the Guesses of the other. A common guess means nothing.
 type Meaning struct {
 	Plain   string
-	Guesses []string // a number after it has lost digits, a date as a number, or the readings of an ambiguous value
+	Guesses []string // a date as a number, or the readings of an ambiguous value
+	Rounded []string // a long number after it has lost digits; the reverse never happens
 }
 
 // keptDigits is the precision of Excel and LibreOffice.
@@ -112,23 +113,26 @@ func numberMeaning(text string) (Meaning, bool) {
 	if !strings.ContainsAny(text[:min(2, len(text))], "0123456789") || strings.Trim(text, "0123456789.,' Ee+-") != "" {
 		return Meaning{}, false
 	}
-	var readings []string
+	var readings, rounded []string
+	read := func(digits string, point int) {
+		readings = append(readings, sign+plainNumber(digits, point))
+		for _, number := range withLostDigits(digits, point)[1:] {
+			rounded = append(rounded, sign+number)
+		}
+	}
 	if m := decimal().FindStringSubmatch(text); m != nil && m[1]+m[2] != "" {
 		exponent, _ := strconv.Atoi(m[3])
-		readings = withLostDigits(m[1]+m[2], len(m[1])+exponent)
+		read(m[1]+m[2], len(m[1])+exponent)
 	}
 	if grouped().MatchString(text) {
 		separator := text[strings.IndexAny(text, ",. '"):][:1]
 		whole, fraction, _ := strings.Cut(strings.ReplaceAll(strings.ReplaceAll(text, separator, ""), ",", "."), ".")
-		readings = append(readings, withLostDigits(whole+fraction, len(whole))...)
+		read(whole+fraction, len(whole))
 	}
 	if readings == nil {
 		return Meaning{}, false
 	}
-	for i := range readings {
-		readings[i] = sign + readings[i]
-	}
-	return Meaning{Plain: readings[0], Guesses: readings[1:]}, true
+	return Meaning{Plain: readings[0], Guesses: readings[1:], Rounded: rounded}, true
 }
 
 // cutSign returns "-" or "", and the rest. Accountants put negative numbers in parentheses, or end them with the sign.

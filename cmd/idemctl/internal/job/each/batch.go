@@ -19,7 +19,8 @@ type dispatcher struct {
 	queue     *itemQueue
 	portion   portion
 	output    batchOutput
-	nextStart time.Time // with --delay
+	nextStart time.Time      // with --delay
+	working   sync.WaitGroup // the tasks that workers have
 
 	mu sync.Mutex
 	// taken recognizes duplicates. The store knows the completed items, but not whether --replay-output has printed them.
@@ -51,10 +52,13 @@ func (b *batch) process(ctx context.Context) {
 	defer b.openOutput()()
 	defer b.publishSize()()
 	if wantsProgress(b.app) {
-		defer b.report.showProgress(b.queue)()
+		defer b.report.showProgress(b.queue, b.flags.limit)()
 	}
 	var listErr error
 	b.dispatch(ctx, func() (task, bool) {
+		if b.flags.inOrder() && !b.awaitPrevious(ctx) {
+			return task{}, false
+		}
 		it, ok, ended := b.queue.next(b.starting, nil)
 		if ended {
 			listErr = b.queue.err
@@ -112,6 +116,7 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 				workers.Go(func() {
 					for j := range work {
 						b.work(ctx, j, slot)
+						b.working.Done()
 					}
 				})
 			}
@@ -124,8 +129,7 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 // depends on it.
 func (b *batch) start(j task, work chan<- task) {
 	if b.flags.delay == 0 && !b.mayFailFast(j.item) {
-		b.portion.reserve()
-		work <- j
+		b.hand(j, work)
 		return
 	}
 	if !app.Sleep(b.starting, time.Until(b.nextStart)) {
@@ -133,11 +137,25 @@ func (b *batch) start(j task, work chan<- task) {
 		return
 	}
 	j.started = make(chan bool, 1)
-	b.portion.reserve()
-	work <- j
+	b.hand(j, work)
 	if <-j.started {
 		b.nextStart = time.Now().Add(b.flags.delay)
 	}
+}
+
+func (b *batch) hand(j task, work chan<- task) {
+	b.portion.reserve()
+	b.working.Add(1)
+	work <- j
+}
+
+// awaitPrevious waits until the previous item has ended, here or in another process, and reports whether the next may start.
+func (b *batch) awaitPrevious(ctx context.Context) bool {
+	b.working.Wait()
+	if b.awaitOthers(ctx); b.report.sum.InProgress > 0 {
+		b.stop(errFailFast)
+	}
+	return b.starting.Err() == nil && !b.portion.full()
 }
 
 // mayFailFast reports whether an earlier call may have left the item in a state that stops the batch. Other slots must not start
@@ -271,4 +289,5 @@ func (b *batch) awaitOthers(ctx context.Context) {
 			b.report.count(b.key(j.item), itemOutcome{status: itemElsewhere})
 		}
 	}
+	b.elsewhere = nil
 }

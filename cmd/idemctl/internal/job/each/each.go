@@ -164,12 +164,12 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	return b.conclude(pr, context.Cause(b.starting))
 }
 
-// isFirstRun reports whether no command has done work in the scope yet.
+// isFirstRun reports whether no command has done work in the scope yet. That decides only a note, so it reads few records.
 func (b *batch) isFirstRun() bool {
 	if b.flags.dryRun {
 		return false
 	}
-	used, err := b.scopeIsUsed(b.starting)
+	used, err := b.scopeIsUsed(b.starting, indexAfter)
 	return err == nil && !used
 }
 
@@ -228,6 +228,7 @@ func (b *batch) conclude(pr app.Printer, cause error) error {
 		s.stoppedBy = cause.Error()
 	}
 	b.report.warnUnnamed()
+	b.reportRespelled()
 	b.warnNoProgress()
 	b.warnExpiring(pr)
 	s.keepListed = b.flags.keepListed

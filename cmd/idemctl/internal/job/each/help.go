@@ -26,7 +26,8 @@ flock -c run their arguments as code, so give them only trusted items.
 A completed item whose --input or row has changed is reported as failed. It
 runs again with --on-change rerun, and stays done with --on-change accept. A new
 row does not run if its key looks like a spreadsheet's respelling of a key that
-has left the file, such as 123 for 00123: decide with --on-respelled.
+has left the file, such as 123 for 00123, unless its other text cells show that
+it is another row: decide with --on-respelled.
 
 An item is remembered for --retention after it ran, and can then run again. A
 longer --retention extends existing records. For a recurring list, --keep-listed

@@ -52,9 +52,11 @@ type itemOutcome struct {
 	expires time.Time // of a record that keeps the item from running
 	ran     bool
 
-	renewing  bool // the keeper reports the expiry
-	recorded  bool // the failure is the permanent one of an earlier call
-	succeeded bool // the item is interrupted only because its success could not be recorded
+	heldBy     *similarRecord // the failure is that the key may be a respelling
+	notStarted bool           // the item has no record, although it has failed
+	renewing   bool           // the keeper reports the expiry
+	recorded   bool           // the failure is the permanent one of an earlier call
+	succeeded  bool           // the item is interrupted only because its success could not be recorded
 }
 
 // runItem attempts an item, up to --retries more times.

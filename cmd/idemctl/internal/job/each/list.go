@@ -121,7 +121,7 @@ type list struct {
 	rows   int64        // of a table that has been checked
 
 	file *io.SectionReader // the first list as it was at the start, if it is a regular file
-	gone *items.Spellings  // nil until a row needs it: see respellings
+	gone *items.Spellings  // nil until a row needs it: see indexGoneKeys
 
 	warn   func(text string)
 	warned bool // of a decorated key

@@ -40,7 +40,7 @@ type finder struct {
 	skipped   int // by reading their records
 	done      atomic.Pointer[doneIndex]
 	common    commonInputs
-	listed    items.IDSet // the rows known to be in the table: see respellings
+	listed    items.IDSet // the rows known to be in the table: see indexGoneKeys
 	inherited items.IDSet // the earlier keys whose records this call has given to a row
 
 	rememberCommand func() error // nil unless admitCommand has postponed that
@@ -199,7 +199,7 @@ func (b *batch) compareContent(it item, rec idem.Record) (itemOutcome, error) {
 		return changed(&rec, changes), nil
 	case len(changes) > 0 && job.Failed(&rec): // it stays a failure of the old content, so that rerun still runs the new one
 	case len(changes) > 0:
-		b.report.note(fmt.Sprintf("%s: %s changed; accepted without running", rec.Key, strings.Join(changes, ", ")))
+		b.report.note(fmt.Sprintf("%s: %s changed; %s without running", rec.Key, strings.Join(changes, ", "), b.flags.tense("accepted", "would accept it")))
 		fallthrough
 	case c.unknownTo(&rec): // from now on, a change is noticed
 		rec.Fingerprint = fp

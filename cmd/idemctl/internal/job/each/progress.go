@@ -81,7 +81,7 @@ func (a aboveLine) Write(data []byte) (int, error) {
 }
 
 // progressText describes a batch of total items, 0 if unknown. Skipped items take no time, so the estimate uses only those that ran.
-func progressText(s *eachSummary, total, ran int64, took time.Duration) string {
+func progressText(s *eachSummary, total, ran, limit int64, took time.Duration) string {
 	const width = 24
 	text := render.Count(s.Items) + " items"
 	if total > 0 {
@@ -89,7 +89,11 @@ func progressText(s *eachSummary, total, ran int64, took time.Duration) string {
 		text = fmt.Sprintf("[%-*s] %s/%s", width, strings.Repeat("=", int(width*s.Items/total)), render.Count(s.Items), render.Count(total))
 	}
 	if total > 0 && ran > 0 {
-		text += ", ETA " + render.Age((took / time.Duration(ran) * time.Duration(total-s.Items)).Round(time.Second))
+		left := total - s.Items
+		if limit != noLimit {
+			left = min(left, limit-ran)
+		}
+		text += ", ETA " + render.Age((took / time.Duration(ran) * time.Duration(left)).Round(time.Second))
 	}
 	if s.Failed > 0 {
 		text += ", " + render.Count(s.Failed) + " failed"

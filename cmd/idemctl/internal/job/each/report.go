@@ -32,6 +32,11 @@ type eachSummary struct {
 	FirstExpiry *time.Time `json:"first_expires_at"`
 	ExitCode    int        `json:"exit_code"`
 	Error       string     `json:"error,omitempty"`
+	HeldBack    int64      `json:"held_back"` // failed rows whose keys may be respelled
+
+	doubts    doubts
+	sameRows  int   // that --on-respelled same has given a record
+	unstarted int64 // failed items without a record
 
 	incomplete            int    // items whose output --replay-output could not print in full
 	reachedAll            bool   // every item of the list has an outcome
@@ -109,7 +114,15 @@ func (r *eachReport) count(key idem.Key, o itemOutcome) {
 		s.firstSkipped = earlierOf(s.firstSkipped, o.expires)
 	case itemFailed:
 		s.Failed++
-		r.warnOf(key, "failed", o.reason)
+		if o.notStarted {
+			s.unstarted++
+		}
+		if o.heldBy == nil {
+			r.warnOf(key, "failed", o.reason)
+		} else {
+			s.HeldBack++
+			s.doubts.add(key.ID, o.heldBy)
+		}
 	case itemInterrupted:
 		s.Interrupted++
 		if o.succeeded {
@@ -160,7 +173,7 @@ func (r *eachReport) warnUnnamed() {
 }
 
 // showProgress redraws the progress line until the returned function is called.
-func (r *eachReport) showProgress(q *itemQueue) (stop func()) {
+func (r *eachReport) showProgress(q *itemQueue, limit int) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var done sync.WaitGroup
 	done.Go(func() {
@@ -178,7 +191,7 @@ func (r *eachReport) showProgress(q *itemQueue) (stop func()) {
 				if size := q.size.Load(); size != nil {
 					total = *size
 				}
-				r.line.draw(withRunning(progressText(&r.sum, total, r.ran.Load(), time.Since(began)), running, width-1))
+				r.line.draw(withRunning(progressText(&r.sum, total, r.ran.Load(), int64(limit), time.Since(began)), running, width-1))
 			})
 		}
 		r.print(func(*app.App) { r.line.clear() })

@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-
-	"golang.org/x/text/unicode/norm"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/verdict"
 )
 
@@ -24,63 +23,111 @@ const (
 )
 
 // lookUpRespelled is lookUp for an item that its own key would let run. version is that of its retryable record, or 0.
-func (b *batch) lookUpRespelled(it item, version uint64) (itemOutcome, error) {
+func (b *batch) lookUpRespelled(it item, version uint64) (o itemOutcome, err error) {
 	earlier, err := b.earlierSpelling(it)
 	switch {
 	case err != nil:
-		return itemOutcome{}, fmt.Errorf("compare a new key with the earlier keys of the scope: %w", err)
+		return o, fmt.Errorf("compare a new key with the earlier keys of the scope: %w", err)
 	case earlier == nil:
-		return itemOutcome{}, nil
+		return o, nil
 	case b.flags.onRespelled == failRespelled:
-		return itemOutcome{status: itemFailed, reason: b.describeRespelled(it, earlier), expires: earlier.ExpiresAt}, nil
+		o = itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, heldBy: earlier}
 	case b.inherited.Has(earlier.Key.ID):
-		return itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, reason: fmt.Sprintf(
-			"not run, because another row of the file is already taken as the same row as %q: pass --on-respelled new to run it", earlier.Key.ID)}, nil
-	case job.ActionOn(b.store, earlier) == verdict.Replay:
-		return b.inherit(it, version, *earlier)
+		o = itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, reason: fmt.Sprintf(
+			"not run, because another row of the file is already taken as the same row as %q: pass --on-respelled new to run it", earlier.Key.ID)}
+	case job.ActionOn(b.store, &earlier.Record) == verdict.Replay:
+		return b.inherit(it, version, earlier.Record)
+	default: // the record is not copied, so that there is only one to resolve or purge
+		if o = b.found(&earlier.Record); o.status == itemInterrupted && b.flags.OnInterrupted == job.RerunInterrupted {
+			return itemOutcome{}, nil
+		}
+		o.reason = fmt.Sprintf("under its earlier key %s: %s", earlier.Key, o.reason)
+		return o, nil
 	}
-	// The record is not copied, so that there is only one to resolve or purge.
-	o := b.found(earlier)
-	if o.status == itemInterrupted && b.flags.OnInterrupted == job.RerunInterrupted {
-		return itemOutcome{}, nil
-	}
-	o.reason = fmt.Sprintf("under its earlier key %s: %s", earlier.Key, o.reason)
+	o.notStarted = version == 0
 	return o, nil
 }
 
+// similarRecord is a record whose key resembles that of a row.
+type similarRecord struct {
+	idem.Record
+	cells likeness
+}
+
+// likeness is how the cells of a row outside its key compare with a record, from least to most alike.
+type likeness int
+
+const (
+	otherRow likeness = iota // at least two cells of plain text differ, and none matches; one alone may have been corrected
+	cellsDiffer
+	cellsUnknown
+	cellsMatch
+)
+
 // earlierSpelling returns a record that would keep the row from running if its key were spelled as before, or nil. Of several,
-// it prefers one with the row's other values.
-func (b *batch) earlierSpelling(it item) (earlier *idem.Record, err error) {
+// it prefers the one that is most like the row, and then the latest spelling.
+func (b *batch) earlierSpelling(it item) (earlier *similarRecord, err error) {
 	if !b.checksSpellings() {
 		return nil, nil
 	}
-	gone, err := b.respellings()
-	if err != nil {
+	if b.list.gone == nil {
+		if err := b.indexGoneKeys(); err != nil {
+			return nil, err
+		}
+	}
+	ids, err := b.list.gone.Like(it.values)
+	if len(ids) == 0 {
 		return nil, err
 	}
-	ids, err := gone.Like(it.values)
+	fp, err := idem.NewFingerprint(b.store.Secret(), rowInput(it))
 	if err != nil {
 		return nil, err
 	}
 	for _, id := range slices.DeleteFunc(ids, b.listed.Has) {
-		switch rec, err := b.store.Get(b.starting, idem.Key{Scope: b.flags.Scope, ID: id}); {
-		case errors.Is(err, idem.ErrNotFound):
-		case err != nil:
+		rec, err := b.holder(b.starting, id)
+		if err != nil {
 			return nil, err
-		case holdsBack(b.store, &rec):
-			earlier = &rec
-			if _, same, err := b.sameApartFromKey(it, content{parts: rowInput(it)}, rec); err != nil || same {
-				return earlier, err
-			}
+		} else if rec == nil {
+			continue
+		}
+		cells := compareCells(it, fp, rec.Fingerprint)
+		better := earlier == nil || cells > earlier.cells || cells == earlier.cells && kind.IsRespelled(earlier.Note)
+		if better && (cells != otherRow || b.flags.onRespelled == sameRespelled) {
+			earlier = &similarRecord{*rec, cells}
 		}
 	}
 	return earlier, nil
 }
 
-// sameApartFromKey returns the fingerprint of a row's content, and whether it differs from a record at most in the cells of the key.
-func (b *batch) sameApartFromKey(it item, c content, rec idem.Record) (fp idem.Fingerprint, same bool, err error) {
-	fp, err = idem.NewFingerprint(b.store.Secret(), c.parts)
-	return fp, !slices.ContainsFunc(c.changes(rec, fp), func(part string) bool { return !slices.Contains(it.keyParts, part) }), err
+// compareCells compares a row, whose fingerprint is fp, with a recorded one.
+func compareCells(it item, fp, recorded idem.Fingerprint) likeness {
+	known, changed := recorded.Names(), recorded.Diff(fp)
+	if slices.Contains(changed, job.ArgvPart) { // that part of every row is the same, so the fingerprints are not comparable
+		return cellsUnknown
+	}
+	var matches, differs, textMatches bool
+	otherTexts := make(map[string]bool) // by value, because the command may name one cell in two ways
+	for _, cell := range it.columns {
+		switch {
+		case slices.Contains(it.keyParts, cell.Name) || !slices.Contains(known, cell.Name):
+		case !slices.Contains(changed, cell.Name):
+			matches, textMatches = true, textMatches || items.IsText(cell)
+		case items.IsText(cell):
+			otherTexts[string(cell.Data)] = true
+			fallthrough
+		default:
+			differs = true
+		}
+	}
+	switch {
+	case len(otherTexts) >= 2 && !textMatches:
+		return otherRow
+	case differs:
+		return cellsDiffer
+	case matches:
+		return cellsMatch
+	}
+	return cellsUnknown
 }
 
 // checksSpellings reports whether a record can hold back a row with a similar key.
@@ -88,63 +135,27 @@ func (b *batch) checksSpellings() bool {
 	return b.list.table != nil && b.flags.onRespelled != newRespelled
 }
 
-// respellings indexes, on first use, the keys of the scope that are not known to be in the table. Of a pipe, only the rows so far
-// are known.
-func (b *batch) respellings() (*items.Spellings, error) {
-	if b.list.gone != nil {
-		return b.list.gone, nil
-	}
+// indexGoneKeys indexes the keys of the scope that are not known to be in the table. Of a pipe, only the rows so far are known.
+func (b *batch) indexGoneKeys() error {
 	b.list.gone = b.list.table.NewSpellings()
-	if used, err := b.scopeHoldsBack(); err != nil || !used {
-		return b.list.gone, err
-	}
-	if file := b.list.again(); file != nil {
-		for row, err := range b.list.table.Rows(file) {
-			if err != nil {
-				return nil, err
-			}
-			b.listed.Add(idem.IDFor(row.Key))
-		}
+	file := b.list.again()
+	if file != nil {
 		defer func() { b.listed = items.IDSet{} }() // the index excludes them all
 	}
-	return b.list.gone, b.scanHolders(b.starting, func(rec *idem.Record) error {
+	return b.scanHolders(b.starting, func(rec *idem.Record) error {
+		if file != nil && b.listed.IsEmpty() { // not before, to spare a new scope
+			for it, err := range b.list.itemsOf(file) {
+				if err != nil {
+					return err
+				}
+				b.listed.Add(it.id)
+			}
+		}
 		if b.listed.Has(rec.Key.ID) {
 			return nil
 		}
 		return b.list.gone.Add(rec.Key.ID)
 	})
-}
-
-// scopeHoldsBack reports whether any record of the scope keeps its item from running.
-func (b *batch) scopeHoldsBack() (bool, error) {
-	for rec, err := range scanScope(b.starting, b.store, b.flags.Scope) {
-		if err != nil && !errors.Is(err, idem.ErrCorrupt) {
-			return false, err
-		}
-		if err != nil || holdsBack(b.store, &rec) {
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
-func (b *batch) describeRespelled(it item, earlier *idem.Record) string {
-	quote := strconv.Quote
-	if norm.NFC.String(it.text) == norm.NFC.String(earlier.Key.ID) { // they look alike
-		quote = strconv.QuoteToASCII
-	}
-	state := "unresolved"
-	if job.Failed(earlier) {
-		state = "recorded as failed"
-	} else if job.Finished(earlier) {
-		state = "completed"
-	}
-	where, ways := "no longer in the file", "pass --on-respelled same if it is the same row"
-	if b.list.file == nil {
-		where, ways = "not among the rows piped so far", "pass the table with --file and --on-respelled same if it is the same row"
-	}
-	return fmt.Sprintf("not run, because %s may be a respelling of %s, which is %s and %s: %s, or --on-respelled new to run it",
-		quote(it.text), quote(earlier.Key.ID), state, where, ways)
 }
 
 // inherit gives a row a copy of its completed record under the earlier key. The original stays, for a table with the old spelling.
@@ -153,12 +164,13 @@ func (b *batch) inherit(it item, version uint64, earlier idem.Record) (itemOutco
 	if err != nil {
 		return itemOutcome{status: itemFailed, reason: err.Error()}, nil //nolint:nilerr // only this item is affected
 	}
-	fp, same, err := b.sameApartFromKey(it, c, earlier)
+	fp, err := idem.NewFingerprint(b.store.Secret(), c.parts)
 	if err != nil {
 		return itemOutcome{}, err
 	}
 	rec := earlier.Carried()
-	rec.Key = b.key(it)
+	rec.Key, rec.Note = b.key(it), kind.UnmarkRespelled(rec.Note)
+	same := !slices.ContainsFunc(c.changes(earlier, fp), func(part string) bool { return !slices.Contains(it.keyParts, part) })
 	if same && (!rec.Imported() || !rec.Fingerprint.IsZero()) { // the respelling is not a change, even if the command uses the cells of the key
 		rec.Fingerprint = fp
 	}
@@ -175,13 +187,21 @@ func (b *batch) inherit(it item, version uint64, earlier idem.Record) (itemOutco
 	default:
 		rec, err = b.store.Swap(b.starting, version, rec)
 	}
+	if err == nil && !b.flags.dryRun {
+		_, err = private.Amend(b.starting, b.store, earlier, func(next *idem.Record) bool {
+			next.Note = kind.MarkRespelled(next.Note) // so that stats counts the row once
+			return next.UpdatedAt.Equal(earlier.UpdatedAt)
+		})
+	}
 	if errors.Is(err, idem.ErrConflict) { // another process has written the key
 		return b.lookUp(it)
 	} else if err != nil {
 		return itemOutcome{}, fmt.Errorf("copy the record of %s: %w", earlier.Key, err)
 	}
 	b.inherited.Add(earlier.Key.ID)
-	b.report.note(fmt.Sprintf("%s is taken as the same row as %s", rec.Key, earlier.Key))
+	if b.report.sum.sameRows++; b.report.sum.sameRows <= shownRows {
+		b.report.note(fmt.Sprintf("%s %s taken as the same row as %s", rec.Key, b.flags.tense("is", "would be"), earlier.Key))
+	}
 	if err := b.retain(&rec, false); err != nil {
 		return itemOutcome{}, err
 	}

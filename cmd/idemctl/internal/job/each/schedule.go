@@ -29,7 +29,7 @@ func (f *eachFlags) registerSchedule(cmd *cobra.Command) {
 	flags.VarP(jobsFlag{app.NewCountFlag("jobs", &f.jobs, 1), runtime.NumCPU()}, "jobs", "j", "run `N` items at a time, or a share of the CPUs such as 50%")
 	flags.Var(secondsFlag{app.NewDurationFlag(&f.delay, 0)}, "delay", "minimum time between the starts of two items; a plain number is seconds")
 	flags.BoolVarP(&f.dryRun, "dry-run", "n", false, "print the commands that would run, and change nothing")
-	flags.BoolVar(&f.failFast, "fail-fast", false, "start no more items after one fails or is interrupted")
+	flags.BoolVar(&f.failFast, "fail-fast", false, "start no more items after one fails or is interrupted; with one job, wait for an item that runs elsewhere before the next")
 	flags.Var(app.NewCountFlag("limit", &f.limit, noLimit), "limit", "start at most `N` items; 0 starts none and reports what remains (default no limit)")
 	flags.Lookup("limit").DefValue = ""
 	flags.Var(app.NewCountFlag("max-failures", &f.maxFailures, 0), "max-failures", "start no more items after `N` have failed or were interrupted in this call (default 0, no limit)")
@@ -41,6 +41,17 @@ func (f *eachFlags) validateSchedule() error {
 		return app.Usage("--jobs must be between 1 and %d, or a share of the CPUs such as 100%%", maxJobs)
 	}
 	return nil
+}
+
+// inOrder reports whether the items are steps, none of which may start before those above it are done.
+func (f *scheduleFlags) inOrder() bool { return f.failFast && f.jobs == 1 && !f.dryRun }
+
+// tense chooses between the words for what a call does and for what a dry run would do.
+func (f *scheduleFlags) tense(does, would string) string {
+	if f.dryRun {
+		return would
+	}
+	return does
 }
 
 // jobsFlag is a count that also accepts a percentage of the CPUs, which it rounds up.

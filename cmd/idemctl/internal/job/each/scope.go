@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -200,7 +201,7 @@ func (b *batch) admitChange(ctx context.Context, rejection error) error {
 	if b.flags.acceptCommand {
 		return nil
 	}
-	if used, err := b.scopeIsUsed(ctx); err != nil || !used {
+	if used, err := b.scopeIsUsed(ctx, math.MaxInt); err != nil || !used {
 		return err
 	}
 	if b.flags.keepsListed() { // once its items had expired, the scope would accept the command and run them all
@@ -209,10 +210,10 @@ func (b *batch) admitChange(ctx context.Context, rejection error) error {
 	return rejection
 }
 
-// scopeIsUsed reports whether a command has done work in the scope, or may have.
-func (b *batch) scopeIsUsed(ctx context.Context) (bool, error) {
+// scopeIsUsed reports whether a command has done work in the scope, or may have. It reads no more than the given number of records.
+func (b *batch) scopeIsUsed(ctx context.Context, most int) (bool, error) {
 	for rec, err := range scanScope(ctx, b.store, b.flags.Scope) {
-		if err != nil || !rec.Resume && !rec.Imported() {
+		if most--; err != nil || most == 0 || !rec.Resume && !rec.Imported() {
 			return true, err
 		}
 	}

@@ -53,7 +53,13 @@ func (b *batch) rememberSize() {
 	if b.flags.dryRun {
 		return
 	}
-	err := b.storeSize(summary.List{Items: b.report.sum.ListItems, NotStarted: b.report.sum.NotStarted})
+	sum := &b.report.sum
+	list := summary.List{Items: sum.ListItems}
+	if sum.NotStarted != nil {
+		withoutRecord := *sum.NotStarted + sum.unstarted
+		list.NotStarted = &withoutRecord
+	}
+	err := b.storeSize(list)
 	if cause := context.Cause(b.starting); err != nil && (cause == nil || isPlanned(cause)) {
 		b.report.note("the size of the list was not stored, so stats may show an earlier one: " + err.Error())
 	}

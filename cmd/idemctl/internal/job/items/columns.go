@@ -143,6 +143,11 @@ func partName(column string) string {
 	return fmt.Sprintf("%s#%x", strings.ToValidUTF8(name[:maxPartName-17], ""), sum[:8])
 }
 
+// IsText reports whether a part of Row.Used is one cell of plain text.
+func IsText(part idem.Part) bool {
+	return !strings.HasPrefix(part.Name, otherColumns) && sheet.IsPlainText(string(part.Data))
+}
+
 // packParts sorts parts and drops repeated ones. Those beyond the limit share the last part.
 func packParts(parts idem.Parts) idem.Parts {
 	slices.SortStableFunc(parts, func(a, b idem.Part) int { return strings.Compare(a.Name, b.Name) })

@@ -26,7 +26,7 @@ type Spellings struct {
 	ids   idLog
 }
 
-// form is a key with its cells replaced by what they mean.
+// form is a key with its cells replaced by what they mean. Each ends with a NUL, so that their boundaries count.
 type form struct {
 	text    string
 	guessed bool
@@ -79,7 +79,7 @@ func (s *Spellings) Like(values []string) (ids []string, err error) {
 	for i, column := range s.columns {
 		cells[i] = values[column]
 	}
-	own := s.formsOf(cells)
+	own := formsOf(cells, false)
 	wanted := []form{{text: own[0].text, guessed: true}}
 	for _, f := range own {
 		wanted = append(wanted, form{text: f.text})
@@ -102,16 +102,19 @@ func (s *Spellings) Like(values []string) (ids []string, err error) {
 	return ids, nil
 }
 
-// formsOf returns the plain form of a key, followed by the guessed ones.
-func (s *Spellings) formsOf(cells []string) []form {
-	forms := []form{{text: s.literals[0]}}
-	for i, cell := range cells {
+// formsOf returns the plain form of a key, followed by the guessed ones. Only an earlier key may have been rounded since.
+func formsOf(cells []string, earlier bool) []form {
+	forms := []form{{}}
+	for _, cell := range cells {
 		m := sheet.MeaningOf(cell)
+		if earlier {
+			m.Guesses = append(m.Guesses, m.Rounded...)
+		}
 		for j, f := range forms {
-			forms[j].text = f.text + m.Plain + s.literals[i+1]
+			forms[j].text = f.text + m.Plain + "\x00"
 			for _, guess := range m.Guesses {
 				if len(forms) <= maxGuesses {
-					forms = append(forms, form{text: f.text + guess + s.literals[i+1], guessed: true})
+					forms = append(forms, form{text: f.text + guess + "\x00", guessed: true})
 				}
 			}
 		}
@@ -131,7 +134,7 @@ func (s *Spellings) formsOfID(id string) (forms []form) {
 	split = func(i int, rest string) {
 		if i == len(cells)-1 {
 			cells[i] = rest
-			forms = append(forms, s.formsOf(cells)...)
+			forms = append(forms, formsOf(cells, true)...)
 			return
 		}
 		for end := 1; end < len(rest) && cuts < maxCuts; end++ {

@@ -1,7 +1,11 @@
 package items
 
 import (
+	"encoding/json"
 	"fmt"
+	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,10 +25,15 @@ func spellingsOf(t *testing.T, template string) (*Table, *Spellings) {
 	return table, s
 }
 
-// requireAlike checks both directions: the original table may also come back after its saved copy has run.
+// requireAlike checks both directions: the original table may also come back after its saved copy has run. Digits that
+// a has beyond the 15th never come back.
 func requireAlike(t *testing.T, want bool, template string, a, b []string) {
 	t.Helper()
-	for _, pair := range [][2][]string{{a, b}, {b, a}} {
+	long := slices.ContainsFunc(a, regexp.MustCompile(`\d{16}`).MatchString)
+	for i, pair := range [][2][]string{{a, b}, {b, a}} {
+		if i == 1 && long {
+			want = false
+		}
 		table, s := spellingsOf(t, template)
 		require.NoError(t, s.Add(table.Key.Expand(pair[0], 0, 0)[0]))
 		ids, err := s.Like(pair[1])
@@ -34,56 +43,12 @@ func requireAlike(t *testing.T, want bool, template string, a, b []string) {
 }
 
 func TestRespelledKeysAreFound(t *testing.T) {
-	// Saved by soffice --headless --convert-to csv, with and without the detection of special numbers.
-	libreOffice := [][2]string{
-		{"00123", "123"},
-		{"1001.0", "1001"},
-		{"+4915112345", "4915112345"},
-		{"1E5", "100000"},
-		{"1E5", "1.00E+05"},
-		{"12345678901234567", "1.23456789012346E+016"},
-		{"1234567890123456789012", "1.23456789012346E+021"},
-		{"9007199254740993", "9.00719925474099E+015"},
-		{"0.50", "0.5"},
-		{"1,234", "1234"},
-		{"1,234.50", "1234.5"},
-		{"-007", "-7"},
-		{".5", "0.5"},
-		{"12e3", "12000"},
-		{"12e3", "1.20E+04"},
-		{"1.10", "1.1"},
-		{"2026-1-6", "2026-01-06"},
-		{"01/07/2026", "01/07/26"},
-		{"1/8/26", "01/08/26"},
-		{"2026-01-10 10:30", "2026-01-10 10:30:00"},
-		{"Jan 11, 2026", "01/11/26"},
-		{"12-Jan-2026", "01/12/26"},
-		{"10:30", "10:30:00 AM"},
-		{"5%", "5.00%"},
-		{"(42)", "-42"},
-		{"true", "TRUE"},
-		{"=\"0077\"", "0077"},
-		{"1/2", "01/02/26"},
-		{"0.00000000001234", "1.234E-11"},
-		{"0012E45", "1.2E+046"},
-		{"0012E45", "1.20E+46"},
-		{"0.12345678901234567", "0.123456789012346"},
-		{"1:05 PM", "01:05:00 PM"},
-		{"5 PM", "05:00:00 PM"},
-		{"25:30", "25:30:00"},
-		{"Sep-26", "09/26/26"},
-		{"55-", "-55"},
-	}
-	others := [][2]string{
-		{"1001", "1001.0"}, {"0077", `="0077"`}, {"77", "'0077"}, {"7", "\u200b7"}, {"1.5", "1,50"}, {"1234.5", "1.234,50"}, {"12", "１２"},
-		{"12345678901234567", "12345678901234500"}, {"12345678901234567", "12345678901234568"}, {"9999999999999999", "1e+16"},
-		{"2026-01-05", "1/5/2026"}, {"2026-01-05", "05/01/2026"}, {"2026-01-05", "05.01.2026"}, {"2026-01-25", "25.01.26"},
-		{"2026-01-05", "2026-01-05 00:00:00"}, {"2026-01-05T10:00:00Z", "1/5/26 10:00 AM"}, {"1/25/2026", "01/25/26"},
-		{"2026-01-05", "46027"}, {"1/5/26", "46027"}, {"2026-01-05", "20260105"},
-		{"Sep-26", "26-Sep"}, {"Sep-26", "2026-09-01"}, {"September 2026", "2026-09-01"},
-		{"Jos\u00e9", "Jose\u0301"}, {"Ada@Example.com", "ada@example.com"},
-	}
-	for _, pair := range append(libreOffice, others...) {
+	// The pairs up to "55-" were saved by soffice --headless --convert-to csv, with and without the detection of special numbers.
+	data, err := os.ReadFile("testdata/respelled.json")
+	require.NoError(t, err)
+	var pairs [][2]string
+	require.NoError(t, json.Unmarshal(data, &pairs))
+	for _, pair := range pairs {
 		requireAlike(t, true, "{id}", pair[:1], pair[1:])
 		for _, template := range []string{"{a}-{b}", "x/{a}.{b}.pdf", "{a}{b}", "{a} {b}"} {
 			requireAlike(t, true, template, []string{pair[0], "007"}, []string{pair[1], "7"})
@@ -102,6 +67,7 @@ func TestOtherKeysAreNotRespellings(t *testing.T) {
 		requireAlike(t, false, "{id}", pair[:1], pair[1:])
 	}
 	requireAlike(t, false, "{a}-{b}", []string{"Ada@x.org", "aB"}, []string{"Ada@x.org", "cd"})
+	requireAlike(t, false, "{a}{b}", []string{"EU", "105"}, []string{"EU", "15"})
 	requireAlike(t, false, "{a}-{b}", []string{"01", "23"}, []string{"12", "3"})
 }
 

@@ -1,0 +1,74 @@
+package each
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+)
+
+// shownRows is how many rows with a respelled key are named.
+const shownRows = 3
+
+// doubts collects the rows that are held back because their keys may be respelled.
+type doubts struct {
+	byCells  [cellsMatch + 1]int64
+	examples []string
+}
+
+var likenessTexts = [...]string{cellsDiffer: "differ", cellsUnknown: "cannot be compared", cellsMatch: "match"}
+
+// add counts a row. It is an example if it is among the first, or the first whose cells compare in this way.
+func (d *doubts) add(id string, earlier *similarRecord) {
+	if d.byCells[earlier.cells]++; len(d.examples) >= shownRows && d.byCells[earlier.cells] > 1 {
+		return
+	}
+	quote, state := strconv.Quote, "unresolved"
+	if norm.NFC.String(id) == norm.NFC.String(earlier.Key.ID) { // they look alike
+		quote = strconv.QuoteToASCII
+	}
+	if job.Failed(&earlier.Record) {
+		state = "recorded as failed"
+	} else if job.Finished(&earlier.Record) {
+		state = "completed"
+	}
+	d.examples = append(d.examples, render.Printable(fmt.Sprintf("  %s may be a respelling of %s, which is %s; the other cells %s",
+		quote(id), quote(earlier.Key.ID), state, likenessTexts[earlier.cells])))
+}
+
+// reportRespelled prints what the call has done about respelled keys.
+func (b *batch) reportRespelled() {
+	s := &b.report.sum
+	if more := s.sameRows - shownRows; more > 0 {
+		b.report.note("the same applies to " + app.Plural(more, "more row") + " with a respelled key")
+	}
+	if s.HeldBack == 0 {
+		return
+	}
+	where, same := "no longer in the file", "--on-respelled same"
+	if b.list.file == nil {
+		where, same = "not among the rows piped so far", "the table with --file and "+same
+	}
+	title := "1 row is held back, because its key"
+	if s.HeldBack > 1 {
+		title = render.Count(s.HeldBack) + " rows are held back, because each key"
+	}
+	lines := append([]string{title + " may be a respelling of one that is " + where + ":"}, s.doubts.examples...)
+	if s.HeldBack > int64(len(s.doubts.examples)) {
+		var counts []string
+		for cells := cellsMatch; cells > otherRow; cells-- {
+			if n := s.doubts.byCells[cells]; n > 0 {
+				counts = append(counts, likenessTexts[cells]+" in "+app.Plural(int(n), "row"))
+			}
+		}
+		lines = append(lines, "  In all, the other cells "+strings.Join(counts, ", and ")+".")
+	}
+	b.report.print(func(a *app.App) {
+		a.Warn("%s\nPass %s if these are the same rows, or --on-respelled new to run them.", strings.Join(lines, "\n"), same)
+	})
+}
