@@ -106,14 +106,39 @@ func isGB2312(line string) bool {
 	return true
 }
 
-// isOdd reports whether text has a character of two bytes, which is how GB18030 appears in UTF-8, other than an accented letter
-// next to a plain one.
+// isOdd reports whether text has a character of two bytes, which is how GB18030 appears in UTF-8, that European text would not
+// have there: it is not European, or it follows such a letter of another alphabet. Any Latin letter or accent may be next to a
+// plain letter.
 func isOdd(text string) bool {
 	plain := func(i int) bool { return i >= 0 && i < len(text) && text[i]|0x20 >= 'a' && text[i]|0x20 <= 'z' }
+	var previous *unicode.RangeTable
 	for i, r := range text {
-		if utf8.RuneLen(r) == 2 && (!unicode.Is(unicode.Latin, r) || !plain(i-1) && !plain(i+2)) {
+		alphabet, european := europeanAlphabet(r)
+		mixed := alphabet != nil && previous != nil && alphabet != previous
+		previous = alphabet
+		if utf8.RuneLen(r) != 2 || european && !mixed {
+			continue
+		}
+		latin := unicode.Is(unicode.Latin, r) || r >= '\u0300' && r <= '\u0328' // combining accents, from grave to ogonek
+		if !latin || !plain(i-1) && !plain(i+2) {
 			return true
 		}
 	}
 	return false
+}
+
+// europeanAlphabet reports whether r is a character of two bytes in everyday European use. A symbol has no alphabet.
+// Unicode's scripts are too wide for this: their historic and phonetic letters are what gives GB18030 away.
+func europeanAlphabet(r rune) (alphabet *unicode.RangeTable, european bool) {
+	switch {
+	case r >= '\u00a0' && r <= '¿', r == '×', r == '÷':
+		return nil, true
+	case r >= 'À' && r <= 'ž', r >= 'Ș' && r <= 'ț':
+		return unicode.Latin, true
+	case r >= 'Ά' && r <= 'ώ' && unicode.IsLetter(r):
+		return unicode.Greek, true
+	case r >= 'Ѐ' && r <= 'џ', r == 'Ґ', r == 'ґ':
+		return unicode.Cyrillic, true
+	}
+	return nil, false
 }
