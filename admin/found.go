@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/platform/procid"
-	"github.com/idembolt/idem/internal/verdict"
 )
 
 // States that no store has, beside those of idem.State.
@@ -61,27 +61,11 @@ func (j Judge) state(rec *idem.Record, damage error) (state string, ownerAlive *
 		alive := !ok || l.Alive(procid.OfOwner(rec.Owner))
 		running, ownerAlive = idem.Running(j.store, *rec), &alive
 	}
-	switch action := rec.Predict(j.now, running, 0); {
-	case action == verdict.Run:
-		return StateExpired, ownerAlive
-	case action == verdict.Reject:
-		return idem.Interrupted.String(), ownerAlive
-	case action.Interrupted():
-		return StateRetryable, ownerAlive
-	}
-	return rec.State.String(), ownerAlive
+	return string(shown.Of(rec, rec.Predict(j.now, running, 0))), ownerAlive
 }
 
 // Action is idem.Record.Predict at the moment when the record was judged. It is "" for a damaged record.
-func (f *Found) Action() idem.Action {
-	switch f.State {
-	case StateDamaged:
-		return ""
-	case StateExpired:
-		return verdict.Run
-	}
-	return f.Predict(time.Time{}, f.State == idem.Processing.String(), 0)
-}
+func (f *Found) Action() idem.Action { return shown.State(f.State).Action(&f.Record) }
 
 // NextCall says what the next call does about an interrupted attempt, as words that follow "The next call". It is "" for
 // every other record.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -104,7 +105,9 @@ func selectorOf(query string) (s selector.Selector, ignored []string, err error)
 			ignored = append(ignored, name)
 		}
 	}
-	s, err = selector.Parse(form)
+	if s, err = selector.Parse(form); errors.Is(err, selector.ErrUnknownState) {
+		err = nil // it selects nothing
+	}
 	return s, ignored, err
 }
 

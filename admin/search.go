@@ -28,7 +28,7 @@ func (f *Filter) matcher() *selector.Matcher {
 	if f.Matcher != nil {
 		return f.Matcher
 	}
-	s, _ := selector.Parse(url.Values{"state": {f.State}, "kind": {f.Kind}, "id": {f.ID}}) // these cannot be malformed
+	s, _ := selector.Parse(url.Values{"state": {f.State}, "kind": {f.Kind}, "id": {f.ID}}) // an unknown state selects nothing
 	return s.At(time.Time{}, 0)
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -21,8 +22,17 @@ func (j Judge) Summarize(ctx context.Context, sum *summary.Summary) error {
 	if c, ok := j.store.(*Client); ok {
 		return c.summarize(ctx, sum)
 	}
+	if ready, err := readOutputs(ctx, j.store, sum); !ready {
+		return err
+	}
 	began := time.Now()
 	return j.scan(ctx, sum, func() bool { return time.Since(began) < searchTime })
+}
+
+// readOutputs reads the next sizes of large outputs, and reports whether the records can follow. With a deadline, they follow in any case.
+func readOutputs(ctx context.Context, s idem.Store, sum *summary.Summary) (ready bool, err error) {
+	done, err := sum.Outputs.Read(ctx, s, searchTime)
+	return err == nil && (done || !sum.Deadline.IsZero()), err
 }
 
 // scanStep is how many records a scan reads between checks: reading the clock costs as much as counting a record.
@@ -70,6 +80,11 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 		}
 		sum.Deadline = time.Now().Add(within)
 	}
+	for ready := false; !ready; {
+		if ready, err = readOutputs(ctx, h.guard.Store(), sum); err != nil {
+			return nil, err
+		}
+	}
 	defer sum.ReadLists(ctx, h.guard.Store())
 	return sum, h.judge().scan(ctx, sum, func() bool { return !sum.Overdue() })
 }
@@ -82,9 +97,13 @@ func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
 		if !sum.Deadline.IsZero() {
 			query.Set("within", time.Until(sum.Deadline).String())
 		}
-		if c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told) == nil && told.Errors != nil { // an older service lists none
+		if c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told) == nil && isCurrent(&told) {
 			*sum = told
+			return nil
 		}
+	}
+	if ready, err := readOutputs(ctx, c, sum); !ready {
+		return err
 	}
 	for began := time.Now(); !sum.Done && time.Since(began) < searchTime; {
 		part, err := c.Search(ctx, sum.Query(), Filter{Matcher: sum.Only}, pageRecords)
@@ -97,4 +116,10 @@ func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
 		sum.Reached(part.Next)
 	}
 	return nil
+}
+
+// isCurrent reports whether a summary has the errors and the outcomes by scope, which that of an older service lacks.
+func isCurrent(sum *summary.Summary) bool {
+	hasOutcomes := func(s *summary.Scope) bool { return s.Completed+s.Failed+s.Interrupted+s.Running+s.Expired > 0 }
+	return sum.Errors != nil && (len(sum.Scopes.First) == 0 || slices.ContainsFunc(sum.Scopes.First, hasOutcomes))
 }

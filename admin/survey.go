@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -21,7 +22,7 @@ type Interrupted struct {
 }
 
 // Add counts a record.
-func (i *Interrupted) Add(f *Found) { (*summary.Attempts)(i).Add(&f.Record, f.State) }
+func (i *Interrupted) Add(f *Found) { (*summary.Attempts)(i).Add(&f.Record, shown.State(f.State)) }
 
 const (
 	// surveyTime is for how long the result of a survey is good enough, at least: for as long as the survey took, too.

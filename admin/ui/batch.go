@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -41,10 +42,7 @@ func batchLink(scope string) string { return "batch?" + url.Values{"scope": {sco
 // itemsLink is the address of the records that a batch counts under a state and an error. Either may be "".
 func itemsLink(scope, state, cause string) string {
 	items := filter{form: url.Values{"scope": {scope}, paramItems: {"yes"}, paramCause: {cause}}}
-	if state == idem.Interrupted.String() {
-		return items.ShownAs(state, admin.StateRetryable)
-	}
-	return items.ShownAs(state)
+	return items.With("state", strings.Join(shown.Names(shown.State(state).Sources()...), ","), paramShown, state)
 }
 
 // shownState is the state under which the web UI counts a record: a failed command is failed although the next call retries it.

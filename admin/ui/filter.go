@@ -1,25 +1,23 @@
 package ui
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 // These parameters narrow a selection to one figure of the overview or of a batch.
 const (
 	paramItems = "items" // if set, only the records that a batch counts
-	paramShown = "shown" // results of shownState, separated by commas
+	paramShown = "shown" // results of shownState, or outcomes of items, separated by commas
 	paramCause = "cause" // one group of errors
 )
 
@@ -54,11 +52,6 @@ func (h *Handler) filterOf(request url.Values) (filter, error) {
 	if f.Selector, err = selector.Parse(f.form); err != nil {
 		return f, invalid(err.Error())
 	}
-	for _, state := range f.States {
-		if !slices.Contains(selector.States(), state) {
-			return f, invalid(fmt.Sprintf("Unknown state %q: use %s", state, strings.Join(selector.States(), ", ")))
-		}
-	}
 	if f.Contains != "" && h.config.HideValues {
 		return f, errSearchHidden
 	}
@@ -75,13 +68,18 @@ func parameters() (names []string) {
 
 // lists reports whether a list includes a record that the selector has selected.
 func (f *filter) lists(found *admin.Found) bool {
-	shown, group := f.Get(paramShown), f.Get(paramCause)
+	figures, group, items := f.Get(paramShown), asSubmitted(f.Get(paramCause)), f.Get(paramItems) != ""
+	isGroup := func(text string) bool { return asSubmitted(text) == group }
+	figure := shownState(found)
+	if items {
+		figure = string(shown.State(found.State).Outcome(&found.Record))
+	}
 	switch {
 	case kind.Unlisted(found.BuiltinKind()) && !f.ListsParts():
-	case shown != "" && !slices.Contains(strings.Split(shown, ","), shownState(found)):
-	case group != "" && asSubmitted(group) != asSubmitted(cause(found)):
+	case figures != "" && !slices.Contains(strings.Split(figures, ","), figure):
+	case group != "" && !summary.InGroup(&found.Record, found.State, found.OwnerAlive, isGroup):
 	default:
-		return f.Get(paramItems) == "" || isItem(found)
+		return !items || isItem(found)
 	}
 	return false
 }
@@ -103,8 +101,8 @@ func (f filter) Get(name string) string { return f.form.Get(name) }
 
 // HasState reports whether the filter names a state, or narrows to the figure of that name.
 func (f filter) HasState(state string) bool {
-	if shown := f.Get(paramShown); shown != "" {
-		first, _, _ := strings.Cut(shown, ",")
+	if figures := f.Get(paramShown); figures != "" {
+		first, _, _ := strings.Cut(figures, ",")
 		return first == state
 	}
 	return slices.Contains(f.States, state)
@@ -112,10 +110,13 @@ func (f filter) HasState(state string) bool {
 
 // Batch returns the scope to which the list is confined, or "".
 func (f filter) Batch() string {
-	if scope, _, ok := strings.Cut(f.Prefix, "/"); ok {
-		return cmp.Or(f.Scope, scope)
+	if f.OneScope() {
+		return f.Scope
 	}
-	return f.Scope
+	if scope, _, ok := strings.Cut(f.Prefix, "/"); ok {
+		return scope
+	}
+	return ""
 }
 
 // Fields returns the conditions that are set, by their names in a form.
@@ -152,16 +153,16 @@ func (f *filter) changed(pairs ...string) url.Values {
 // InState returns the address of the list with another state, or with all for "".
 func (f filter) InState(state string) string { return f.With("state", state, paramShown, "") }
 
-// ShownAs returns the address of the records for which shownState returns one of the states.
-func (f filter) ShownAs(states ...string) string {
-	shown := strings.Join(states, ",")
-	switch {
-	case slices.Contains(states, admin.StateRetryable):
-		return f.With("state", shown, paramShown, shown)
-	case slices.Contains(states, idem.Failed.String()):
-		return f.With("state", shown+","+admin.StateRetryable, paramShown, shown)
+// ShownAs returns the address of the records for which shownState returns the state.
+func (f filter) ShownAs(state string) string {
+	switch shown.State(state) {
+	case shown.Retryable:
+		return f.With("state", state, paramShown, state)
+	case shown.Failed:
+		return f.With("state", state+","+admin.StateRetryable, paramShown, state)
+	default:
+		return f.InState(state)
 	}
-	return f.InState(shown)
 }
 
 // Set reports whether the selector has a condition.
@@ -169,8 +170,5 @@ func (f filter) Set() bool { return !f.Empty() }
 
 // Tabs returns the states of records, those that need an operator first.
 func (filter) Tabs() []string {
-	return []string{
-		idem.Interrupted.String(), admin.StateRetryable, idem.Processing.String(), idem.Failed.String(), idem.Completed.String(),
-		admin.StateExpired, admin.StateDamaged,
-	}
+	return shown.Names(shown.Interrupted, shown.Retryable, shown.Processing, shown.Failed, shown.Completed, shown.Expired, shown.Damaged)
 }

@@ -28,7 +28,7 @@ type tally struct {
 func (t *tally) Live(state string) int {
 	switch state {
 	case "":
-		return int(t.Records - t.Count(admin.StateExpired))
+		return int(t.Summary.Live())
 	case admin.StateDamaged:
 		return int(t.Damaged)
 	case admin.StateExpired:

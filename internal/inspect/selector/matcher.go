@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/keyid"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/spelling"
 )
@@ -56,10 +57,10 @@ func (m *Matcher) Narrow(q idem.Query) idem.Query {
 	if len(m.Prefix) > len(q.Prefix) && strings.HasPrefix(m.Prefix, q.Prefix) {
 		q.Prefix = m.Prefix
 	}
-	if scope := m.Scope + "/"; m.Scope != "" && strings.HasPrefix(scope, q.Prefix) {
+	if scope, _, _ := strings.Cut(m.Scope+"/", "*"); m.Scope != "" && strings.HasPrefix(scope, q.Prefix) {
 		q.Prefix = scope
 	}
-	q.Expired = q.Expired || slices.Contains(m.States, expired)
+	q.Expired = q.Expired || slices.Contains(m.States, string(shown.Expired))
 	q.OmitValues = q.OmitValues && m.Contains == ""
 	return q
 }
@@ -85,7 +86,7 @@ func (m *Matcher) Selects(ctx context.Context, store idem.Store, rec *idem.Recor
 
 func (m *Matcher) selectsKey(key idem.Key) bool {
 	switch {
-	case m.Scope != "" && key.Scope != m.Scope:
+	case !m.matchesScope(key.Scope):
 	case m.Prefix != "" && !strings.HasPrefix(key.String(), m.Prefix):
 	case m.Match != "" && !matchGlob(m.Match, key.String()):
 	default:
@@ -96,7 +97,7 @@ func (m *Matcher) selectsKey(key idem.Key) bool {
 
 func (m *Matcher) selectsFields(rec *idem.Record, state string) bool {
 	switch {
-	case state == damaged:
+	case shown.State(state) == shown.Damaged:
 		return len(m.Kinds) == 0 && m.Error == "" && m.createdBy.IsZero() && m.activeSince.IsZero() && m.expiresBy.IsZero()
 	case len(m.Kinds) > 0 && !slices.Contains(m.Kinds, rec.Kind):
 	case !m.createdBy.IsZero() && rec.CreatedAt.After(m.createdBy):
@@ -109,7 +110,7 @@ func (m *Matcher) selectsFields(rec *idem.Record, state string) bool {
 }
 
 // Form returns the parameters with which a service selects at least the same records. Its dates are in store time. It omits a list of
-// kinds, which ad5e184 would take for one kind.
+// kinds, which ad5e184 would take for one kind, and a pattern of scopes, which 451926f2 would reject.
 func (m *Matcher) Form() url.Values {
 	form := url.Values{}
 	if m == nil {
@@ -125,6 +126,9 @@ func (m *Matcher) Form() url.Values {
 	}
 	if len(m.Kinds) > 1 {
 		form.Del("kind")
+	}
+	if !m.OneScope() {
+		form.Del("scope")
 	}
 	return form
 }

@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
 // Selector is a set of conditions, all of which must hold. The zero value selects every record.
 type Selector struct {
-	Scope, Prefix string
+	Scope         string // * stands for any characters of the scope
+	Prefix        string
 	Match         string // a glob for the whole key
 	ID            string // see keyid.Matches
 	Kinds, States []string
@@ -27,14 +29,7 @@ type Selector struct {
 }
 
 // States are the states that a record can be in, as admin.Found names them.
-func States() []string {
-	return []string{"processing", "completed", "failed", "interrupted", "retryable", expired, damaged}
-}
-
-const (
-	expired = "expired"
-	damaged = "damaged"
-)
+func States() []string { return shown.Names(shown.All()...) }
 
 // Condition is one condition of a Selector as text.
 type Condition struct {
@@ -103,15 +98,36 @@ func Kinds(text string) []string {
 // ErrZero rejects a duration that would count as no condition at all.
 var ErrZero = errors.New("the duration must be positive")
 
+// ErrUnknownState is the last error that Validate looks for. The admin API tolerates it, because its client may be a later release.
+var ErrUnknownState = errors.New("unknown state")
+
 // Validate returns an error for a malformed condition. The error begins with the condition's name.
 func (s *Selector) Validate() error {
 	if s.Scope != "" {
-		if err := (idem.Key{Scope: s.Scope, ID: "id"}).Validate(); err != nil {
+		if err := (idem.Key{Scope: strings.ReplaceAll(s.Scope, "*", "x"), ID: "id"}).Validate(); err != nil {
 			return fmt.Errorf("scope %q: %w", s.Scope, err)
 		}
 	}
 	if _, err := path.Match(s.Match, ""); err != nil {
 		return fmt.Errorf("match: %q is not a valid pattern", s.Match)
 	}
+	for _, state := range s.States {
+		if !slices.Contains(States(), state) {
+			return fmt.Errorf("state: %w %q: use %s", ErrUnknownState, state, strings.Join(States(), ", "))
+		}
+	}
 	return nil
+}
+
+// OneScope reports whether the selector names a scope, and not a pattern.
+func (s *Selector) OneScope() bool { return s.Scope != "" && !strings.Contains(s.Scope, "*") }
+
+// CoversScope reports whether the conditions Scope and Prefix admit keys of a scope.
+func (s *Selector) CoversScope(scope string) bool {
+	prefix, _, whole := strings.Cut(s.Prefix, "/")
+	return s.matchesScope(scope) && (scope == prefix || !whole && strings.HasPrefix(scope, prefix))
+}
+
+func (s *Selector) matchesScope(scope string) bool {
+	return s.Scope == "" || s.Scope == scope || !s.OneScope() && matchGlob(s.Scope, scope)
 }

@@ -6,56 +6,59 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
-// Add counts a record; state and ownerAlive are those of admin.Found. Records must arrive in key order.
-func (s *Summary) Add(r *idem.Record, state string, ownerAlive *bool) {
+// Add counts a record; name and ownerAlive are the State and OwnerAlive of admin.Found. Records must arrive in key order.
+func (s *Summary) Add(r *idem.Record, name string, ownerAlive *bool) {
 	if kind.Unlisted(r.BuiltinKind()) {
 		return
 	}
-	if s.Records++; state == "damaged" {
+	state, size := shown.State(name), r.Size+s.Outputs.Of(r.Key)
+	if s.Records++; state == shown.Damaged {
 		s.Damaged++
 		return
 	}
-	sum := s.States[state]
+	sum := s.States[name]
 	if sum == nil {
 		sum = &State{Oldest: r.CreatedAt}
-		s.States[state] = sum
+		s.States[name] = sum
 	} else if r.CreatedAt.Before(sum.Oldest) {
 		sum.Oldest = r.CreatedAt
 	}
 	sum.Count++
-	sum.Bytes += int64(r.Size)
-	if r.BuiltinKind() == kind.Token && state != "expired" {
+	sum.Bytes += int64(size)
+	if r.BuiltinKind() == kind.Token && state != shown.Expired {
 		s.Tokens++
 	}
 	if r.Key.Scope != s.scope.Name {
 		s.beginScope(r.Key.Scope)
 	}
-	s.batch.Add(r, state, ownerAlive)
-	if state != "retryable" || idem.StandsForWork(r.BuiltinKind()) { // an abandoned lock is no failure
+	s.batch.Add(r, name, ownerAlive)
+	if state != shown.Retryable || idem.StandsForWork(r.BuiltinKind()) { // an abandoned lock is no failure
 		s.add(r, state, ownerAlive)
+		s.scope.count(r, state)
 	}
-	if RetryableFailure(r, state) {
+	if RetryableFailure(r, name) {
 		s.RetryableFailures++
 	}
 	s.scope.Records++
-	s.scope.Bytes += int64(r.Size)
+	s.scope.Bytes += int64(size)
 	s.scope.Replays += r.Replays
 	s.Replays += r.Replays
 	s.Mismatches += r.Mismatches
 	s.Attempts.Add(r, state)
 	s.addTimes(r, state)
 	s.entry = Entry{
-		Scope: r.Key.Scope, ID: r.Key.ID, State: state, OwnerAlive: ownerAlive, Error: PublicError(r),
+		Scope: r.Key.Scope, ID: r.Key.ID, State: name, OwnerAlive: ownerAlive, Error: PublicError(r),
 		StartedAt: r.StartedAt, UpdatedAt: r.UpdatedAt, LeaseUntil: r.LeaseUntil, ExpiresAt: r.ExpiresAt, LastReplayAt: r.LastReplayAt,
-		Size: r.Size, Replays: r.Replays, Mismatches: r.Mismatches, DistinctMismatches: r.DistinctMismatches,
+		Size: size, Replays: r.Replays, Mismatches: r.Mismatches, DistinctMismatches: r.DistinctMismatches,
 	}
-	if state == "interrupted" { // its expiry is the deadline for resolving it
+	if state == shown.Interrupted { // its expiry is the deadline for resolving it
 		s.entry.ExpiresAt = cmp.Or(r.GraceUntil, r.ExpiresAt)
 	}
 	s.addToLists(&s.entry, idem.StandsForWork(r.BuiltinKind()))
-	if state == "expired" && r.Unresolved() {
+	if state == shown.Expired && r.Unresolved() {
 		s.Unresolved.Add(&s.entry)
 	}
 }
@@ -68,10 +71,31 @@ func (s *Summary) beginScope(name string) {
 		s.batch.Finish()
 		s.Batches.Add(&s.batch)
 	}
+	if _, called := s.calls[name]; called {
+		s.met[name] = true
+	}
 	s.scope, s.batch = Scope{Name: name}, Batch{Scope: name, Causes: Causes{LastLines: s.LastLines}}
 }
 
-func (s *Summary) addTimes(r *idem.Record, state string) {
+func (s *Scope) count(r *idem.Record, state shown.State) {
+	if r.UpdatedAt.After(s.UpdatedAt) {
+		s.UpdatedAt = r.UpdatedAt
+	}
+	switch state.Outcome(r) {
+	case shown.Completed:
+		s.Completed++
+	case shown.Failed:
+		s.Failed++
+	case shown.Processing:
+		s.Running++
+	case shown.Expired:
+		s.Expired++
+	default:
+		s.Interrupted++
+	}
+}
+
+func (s *Summary) addTimes(r *idem.Record, state shown.State) {
 	if hour := HoursBetween(r.CreatedAt, s.At); hour >= 0 && hour < len(s.CreatedPerHour) {
 		s.CreatedPerHour[len(s.CreatedPerHour)-1-hour]++
 	}
@@ -79,7 +103,7 @@ func (s *Summary) addTimes(r *idem.Record, state string) {
 		s.Hold.Add(took)
 	}
 	switch hour := HoursBetween(s.At, r.ExpiresAt); {
-	case state == "processing" || r.Expired(s.At):
+	case state == shown.Processing || r.Expired(s.At):
 	case hour < len(s.ExpirePerHour):
 		s.ExpirePerHour[max(0, hour)]++ // a grace period or a dead owner's lease can outlast the expiry
 	default:
@@ -97,12 +121,12 @@ func (s *Summary) addToLists(e *Entry, work bool) {
 	if e.Mismatches > 0 {
 		s.Suspects.Add(e)
 	}
-	switch {
-	case e.State == "processing" && work && s.At.Sub(e.StartedAt) > s.stuckAfter(e.Scope):
+	switch state := shown.State(e.State); {
+	case state == shown.Processing && work && s.At.Sub(e.StartedAt) > s.stuckAfter(e.Scope):
 		s.Stuck.Add(e)
-	case e.State == "retryable" && work:
+	case state == shown.Retryable && work:
 		s.Retryable.Add(e)
-	case e.State == "interrupted":
+	case state == shown.Interrupted:
 		if s.Interrupted.Add(e); e.OwnerAlive != nil && *e.OwnerAlive {
 			s.LeaseOver++
 		} else if e.OwnerAlive != nil {
@@ -129,11 +153,11 @@ type Attempts struct {
 }
 
 // Add counts a record if it is interrupted or retryable.
-func (a *Attempts) Add(r *idem.Record, state string) {
+func (a *Attempts) Add(r *idem.Record, state shown.State) {
 	switch state {
-	case "retryable":
+	case shown.Retryable:
 		a.Retryable++
-	case "interrupted":
+	case shown.Interrupted:
 		a.Count++
 		if a.Oldest.IsZero() || r.StartedAt.Before(a.Oldest) {
 			a.Oldest = r.StartedAt

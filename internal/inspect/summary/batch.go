@@ -2,15 +2,12 @@ package summary
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
-
-// causeBytes is how much of an error identifies its group.
-const causeBytes = 200
 
 // Batch counts the unexpired keys of one scope by outcome, in constant memory. Items that were never started have no record.
 type Batch struct {
@@ -30,58 +27,32 @@ type Batch struct {
 // RetryableFailure reports whether a record only keeps the failure of an attempt that left its key free, as a failed command does.
 // state is that of admin.Found.
 func RetryableFailure(r *idem.Record, state string) bool {
-	return state == "retryable" && r.Resume && len(r.Steps) == 0
+	return shown.State(state) == shown.Retryable && shown.Retryable.Outcome(r) == shown.Failed
 }
 
-// Cause is the beginning of why a record failed or was interrupted, or "" in other states. It holds no output of a command.
-// The arguments are those of Batch.Add.
-func Cause(r *idem.Record, state string, ownerAlive *bool) string {
-	switch {
-	case outcome(r, state) == "":
-		return ""
-	case r.Error == "" && r.State != idem.Processing:
-		return "no error was recorded"
-	}
-	cause := Why(PublicError(r), ownerAlive)
-	if len(cause) > causeBytes {
-		return strings.ToValidUTF8(cause[:causeBytes], "") + "…"
-	}
-	return strings.ToValidUTF8(cause, "\uFFFD") // as JSON would
-}
-
-// Why returns the error of an interrupted attempt or, if it stored none, what happened to its owner.
-func Why(failure string, ownerAlive *bool) string {
-	switch {
-	case failure != "":
-		return failure
-	case ownerAlive != nil && !*ownerAlive:
-		return "the owner process exited"
-	}
-	return "the owner's lease expired"
-}
-
-// Add counts a record of the scope; state and ownerAlive are those of admin.Found.
-func (b *Batch) Add(r *idem.Record, state string, ownerAlive *bool) {
-	builtin := r.BuiltinKind()
-	if e := kind.Of(builtin); e.Role != kind.Key || e.Unlisted || state == "expired" || state == "damaged" {
+// Add counts a record of the scope; name and ownerAlive are the State and OwnerAlive of admin.Found.
+func (b *Batch) Add(r *idem.Record, name string, ownerAlive *bool) {
+	state, builtin := shown.State(name), r.BuiltinKind()
+	if e := kind.Of(builtin); e.Role != kind.Key || e.Unlisted || state == shown.Expired || state == shown.Damaged {
 		return
 	}
 	b.Commands = b.Commands || builtin == kind.Run
 	if r.UpdatedAt.After(b.UpdatedAt) {
 		b.UpdatedAt = r.UpdatedAt
 	}
-	switch {
-	case state == "completed" && kind.IsRespelled(r.Note): // its copy counts
-	case state == "completed":
-		b.Done++
-	case state == "processing":
+	switch state.Outcome(r) {
+	case shown.Completed:
+		if !kind.IsRespelled(r.Note) { // otherwise its copy counts
+			b.Done++
+		}
+	case shown.Processing:
 		b.Running++
-	case outcome(r, state) == "failed":
+	case shown.Failed:
 		b.Failed++
 	default:
 		b.Interrupted++
 	}
-	if b.add(r, state, ownerAlive); state == "retryable" {
+	if b.add(r, state, ownerAlive); state == shown.Retryable {
 		b.Retryable++
 	}
 }

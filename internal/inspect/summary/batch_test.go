@@ -47,7 +47,7 @@ func TestBatchErrorsAreBounded(t *testing.T) {
 	t.Parallel()
 	var b summary.Batch
 	for i := range 10_000 {
-		rec := idem.Record{State: idem.Failed, Error: fmt.Sprint("unique ", i)}
+		rec := idem.Record{State: idem.Failed, Error: fmt.Sprint("unique ", i/100, " ", i%100)}
 		if i >= 5000 && i%10 == 0 {
 			rec.Error = "x" + strings.Repeat("é", 200) + fmt.Sprint(i)
 		}

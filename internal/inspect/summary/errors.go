@@ -2,10 +2,12 @@ package summary
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 const (
@@ -39,10 +41,11 @@ type Causes struct {
 	// LastLines also groups commands by the last line of their standard error, which may be private.
 	LastLines bool `json:"-"`
 
-	groups map[groupKey]*ErrorGroup
+	groups map[groupKey]*ErrorGroup // by the pattern of their errors
 }
 
-// ErrorGroup counts the keys that have the same state and error.
+// ErrorGroup counts the keys that have the same outcome, and the same error apart from ids and long numbers. If their errors
+// differ, those are replaced by "…".
 type ErrorGroup struct {
 	State     string `json:"state"`               // "failed" or "interrupted"
 	Error     string `json:"error"`               // see Cause
@@ -57,38 +60,40 @@ type groupKey struct{ state, cause, lastLine string }
 // Text returns the error for display.
 func (g *ErrorGroup) Text() string { return withLine(g.Error, g.LastLine) }
 
-// outcome is "failed" or "interrupted" for a record that has a Cause, and otherwise "".
-func outcome(r *idem.Record, state string) string {
-	switch {
-	case state == "failed", RetryableFailure(r, state):
-		return "failed"
-	case state == "interrupted", state == "retryable":
-		return "interrupted"
-	}
-	return ""
-}
-
-func (c *Causes) add(r *idem.Record, state string, ownerAlive *bool) {
-	key := groupKey{state: outcome(r, state)}
-	if key.state == "" {
+func (c *Causes) add(r *idem.Record, state shown.State, ownerAlive *bool) {
+	cause := wholeCause(r, state, ownerAlive)
+	if cause == "" {
 		return
 	}
-	if key.cause = Cause(r, state, ownerAlive); c.LastLines {
-		_, key.lastLine = runvalue.SplitError(r)
+	one := ErrorGroup{State: string(state.Outcome(r)), Error: shorten(cause), Count: 1, Example: r.Key.String()}
+	if state == shown.Retryable {
+		one.Retryable = 1
 	}
-	g := c.groups[key]
-	if g == nil {
-		if c.groups == nil {
-			c.groups = make(map[groupKey]*ErrorGroup)
-		}
-		if len(c.Errors) == trackedErrors {
-			c.keep(trackedErrors / 2)
-		}
-		g = &ErrorGroup{State: key.state, Error: key.cause, LastLine: key.lastLine, Example: r.Key.String()}
-		c.groups[key], c.Errors = g, append(c.Errors, g)
+	if c.LastLines {
+		_, one.LastLine = runvalue.SplitError(r)
 	}
-	if g.Count++; state == "retryable" {
-		g.Retryable++
+	key := groupKey{one.State, pattern(cause, idInCause(r)), pattern(one.LastLine, r.Key.ID)}
+	if g := c.groups[key]; g != nil {
+		g.merge(&one, key)
+		return
+	}
+	if c.groups == nil {
+		c.groups = make(map[groupKey]*ErrorGroup)
+	}
+	if len(c.Errors) == trackedErrors {
+		c.keep(trackedErrors / 2)
+	}
+	c.groups[key], c.Errors = &one, append(c.Errors, &one)
+}
+
+// merge adds another group, whose errors fit the same key.
+func (g *ErrorGroup) merge(other *ErrorGroup, key groupKey) {
+	g.Count, g.Retryable, g.Example = g.Count+other.Count, g.Retryable+other.Retryable, min(g.Example, other.Example)
+	if g.Error != other.Error {
+		g.Error = key.cause
+	}
+	if g.LastLine != other.LastLine {
+		g.LastLine = key.lastLine
 	}
 }
 
@@ -98,12 +103,23 @@ func (c *Causes) keep(n int) {
 	n = min(n, len(c.Errors))
 	for _, g := range c.Errors[n:] {
 		c.OtherErrors += g.Count
-		delete(c.groups, groupKey{g.State, g.Error, g.LastLine})
+		g.Count = 0
 	}
+	maps.DeleteFunc(c.groups, func(_ groupKey, g *ErrorGroup) bool { return g.Count == 0 })
 	c.Errors = append([]*ErrorGroup{}, c.Errors[:n]...)
 }
 
 func (c *Causes) finish() {
+	// An error may contain its record's id by chance, as "status 503" does for item 503.
+	c.Errors = slices.DeleteFunc(c.Errors, func(g *ErrorGroup) bool {
+		key := groupKey{g.State, pattern(g.Error, ""), pattern(g.LastLine, "")}
+		same := c.groups[key]
+		if same == nil || same == g {
+			return false
+		}
+		same.merge(g, key)
+		return true
+	})
 	c.keep(listedErrors)
 	c.groups = nil
 }

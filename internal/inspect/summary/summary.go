@@ -3,10 +3,13 @@ package summary
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/spelling"
 )
 
 // Summary is the result of one pass over the records, in constant memory. Its JSON is the response to GET /v1/summary.
@@ -16,6 +19,7 @@ type Summary struct {
 	Deadline time.Time         `json:"-"`    // if set, when to stop with partial counts
 	Done     bool              `json:"-"`
 	Only     *selector.Matcher `json:"-"` // if set, the records that count
+	Outputs  Outputs           `json:"-"` // read before the records
 
 	Records           int64             `json:"records"`
 	Damaged           int64             `json:"damaged"`
@@ -46,6 +50,7 @@ type Summary struct {
 	Unresolved  Top[Entry] `json:"expired_unresolved"` // expired and not yet removed
 
 	calls map[string]idem.CallCounts // the history, by scope
+	met   map[string]bool            // those of its scopes in which a record was counted
 	scope Scope                      // being counted: key order keeps a scope's records together
 	batch Batch                      // of that scope
 	entry Entry                      // reused, so that Add does not allocate
@@ -64,6 +69,14 @@ type Scope struct {
 	Records int64  `json:"records"`
 	Bytes   int64  `json:"bytes"`
 	Replays uint64 `json:"replays"`
+
+	// These count by shown.State.Outcome.
+	Completed   int64     `json:"completed"`
+	Failed      int64     `json:"failed"`
+	Interrupted int64     `json:"interrupted"`
+	Running     int64     `json:"running"`
+	Expired     int64     `json:"expired"`
+	UpdatedAt   time.Time `json:"updated_at,omitzero"`
 }
 
 // New returns an empty summary with lists of up to limit entries. The history determines when an attempt is stuck.
@@ -71,7 +84,7 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 	list := func(order func(a, b *Entry) int) Top[Entry] { return Top[Entry]{Limit: limit, Order: order} }
 	oldest := list(func(a, b *Entry) int { return a.StartedAt.Compare(b.StartedAt) })
 	s := &Summary{
-		At: now, States: map[string]*State{}, Hold: idem.Durations{}, calls: map[string]idem.CallCounts{},
+		At: now, States: map[string]*State{}, Hold: idem.Durations{}, calls: map[string]idem.CallCounts{}, met: map[string]bool{},
 		Attempts: Attempts{At: now}, Retryable: oldest, Stuck: oldest, Unresolved: oldest,
 		Scopes:      Top[Scope]{Limit: limit, Order: func(a, b *Scope) int { return cmp.Compare(b.Records, a.Records) }},
 		Batches:     Top[Batch]{Limit: limit, Order: compareBatches},
@@ -120,6 +133,24 @@ func (s *Summary) Overdue() bool { return !s.Deadline.IsZero() && !time.Now().Be
 
 // Count is the number of records in a state.
 func (s *Summary) Count(state string) int64 { return cmp.Or(s.States[state], &State{}).Count }
+
+// Live is the number that text calls "records": those that ls lists, without the expired ones.
+func (s *Summary) Live() int64 { return s.Records - s.Count(string(shown.Expired)) }
+
+// Selected reports whether the calls of a scope of the history belong to the selection. Calls are counted only by scope and hour, so
+// under any other condition, they belong to it if the scope has a selected record.
+func (s *Summary) Selected(scope string) bool {
+	if s.Only == nil {
+		return true
+	}
+	others := s.Only.Selector
+	_, others.Prefix, _ = strings.Cut(others.Prefix, "/")
+	others.Scope, others.Since = "", spelling.Cutoff{}
+	if scope == idem.OtherScopes {
+		return others.Empty() && s.Only.Scope == "" && s.Only.Prefix == ""
+	}
+	return s.Only.CoversScope(scope) && (others.Empty() || s.met[scope])
+}
 
 // HoursBetween counts whole clock hours, as the history does.
 func HoursBetween(then, now time.Time) int { return int(now.Unix()/3600 - then.Unix()/3600) }

@@ -56,7 +56,7 @@ func TestStuckAttempts(t *testing.T) {
 		}
 	}
 	s.Reached("")
-	require.Equal(t, []*summary.Scope{{Name: "quick", Records: 4}, {Name: "slow", Records: 2}}, s.Scopes.First)
+	require.Equal(t, []*summary.Scope{{Name: "quick", Records: 4, Running: 4}, {Name: "slow", Records: 2, Running: 2}}, s.Scopes.First)
 	require.EqualValues(t, 4, s.Stuck.Count)
 	require.Len(t, s.Stuck.First, 2)
 	require.Equal(t, "unknown", s.Stuck.First[0].Scope)

@@ -8,6 +8,9 @@ func (s *Summary) Times() []*time.Time {
 	for _, state := range s.States {
 		times = append(times, &state.Oldest)
 	}
+	for _, scope := range s.Scopes.First {
+		times = append(times, &scope.UpdatedAt)
+	}
 	for _, b := range s.Batches.First {
 		times = append(times, &b.UpdatedAt)
 	}

@@ -3,22 +3,20 @@ package records
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
 
-// StateNames are the states that --state takes.
+// StateNames are the states of readable records.
 func StateNames() []string {
-	var names []string
-	for _, s := range idem.States() {
-		names = append(names, s.String())
-	}
-	return append(names, admin.StateRetryable, admin.StateExpired)
+	return shown.Names(slices.DeleteFunc(shown.All(), func(s shown.State) bool { return s == shown.Damaged })...)
 }
 
 // Entry is a record as a person should see it.

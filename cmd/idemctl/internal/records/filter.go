@@ -35,7 +35,7 @@ func (f countedFlag) Set(text string) error {
 // AddFlags adds every condition. "idemctl help filters" describes them.
 func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var(app.NewTextFlag("scope", &f.Scope), "scope", "only keys of exactly this `SCOPE`")
+	flags.Var(app.NewTextFlag("scope", &f.Scope), "scope", "only keys of this `SCOPE`, such as mail or '*:acme'")
 	flags.StringVar(&f.Prefix, "prefix", "", "only keys that begin with `PREFIX`")
 	flags.StringVar(&f.Match, "match", "", "only keys that match `GLOB`; * matches anything, slashes too")
 	flags.Var(app.NewTextFlag("id", &f.ID), "id", "only keys with this `ID` in any scope, or with this id_hash from a log line")
@@ -59,11 +59,6 @@ func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 // Validate returns an error of usage for a condition that nothing could fulfil. It warns of a flag that is repeated or whose value
 // makes it no condition, which the flags of earlier releases allow.
 func (f *Filter) Validate(a *app.App) error {
-	for _, state := range f.States {
-		if !slices.Contains(selector.States(), state) {
-			return app.Usage("--state: unknown state %q: use %s", state, strings.Join(selector.States(), ", "))
-		}
-	}
 	if now := time.Now(); f.OlderThan.Ago(now).After(now) {
 		return app.Usage("--older-than %s is in the future and would select every record", f.OlderThan)
 	}

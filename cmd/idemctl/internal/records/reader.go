@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"math"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -12,6 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -44,6 +46,8 @@ type Reader struct {
 	Held bool
 	// Snapshot, unless nil, is scanned instead of the store, which still judges the records.
 	Snapshot idem.Store
+
+	outputs summary.Outputs
 }
 
 // Records is how many there are in the file, without the parts met so far.
@@ -86,7 +90,7 @@ func (r *Reader) Offset() walltime.Offset { return walltime.Of(&r.Info) }
 
 // Entries yields the records that q, Only and keep select, in key order, judged as they were
 // when they were read. A record that cannot be read is yielded as damaged. An
-// error ends the sequence.
+// error ends the sequence. Without its value, the Size of a record includes its stored output.
 //
 // keep is called while the file is held, so it must not print. What it does not keep takes
 // no memory.
@@ -97,7 +101,13 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 			var last string
 			var service *admin.Client // nobody waits for the file while it answers
 			page = page[:0]
+			sized := r.ShowParts || !q.OmitValues && !r.Details
 			err := r.With(ctx, func(s app.Store) (err error) {
+				if !sized {
+					if sized, err = r.outputs.Read(ctx, s, app.PageTime); !sized {
+						return err
+					}
+				}
 				if service, _ = s.(*admin.Client); service != nil && r.Snapshot == nil {
 					page, last, err = r.pageOf(ctx, service, q, keep, page[:0])
 				} else {
@@ -114,10 +124,10 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 				yield(Entry{}, err)
 				return
 			}
-			if last == "" {
+			if sized && last == "" {
 				return
 			}
-			q.After = last
+			q.After = cmp.Or(last, q.After)
 			if service == nil && !app.Sleep(ctx, app.YieldTime) {
 				yield(Entry{}, context.Cause(ctx))
 				return
@@ -188,9 +198,17 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep
 	return page, part.Next, nil
 }
 
-// sumUp replaces the value of a record by a word on it if that is asked for.
+// AddOutputSize adds the stored output to the Size of a record that was read by its key.
+func (*Reader) AddOutputSize(ctx context.Context, store idem.Store, e *Entry) error {
+	outputs := summary.Outputs{Only: e.Key}
+	_, err := outputs.Read(ctx, store, math.MaxInt64)
+	e.Size += outputs.Of(e.Key)
+	return err
+}
+
+// sumUp completes the size of a record, and replaces its value by a word on it if that is asked for.
 func (r *Reader) sumUp(e *Entry, now time.Time) {
-	if !r.Details {
+	if e.Size += r.outputs.Of(e.Key); !r.Details {
 		return
 	}
 	if d := describe(e, now); d != nil {
