@@ -21,6 +21,7 @@ type dispatcher struct {
 	output    batchOutput
 	nextStart time.Time      // with --delay
 	working   sync.WaitGroup // the tasks that workers have
+	waited    time.Duration  // for other processes, which --wait limits
 
 	mu sync.Mutex
 	// taken recognizes duplicates. The store knows the completed items, but not whether --replay-output has printed them.
@@ -263,7 +264,8 @@ func (b *batch) failsFast(o itemOutcome) bool {
 // has reached --limit leaves them to those processes.
 func (b *batch) awaitOthers(ctx context.Context) {
 	const poll, quietRounds = 100 * time.Millisecond, 10
-	began := time.Now()
+	began := time.Now().Add(-b.waited)
+	defer func() { b.waited = time.Since(began) }()
 	for round := 0; len(b.elsewhere) > 0 && b.starting.Err() == nil && !b.portion.full(); round++ {
 		if round > 0 && (b.flags.dryRun || b.flags.WaitSet && time.Since(began) >= b.flags.waitOthers || !app.Sleep(b.starting, poll)) {
 			break
