@@ -30,8 +30,8 @@ func (c *Calls) Charts() []*chart.Chart {
 	return charts
 }
 
-// values returns a value of each period.
-func (c *Calls) values(value func(idem.CallCounts) float64) []float64 {
+// Values returns a value of each period.
+func (c *Calls) Values(value func(idem.CallCounts) float64) []float64 {
 	values := make([]float64, len(c.Periods))
 	for i, p := range c.Periods {
 		values[i] = value(p)
@@ -43,7 +43,7 @@ func (c *Calls) values(value func(idem.CallCounts) float64) []float64 {
 func (c *Calls) count(name string, tone chart.Tone, calls func(idem.CallCounts) uint64) chart.Series {
 	return chart.Series{
 		Name: name, Tone: tone, Total: quantity.Count(calls(c.Sum)),
-		Values: c.values(func(p idem.CallCounts) float64 { return float64(calls(p)) }),
+		Values: c.Values(func(p idem.CallCounts) float64 { return float64(calls(p)) }),
 	}
 }
 
@@ -95,7 +95,7 @@ func (c *Calls) hitRate() *chart.Chart {
 	}
 	drawn.Series = []chart.Series{{
 		Name: "answered from a record", Tone: chart.ToneMain, Total: percent(c.Sum.HitRate()),
-		Values: c.values(func(p idem.CallCounts) float64 {
+		Values: c.Values(func(p idem.CallCounts) float64 {
 			if p.Answered() == 0 {
 				return math.NaN()
 			}
@@ -138,7 +138,7 @@ func (c *Calls) durations() *chart.Chart {
 	}{{"p50", 0.5, chart.ToneQuiet}, {"p95", 0.95, chart.ToneSoft}, {"p99", 0.99, chart.ToneMain}} {
 		drawn.Series = append(drawn.Series, chart.Series{
 			Name: line.name, Tone: line.tone, Total: Duration(c.Sum.Ran.Percentile(line.share)),
-			Values: c.values(func(p idem.CallCounts) float64 {
+			Values: c.Values(func(p idem.CallCounts) float64 {
 				if p.Ran.Count() == 0 {
 					return math.NaN()
 				}

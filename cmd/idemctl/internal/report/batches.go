@@ -10,7 +10,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/cmd/idemctl/internal/report/htmlreport"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
@@ -64,7 +63,9 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 }
 
 func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
-	p.batchTables([]*summary.Batch{b}, len(b.Errors), now)
+	counts, causes := batchTables(p.Printer, []*summary.Batch{b}, len(b.Errors), now)
+	p.table(counts)
+	p.sections(causes)
 	if b.Failed+b.Interrupted == 0 {
 		return
 	}
@@ -79,41 +80,36 @@ func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 	p.Line("List them: %s", hint)
 }
 
-func (p *page) batches(s *statistics, top int) {
-	listed := s.batches(top)
-	if len(listed) == 0 {
-		return
+func (v view) batchSections(top int) (counts, causes section) {
+	counts, causes = batchTables(v.printer, v.batches(top), errorsPerBatch, v.now())
+	counts.title = "Batches of commands, unfinished first"
+	last := &counts
+	if len(causes.rows) > 0 {
+		last = &causes
 	}
-	p.Heading("Batches of commands, unfinished first")
-	p.batchTables(listed, errorsPerBatch, s.now())
-	if more := s.Batches.Count - int64(len(listed)); more > 0 {
-		p.Line("%s not listed: %s", app.WereAre(more, "more scope"), p.App.Hint("stats --scope SCOPE"))
+	if more := v.Batches.Count - int64(len(counts.rows)); more > 0 && top > 0 {
+		last.addNote("%s not listed: %s", app.WereAre(more, "more scope"), v.app.Hint("stats --scope SCOPE"))
 	}
+	return counts, causes
 }
 
 func (s *statistics) batches(top int) []*summary.Batch {
 	return s.Batches.First[:min(top, len(s.Batches.First))]
 }
 
-// batchTables prints the counts of batches, and up to most groups of errors for each.
-func (p *page) batchTables(batches []*summary.Batch, most int, now time.Time) {
-	right := func(name string) render.Column { return render.Column{Name: name, Right: true} }
-	counts := render.Table{Columns: []render.Column{
-		{Name: "scope", Flex: true}, right("done"), right("failed"), right("interrupted"), right("running"), right("not started"), right("list"), {Name: "updated"},
+// batchTables returns the counts of batches, and up to most groups of errors for each.
+func batchTables(pr app.Printer, batches []*summary.Batch, most int, now time.Time) (counts, causes section) {
+	counts = section{columns: []render.Column{
+		{Name: "scope", Flex: true}, number("done"), number("failed"), number("interrupted"), number("running"), number("not started"), number("list"), {Name: "updated"},
 	}}
-	causes := newErrorTable()
-	troubled := false
+	causes = newErrorTable()
 	for _, b := range batches {
 		notStarted, size := listTexts(b.List)
-		counts.AddRow(render.Text(b.Scope), render.CountCell(b.Done), render.CountCell(b.Failed), render.CountCell(b.Interrupted),
-			render.CountCell(b.Running), render.Text(notStarted), render.Text(size), p.Printer.TimeCell(b.UpdatedAt, now))
-		troubled = troubled || len(b.Errors) > 0
-		addErrors(causes, &b.Causes, most, "other errors in "+b.Scope)
+		counts.addRow(render.Text(b.Scope), render.CountCell(b.Done), render.CountCell(b.Failed), render.CountCell(b.Interrupted),
+			render.CountCell(b.Running), render.Text(notStarted), render.Text(size), pr.TimeCell(b.UpdatedAt, now))
+		addErrors(&causes, &b.Causes, most, "other errors in "+b.Scope)
 	}
-	if p.Table(&counts); troubled {
-		p.Line("")
-		p.Table(causes)
-	}
+	return counts, causes
 }
 
 // listTexts are the cells for the last list of a batch. The numbers have no separators, so that scripts can read them.
@@ -128,34 +124,6 @@ func listTexts(l *summary.List) (notStarted, size string) {
 		notStarted = "about " + notStarted
 	}
 	return notStarted, strconv.FormatInt(*l.Items, 10)
-}
-
-// batchSections are the batches in the HTML report.
-func batchSections(s *statistics) []htmlreport.Section {
-	if len(s.Batches.First) == 0 {
-		return nil
-	}
-	number := func(name htmlreport.Text) htmlreport.Column { return htmlreport.Column{Name: name, Number: true} }
-	text := func(s string) htmlreport.Text { return htmlreport.Text(render.Escape(s)) }
-	count := func(n int64) htmlreport.Text { return text(render.Count(n)) }
-	counts := htmlreport.Table{Title: "Items", Columns: []htmlreport.Column{
-		{Name: "scope"}, number("done"), number("failed"), number("interrupted"), number("running"), number("not started"), number("list"),
-	}}
-	causes := htmlreport.Table{Title: "Errors by batch", Columns: []htmlreport.Column{{Name: "scope"}, {Name: "state"}, {Name: "error"}, number("count")}}
-	for _, b := range s.Batches.First {
-		notStarted, size := listTexts(b.List)
-		counts.Rows = append(counts.Rows, []htmlreport.Text{
-			text(b.Scope), count(b.Done), count(b.Failed), count(b.Interrupted), count(b.Running), text(notStarted), text(size),
-		})
-		for _, g := range b.Errors[:min(errorsPerBatch, len(b.Errors))] {
-			causes.Rows = append(causes.Rows, []htmlreport.Text{text(b.Scope), text(g.State), text(g.Text()), count(g.Count)})
-		}
-	}
-	section := htmlreport.Section{Title: "Batches of commands", Tables: []htmlreport.Table{counts}}
-	if len(causes.Rows) > 0 {
-		section.Tables = append(section.Tables, causes)
-	}
-	return []htmlreport.Section{section}
 }
 
 // batchJSON is a batch in JSON; docs/json.md describes it.

@@ -4,11 +4,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/cmd/idemctl/internal/report/htmlreport"
 	"github.com/idembolt/idem/internal/inspect/chart"
 	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/inspect/traffic"
 )
 
 // expiryChart shows when the records that answer now will stop to.
@@ -19,7 +20,7 @@ func expiryChart(s *statistics) *chart.Chart {
 			hours, every = hours[:closer.hours], closer.every
 		}
 	}
-	series := chart.Series{Name: "records", Tone: chart.ToneMain}
+	series := chart.Series{Name: "expiring", Tone: chart.ToneMain}
 	var periods []string
 	sum := int64(0)
 	add := func(name string, n int64) {
@@ -37,35 +38,42 @@ func expiryChart(s *statistics) *chart.Chart {
 	}
 	series.Total = render.Count(sum)
 	return &chart.Chart{
-		Title: "When records expire", Period: "Within", Periods: periods, Summary: series.Total + " records.",
+		Title: "When records expire", Period: "Within", Periods: periods, Summary: series.Total + " expiring.",
 		Series: []chart.Series{series}, Format: quantity.Count[float64],
 	}
 }
 
-// pageTables list the scopes and keys that stand out.
-func pageTables(s *statistics) []htmlreport.Table {
-	number := func(name htmlreport.Text) htmlreport.Column { return htmlreport.Column{Name: name, Number: true} }
-	scopes := htmlreport.Table{Title: "Largest scopes", Columns: []htmlreport.Column{
-		{Name: "scope"}, number("records"), number("size"), number("replays"),
+func stateBar(s *statistics) chart.Bar {
+	tones := map[string]chart.Tone{
+		idem.Processing.String(): chart.ToneSoft, idem.Completed.String(): chart.ToneMain,
+		idem.Failed.String(): chart.ToneAlarm, idem.Interrupted.String(): chart.ToneWarn, admin.StateRetryable: chart.ToneSoft, admin.StateExpired: chart.ToneQuiet,
+	}
+	bar := chart.Bar{Title: "Records by state"}
+	for _, name := range s.presentStates() {
+		count := float64(s.Count(name))
+		bar.Parts = append(bar.Parts, chart.Part{Name: name, Tone: tones[name], Value: count, Text: quantity.Count(count)})
+	}
+	return bar
+}
+
+func fileBar(info idem.BoltInfo) chart.Bar {
+	part := func(name string, tone chart.Tone, bytes int64) chart.Part {
+		return chart.Part{Name: name, Tone: tone, Value: float64(bytes), Text: render.Bytes(bytes)}
+	}
+	return chart.Bar{Title: "Space in the file", Parts: []chart.Part{
+		part("in use", chart.ToneMain, info.UsedBytes), part("free", chart.ToneQuiet, max(0, info.FileBytes-info.UsedBytes)),
 	}}
-	for _, c := range s.Scopes.First {
-		scopes.Rows = append(scopes.Rows, []htmlreport.Text{
-			htmlreport.Text(render.Escape(c.Name)), countText(float64(c.Records)), htmlreport.Text(render.Bytes(c.Bytes)),
-			countText(float64(c.Replays)),
-		})
+}
+
+func ranking(scopes []traffic.Scope) *chart.Ranking {
+	if len(scopes) == 0 {
+		return nil
 	}
-	tables := []htmlreport.Table{scopes}
-	keys := func(title, column htmlreport.Text, list *summary.Top[summary.Entry], figure func(*summary.Entry) htmlreport.Text) {
-		table := htmlreport.Table{Title: title, Columns: []htmlreport.Column{{Name: "key"}, number(column)}}
-		for _, e := range list.First {
-			table.Rows = append(table.Rows, []htmlreport.Text{htmlreport.Text(render.Escape(e.Key().String())), figure(e)})
-		}
-		tables = append(tables, table)
-	}
-	keys("Interrupted", "expires", &s.Interrupted, func(e *summary.Entry) htmlreport.Text {
-		return htmlreport.Text(render.Relative(e.ExpiresAt, s.now()))
+	return traffic.Ranking(scopes)
+}
+
+func onlyZeros(c *chart.Chart) bool {
+	return !slices.ContainsFunc(c.Series, func(s chart.Series) bool {
+		return slices.ContainsFunc(s.Values, func(v float64) bool { return v > 0 })
 	})
-	keys("Most replayed", "replays", &s.Replayed, func(e *summary.Entry) htmlreport.Text { return countText(float64(e.Replays)) })
-	keys("Largest", "size", &s.Largest, func(e *summary.Entry) htmlreport.Text { return htmlreport.Text(render.Bytes(int64(e.Size))) })
-	return slices.DeleteFunc(tables, func(t htmlreport.Table) bool { return len(t.Rows) == 0 })
 }

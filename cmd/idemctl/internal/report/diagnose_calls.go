@@ -3,11 +3,13 @@ package report
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 // diagnoseAttempts looks at attempts that have not ended as they should.
@@ -55,6 +57,25 @@ func diagnoseAttempts(a *app.App, f *findings, s *statistics) {
 			fix: "Look for the errors in the service's log, and check the file for corruption.", commands: []string{a.Hint("check")},
 		})
 	}
+}
+
+// diagnoseFailedCalls reports failures that only the history has counted. Commands keep their errors, so their scopes do not count.
+func diagnoseFailedCalls(a *app.App, f *findings, s *statistics) {
+	released, kept := int64(s.calls().Sum.Events[idem.EventReleased]), s.RetryableFailures
+	for _, scope := range s.callScopes(math.MaxInt) {
+		if i := slices.IndexFunc(s.Batches.First, func(b *summary.Batch) bool { return b.Scope == scope.Name }); i >= 0 {
+			released -= int64(scope.Sum.Events[idem.EventReleased])
+			kept = max(0, kept-s.Batches.First[i].Retryable)
+		}
+	}
+	if released <= kept || len(s.ignoredByCalls()) > 0 { // such a filter may hide the records that hold the errors
+		return
+	}
+	f.add(severityNote, "failed-calls", app.Plural(int(released-kept), "call")+" failed in 14 days with an error that no record holds", advice{
+		why:      "A plain error releases its key, so only the history counts it, and ls cannot list it.",
+		fix:      "Look for the errors in the service's log. idem.WithKeepFailure keeps the last error of a key until a retry succeeds.",
+		commands: []string{s.fullReportHint(a)},
+	})
 }
 
 // diagnoseClients looks at what clients send.

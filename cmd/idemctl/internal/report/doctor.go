@@ -63,6 +63,7 @@ Warnings, of which those about calls cover the last 14 days:
 Notes:
 
   retryable            interrupted or failed work awaits the next call
+  failed-calls         calls failed with errors that no record holds
   expired-records      expired records can be deleted
   free-space           compaction can reclaim space
 
@@ -106,7 +107,10 @@ func doctor(ctx context.Context, a *app.App, strict bool) error {
 		err = pr.WriteJSON(a.Out, doctorJSON{s.info.Path, healthy, problems, warnings, found})
 	} else {
 		p := page{app.NewPage(a, pr)}
-		p.findings(found)
+		for _, f := range found {
+			p.finding(f, true)
+			p.Line("")
+		}
 		p.Line("%s", verdict(found))
 		err = p.Err
 	}
@@ -114,27 +118,4 @@ func doctor(ctx context.Context, a *app.App, strict bool) error {
 		err = app.Silent(app.ExitProblems)
 	}
 	return err
-}
-
-// findings prints each finding as a block.
-func (p *page) findings(list []finding) {
-	for _, f := range list {
-		p.Line("%s  %s", p.severity(f.Severity), p.Printer.Term.Paint(render.Bold, f.Seen))
-		p.Line("  %s", f.Why)
-		p.Line("  %s", f.Fix)
-		for _, command := range f.Commands {
-			p.Line("    %s", command)
-		}
-		p.Line("")
-	}
-}
-
-func (p *page) severity(s severity) string {
-	switch s {
-	case severityProblem:
-		return p.Printer.Term.Paint(render.Red, s.String())
-	case severityWarning:
-		return p.Printer.Term.Paint(render.Yellow, s.String())
-	}
-	return s.String()
 }

@@ -2,13 +2,11 @@ package report
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
@@ -24,21 +22,13 @@ func newReportCommand(a *app.App) *cobra.Command {
 		Use:     "report",
 		GroupID: app.GroupInspect,
 		Short:   "Report a store's counts, trends and problems",
-		Long: `Reports the most frequent errors, statistics, trends in hit rate, conflicts and
-failures over 24 hours and 14 days, interrupted attempts, file health and
-recommended actions.
+		Long: `Shows what needs attention, the most frequent errors, the largest scopes and
+the trend of calls. --full adds every table. Filters narrow the report to a
+tenant or a period: see "idemctl help filters".
 
-With filters it covers one tenant or period, and leaves out file health, routes
-and outboxes: see "idemctl help filters". Calls are counted by scope and hour,
-so only --scope, --prefix and --since narrow them.
-
-The output of a command may be private, so a report has only its exit code.
---show-stderr adds the last line of its standard error.
-
-With --html it is one page with charts, which needs no network and no script. It
-shows keys but no stored results. An existing FILE is replaced atomically, and a
-new one is readable only by its owner.`,
-		Example: "  idemctl report\n  idemctl report --scope charge:acme --since 7d\n  idemctl report --html report.html\n  idemctl report --format json > report.json",
+--html writes one page with charts, which needs no network and no script. It
+shows keys but no stored results. A new FILE is readable only by its owner.`,
+		Example: "  idemctl report\n  idemctl report --scope '*:acme' --since 7d\n  idemctl report --html report.html\n  idemctl report --format json > report.json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := of.filter.Validate(a); err != nil {
@@ -57,8 +47,10 @@ new one is readable only by its owner.`,
 	return cmd
 }
 
-// reportTop bounds the lists of a report.
-const reportTop = 10
+const (
+	reportTop = 10 // bounds the lists of a report
+	briefTop  = 5  // bounds them in text without --full
+)
 
 func reportStore(ctx context.Context, a *app.App, of *subject, format string) error {
 	pr, err := a.NewPrinter("report")
@@ -79,84 +71,8 @@ func reportStore(ctx context.Context, a *app.App, of *subject, format string) er
 		return pr.WriteJSON(a.Out, newReportJSON(a, s))
 	}
 	p := page{app.NewPage(a, pr)}
-	p.report(s)
+	p.report(view{s, a, pr}.document(briefTop))
 	return p.Err
-}
-
-func (p *page) report(s *statistics) {
-	title := "Report of " + s.offset().Format(s.now())
-	if s.narrowed() {
-		title += " for " + render.Printable(s.filter.String())
-	}
-	p.Line("%s", title)
-	p.errors(s)
-	p.stats(s, 5)
-	p.Heading("Last 24 hours, per hour")
-	p.trend(traffic.All(s.datedHistory(), traffic.Day(s.historyEnd())))
-	p.Heading("Last 14 days, per day")
-	p.trend(s.calls())
-	p.unsettled(s)
-	if !s.narrowed() {
-		p.health(s.info)
-	}
-	p.Heading("What to do next")
-	found := diagnose(p.App, s)
-	p.findings(found)
-	p.Line("%s", verdict(found))
-	if s.narrowed() {
-		p.Line("%s", uncheckedNote(p.App))
-	}
-}
-
-// trend draws one line per figure, and one for each of the most frequent reasons why calls got no result.
-func (p *page) trend(calls *traffic.Calls) {
-	const most = 4
-	reasons := traffic.Reasons(calls.Sum)
-	reasons = reasons[:min(most, len(reasons))]
-	width := len("conflicts ")
-	for _, r := range reasons {
-		width = max(width, len(r.Name))
-	}
-	draw := func(name string, figure func(idem.CallCounts) float64, total string) {
-		values := make([]float64, len(calls.Periods))
-		for i, period := range calls.Periods {
-			values[i] = figure(period)
-		}
-		p.Line("%-*s  %s  %s", width, name, render.Spark(values), total)
-	}
-	count := func(name string, figure func(idem.CallCounts) uint64) {
-		draw(name, func(c idem.CallCounts) float64 { return float64(figure(c)) }, render.Count(int64(figure(calls.Sum))))
-	}
-	count("ran", func(c idem.CallCounts) uint64 { return c.Answered() - c.Events[idem.EventReplayed] })
-	draw("hit rate", idem.CallCounts.HitRate, render.Percent(int64(calls.Sum.Events[idem.EventReplayed]), int64(calls.Sum.Answered())))
-	if calls.Sum.Ran.Count() > 0 {
-		for _, percent := range []int{50, 95, 99} {
-			ran := func(c idem.CallCounts) time.Duration { return c.Ran.Percentile(float64(percent) / 100) }
-			draw(fmt.Sprintf("p%d", percent), func(c idem.CallCounts) float64 { return float64(ran(c)) }, traffic.Duration(ran(calls.Sum)))
-		}
-	}
-	count("conflicts", idem.CallCounts.Conflicts)
-	count("failures", idem.CallCounts.Failed)
-	for _, r := range reasons {
-		count(render.Escape(r.Name), traffic.CallsFor(func(name string) bool { return name == r.Name }))
-	}
-}
-
-// unsettled lists attempts whose outcome nobody knows, the first to run out first.
-func (p *page) unsettled(s *statistics) {
-	entries := s.Interrupted.First
-	if len(entries) == 0 {
-		return
-	}
-	p.Heading("Interrupted: the outcome is unknown")
-	t := render.Table{Columns: []render.Column{{Name: "key", Flex: true}, {Name: "began"}, {Name: "resolve by"}, {Name: "why"}}}
-	for _, e := range entries {
-		t.AddRow(render.Text(e.Key().String()), p.Printer.TimeCell(e.StartedAt, s.now()), p.Printer.TimeCell(e.ExpiresAt, s.now()), render.Text(whyInterrupted(e, s.now())))
-	}
-	p.Table(&t)
-	if more := int64(s.Attempts.Count - len(entries)); more > 0 {
-		p.Line("…and %s more", render.Count(more))
-	}
 }
 
 func whyInterrupted(e *summary.Entry, now time.Time) string {
@@ -169,13 +85,6 @@ func whyInterrupted(e *summary.Entry, now time.Time) string {
 		return "its owner is gone"
 	}
 	return "its lease expired " + render.Age(max(0, now.Sub(e.LeaseUntil)))
-}
-
-func (p *page) health(info idem.BoltInfo) {
-	p.Heading("File")
-	if p.Err == nil {
-		p.Err = records.FileBlock(&info, "").Render(p.Out, p.Printer.Term)
-	}
 }
 
 // reportJSON is a report in JSON; docs/json.md describes it.

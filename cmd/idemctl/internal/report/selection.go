@@ -38,10 +38,8 @@ func (s *subject) listHint(a *app.App, flags string, states ...string) string {
 	return a.Hint(strings.TrimSpace("ls " + render.Printable(f.String()) + " " + flags))
 }
 
-// coversScope reports whether the filter can select keys of a scope of the history.
-func (s *subject) coversScope(name string) bool {
-	prefix, _, whole := strings.Cut(s.filter.Prefix, "/")
-	return name != idem.OtherScopes && (s.filter.Scope == "" || name == s.filter.Scope) && (name == prefix || !whole && strings.HasPrefix(name, prefix))
+func (s *subject) fullReportHint(a *app.App) string {
+	return a.Hint(strings.TrimSpace("report --full " + render.Printable(s.filter.String())))
 }
 
 // ignoredByCalls returns the conditions that the history cannot apply: it counts only by scope and hour.
@@ -52,19 +50,19 @@ func (s *subject) ignoredByCalls() []selector.Condition {
 	})
 }
 
-// narrowHistory keeps the hours and scopes that the filter covers.
+// narrowHistory keeps the hours and scopes that the filter covers. The summary must be complete.
 func (s *statistics) narrowHistory() {
 	if !s.filter.Since.IsZero() {
 		since := s.offset().Cutoff(s.filter.Since).Ago(s.now())
 		s.history = slices.DeleteFunc(s.history, func(h idem.HourCounts) bool { return !h.Hour.Add(time.Hour).After(since) })
 	}
-	if s.filter.Scope == "" && s.filter.Prefix == "" {
+	if s.Selected(idem.OtherScopes) { // then every scope is
 		return
 	}
 	for i, all := range s.history {
 		hour := idem.HourCounts{Hour: all.Hour, Scopes: map[string]idem.CallCounts{}}
 		for name, counts := range all.Scopes {
-			if s.coversScope(name) {
+			if s.Selected(name) {
 				hour.Scopes[name] = counts
 				hour.Add(counts)
 			}
@@ -77,12 +75,15 @@ func (s *statistics) narrowHistory() {
 
 // caveats returns a sentence for each way in which the call counts differ from the selection.
 func (s *statistics) caveats() (sentences []string) {
+	if s.calls().Sum.Calls() == 0 && !s.callsIncomplete {
+		return nil
+	}
 	var flags []string
 	for _, c := range s.ignoredByCalls() {
 		flags = append(flags, "--"+c.Flag())
 	}
 	if len(flags) > 0 {
-		sentences = append(sentences, "Call counts and hit rates ignore "+strings.Join(flags, ", ")+": calls are counted only by scope and hour.")
+		sentences = append(sentences, "Call counts and hit rates ignore "+strings.Join(flags, ", ")+" within the scopes that have a match.")
 	}
 	if !s.filter.Since.IsZero() {
 		sentences = append(sentences, "Call counts begin with the full hour that contains --since.")
@@ -91,11 +92,6 @@ func (s *statistics) caveats() (sentences []string) {
 		sentences = append(sentences, "Call counts may be too low: in some hours, scopes with few calls were not counted separately.")
 	}
 	return sentences
-}
-
-// uncheckedNote names what a report with a filter leaves out.
-func uncheckedNote(a *app.App) string {
-	return "File health, routes and outboxes concern the whole store and are left out: " + a.Hint("doctor")
 }
 
 // selectionJSON describes the filter of stats or a report; docs/json.md describes it.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 func TestHistoryIsNarrowedByScopeAndHour(t *testing.T) {
@@ -34,7 +35,9 @@ func TestHistoryIsNarrowedByScopeAndHour(t *testing.T) {
 		{"prefix=acme/&since=10m", 1, false, 0},
 		{"prefix=acme/7&since=10m", 1, false, 1},
 		{"since=100m", 1111, false, 0},
-		{"since=90m&state=failed", 11, false, 1},
+		{"since=90m&state=failed", 1, false, 1},
+		{"scope=*-eu", 10, true, 0},
+		{"match=*/7", 101, true, 1},
 	} {
 		form, err := url.ParseQuery(c.query)
 		require.NoError(t, err)
@@ -43,6 +46,10 @@ func TestHistoryIsNarrowedByScopeAndHour(t *testing.T) {
 		}}
 		s.filter.Selector, err = selector.Parse(form)
 		require.NoError(t, err)
+		s.Summary = summary.New(now, 1, s.history)
+		s.Only = s.filter.At(now, 0)
+		s.Add(&idem.Record{Key: idem.Key{Scope: "acme", ID: "7"}, State: idem.Failed}, "failed", nil)
+		s.Reached("")
 		s.narrowHistory()
 		require.Equal(t, c.calls, s.calls().Sum.Calls(), c.query)
 		require.Equal(t, c.incomplete, s.callsIncomplete, c.query)

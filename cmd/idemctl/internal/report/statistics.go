@@ -56,17 +56,26 @@ func collect(ctx context.Context, a *app.App, of *subject, top int) (*statistics
 	if s.LastLines = of.lastLines; of.narrowed() {
 		r.Select(&of.filter)
 		s.Only = r.Only
-		s.narrowHistory()
 	}
 	step := func(store app.Store) error { return records.NewJudge(store).Summarize(ctx, s.Summary) }
 	for {
 		if err = r.With(ctx, step); err != nil || s.Done {
+			s.narrowHistory()
 			return s, err
 		}
 		if shown.Step(s.Records); !app.Sleep(ctx, app.YieldTime) {
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// recordCount states how many records ls lists, and separately how many have expired.
+func (s *statistics) recordCount() string {
+	text := app.Plural(int(s.Live()), "record")
+	if n := s.Count(admin.StateExpired); n > 0 {
+		text += " (and " + render.Count(n) + " expired)"
+	}
+	return text
 }
 
 func (s *statistics) now() time.Time { return s.info.Now }

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/chart"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/traffic"
 )
@@ -24,25 +25,18 @@ func newStatsCommand(a *app.App) *cobra.Command {
 		Use:     "stats",
 		GroupID: app.GroupInspect,
 		Short:   "Count records and call outcomes",
-		Long: `Counts records by state and age. Shows how long keys were held, call outcomes
-and failures by scope for the last 14 days, and the largest, most replayed and
-most mismatched keys.
+		Long: `Counts records by state, and the calls of the last 14 days by outcome and scope.
+Lists the largest, most replayed and most mismatched keys, and the progress and
+errors of each batch of commands. --scope without * shows one scope as a batch.
 
-For each batch of commands it shows how many items are done, failed, interrupted
-and running, with the errors grouped. --scope shows this for any one scope.
---show-stderr also groups them by the last line of their standard error.
-
-Filters narrow the counts: see "idemctl help filters". Calls are counted by
-scope and hour, so only --scope, --prefix and --since narrow them.
-
-It reads the file once and keeps only counts, whatever the size of the file.`,
+Filters narrow the counts: see "idemctl help filters".`,
 		Example: "  idemctl stats\n  idemctl stats --scope thumbnails\n  idemctl stats --prefix charge: --since 12h\n  idemctl stats --top 3 -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := of.filter.Validate(a); err != nil {
 				return err
 			}
-			if of.filter.Scope != "" {
+			if of.filter.OneScope() {
 				return scopeStats(cmd.Context(), a, &of)
 			}
 			return stats(cmd.Context(), a, &of, top)
@@ -90,59 +84,50 @@ func (p *page) stats(s *statistics, top int) {
 		}
 		file = fmt.Sprintf("%s on disk, %s in use (%s), format %d, ", render.Bytes(info.FileBytes), render.Bytes(info.UsedBytes), share, info.Format)
 	}
-	count := app.Plural(int(s.Records), "record")
+	count := s.recordCount()
 	if s.narrowed() {
 		count += " selected by " + render.Printable(s.filter.String())
 	}
-	p.Line("%s   %s%s", render.Escape(records.StoreName(&info)), file, count)
+	p.paragraph(render.Escape(records.StoreName(&info)) + "   " + file + count)
 	for _, caveat := range s.caveats() {
-		p.Line("%s", caveat)
+		p.paragraph(caveat)
 	}
-	p.states(s)
-	p.created(s)
-	p.batches(s, top)
-	p.activity(s)
-	p.callScopes(s.callScopes(top))
+	v := view{s, p.App, p.Printer}
+	p.sections(v.states(), v.created())
+	p.sections(v.batchSections(top))
+	p.sections(v.activity(), v.scopeCalls(top))
 	if top > 0 {
-		p.keys("Keys reused with different input", &s.Suspects, "contents", func(e *summary.Entry) render.Cell {
-			return render.Text(fmt.Sprintf("about %d in %s", e.DistinctMismatches, app.Plural(int(e.Mismatches), "mismatch")))
-		})
-		p.keys("Largest", &s.Largest, "size", func(e *summary.Entry) render.Cell { return render.BytesCell(int64(e.Size)) })
-		p.keys("Most replayed", &s.Replayed, "replays", func(e *summary.Entry) render.Cell { return render.CountCell(int64(e.Replays)) })
+		p.sections(v.rankedKeys()...)
 	}
 }
 
-func (p *page) states(s *statistics) {
-	if s.Records == 0 {
-		return
-	}
-	p.Line("")
-	t := render.Table{Columns: []render.Column{
+func (v view) states() section {
+	t := section{caption: "Records", bars: []chart.Bar{stateBar(v.statistics)}, columns: []render.Column{
 		{Name: "state"}, {Name: "count", Right: true}, {Name: "share", Right: true}, {Name: "oldest"},
 	}}
 	row := func(name string, c *summary.State) []render.Cell {
 		return []render.Cell{
-			records.StateStyle(name).Text(name), render.CountCell(c.Count), render.Text(render.Percent(c.Count, s.Records)),
-			p.Printer.TimeCell(c.Oldest, s.now()),
+			records.StateStyle(name).Text(name), render.CountCell(c.Count), render.Text(render.Percent(c.Count, v.Records)),
+			v.timeCell(c.Oldest),
 		}
 	}
-	if p.Printer.Term.IsTTY { // a program has the share
-		t.Columns = append(t.Columns, render.Column{})
+	if v.printer.Term.IsTTY { // a program has the share
+		t.columns = append(t.columns, render.Column{})
 		cells := row
 		row = func(name string, c *summary.State) []render.Cell {
-			return append(cells(name, c), render.Text(render.Bar(float64(c.Count)/float64(s.Records), 20)))
+			return append(cells(name, c), render.Text(render.Bar(float64(c.Count)/float64(v.Records), 20)))
 		}
 	}
-	for _, name := range s.presentStates() {
-		t.AddRow(row(name, s.States[name])...)
+	for _, name := range v.presentStates() {
+		t.addRow(row(name, v.States[name])...)
 	}
-	if s.Damaged > 0 {
-		t.AddRow(row(admin.StateDamaged, &summary.State{Count: s.Damaged})...)
+	if v.Damaged > 0 {
+		t.addRow(row(admin.StateDamaged, &summary.State{Count: v.Damaged})...)
 	}
-	p.Table(&t)
-	if n := s.Attempts.Count; n > 0 {
-		p.Line("%s interrupted (%s): %s", render.Count(int64(n)), s.whyInterrupted(), s.listHint(p.App, "", "interrupted"))
+	if n := v.Attempts.Count; n > 0 {
+		t.addNote("%s interrupted (%s): %s", render.Count(int64(n)), v.whyInterrupted(), v.listHint(v.app, "", "interrupted"))
 	}
+	return t
 }
 
 // whyInterrupted counts the interrupted records by what makes them so.
@@ -159,58 +144,54 @@ func (s *statistics) whyInterrupted() string {
 	return strings.Join(reasons, ", ")
 }
 
-func (p *page) created(s *statistics) {
-	hourly := s.CreatedPerHour[:]
-	p.Line("")
-	p.Line("created per hour, 24h  %s  peak %s", render.Spark(hourly), render.Count(slices.Max(hourly)))
-	p.Line("replays %s, by %s of %s", render.Count(int64(s.Replays)), render.Count(s.Replayed.Count), app.Plural(int(s.Records), "record"))
-	if s.Hold.Count() > 0 {
-		p.Line("hold time  %s", records.Percentiles(s.Hold))
+func (v view) created() section {
+	t := section{caption: "Lifetimes", charts: []*chart.Chart{expiryChart(v.statistics)}}
+	hourly := v.CreatedPerHour[:]
+	t.sparks = []string{"created per hour, 24h  " + render.Spark(hourly) + "  peak " + render.Count(slices.Max(hourly))}
+	t.addNote("replays %s, by %s of %s", render.Count(int64(v.Replays)), render.Count(v.Replayed.Count), v.recordCount())
+	if v.Hold.Count() > 0 {
+		t.addNote("hold time  %s", records.Percentiles(v.Hold))
 	}
+	return t
 }
 
-func (p *page) activity(s *statistics) {
-	sum := s.calls().Sum
+func (v view) activity() section {
+	sum := v.calls().Sum
 	if len(sum.Events) == 0 {
-		return
+		return section{}
 	}
-	p.Heading("Calls in the last 14 days")
-	t := render.Table{Columns: []render.Column{{Name: "outcome"}, {Name: "count", Right: true}}}
+	t := section{title: "Calls in the last 14 days", columns: []render.Column{{Name: "outcome"}, {Name: "count", Right: true}}}
 	for _, kind := range idem.EventKinds() {
 		if n := sum.Events[kind]; n > 0 {
-			t.AddRow(render.Text(kind.String()+rejectedText(kind, sum)), render.CountCell(int64(n)))
+			t.addRow(render.Text(kind.String()+rejectedText(kind, sum)), render.CountCell(int64(n)))
 		}
 	}
-	p.Table(&t)
-	p.Line("hit rate %s", render.Percent(int64(sum.Events[idem.EventReplayed]), int64(sum.Answered())))
+	t.addNote("hit rate %s", hitRate(sum))
 	if why := traffic.Why(sum, 8); why != "" {
-		p.Line("no result: %s", render.Printable(why))
+		t.addNote("no result: %s", render.Printable(why))
 	}
 	if sum.Ran.Count() > 0 {
-		p.Line("run time  %s", records.Percentiles(sum.Ran))
+		t.addNote("run time  %s", records.Percentiles(sum.Ran))
 	}
+	return t
 }
 
-// callScopes says which scopes the trouble comes from.
-func (p *page) callScopes(scopes []traffic.Scope) {
-	if len(scopes) == 0 {
-		return
-	}
-	p.Heading("Scopes in the last 14 days, most failures first")
-	right := func(name string) render.Column { return render.Column{Name: name, Right: true} }
-	t := render.Table{Columns: []render.Column{
-		{Name: "scope", Flex: true}, right("calls"), right("hit rate"), right("conflicts"), right("failed"), right("p95"), {Name: "no result", Flex: true},
+// scopeCalls says which scopes the trouble comes from.
+func (v view) scopeCalls(most int) section {
+	scopes := v.callScopes(most)
+	t := section{title: "Scopes in the last 14 days, most failures first", ranking: ranking(scopes), columns: []render.Column{
+		{Name: "scope", Flex: true}, number("calls"), number("hit rate"), number("conflicts"), number("failed"), number("p95"), {Name: "no result", Flex: true},
 	}}
 	for _, s := range scopes {
 		p95 := render.NoCell()
 		if s.Sum.Ran.Count() > 0 {
 			p95 = render.Text(traffic.Duration(s.Sum.Ran.Percentile(0.95)))
 		}
-		t.AddRow(render.Text(s.Title()), render.CountCell(int64(s.Sum.Calls())),
-			render.Text(render.Percent(int64(s.Sum.Events[idem.EventReplayed]), int64(s.Sum.Answered()))),
+		t.addRow(render.Text(s.Title()), render.CountCell(int64(s.Sum.Calls())),
+			render.Text(hitRate(s.Sum)),
 			render.CountCell(int64(s.Sum.Conflicts())), render.CountCell(int64(s.Sum.Failed())), p95, app.OrNone(traffic.Why(s.Sum, 3)))
 	}
-	p.Table(&t)
+	return t
 }
 
 func rejectedText(kind idem.EventKind, sum idem.CallCounts) string {
@@ -225,19 +206,19 @@ func rejectedText(kind idem.EventKind, sum idem.CallCounts) string {
 	return " (" + strings.Join(reasons, ", ") + ")"
 }
 
-// keys lists keys with the figure that they are listed for.
-func (p *page) keys(heading string, list *summary.Top[summary.Entry], column string, figure func(*summary.Entry) render.Cell) {
-	entries := list.First
-	if len(entries) == 0 {
-		return
+func (v view) rankedKeys() []section {
+	keys := func(title string, entries []*summary.Entry, column string, figure func(*summary.Entry) render.Cell) section {
+		t := section{title: title, columns: []render.Column{{Name: "key", Flex: true}, number(column)}}
+		for _, e := range entries {
+			t.addRow(render.Text(e.Key().String()), figure(e))
+		}
+		return t
 	}
-	p.Heading(heading)
-	t := render.Table{Columns: []render.Column{{Name: "key", Flex: true}, {Name: column, Right: true}}}
-	for _, e := range entries {
-		t.AddRow(render.Text(e.Key().String()), figure(e))
+	return []section{
+		keys("Keys reused with different input", v.Suspects.First, "contents", func(e *summary.Entry) render.Cell {
+			return render.Text(fmt.Sprintf("about %d in %s", e.DistinctMismatches, app.Plural(int(e.Mismatches), "mismatch")))
+		}),
+		keys("Largest", v.Largest.First, "size", func(e *summary.Entry) render.Cell { return render.BytesCell(int64(e.Size)) }),
+		keys("Most replayed", v.Replayed.First, "replays", func(e *summary.Entry) render.Cell { return render.CountCell(int64(e.Replays)) }),
 	}
-	p.Table(&t)
 }
-
-// page prints the sections of a report.
-type page struct{ *app.Page }

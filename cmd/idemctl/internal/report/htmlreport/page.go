@@ -1,5 +1,5 @@
 // Package htmlreport writes a report as one HTML page that needs nothing else: no script, no
-// network, no other file. It knows charts, figures and tables, and nothing of what they are about.
+// network, no other file. It knows charts and tables, and nothing of what they are about.
 package htmlreport
 
 import (
@@ -25,23 +25,11 @@ func (t Text) Short() bool { return len(t) <= 24 }
 type Page struct {
 	Title    Text
 	About    []Text // lines under the title
-	Figures  []Figure
-	Lead     *Lead // before the findings
-	Verdict  Text  // sums up the findings
+	Verdict  Text
 	Findings []Finding
 	Sections []Section
-	Foot     Text
+	Foot     []Text
 }
-
-// Lead is the table that a page opens with.
-type Lead struct {
-	Title   Text
-	Table   Table
-	Command Text // that shows more
-}
-
-// Figure is a number that stands alone.
-type Figure struct{ Label, Value, Note Text }
 
 // Finding is something that a person should know, and what to do about it.
 type Finding struct {
@@ -68,15 +56,10 @@ type Section struct {
 	Charts  []*chart.Chart
 	Bars    []chart.Bar
 	Ranking *chart.Ranking
-	Facts   []Figure
-	Tables  []Table
-}
-
-// Table lists things.
-type Table struct {
-	Title   Text
 	Columns []Column
 	Rows    [][]Text // a cell for every column
+	Notes   []Text
+	Command Text // that shows more
 }
 
 // Column is one of a table.

@@ -1,0 +1,148 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/chart"
+	"github.com/idembolt/idem/internal/inspect/traffic"
+)
+
+// document is the content of a report, as text and as HTML, in the order in which both show it.
+type document struct {
+	title, totals string
+	verdict       string // that nothing matches, or that nothing needs attention
+	findings      []finding
+	sections      []section
+	footnotes     []string
+	more          string // the command for the full report, unless this is it
+}
+
+// document returns a report with up to most errors and scopes.
+func (v view) document(most int) *document {
+	d := &document{title: render.Escape(records.StoreName(&v.info)), totals: v.recordCount(), findings: diagnose(v.app, v.statistics)}
+	if v.narrowed() {
+		d.title += ", selected by " + render.Printable(v.filter.String())
+		d.footnotes = append(v.caveats(), "File health, routes and outboxes are left out: "+v.app.Hint("doctor"))
+	}
+	if size := v.size(); size != "" {
+		d.totals += ", " + size
+	}
+	if v.narrowed() && v.Records == 0 {
+		d.verdict = "No records match."
+	} else if len(d.findings) == 0 {
+		d.verdict = verdict(nil)
+	}
+	if v.app.Flags.Full {
+		d.sections = v.allSections()
+		return d
+	}
+	d.sections = []section{v.errors(most), v.scopes(most), v.briefTrend()}
+	d.more = v.fullReportHint(v.app)
+	return d
+}
+
+func (v view) allSections() []section {
+	day := traffic.Day(v.historyEnd())
+	hours := trend("Last 24 hours, per hour", traffic.All(v.datedHistory(), day))
+	hours.ranking = ranking(traffic.ByScope(v.datedHistory(), day, reportTop))
+	batches, batchErrors := v.batchSections(reportTop)
+	batchErrors.title = "Errors by batch"
+	errors := v.errors(reportTop)
+	batchErrors.rows = slices.DeleteFunc(batchErrors.rows, func(row []render.Cell) bool {
+		return slices.ContainsFunc(errors.rows, func(listed []render.Cell) bool { return slices.Equal(row, listed) })
+	})
+	return slices.Concat([]section{
+		errors, v.scopes(reportTop), hours, trend("Last 14 days, per day", v.calls()), v.activity(), v.scopeCalls(reportTop),
+		v.interrupted(), batches, batchErrors, v.states(), v.created(),
+	}, v.rankedKeys(), []section{v.file()})
+}
+
+// size is that of the file, or else that of the selected records. It is "" if there are none.
+func (v view) size() string {
+	if records.HasFile(&v.info) && !v.narrowed() {
+		return render.Bytes(v.info.FileBytes) + " on disk"
+	}
+	var sum int64
+	for _, state := range v.States {
+		sum += state.Bytes
+	}
+	if sum == 0 {
+		return ""
+	}
+	return render.Bytes(sum)
+}
+
+// scopes lists those with the most records.
+func (v view) scopes(most int) section {
+	t := section{caption: "Scopes", columns: []render.Column{
+		{Name: "scope", Flex: true}, number("completed"), number("failed"), number("interrupted"), number("running"), number("other"),
+		number("expired"), number("size"), number("replays"), {Name: "updated"},
+	}}
+	for _, c := range v.Scopes.First[:min(most, len(v.Scopes.First))] {
+		other := c.Records - c.Completed - c.Failed - c.Interrupted - c.Running - c.Expired // an older service counts no states
+		t.addRow(render.Text(c.Name), render.CountCell(c.Completed), render.CountCell(c.Failed), render.CountCell(c.Interrupted),
+			render.CountCell(c.Running), render.CountCell(other), render.CountCell(c.Expired), render.BytesCell(c.Bytes),
+			render.CountCell(int64(c.Replays)), v.timeCell(c.UpdatedAt))
+	}
+	t.dropColumns(func(_ string, allZero bool) bool { return allZero })
+	const briefColumns = 6 // leave room for the scope's name in 80 characters
+	for _, optional := range []string{"updated", "expired", "replays"} {
+		t.dropColumns(func(name string, _ bool) bool {
+			return name == optional && len(t.columns) > briefColumns && !v.app.Flags.Full
+		})
+	}
+	if more := int(v.Scopes.Count) - len(t.rows); more > 0 {
+		t.addNote("and %s", app.Plural(more, "more scope"))
+	}
+	return t
+}
+
+// interrupted lists the attempts with an unknown outcome, beginning with the first to expire.
+func (v view) interrupted() section {
+	t := section{
+		title:   "Interrupted: the outcome is unknown",
+		columns: []render.Column{{Name: "key", Flex: true}, {Name: "began"}, {Name: "resolve by"}, {Name: "why"}},
+	}
+	for _, e := range v.Interrupted.First {
+		t.addRow(render.Text(e.Key().String()), v.timeCell(e.StartedAt), v.timeCell(e.ExpiresAt), render.Text(whyInterrupted(e, v.now())))
+	}
+	if more := int64(v.Attempts.Count - len(t.rows)); more > 0 {
+		t.addNote("and %s more", render.Count(more))
+	}
+	return t
+}
+
+func (v view) file() section {
+	if v.narrowed() || !records.HasFile(&v.info) {
+		return section{}
+	}
+	t := section{title: "File", columns: []render.Column{{Name: "property"}, {Name: "value"}}, bars: []chart.Bar{fileBar(v.info)}}
+	add := func(name, value string) { t.addRow(render.Text(name), render.Text(value)) }
+	add("Path", v.info.Path)
+	add("In use", render.Bytes(v.info.UsedBytes)+" ("+usedShare(&v.info)+")")
+	add("Record bytes", render.Bytes(v.info.RecordBytes))
+	add("Mode", fmt.Sprintf("%04o", v.info.Mode))
+	add("Id", v.info.ID)
+	add("Format", fmt.Sprint(v.info.Format))
+	add("Version", fmt.Sprint(v.info.Version))
+	add("Created", v.info.Created.UTC().Format(time.RFC3339))
+	add("Store time", v.now().UTC().Format(time.RFC3339))
+	if !v.info.GraceUntil.IsZero() {
+		add("Grace until", v.offset().Format(v.info.GraceUntil))
+	}
+	if v.volume.total > 0 {
+		add("Free on the disk", render.Bytes(v.volume.free))
+	}
+	if perDay := v.growthPerDay(); perDay > 0 {
+		add("Growth", app.Plural(int(perDay), "record")+" a day")
+	}
+	for _, warning := range v.info.Warnings {
+		add("Warning", warning)
+	}
+	return t
+}
