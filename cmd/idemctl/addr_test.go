@@ -117,7 +117,7 @@ func TestAddrWithoutFile(t *testing.T) {
 	}{
 		{[]string{"ls", "--limit", "2"}, 0, "first 2 records in " + service.URL + "/; continue with --after charge/2"},
 		{[]string{"stats"}, 0, service.URL + "/   4 records\n"},
-		{[]string{"report"}, 0, service.URL + "/   4 records\n"},
+		{[]string{"report"}, 0, service.URL + "/: 4 records, "},
 		{[]string{"doctor"}, 4, "get refund/1"},
 		{[]string{"resolve", "refund/1", "--completed", "--reason", "asked"}, 0, "refund/1"},
 		{[]string{"doctor"}, 0, "the server has no disk"},

@@ -9,7 +9,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/chart"
 	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/traffic"
 )
 
 // expiryChart shows when the records that answer now will stop to.
@@ -63,13 +62,6 @@ func fileBar(info idem.BoltInfo) chart.Bar {
 	return chart.Bar{Title: "Space in the file", Parts: []chart.Part{
 		part("in use", chart.ToneMain, info.UsedBytes), part("free", chart.ToneQuiet, max(0, info.FileBytes-info.UsedBytes)),
 	}}
-}
-
-func ranking(scopes []traffic.Scope) *chart.Ranking {
-	if len(scopes) == 0 {
-		return nil
-	}
-	return traffic.Ranking(scopes)
 }
 
 func onlyZeros(c *chart.Chart) bool {

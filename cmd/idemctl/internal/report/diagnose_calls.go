@@ -62,10 +62,12 @@ func diagnoseAttempts(a *app.App, f *findings, s *statistics) {
 // diagnoseFailedCalls reports failures that only the history has counted. Commands keep their errors, so their scopes do not count.
 func diagnoseFailedCalls(a *app.App, f *findings, s *statistics) {
 	released, kept := int64(s.calls().Sum.Events[idem.EventReleased]), s.RetryableFailures
+	for _, b := range s.Batches.First {
+		kept = max(0, kept-b.Retryable)
+	}
 	for _, scope := range s.callScopes(math.MaxInt) {
-		if i := slices.IndexFunc(s.Batches.First, func(b *summary.Batch) bool { return b.Scope == scope.Name }); i >= 0 {
+		if slices.ContainsFunc(s.Batches.First, func(b *summary.Batch) bool { return b.Scope == scope.Name }) {
 			released -= int64(scope.Sum.Events[idem.EventReleased])
-			kept = max(0, kept-s.Batches.First[i].Retryable)
 		}
 	}
 	if released <= kept || len(s.ignoredByCalls()) > 0 { // such a filter may hide the records that hold the errors

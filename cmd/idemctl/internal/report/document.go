@@ -19,7 +19,7 @@ type document struct {
 	findings      []finding
 	sections      []section
 	footnotes     []string
-	more          string // the command for the full report, unless this is it
+	more          string // the command for the full report, if that shows more
 }
 
 // document returns a report with up to most errors and scopes.
@@ -32,6 +32,9 @@ func (v view) document(most int) *document {
 	if size := v.size(); size != "" {
 		d.totals += ", " + size
 	}
+	if v.printer.Times != render.TimeRelative { // as in a pipe, whose output may be read later
+		d.totals += ", at " + v.printer.Time(v.now(), v.now())
+	}
 	if v.narrowed() && v.Records == 0 {
 		d.verdict = "No records match."
 	} else if len(d.findings) == 0 {
@@ -42,23 +45,29 @@ func (v view) document(most int) *document {
 		return d
 	}
 	d.sections = []section{v.errors(most), v.scopes(most), v.briefTrend()}
-	d.more = v.fullReportHint(v.app)
+	if v.Records > 0 {
+		d.more = v.fullReportHint(v.app)
+	}
 	return d
 }
 
 func (v view) allSections() []section {
-	day := traffic.Day(v.historyEnd())
-	hours := trend("Last 24 hours, per hour", traffic.All(v.datedHistory(), day))
-	hours.ranking = ranking(traffic.ByScope(v.datedHistory(), day, reportTop))
+	hours := trend("Last 24 hours, per hour", traffic.All(v.datedHistory(), traffic.Day(v.historyEnd())))
 	batches, batchErrors := v.batchSections(reportTop)
-	batchErrors.title = "Errors by batch"
 	errors := v.errors(reportTop)
 	batchErrors.rows = slices.DeleteFunc(batchErrors.rows, func(row []render.Cell) bool {
 		return slices.ContainsFunc(errors.rows, func(listed []render.Cell) bool { return slices.Equal(row, listed) })
 	})
+	if len(batchErrors.rows) > 0 {
+		batchErrors.title = "Errors by batch, where they differ from the above"
+	}
+	var created section
+	if v.Records > 0 {
+		created = v.created()
+	}
 	return slices.Concat([]section{
 		errors, v.scopes(reportTop), hours, trend("Last 14 days, per day", v.calls()), v.activity(), v.scopeCalls(reportTop),
-		v.interrupted(), batches, batchErrors, v.states(), v.created(),
+		v.interrupted(), batches, batchErrors, v.states(), created,
 	}, v.rankedKeys(), []section{v.file()})
 }
 

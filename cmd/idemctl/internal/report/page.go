@@ -58,7 +58,7 @@ func htmlPage(a *app.App, s *statistics) *htmlreport.Page {
 
 func htmlSection(s section) htmlreport.Section {
 	h := htmlreport.Section{
-		Title: htmlreport.Text(cmp.Or(s.title, s.caption)), Charts: s.charts, Bars: s.bars, Ranking: s.ranking,
+		Title: htmlreport.Text(cmp.Or(s.caption, s.title)), Charts: s.charts, Bars: s.bars, Ranking: s.ranking,
 		Notes: htmlTexts(s.notes...), Command: htmlreport.Text(s.command),
 	}
 	for _, c := range s.columns {

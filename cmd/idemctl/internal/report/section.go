@@ -19,7 +19,7 @@ type section struct {
 	command string   // shows more
 
 	sparks  []string // what text shows instead of the charts
-	caption string   // the title in HTML, if text has none
+	caption string   // replaces the title in HTML
 	charts  []*chart.Chart
 	bars    []chart.Bar
 	ranking *chart.Ranking // what HTML shows instead of the table

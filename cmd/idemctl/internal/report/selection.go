@@ -39,7 +39,11 @@ func (s *subject) listHint(a *app.App, flags string, states ...string) string {
 }
 
 func (s *subject) fullReportHint(a *app.App) string {
-	return a.Hint(strings.TrimSpace("report --full " + render.Printable(s.filter.String())))
+	command := "report --full "
+	if s.lastLines {
+		command += "--show-stderr "
+	}
+	return a.Hint(strings.TrimSpace(command + render.Printable(s.filter.String())))
 }
 
 // ignoredByCalls returns the conditions that the history cannot apply: it counts only by scope and hour.

@@ -179,9 +179,10 @@ func (v view) activity() section {
 // scopeCalls says which scopes the trouble comes from.
 func (v view) scopeCalls(most int) section {
 	scopes := v.callScopes(most)
-	t := section{title: "Scopes in the last 14 days, most failures first", ranking: ranking(scopes), columns: []render.Column{
+	t := section{title: "Scopes in the last 14 days, most failures first", columns: []render.Column{
 		{Name: "scope", Flex: true}, number("calls"), number("hit rate"), number("conflicts"), number("failed"), number("p95"), {Name: "no result", Flex: true},
 	}}
+	t.caption, t.ranking = "Calls by scope in the last 14 days", traffic.Ranking(scopes)
 	for _, s := range scopes {
 		p95 := render.NoCell()
 		if s.Sum.Ran.Count() > 0 {

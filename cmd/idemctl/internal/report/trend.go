@@ -19,7 +19,7 @@ func (v view) briefTrend() section {
 		return section{}
 	}
 	if day := traffic.All(v.datedHistory(), traffic.Day(v.historyEnd())); day.Sum.Calls() == sum.Calls() {
-		calls, span = day, "24 hours"
+		calls, span = day, "24h"
 	}
 	line := app.Plural(int(sum.Calls()), "call") + " in " + span
 	if sum.HitRate() > 0 {
