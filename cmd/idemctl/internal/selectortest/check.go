@@ -103,7 +103,7 @@ func (s *Store) checkCounts(t *testing.T, a Access, q query) {
 	}](t, a.run(t, q, "report -o json"))
 	assert.Equal(t, want, report.Stats.counts(), "report %q", q.flags())
 	stats := a.run(t, q, "stats -o json")
-	if q.get("scope") == "" {
+	if scope := q.get("scope"); scope == "" || strings.Contains(scope, "*") {
 		assert.Equal(t, want, decode[statistics](t, stats).counts(), "stats %q", q.flags())
 		return
 	}

@@ -68,9 +68,14 @@ func containing(text string) condition {
 	return condition{"contains", text, func(r *record) bool { return strings.Contains(r.key(), text) || strings.Contains(r.result, text) }}
 }
 
+func inScope(scope string) condition {
+	pattern := regexp.MustCompile("^" + strings.ReplaceAll(scope, "*", ".*") + "$")
+	return condition{"scope", scope, func(r *record) bool { return pattern.MatchString(r.scope) }}
+}
+
 // conditions returns one random condition of each name.
 func (s *Store) conditions(rng *rand.Rand) query {
-	scope, failure := pick(rng, scopes()...), pick(rng, "declined", "exit 1", "<full>", "e")
+	scope, failure := pick(rng, append(scopes(), "charge:*", "*o*")...), pick(rng, "declined", "exit 1", "<full>", "e")
 	prefix := pick(rng, "charge", "charge:acme", "charge:acme/", "charge/order-1", "job/a/", "j")
 	glob := pick(rng, "*", "charge*/order-?", "*/a/*", "job*1?", "*ü*")
 	pattern := regexp.MustCompile("^" + strings.NewReplacer("*", ".*", "?", ".").Replace(glob) + "$")
@@ -82,7 +87,7 @@ func (s *Store) conditions(rng *rand.Rand) query {
 		return pick(rng, fmt.Sprint(max(hours, -hours), "h"), s.at(hours).UTC().Format(time.RFC3339))
 	}
 	return query{
-		{"scope", scope, func(r *record) bool { return r.scope == scope }},
+		inScope(scope),
 		{"prefix", prefix, func(r *record) bool { return strings.HasPrefix(r.key(), prefix) }},
 		{"match", glob, func(r *record) bool { return pattern.MatchString(r.key()) }},
 		{"id", pick(rng, id, hex.EncodeToString(hash[:6])), func(r *record) bool { return r.id == id }},
@@ -96,13 +101,13 @@ func (s *Store) conditions(rng *rand.Rand) query {
 	}
 }
 
-// queries returns each condition and each text alone, all states together, and then n random combinations.
+// queries returns each condition and each text alone, all states together, two patterns of scopes, and then n random combinations.
 func (s *Store) queries(n int) (all []query) {
 	rng := rand.New(rand.NewPCG(s.seed, 1))
 	for _, c := range s.conditions(rng) {
 		all = append(all, query{c})
 	}
-	all = append(all, query{inState(states()...)})
+	all = append(all, query{inState(states()...)}, query{inScope("*:acme")}, query{inScope("*o*")})
 	for _, text := range texts() {
 		all = append(all, query{containing(text)})
 	}
