@@ -141,6 +141,21 @@ func (k *keeper) hurry() {
 	}
 }
 
+// index gives the batch an index of completed items like it, unless it has one. It waits for a scan of the keeper, because
+// two indexes would take too much memory.
+func (k *keeper) index(it item) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	switch b := k.batch; {
+	case b.done.Load() != nil:
+	case b.flags.keepsListed() && b.list.file == nil: // further items need the same scan
+		k.due.reset()
+		k.failure = cmp.Or(k.failure, k.due.scan(k.ctx))
+	default:
+		b.done.Store(scanDone(b.starting, b.store, &b.flags.Flags, len(it.columns) > 0))
+	}
+}
+
 func (k *keeper) flush() {
 	k.mu.Lock()
 	defer k.mu.Unlock()

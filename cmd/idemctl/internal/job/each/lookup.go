@@ -139,8 +139,8 @@ func (b *batch) lookUp(it item) (itemOutcome, error) {
 	}
 	o, err := b.compare(it, rec)
 	if o.status == itemSkipped && len(b.flags.Inputs) == 0 {
-		if b.skipped++; b.skipped == indexAfter && b.done.Load() == nil {
-			b.done.Store(scanDone(b.starting, b.store, &b.flags.Flags, len(it.columns) > 0))
+		if b.skipped++; b.skipped == indexAfter {
+			b.keeper.index(it)
 		}
 	}
 	if o.status == itemInterrupted && (!b.flags.dryRun || b.flags.OnInterrupted == job.RerunInterrupted) {
