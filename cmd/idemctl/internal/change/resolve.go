@@ -44,7 +44,7 @@ func newResolveCommand(a *app.App) *cobra.Command {
 		GroupID: app.GroupMaintain,
 		Short:   "Resolve an interrupted key",
 		Long: `Resolves a key whose last attempt was interrupted. Check the external system for
-the outcome first, then specify it:
+the outcome first, then specify it with --completed, --failed or --retry.
 
   --completed        the work was done: duplicates get --value-file.
                      For idemctl run that is what the command would have

@@ -26,7 +26,7 @@ func commandsPage() string {
 	r.filters = slices.DeleteFunc(manpage.Flags(export.LocalFlags()), func(f manpage.Flag) bool { return !strings.HasPrefix(f.Meaning, "only ") })
 
 	r.block("# Commands")
-	r.block("This is the help of `idemctl`, which `--help` and the man pages also show. See also [JSON output](json.md),\n" +
+	r.block("This is the help of `idemctl`, which `idemctl help` and the man pages also show. See also [JSON output](json.md),\n" +
 		"[Exit codes](exit-codes.md) and the deprecated forms in [Upgrading](upgrading.md).")
 	var listed []*cobra.Command
 	for _, group := range append(r.root.Groups(), &cobra.Group{Title: "Other"}) {

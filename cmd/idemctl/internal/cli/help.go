@@ -14,7 +14,7 @@ func newHelpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [COMMAND | TOPIC]",
 		Short: "Help about any command",
-		Long:  "Shows the help of a command, or one of the topics that idemctl --help lists.",
+		Long:  "Shows the full help of a command, or a topic that idemctl --help lists.",
 		Example: `  idemctl help run
   idemctl help exit-codes`,
 		ValidArgsFunction: completeTopics,
@@ -24,7 +24,7 @@ func newHelpCommand() *cobra.Command {
 				return unknownTopic(cmd.Root(), args)
 			}
 			found.InitDefaultHelpFlag()
-			return found.Help()
+			return writeHelp(found, found.Long)
 		},
 	}
 }

@@ -47,3 +47,22 @@ func TestHelp(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, kept, len(names), "a command has gone")
 }
+
+// TestHelpDetails checks that idemctl help shows whatever --help omits, and that --help points to it.
+func TestHelpDetails(t *testing.T) {
+	t.Parallel()
+	show := func(line string) string {
+		var out bytes.Buffer
+		require.Zero(t, Run(t.Context(), strings.Fields(line), strings.NewReader(""), &out, &out, func(string) string { return "" }), line)
+		return out.String()
+	}
+	for name, cmd := range commands(newRootCommand(&app.App{})) {
+		short := show(name + " --help")
+		require.Contains(t, show("help "+name), cmd.Long)
+		require.NotEqual(t, strings.Contains(short, cmd.Long), strings.Contains(short, "Details: idemctl help "+name+"\n"), name)
+		require.NotContains(t, short, "--no-input", name)
+	}
+	for _, topic := range newTopicCommands() {
+		require.Contains(t, show(topic.Name()), topic.Long)
+	}
+}

@@ -17,7 +17,7 @@ func WriteManual(dir string) error {
 	topics := []manpage.Section{
 		{Title: "EXIT STATUS", Text: exitCodesText()}, {Title: "ENVIRONMENT", Text: environmentText},
 		{Title: "KEYS", Text: keysText}, {Title: "FORMATTING", Text: formattingText},
-		{Title: "FILTERS", Text: filtersText},
+		{Title: "FILTERS", Text: filtersText}, {Title: "RECORDS", Text: recordsText},
 		{Title: "SPELLINGS", Text: spellingsText}, {Title: "STORES IN USE", Text: storesText},
 	}
 	if err := writePage(dir, root, topics...); err != nil {

@@ -111,9 +111,7 @@ tokens, outbox events and state machines.`,
 		SilenceErrors: true,
 	}
 	root.SuggestionsMinimumDistance = 2
-	root.SetUsageTemplate(strings.NewReplacer(
-		"{{if .Runnable}}", "{{if and .Runnable (not .HasAvailableSubCommands)}}", ".FlagUsages", ".FlagUsagesWrapped 80",
-	).Replace(root.UsageTemplate()))
+	setHelpLayout(root)
 	root.SetFlagErrorFunc(app.WrongFlag)
 	root.SetHelpCommand(newHelpCommand())
 	addGlobalFlags(a, root)

@@ -16,6 +16,7 @@ func newTopicCommands() []*cobra.Command {
 		{Use: "environment", Short: "Environment variables", Long: environmentText},
 		{Use: "keys", Short: "Key syntax", Long: keysText},
 		{Use: "filters", Aliases: []string{"selector", "selectors"}, Short: "Filters of records", Long: filtersText},
+		{Use: "records", Short: "Records in ls and get", Long: recordsText},
 		{Use: "formatting", Short: "Output formats", Long: formattingText},
 		{Use: "spellings", Short: "Spellings of durations, dates and sizes", Long: spellingsText},
 		{Use: "stores", Short: "Stores in use", Long: storesText},
@@ -168,7 +169,8 @@ const filtersText = `ls, purge, resolve, extend, export, stats and report take t
 record is selected if it satisfies all of them.
 
   --scope SCOPE        The key has exactly this scope. charge:acme does not
-                       select charge:acme-eu.
+                       select charge:acme-eu. * stands for any characters, as in
+                       '*:acme', and is matched against the scope alone.
   --prefix PREFIX      The key (scope/id) begins with this text.
   --match GLOB         The whole key matches the pattern, in which *, ? and [a-z]
                        are special. * also matches slashes.
@@ -194,5 +196,31 @@ except that commands that only read accept an empty --prefix, --match, --kind or
 --state with a warning. --kind and --state take lists and may be repeated; every
 other filter takes one value.
 
---scope and --prefix read only their range of keys. The other conditions scan
-the store, so add one of the two if it is large.`
+--prefix, and --scope without *, read only their range of keys. The other
+conditions scan the store, so add one of the two if it is large.`
+
+const recordsText = `An attempt with an unknown outcome is "interrupted" if an operator must resolve
+it, and "retryable" if the next call recovers automatically. A failed command is
+"retryable" too, unless its failure is replayed. ls lists corrupt records as
+"damaged", and then exits with 1.
+
+The record in which idemctl each remembers its command is listed only with
+--kind each.command. Likewise, chunks of large responses and outputs need
+--kind http.chunk or run.chunk.
+
+ls -o wide summarizes each value: a response's status, a state machine's state,
+or whether a token is open. -o wide and --contains read values, so they are
+slower if those are large. Sorting by anything but the key reads all matching
+records first and keeps the first --limit of them.
+
+get shows details for the record's kind: a response's status, a state machine's
+history, or whether a token was used. "Next call" states what a call with the
+same input and policy does, and until when.
+
+A value may be private, so get shows only its size and SHA-256: --format
+includes it, and --value prints it alone. --run-output prints the output
+recorded by idemctl run to its original streams.
+
+get exits with 3 if there is no record, or only the last failure of a command
+that will run again, which is still shown. It exits with 5 if --run-output is
+incomplete.`

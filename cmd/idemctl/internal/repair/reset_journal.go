@@ -26,7 +26,6 @@ func newResetJournalCommand(a *app.App) *cobra.Command {
 		Long: `Abandons a lost journal. A killed service leaves its newest records in the
 journal (write-ahead log), <name>-wal, and the store cannot be opened without
 it. Restore it if you can: use this command only if it is permanently lost.
-
 Keys acknowledged shortly before the crash are forgotten and run again if
 retried. Others revert to an earlier state, so a completed key may become
 interrupted. The affected keys cannot be identified, so the command prompts

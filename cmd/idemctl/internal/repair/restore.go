@@ -34,7 +34,6 @@ func newRestoreCommand(a *app.App) *cobra.Command {
 		Long: `Verifies the snapshot and puts a copy in place of the store, which may be
 corrupt or missing. Stop the service and running jobs first. The old file and
 journal are kept as <name>.before-restore; restore that file to undo.
-
 Keys acknowledged after the snapshot run again if retried. The command prints
 that time window. Interrupting it leaves either the old store or the new one.
 
