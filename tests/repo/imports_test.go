@@ -50,7 +50,7 @@ var layout = map[string]string{
 	"records":          "admin app chunks flockinfo idem kind kinds procid released render resolve runlog runner runvalue selector shown spell summary table traffic verdict walltime",
 	"runner":           "runvalue",
 	"runlog":           "admin chunks idem idemhttp kind kinds runner runvalue",
-	"app":              "admin boltfile capability engine format housekeeping idem live outfile render sleep spell spelling waitline wal walltime",
+	"app":              "admin archive boltfile capability engine format housekeeping idem live outfile render sleep spell spelling waitline wal walltime",
 
 	"proxy":       "capability fields idem idemhttp payload proxied refusal reqheader routecount sleep spell spelling",
 	"exporter":    "admin app archive dump idem kind records render transfer",

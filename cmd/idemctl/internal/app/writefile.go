@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
+	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/internal/engine/boltfile"
 )
 
@@ -70,7 +71,7 @@ func refuseStore(ctx context.Context, name string, t outfile.Target) error {
 	return err
 }
 
-// RefuseTarget keeps a file from being written over what is in use. name and path are what the user has said.
+// RefuseTarget keeps a file from being written over what is in use, or over a purge's backup. name and path are what the user has said.
 func (a *App) RefuseTarget(name, path string, t outfile.Target, inputs []string) error {
 	if t.Info != nil {
 		switch mode := t.Info.Mode(); {
@@ -80,6 +81,8 @@ func (a *App) RefuseTarget(name, path string, t outfile.Target, inputs []string)
 			return Usage("%s %q is not a writable file", name, path)
 		case !mode.IsRegular():
 			return nil
+		case archive.IsPurgeBackup(t.Path):
+			return Usage("%s %q is the backup of a purge: name another file, or remove it if it is not needed", name, path)
 		}
 	}
 	db, _, err := a.DBPath()

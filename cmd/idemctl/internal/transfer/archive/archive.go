@@ -43,6 +43,8 @@ type Header struct {
 	Lost []byte `json:"lost,omitempty"`
 	// Omits describes what the store had and the export does not.
 	Omits []string `json:"omits,omitempty"`
+	// PurgeBackup marks the backup of a purge, which may be the only copy of its records.
+	PurgeBackup bool `json:"purge_backup,omitempty"`
 }
 
 // SecretSHA256 returns the name of a secret.

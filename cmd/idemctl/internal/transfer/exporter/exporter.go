@@ -68,7 +68,7 @@ func (c *Exporter) write(ctx context.Context, w io.Writer) (end archive.End, err
 	if err != nil {
 		return end, err
 	}
-	header := archive.Header{Store: r.Info.ID, At: r.Now(), Behind: r.Info.Behind - r.Info.Ahead}
+	header := archive.Header{Store: r.Info.ID, At: r.Now(), Behind: r.Info.Behind - r.Info.Ahead, PurgeBackup: c.Backup != nil}
 	if err := r.With(ctx, func(s app.Store) error { return c.describe(ctx, s, &header) }); err != nil {
 		return end, err
 	}
