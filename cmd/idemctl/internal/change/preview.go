@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
@@ -17,6 +18,7 @@ import (
 const (
 	previewScopes = 20
 	previewKeys   = 3
+	previewWidth  = 80 // a line names fewer keys to fit, but at least one
 )
 
 // preview describes the records that a command would change, in bounded memory.
@@ -30,6 +32,15 @@ type scopePreview struct {
 	Scope   string   `json:"scope"`
 	Records int      `json:"records"`
 	Keys    []string `json:"keys"` // the first ones
+}
+
+// line describes the scope with its first n keys.
+func (s scopePreview) line(n int) string {
+	keys := render.Escape(strings.Join(s.Keys[:n], ", "))
+	if n < s.Records {
+		keys += ", …"
+	}
+	return fmt.Sprintf("  %s: %s (%s)", render.Escape(s.Scope), app.Plural(s.Records, "record"), keys)
 }
 
 func newPreview() preview { return preview{Kinds: kindCounts{}, Scopes: []scopePreview{}} }
@@ -59,14 +70,12 @@ func (p *preview) details() string {
 	fmt.Fprintf(&text, "\nBy kind: %s.\nBy scope:", p.Kinds)
 	elsewhere, unnamed := p.Matched, p.Matched
 	for _, s := range p.Scopes {
-		fmt.Fprintf(&text, "\n  %s: %s", render.Escape(s.Scope), app.Plural(s.Records, "record"))
-		for _, key := range s.Keys {
-			fmt.Fprintf(&text, "\n    %s", render.Escape(key))
+		named := len(s.Keys)
+		for named > 1 && utf8.RuneCountInString(s.line(named)) > previewWidth {
+			named--
 		}
-		if more := s.Records - len(s.Keys); more > 0 {
-			fmt.Fprintf(&text, "\n    and %s more", render.Count(int64(more)))
-		}
-		elsewhere, unnamed = elsewhere-s.Records, unnamed-len(s.Keys)
+		text.WriteString("\n" + s.line(named))
+		elsewhere, unnamed = elsewhere-s.Records, unnamed-named
 	}
 	if elsewhere > 0 {
 		fmt.Fprintf(&text, "\n  and %s in other scopes", app.Plural(elsewhere, "record"))

@@ -54,7 +54,7 @@ Records written after the summary are skipped; changed ones give exit code 5.
 Running attempts are skipped unless you pass --include-processing and confirm
 the file's name. So are interrupted commands that still have a running process.
 If only some of the given keys exist, those are deleted, with exit code 5. A
-purge can be stopped and rerun at any time.
+purge can be stopped and rerun at any time, with a new file for --backup.
 
 A corrupt record blocks its key until you delete it with --damaged. Passing the
 key idem.lost/… that idemctl check prints accepts a whole loss.
@@ -216,12 +216,17 @@ func (c *purgeCommand) count(grace context.Context, plan *purgePlan, e *records.
 		plan.add(&e.Record)
 		plan.scopes.meet(e.Key)
 		plan.Bytes += int64(e.Size)
-		if e.LeftOpen() && !summary.RetryableFailure(&e.Record, e.State) || c.expired && e.Unresolved() {
+		if c.interrupted(e) {
 			plan.Interrupted++
 		}
 		return true
 	}
 	return false
+}
+
+// interrupted reports whether the outcome of a record is unknown.
+func (c *purgeCommand) interrupted(e *records.Entry) bool {
+	return e.LeftOpen() && !summary.RetryableFailure(&e.Record, e.State) || c.expired && e.Unresolved()
 }
 
 // spares protects live data other than idempotency keys, unless the user named its key or its kind.
@@ -268,6 +273,21 @@ func (c *purgeCommand) consentByName(ctx context.Context, plan *purgePlan) error
 	return app.Agreement(ctx, agreed, err, "nothing was deleted")
 }
 
+// describeDeleted counts the deleted records, and the interrupted keys among them.
+func (c *purgeCommand) describeDeleted(plan *purgePlan) string {
+	text, interrupted := app.Plural(plan.Deleted, "record"), int(plan.deletedInterrupted.Load())
+	if c.expired {
+		interrupted = min(plan.Interrupted, plan.Deleted)
+	}
+	switch {
+	case interrupted == 0:
+		return text
+	case c.expired && plan.Deleted < plan.Matched: // the store does not report which ones it left
+		return text + ", including up to " + app.Plural(interrupted, "interrupted key")
+	}
+	return text + ", including " + app.Plural(interrupted, "interrupted key")
+}
+
 // summary says what has become of the plan.
 func (c *purgeCommand) summary(plan *purgePlan) {
 	switch {
@@ -278,7 +298,7 @@ func (c *purgeCommand) summary(plan *purgePlan) {
 	case c.dryRun:
 		c.Note("%s\nA deleted key runs again if it is retried.", plan.describe())
 	case plan.Matched > 0:
-		c.Note("Deleted %s.%s", app.Plural(plan.Deleted, "record"), plan.space)
+		c.Note("Deleted %s.%s", c.describeDeleted(plan), plan.space)
 		if left := plan.Matched - plan.Deleted - plan.Changed; left > 0 {
 			c.Note("%s already deleted, or expired during the service's downtime and left for its janitor.", app.WereAre(int64(left), "record"))
 		}

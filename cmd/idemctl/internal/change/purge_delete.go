@@ -56,6 +56,9 @@ func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 		err := s.Delete(ctx, e.Key, e.Version)
 		switch {
 		case err == nil:
+			if c.interrupted(e) {
+				plan.deletedInterrupted.Add(1)
+			}
 			return &plan.Deleted, nil
 		case errors.Is(err, idem.ErrConflict):
 			return &plan.Changed, nil

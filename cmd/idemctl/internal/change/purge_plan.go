@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -31,6 +32,8 @@ type purgePlan struct {
 
 	scopes scopeRecords
 	saved  map[idem.Key]uint64 // the versions in the backup; nil without one
+
+	deletedInterrupted atomic.Int64 // unknown for --expired, where the store deletes
 
 	DryRun bool  `json:"dry_run"`
 	Total  int64 `json:"records"`
@@ -80,7 +83,18 @@ func (p *purgePlan) stopped(ctx context.Context, err error) error {
 		return nil
 	}
 	done := fmt.Sprintf("stopped after %s of %s", render.Count(int64(p.Deleted)), render.Count(int64(p.Matched)))
+	if by := app.Interrupted(ctx); by != nil && p.Backup != "" {
+		return app.Fail(by.Code(), p.again(), "%s", done)
+	}
 	return app.StoppedAfter(ctx, err, done)
+}
+
+// again advises how to delete the rest. The same command would fail once its backup exists.
+func (p *purgePlan) again() string {
+	if p.Backup == "" {
+		return "run it again"
+	}
+	return "run it again with another --backup file, and keep " + render.ShellQuote(p.Backup)
 }
 
 // err is the exit code of a purge that has come to its end.
@@ -91,7 +105,7 @@ func (p *purgePlan) err() error {
 		e.Try = "--include-processing"
 	}
 	if p.Changed > 0 {
-		reasons, e.Try = append(reasons, app.WereAre(int64(p.Changed), "record")+" changed concurrently and skipped"), "run it again"
+		reasons, e.Try = append(reasons, app.WereAre(int64(p.Changed), "record")+" changed concurrently and skipped"), p.again()
 	}
 	if len(reasons) == 0 {
 		return nil

@@ -110,7 +110,11 @@ func (s *selection) named(ctx context.Context, r *records.Reader, keep func(*rec
 				return err
 			}
 			rec.Key = key
-			if e := (records.Entry{Found: judge.Look(ctx, rec, err)}); keep(&e) {
+			e := records.Entry{Found: judge.Look(ctx, rec, err)}
+			if err := r.AddOutputSize(ctx, store, &e); err != nil {
+				return err
+			}
+			if keep(&e) {
 				found = append(found, e)
 			}
 			done++
