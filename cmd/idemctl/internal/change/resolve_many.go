@@ -29,7 +29,8 @@ func (p *resolvePlan) add(rec *idem.Record) {
 func (c *resolveCommand) validateFilter() error {
 	for _, state := range c.filter.States {
 		if state != idem.Interrupted.String() && state != admin.StateRetryable {
-			return app.Usage("--state %q: conditions select only interrupted and retryable keys", state)
+			return app.Fail(app.ExitUsage, "--state retryable for failures that the next call runs again",
+				"--state %q: conditions select only interrupted and retryable keys", state)
 		}
 	}
 	switch {
