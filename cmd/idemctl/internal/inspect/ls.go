@@ -38,22 +38,12 @@ func newLsCommand(a *app.App) *cobra.Command {
 		Long: `Lists all records, or those whose keys begin with PREFIX, in key order, and
 counts the matches. "idemctl help filters" describes the conditions.
 
-An attempt with an unknown outcome is "interrupted" if an operator must resolve
-it, and "retryable" if the next call recovers automatically. -o wide also
-summarizes each value: a response's status, a state machine's state, or whether
-a token is open.
-
-A failed command is "retryable" too, unless its failure is replayed. The record
-in which each remembers its command is listed only with --kind each.command.
-Likewise, chunks of large responses and outputs need --kind http.chunk or
-run.chunk. Corrupt records are listed as "damaged", and the exit code is then 1.
-
-Sorting by anything but the key reads all matching records first and keeps the
-first --limit of them. Only -o wide and --contains read values, so they are
-slower if those are large.`,
+On a terminal, the error takes the place of less useful columns, and -o wide
+shows as many as fit; --full shows all. "idemctl help records" describes the
+states.`,
 		Example: `  idemctl ls charge/
   idemctl ls --id order-1042
-  idemctl ls --state failed,retryable --since 12h -o wide
+  idemctl ls --state failed,retryable --since 12h
   idemctl ls --state processing,interrupted --older-than 10m
   idemctl ls --sort size --limit 10 -o wide
   idemctl ls --kind fsm -o wide
@@ -118,7 +108,7 @@ func (c *lsCommand) run(ctx context.Context) error {
 	r.Select(&c.filter)
 	opts := pr.Options(c.App)
 	opts.NUL = c.nul
-	out, err := render.NewRecords(c.Out, opts, records.ListView(pr, r.Now()))
+	out, err := render.NewRecords(c.Out, opts, records.ListView(pr, r.Now(), c.sort))
 	if err != nil {
 		return app.Usage("%w", err)
 	}
@@ -137,8 +127,8 @@ func (c *lsCommand) run(ctx context.Context) error {
 		return err
 	}
 	r.WarnKinds(c.filter.Kinds)
-	c.footer(r, out.Count(), found)
-	return errors.Join(c.noteRetryable(ctx, r), c.Unreadable(found.Damaged))
+	c.footer(ctx, r, out.Count(), found)
+	return errors.Join(r.HintRetryable(ctx, &c.filter), r.HintReleased(ctx, &c.filter), c.Unreadable(found.Damaged))
 }
 
 func (c *lsCommand) entries(ctx context.Context, r *records.Reader) iter.Seq2[records.Entry, error] {
@@ -185,31 +175,6 @@ func (c *lsCommand) countRest(ctx context.Context, r *records.Reader, listed int
 	return nil
 }
 
-// noteRetryable points to the failures that --state failed omits, because the next call retries them.
-func (c *lsCommand) noteRetryable(ctx context.Context, r *records.Reader) error {
-	states := c.filter.States
-	if c.Flags.Quiet || !slices.Contains(states, idem.Failed.String()) || slices.Contains(states, admin.StateRetryable) {
-		return nil
-	}
-	retryable, both, failures := c.filter, c.filter, int64(0)
-	retryable.States, both.States = []string{admin.StateRetryable}, append(slices.Clone(states), admin.StateRetryable)
-	r.Select(&retryable)
-	count := func(e *records.Entry) bool {
-		if summary.RetryableFailure(&e.Record, e.State) {
-			failures++
-		}
-		return false
-	}
-	for _, err := range r.Entries(ctx, idem.Query{OmitValues: true}, count) {
-		return err
-	}
-	if failures > 0 {
-		c.Note("The state retryable has %s, which the next call runs again. To list all failures: %s",
-			app.Plural(int(failures), "more failure"), c.Hint("ls "+both.String()))
-	}
-	return nil
-}
-
 // sorted keeps the first --limit records of the order while it reads all.
 func (c *lsCommand) sorted(ctx context.Context, r *records.Reader, out *render.Records[records.Entry], order func(a, b *records.Entry) int) (records.Listed, error) {
 	var found records.Listed
@@ -236,13 +201,17 @@ func (c *lsCommand) sorted(ctx context.Context, r *records.Reader, out *render.R
 	return found, nil
 }
 
-func (c *lsCommand) footer(r *records.Reader, count int, found records.Listed) {
+func (c *lsCommand) footer(ctx context.Context, r *records.Reader, count int, found records.Listed) {
 	all := "records in " + render.Escape(records.StoreName(&r.Info))
-	if records.HasFile(&r.Info) {
-		all = "of " + render.Count(max(r.Records(), int64(count))) + " " + all
-	}
-	if found.Matched > int64(count) && !c.filter.Empty() {
-		all = "of " + render.Count(found.Matched) + " matching records in " + render.Escape(records.StoreName(&r.Info))
+	switch {
+	case c.Flags.Quiet || count == 0:
+	case found.Matched > int64(count) && !c.filter.Empty():
+		all = "of " + render.Count(found.Matched) + " matching " + all
+	case r.ShowParts || slices.Contains(c.filter.States, admin.StateExpired): // the total does not include them
+	default:
+		if total := r.Total(ctx); total >= int64(count) {
+			all = "of " + render.Count(total) + " " + all
+		}
 	}
 	switch {
 	case count == 0:

@@ -41,7 +41,9 @@ func FileBlock(info *idem.BoltInfo, heldBy string) *render.KeyValue {
 	line("Format", "%d", info.Format)
 	line("Created", "%s", info.Created.UTC().Format(time.RFC3339))
 	kv.Add("In use", render.BytesCell(info.UsedBytes))
-	kv.Add("Records", render.CountCell(info.Records))
+	stored := render.CountCell(info.Records)
+	stored.Text += ", including expired and hidden ones"
+	kv.Add("Records", stored)
 	kv.Add("Record bytes", render.BytesCell(info.RecordBytes))
 	line("Version", "%d", info.Version)
 	line("Store time", "%s", info.Now.UTC().Format(time.RFC3339))

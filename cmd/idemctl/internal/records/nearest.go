@@ -14,6 +14,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/inspect/walltime"
@@ -86,13 +87,24 @@ func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, 
 		e.PendingGrace = info.GraceUntil
 	}
 	e.Detail, e.Released = describe(&e, info.Now), released.Reason(ctx, s, key)
-	return e, info.Now, nil
+	err = new(Reader).AddOutputSize(ctx, s, &e)
+	return e, info.Now, err
+}
+
+// expiryOf returns the expiry of a record that has not been removed yet.
+func expiryOf(ctx context.Context, s idem.Store, key idem.Key) (time.Time, bool) {
+	for rec, err := range s.Scan(ctx, idem.Query{Prefix: key.String(), Expired: true, OmitValues: true}) {
+		return rec.ExpiresAt, err == nil && rec.Key == key && rec.Expired(idem.StoreNow(s))
+	}
+	return time.Time{}, false
 }
 
 // NotFound is the error for a key without a record.
 func NotFound(ctx context.Context, s idem.Store, key idem.Key) error {
 	message := fmt.Sprintf("no record for %q", key.String())
-	if reason := released.Reason(ctx, s, key); reason != "" {
+	if expired, ok := expiryOf(ctx, s, key); ok {
+		message += fmt.Sprintf("; it expired %s ago, so the key is new", render.Age(max(0, idem.StoreNow(s).Sub(expired))))
+	} else if reason := released.Reason(ctx, s, key); reason != "" {
 		message += fmt.Sprintf("; last released by an operator: %q", reason)
 	} else if near := nearestKeys(ctx, s, key.String(), 3); len(near) > 0 {
 		message += "; nearest: " + strings.Join(app.QuoteAll(near), ", ")

@@ -31,6 +31,9 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	case action == verdict.Replay && e.ValueOmitted > 0:
 		does = "reports that the work was done, without its result,"
 	}
+	if period, end := periodOf(e.Key.ID); period != "" && e.BuiltinKind() == kind.Run {
+		return periodText(does, period, end, pr)
+	}
 	switch {
 	case e.PendingGrace.IsZero():
 	case e.PendingGrace.Sub(e.GraceUntil).Abs() < time.Microsecond:
@@ -39,6 +42,19 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 		after += ", unless the service is still down and has a grace period for it"
 	}
 	return does + " until " + until + "; after that, it " + after
+}
+
+// periodText is nextCallText for a key of run --once-per, which follows the wall clock.
+func periodText(does, period string, end time.Time, pr app.Printer) string {
+	const after = "; after that, --once-per uses a new key"
+	switch now := time.Now(); {
+	case end.IsZero():
+		return does + " until the period " + period + " ends" + after
+	case end.After(now):
+		pr.Offset = 0
+		return does + " until " + pr.Moment(end, now) + ", the end of the period" + after
+	}
+	return "has another key under --once-per, because the period " + period + " has ended"
 }
 
 func graceText(e *Entry) string {

@@ -2,6 +2,8 @@ package records
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -13,8 +15,8 @@ import (
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
-// ListView says how a record looks in a list.
-func ListView(pr app.Printer, now time.Time) render.View[Entry] {
+// ListView says how a record looks in a list that is sorted by the named column.
+func ListView(pr app.Printer, now time.Time, sorted string) render.View[Entry] {
 	text := func(f func(e Entry) string) func(Entry) render.Cell {
 		return func(e Entry) render.Cell { return app.OrNone(f(e)) }
 	}
@@ -26,9 +28,13 @@ func ListView(pr app.Printer, now time.Time) render.View[Entry] {
 			return render.CountCell(f(e))
 		}
 	}
-	column := func(name string) render.Column { return render.Column{Name: name} }
-	right := func(name string) render.Column { return render.Column{Name: name, Right: true} }
-	flex := func(name string) render.Column { return render.Column{Name: name, Flex: true} }
+	spare := []string{"expires", "kind", "size", "lease", "replays", "next call", "attempt", "mismatches", "trace", "owner", "version", "fingerprint"}
+	spare = slices.DeleteFunc(spare, func(name string) bool { return name == sorted })
+	column := func(name string) render.Column {
+		return render.Column{Name: name, Spare: 1 + slices.Index(spare, name)}
+	}
+	right := func(name string) render.Column { c := column(name); c.Right = true; return c }
+	flex := func(name string) render.Column { c := column(name); c.Flex = true; return c }
 	return render.View[Entry]{
 		Name: func(e Entry) string { return e.Key.String() },
 		JSON: func(e Entry) any { return NewRecordJSON(&e) },
@@ -47,7 +53,7 @@ func ListView(pr app.Printer, now time.Time) render.View[Entry] {
 			{Column: column("fingerprint"), Cell: text(func(e Entry) string { return e.Fingerprint.String() }), Wide: true},
 			{Column: flex("owner"), Cell: text(func(e Entry) string { return e.Owner }), Wide: true},
 			{Column: flex("trace"), Cell: text(func(e Entry) string { return e.TraceID }), Wide: true},
-			{Column: flex("error"), Cell: text(func(e Entry) string { return summary.FullError(&e.Record) }), Wide: true},
+			{Column: flex("error"), Cell: errorCell, Wide: true, Notable: true},
 			{Column: flex("next call"), Cell: text(func(e Entry) string { return e.NextCall() }), Wide: true, CSVName: "-"},
 			{Column: flex("detail"), Cell: func(e Entry) render.Cell {
 				if e.Detail == nil {
@@ -57,6 +63,13 @@ func ListView(pr app.Printer, now time.Time) render.View[Entry] {
 			}, Wide: true, CSVName: "-"},
 		},
 	}
+}
+
+// errorCell leaves out, on a terminal, the words that every failed command has.
+func errorCell(e Entry) render.Cell {
+	cell := app.OrNone(summary.FullError(&e.Record))
+	cell.Text, cell.Piped = strings.TrimPrefix(cell.Text, "the command ended with "), cell.Text
+	return cell
 }
 
 // createdField is an age where times are relative, else a time.

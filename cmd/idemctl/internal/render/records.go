@@ -15,8 +15,7 @@ type Options struct {
 	Format Format
 	// Header prints table headings even in a pipe.
 	Header bool
-	// Full cuts nothing in a table on a terminal. FormatWide implies it: lines
-	// that are too long wrap.
+	// Full cuts nothing in a table on a terminal. Lines that are too long wrap.
 	Full bool
 	// NUL ends names with a NUL byte in place of a newline.
 	NUL bool
@@ -41,6 +40,8 @@ type Field[T any] struct {
 	Cell func(T) Cell
 	// Wide shows the field in FormatWide but not in FormatTable.
 	Wide bool
+	// Notable shows a Wide field in FormatTable too, on a terminal, if an item has a value for it.
+	Notable bool
 	// CSVName is the name in CSV if it differs; "-" leaves the field out.
 	CSVName string
 }

@@ -13,11 +13,11 @@ import (
 // them, and writes them at once in a pipe.
 func tableItems[T any](out *bufio.Writer, opts Options, view View[T]) items[T] {
 	wide := opts.Format == FormatWide
-	// Who asks for more columns does not want to see less of them.
-	table := Table{Header: opts.Header, Full: opts.Full || wide}
+	table := Table{Header: opts.Header, Full: opts.Full}
 	var content []func(T) Cell
 	for _, field := range view.Fields {
-		if field.Name != "" && (wide || !field.Wide) {
+		if field.Name != "" && (wide || !field.Wide || field.Notable && opts.Terminal.IsTTY) {
+			field.optional = field.Wide && !wide
 			table.Columns = append(table.Columns, field.Column)
 			content = append(content, field.Cell)
 		}

@@ -17,6 +17,10 @@ type Column struct {
 	Flex bool
 	// Wrap has a Flex column go on in the next line where it would be cut.
 	Wrap bool
+	// Spare, if positive, lets a narrow terminal omit the column rather than cut the Flex ones short. The highest goes first.
+	Spare int
+
+	optional bool // a terminal omits it if it is empty
 }
 
 // Table is a list of rows under headings. Fill in Columns, add rows, render
@@ -83,7 +87,7 @@ func (t *Table) aligned(cells []Cell, widths []int, term Terminal) string {
 		now := make([]string, len(cells))
 		for i, text := range texts {
 			now[i], texts[i] = text, ""
-			if t.Columns[i].Wrap {
+			if t.Columns[i].Wrap && widths[i] != omitted {
 				now[i], texts[i] = wrap(text, widths[i])
 			}
 			more = more || texts[i] != ""
@@ -99,6 +103,9 @@ func (t *Table) line(cells []Cell, texts []string, widths []int, term Terminal) 
 	var line strings.Builder
 	blanks := 0
 	for i, cell := range cells {
+		if widths[i] == omitted {
+			continue
+		}
 		text := Truncate(texts[i], widths[i])
 		free := widths[i] - Width(text)
 		if t.Columns[i].Right {

@@ -1,0 +1,44 @@
+package records
+
+import (
+	"context"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+)
+
+// A file up to this size is counted for a footer.
+const (
+	countedEntries = 100_000
+	countedBytes   = 64 << 20
+)
+
+// Total returns how many records ls lists without a filter. It is 0 if counting them would take long or fails: a file knows only the
+// number of its entries, which include expired and hidden ones.
+func (r *Reader) Total(ctx context.Context) (n int64) {
+	if !HasFile(&r.Info) || r.Info.Records > countedEntries || r.Info.RecordBytes > countedBytes {
+		return 0
+	}
+	nothing := admin.Filter{State: "none"}
+	for q := (idem.Query{OmitValues: true}); ; {
+		var part admin.Part
+		err := r.With(ctx, func(s app.Store) (err error) {
+			if service, ok := s.(*admin.Client); ok {
+				part, err = service.Search(ctx, q, nothing, 1)
+			} else {
+				part, err = admin.Search(ctx, s, NewJudge(s), q, nothing, 1)
+			}
+			return err
+		})
+		if err != nil {
+			return 0
+		}
+		for _, seen := range part.Seen {
+			n += int64(seen)
+		}
+		if q.After = part.Next; q.After == "" {
+			return n
+		}
+	}
+}
