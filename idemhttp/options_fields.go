@@ -73,6 +73,9 @@ func (c *config) parseFields() (err error) {
 	if c.key, err = parseKeySpec(c.keyFields); err != nil {
 		return fmt.Errorf("KeyFields: %w", err)
 	}
+	if len(c.key.parts) > 0 && !c.key.has(func(from source) bool { return from.origin != wholeHost }) {
+		return errors.New("KeyFields: " + wholeHost + " is the same for all events of a tenant: add the field that holds the id")
+	}
 	c.compared = choice{c.bodyChoice.Spelled(), c.queryChoice}
 	return errors.Join(
 		checkCompared("CompareFields", c.bodyChoice.Only, c.queryChoice.Only),

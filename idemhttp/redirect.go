@@ -47,6 +47,10 @@ func (x *exchange) matchesRedirected(ctx context.Context, rec idem.Record, same 
 	if x.m.webhook || x.isDetour(&rec) || !same(x.atPath(ctx, x.otherSlash())) {
 		return false
 	}
-	var stored Response // a stored redirect would send the client to this URL forever
-	return stored.UnmarshalBinary(rec.Value) != nil || !keepsMethod(stored.Status)
+	var stored Response
+	if stored.UnmarshalBinary(rec.Value) != nil || stored.Status/100 != 3 {
+		return true
+	}
+	target, err := x.r.URL.Parse(stored.Header.Get("Location"))
+	return err != nil || target.Path != x.r.URL.Path // otherwise it would send the client to this URL forever
 }

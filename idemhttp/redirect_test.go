@@ -61,12 +61,14 @@ func TestRedirectedRequestRunsOnce(t *testing.T) {
 		[]string{post("/orders"), post("/orders/"), post("/orders"), post("/orders/"), post("/orders/1")})
 	require.Equal(t, 1, runs)
 
-	post = keyedPoster(t, http.RedirectHandler("/done", http.StatusTemporaryRedirect))
+	post = keyedPoster(t, http.RedirectHandler("/orders/", http.StatusMovedPermanently))
 	require.Equal(t, []string{"executed", "mismatch"}, []string{post("/orders"), post("/orders/")})
 }
 
 func TestNamesOfTheHostAndTheQuery(t *testing.T) {
 	t.Parallel()
+	_, err := idemhttp.New(newGuard(t), testScope, idemhttp.KeyFields("host:*"))
+	require.ErrorContains(t, err, "add the field that holds the id")
 	for _, c := range []struct {
 		option       idemhttp.Option
 		second, want string
