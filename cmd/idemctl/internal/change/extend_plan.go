@@ -54,7 +54,7 @@ func (c *extendCommand) preview(ctx context.Context, pr app.Printer) (*extendPla
 		return nil, err
 	}
 	r.WarnKinds(c.filter.Kinds)
-	return plan, nil
+	return plan, r.HintRetryable(ctx, &c.filter)
 }
 
 // count adds a record to the plan, and reports whether it would be extended.

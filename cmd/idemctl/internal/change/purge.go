@@ -197,7 +197,7 @@ func (c *purgeCommand) preview(ctx context.Context, pr app.Printer) (*purgePlan,
 		plan.space = " The file does not shrink: its space is used again."
 		plan.size = r.Info.FileBytes
 	}
-	return plan, nil
+	return plan, r.HintRetryable(ctx, &c.filter)
 }
 
 // count adds a record to the plan, and reports whether it would be deleted.

@@ -50,6 +50,9 @@ func (c *Exporter) selectUnits(ctx context.Context, r *records.Reader) (map[stri
 	case c.Backup != nil:
 		entries = c.Backup.Entries(r)
 	case c.partial():
+		if err := r.HintRetryable(ctx, &c.Filter); err != nil {
+			return nil, err
+		}
 		r.Select(&c.Filter)
 		r.ShowParts = c.Filter.ListsParts()
 		entries = r.Entries(ctx, idem.Query{OmitValues: !records.NamesUnique(&c.Filter)}, func(*records.Entry) bool { return true })
