@@ -106,11 +106,11 @@ func (s *Store) try(ctx context.Context, op statement) (sent bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
-	conn, err := s.primary.acquire(ctx)
+	conn, done, err := s.primary.acquire(ctx)
 	if err != nil {
 		return false, err
 	}
-	defer release(conn)
+	defer done()
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}

@@ -106,7 +106,7 @@ func (w *transaction) run(ctx context.Context, fn func(pgx.Tx) error) (err error
 func (w *transaction) begin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, w.store.config.Timeout)
 	defer cancel()
-	conn, err := w.store.primary.acquire(ctx)
+	conn, done, err := w.store.primary.acquire(ctx)
 	if err != nil {
 		return w.store.explain(err, false)
 	}
@@ -115,11 +115,11 @@ func (w *transaction) begin(ctx context.Context) error {
 		w.tx, err = conn.Begin(ctx)
 	}
 	if err != nil {
-		release(conn)
+		done()
 		w.tx = nil // not an interface of a nil pointer
 		return w.store.explain(err, false)
 	}
-	w.tx = newPooledTx(w.tx, conn)
+	w.tx = newPooledTx(w.tx, done)
 	return nil
 }
 
@@ -129,8 +129,8 @@ type pooledTx struct {
 	release func()
 }
 
-func newPooledTx(tx pgx.Tx, conn *pgxpool.Conn) *pooledTx {
-	return &pooledTx{tx, sync.OnceFunc(func() { release(conn) })}
+func newPooledTx(tx pgx.Tx, release func()) *pooledTx {
+	return &pooledTx{tx, sync.OnceFunc(release)}
 }
 
 func (t *pooledTx) Commit(ctx context.Context) error {

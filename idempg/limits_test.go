@@ -248,6 +248,7 @@ func TestPooler(t *testing.T) {
 	require.NoError(t, os.WriteFile(dir+"/ini", fmt.Appendf(nil, `[databases]
 * = host=%s user=idem
 single = host=%[1]s user=idem dbname=postgres pool_size=1
+sessions = host=%[1]s user=idem dbname=postgres pool_mode=session
 [pgbouncer]
 listen_addr =
 listen_port = 5432
@@ -275,12 +276,27 @@ default_pool_size = 8
 	schema := newSchema(t, direct)
 	store := open(t, pool, idempg.Config{Schema: schema, Logger: slog.NewTextHandler(&log, nil)})
 	require.Contains(t, log.String(), "a pooler is between")
-	require.True(t, strings.HasPrefix(store.Owner(), "pg-lease:"))
-	require.Contains(t, strings.Join(store.Warnings(t.Context()), "\n"), "behind a pooler")
+	require.NotContains(t, log.String(), "WARN")
 	session := open(t, pool, idempg.Config{Schema: schema, Session: direct.Config().ConnConfig})
 	require.True(t, strings.HasPrefix(session.Owner(), "pg:"))
 	settled(t, direct, schema)
-	require.True(t, session.Alive(store.Owner()), "a process without a session does not look dead")
+	require.True(t, session.Alive(store.Owner()), "heartbeats pass the pooler")
+	for _, database := range []string{"postgres", "sessions"} {
+		own, err := connectTo(dir, "default_query_exec_mode=exec dbname="+database)
+		require.NoError(t, err)
+		t.Cleanup(own.Close)
+		pooled := open(t, own, idempg.Config{Schema: schema})
+		require.Equal(t, database, resultOf(t, guardOn(t, pooled), database))
+		purge(t, session)
+		require.Equal(t, "again", resultOf(t, guardOn(t, pooled), "again"), "nothing is cached")
+		purge(t, session)
+		var channels int
+		require.NoError(t, own.QueryRow(t.Context(), "SELECT count(*) FROM pg_listening_channels()").Scan(&channels))
+		require.Zero(t, channels)
+		owner := pooled.Owner()
+		require.NoError(t, pooled.Close())
+		require.False(t, session.Alive(owner), "its end is known without a lease")
+	}
 
 	preparing, err := connectTo(dir, "dbname=single")
 	require.NoError(t, err)

@@ -103,10 +103,26 @@ func TestOldPrimary(t *testing.T) {
 			store := openImpatient(t, pool, config)
 			kept, err := store.Create(t.Context(), finished(store, "kept"))
 			require.NoError(t, err)
+			g, begun, inFlight := guardOn(t, store), make(chan struct{}), make(chan error, 1)
+			go func() {
+				_, err := idempg.DoTx(t.Context(), g, order, nil, func(ctx context.Context, tx pgx.Tx) (int, error) {
+					close(begun)
+					_, err := tx.Exec(ctx, "SELECT pg_sleep(3600)")
+					return 0, err
+				})
+				inFlight <- err
+			}()
+			<-begun
 			replicate(t, d.old)
 
 			leave(t, d)
 			promoted.run(t, "SELECT pg_promote()")
+			select {
+			case err := <-inFlight:
+				require.Error(t, err)
+			case <-time.After(time.Minute):
+				t.Fatal("a transaction stays with the old primary")
+			}
 			direct, err := promoted.connect("")
 			require.NoError(t, err)
 			t.Cleanup(direct.Close)

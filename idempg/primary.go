@@ -36,6 +36,7 @@ func findPrimary(ctx context.Context, app *pgxpool.Pool, c Config) *primary {
 	p := &primary{app: app, pool: app, hosts: followHosts(ctx, config.ConnConfig, config.BeforeConnect, c.Timeout)}
 	if first := p.hosts.current(); first.index <= 0 {
 		p.poolFor = first
+		context.AfterFunc(first.over, app.Reset)
 	}
 	if p.session = p.hosts; c.Session != nil {
 		p.session = followHosts(ctx, c.Session.Copy(), nil, c.Timeout)
@@ -88,41 +89,49 @@ func (p *primary) currentPool(ctx context.Context) (*pgxpool.Pool, *choice, erro
 		}
 		p.replacePool(pool)
 		p.poolFor = chosen
+		context.AfterFunc(chosen.over, pool.Reset)
 	}
 	return p.pool, p.poolFor, nil
 }
 
-// acquire returns a pooled connection. It stops waiting for a host that is replaced meanwhile.
-func (p *primary) acquire(ctx context.Context) (*pgxpool.Conn, error) {
+// acquire returns a pooled connection, and the function that releases it. It stops waiting for a host that is replaced meanwhile.
+// If that happens later, the connection breaks, because a silent host would hold its user indefinitely.
+func (p *primary) acquire(ctx context.Context) (_ *pgxpool.Conn, done func(), _ error) {
 	if len(p.hosts.addresses) == 1 {
-		return p.app.Acquire(ctx)
+		conn, err := p.app.Acquire(ctx)
+		return conn, func() { release(conn) }, err
 	}
 	for {
 		pool, chosen, err := p.currentPool(ctx)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		bounded, cancel := chosen.bound(ctx)
 		conn, err := pool.Acquire(bounded)
 		cancel()
-		if err == nil || ctx.Err() != nil || chosen.over.Err() == nil {
-			return conn, err
+		if err == nil {
+			socket := conn.Conn().PgConn().Conn()
+			stop := context.AfterFunc(chosen.over, func() { _ = socket.Close() }) // the connection's user gets the error
+			return conn, func() { stop(); release(conn) }, nil
+		}
+		if ctx.Err() != nil || chosen.over.Err() == nil {
+			return nil, nil, err
 		}
 	}
 }
 
 // begin starts a transaction that releases its connection when it ends.
 func (p *primary) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
-	conn, err := p.acquire(ctx)
+	conn, done, err := p.acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
 	tx, err := conn.BeginTx(ctx, options)
 	if err != nil {
-		release(conn)
+		done()
 		return nil, err
 	}
-	return newPooledTx(tx, conn), nil
+	return newPooledTx(tx, done), nil
 }
 
 // leaveDemoted reports whether err comes from a server that has stopped accepting writes. It then makes the pool reconnect, because

@@ -59,7 +59,7 @@ func (s *Store) create(ctx context.Context, rec idem.Record) (idem.Record, error
 	}
 	for {
 		deadline := s.deadline()
-		made := s.write(ctx, &change{sql: s.sql.create, key: r.key, args: []any{r.expires, r.data, deadline}, data: r.data})
+		made := s.writeRecord(ctx, &rec, &change{sql: s.sql.create, key: r.key, args: []any{r.expires, r.data, deadline}, data: r.data})
 		made = s.orCurrent(ctx, r.key, made)
 		switch {
 		case made.err == nil && made.current != nil:
@@ -95,7 +95,7 @@ func (s *Store) swap(ctx context.Context, version uint64, rec idem.Record) (idem
 		return idem.Record{}, err
 	}
 	for {
-		made := s.write(ctx, &change{sql: s.sql.swap, key: r.key, args: []any{r.expires, r.data, s.deadline(), int64(version)}, data: r.data})
+		made := s.writeRecord(ctx, &rec, &change{sql: s.sql.swap, key: r.key, args: []any{r.expires, r.data, s.deadline(), int64(version)}, data: r.data})
 		if !errors.Is(made.err, pgx.ErrNoRows) {
 			return s.written(rec.Key, made.version, r.data, made.err)
 		}

@@ -43,7 +43,7 @@ type session struct {
 	silent    bool      // one has timed out since the last heartbeat; likewise
 	warned    bool      // a failure was logged since the last heartbeat; likewise
 	connected atomic.Bool
-	pooled    context.CancelFunc // stops the keeper when a pooler is found
+	pooled    atomic.Bool // the last connection led through a pooler, so it carries only heartbeats
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -67,20 +67,16 @@ func newSession(s *Store) *session {
 	return n
 }
 
-// errPooled: a pooler gives the connection to others between two transactions.
-var errPooled = errors.New("a pooler is between this program and PostgreSQL: only leases can detect that this process died, " +
-	"and waiting for it is polling. Set Config.Session to a direct connection to change that")
+// errPooled: a pooler may give the connection to others between two transactions. While it is idle, that cannot be told from session mode.
+var errPooled = errors.New("a pooler is between this program and PostgreSQL: set Config.Session to a direct connection")
 
 // start returns when the session has begun or failed once. Without a session the store works as well, but others take longer to notice.
 func (n *session) start() {
-	var ctx, direct context.Context
+	var ctx context.Context
 	ctx, n.stop = context.WithCancel(context.Background())
-	direct, n.pooled = context.WithCancel(ctx)
-	_ = n.keeper.Begin(direct) // the failure is logged, and Run tries again
-	n.done.Go(func() {
-		n.keeper.Run(direct)
-		n.signalThroughPool(ctx)
-	})
+	_ = n.keeper.Begin(ctx) // the failure is logged, and Run tries again
+	n.done.Go(func() { n.keeper.Run(ctx) })
+	n.done.Go(func() { n.signalThroughPool(ctx) })
 	n.done.Go(func() {
 		for sleep.For(ctx, pollEvery) {
 			n.store.wakeAll()
@@ -108,9 +104,12 @@ func (n *session) close() {
 	_, _ = n.store.try(ctx, func(ctx context.Context, conn *pgxpool.Conn) error { return goodbye(ctx, conn.Conn()) })
 }
 
-// signalThroughPool is for a process that cannot have a session. It also notices that the pooler has moved to another server.
+// signalThroughPool sends the signals of a process behind a pooler. It also notices that the pooler has moved to another server.
 func (n *session) signalThroughPool(ctx context.Context) {
 	for sleep.For(ctx, time.Second) {
+		if !n.pooled.Load() {
+			continue
+		}
 		_ = n.store.do(ctx, func(ctx context.Context, conn *pgxpool.Conn) error { // if it fails there are no writes either
 			if _, err := conn.Exec(ctx, n.store.sql.newServer); err != nil {
 				return err
@@ -165,14 +164,21 @@ func (n *session) connect(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, n.store.config.Timeout)
 	defer cancel()
 	listen := "LISTEN " + pgx.Identifier{n.signals.channel}.Sanitize()
-	if err := settleDown(ctx, n.conn, "SET default_transaction_isolation = 'read committed'", listen); err != nil {
+	err = settleDown(ctx, n.conn, "SET default_transaction_isolation = 'read committed'", listen)
+	pooled := errors.Is(err, errPooled)
+	if err != nil && !pooled {
 		return err
+	}
+	if was := n.pooled.Swap(pooled); pooled && !was {
+		n.log.Info("idempg: results are not cached, and waiting callers poll", slog.Any("reason", err))
 	}
 	if err := n.store.registerServer(ctx, n.conn); err != nil {
 		return err
 	}
 	n.connected.Store(true)
-	n.store.results.Resume()
+	if !pooled {
+		n.store.results.Resume()
+	}
 	n.store.wakeAll() // what was signalled before has not been heard
 	return nil
 }
@@ -186,12 +192,9 @@ func (n *session) drop(ctx context.Context, err error) error {
 		hangUp(ctx, n.conn)
 		n.conn = nil
 	}
-	if !isClosed(n.store.closed) && (!n.warned || errors.Is(err, errPooled)) {
+	if !isClosed(n.store.closed) && !n.warned {
 		n.warned = true
 		n.log.Warn("idempg: the session has lost its connection, or cannot connect", slog.Any("error", err))
-	}
-	if errors.Is(err, errPooled) {
-		n.pooled()
 	}
 	return err
 }
@@ -219,6 +222,10 @@ func settleDown(ctx context.Context, conn *pgx.Conn, further ...string) error {
 
 // Idle implements liveness.Link. It exchanges signals at least once, however slow the link.
 func (n *session) Idle(ctx context.Context, until time.Time) {
+	if n.pooled.Load() {
+		<-ctx.Done()
+		return
+	}
 	n.store.results.TrustUntil(until)
 	err := n.exchange(ctx, until)
 	for err == nil && ctx.Err() == nil {

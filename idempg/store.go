@@ -47,8 +47,8 @@ type Config struct {
 	// callers. 0 means 5 seconds. An operation also ends soon after its context.
 	Timeout time.Duration
 	// Session is how the one connection is made that the store keeps for itself: it confirms that
-	// this process is alive, and signals changes. Nil means as the pool's are made. It is needed where those go
-	// through a pooler such as pgbouncer, which must not be between.
+	// this process is alive, and signals changes. Nil means as the pool's are made. Through a pooler such as
+	// PgBouncer only the heartbeats work: the result cache, prompt waiting and relays need a direct connection here.
 	Session *pgx.ConnConfig
 	// SessionTimeout is after how long without a heartbeat this process counts as dead, so that its attempts are interrupted without
 	// waiting for their leases. It cancels them itself after seven tenths of that time: choose about twice what a restart or a

@@ -35,7 +35,7 @@ FROM pg_stat_all_tables WHERE relid = 'idem.records'::regclass`
 const manyDead = 100_000
 
 // Warnings returns what a person should know of the server as it is now: settings that lose records, a table that grows or
-// has lost an index, a standby that is behind, a pooler in between. idemctl doctor shows them.
+// has lost an index, a standby that is behind, a missing session. idemctl doctor shows them.
 func (s *Store) Warnings(ctx context.Context) []string {
 	var now health
 	if err := s.ask(ctx, func(ctx context.Context, conn *pgxpool.Conn) error {
@@ -50,7 +50,7 @@ func (s *Store) Warnings(ctx context.Context) []string {
 	}
 	found := now.warnings()
 	if !s.session.connected.Load() && !now.ReadOnly {
-		found = append(found, "this process has no session at PostgreSQL, as behind a pooler: only leases can detect that it died. See Config.Session")
+		found = append(found, "this process has no session at PostgreSQL: only leases can detect that it died. Its log has the cause")
 	}
 	return found
 }
