@@ -54,7 +54,7 @@ func (s *Store) within(ctx context.Context, attempt func(context.Context) error)
 		case refused:
 			return resent, fmt.Errorf("%w: %w", idem.ErrUnavailable, s.withFailoverHint(err))
 		case limited.Err() != nil:
-			return resent, fmt.Errorf("%w: %v", s.timedOut(), err)
+			return resent, fmt.Errorf("%w: %v", s.timedOut(), withClosedHint(err))
 		}
 		return resent, err
 	}

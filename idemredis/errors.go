@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"syscall"
 
 	"github.com/redis/rueidis"
 
@@ -73,6 +74,10 @@ func withRemedy(err error) error {
 	}
 	code, _, _ := strings.Cut(answer.Error(), " ")
 	switch remedy := remedies[code]; {
+	case strings.Contains(answer.Error(), "Error compiling script"): // it does not know the flags in the first line
+		return fmt.Errorf("idem requires Redis 7.0 or later, or Valkey: upgrade the server: %w", err)
+	case strings.Contains(answer.Error(), "max number of clients"):
+		return fmt.Errorf("redis has reached maxclients: raise it, or use fewer connections: %w", err)
 	case remedy == "":
 		return err
 	case code == "OOM", code == "MISCONF" && strings.Contains(answer.Error(), "No space left"):
@@ -82,4 +87,12 @@ func withRemedy(err error) error {
 	default:
 		return fmt.Errorf("%s: %w", remedy, err)
 	}
+}
+
+// withClosedHint explains a connection that the server has closed. The client discards what the server wrote before that.
+func withClosedHint(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
+		return fmt.Errorf("redis closed the connection: check whether it has reached maxclients, requires TLS or is stopping: %w", err)
+	}
+	return err
 }

@@ -23,6 +23,7 @@ const (
 // for the primary every 2 seconds (Sentinel.TopologyRefreshInterval) and a Cluster for its shards every 5 seconds
 // (ClusterOption.ShardsRefreshInterval). Without them, a client that misses Sentinel's one announcement stays with the old primary.
 // Sentinel.Dialer gets the timeout and keep-alive of Dialer, without which the client would keep waiting for a silent Sentinel.
+// When a Sentinel of InitAddress names another primary, the client closes its connections to the old one, so that calls in flight end.
 //
 // It does not wait for a server that is unreachable or still loading its data; the error then matches idem.ErrUnavailable.
 func NewClient(options rueidis.ClientOption) (rueidis.Client, error) {
@@ -31,9 +32,13 @@ func NewClient(options rueidis.ClientOption) (rueidis.Client, error) {
 	sentinel := &options.Sentinel.Dialer
 	sentinel.Timeout = cmp.Or(sentinel.Timeout, options.Dialer.Timeout, rueidis.DefaultDialTimeout)
 	sentinel.KeepAlive = cmp.Or(sentinel.KeepAlive, options.Dialer.KeepAlive, rueidis.DefaultTCPKeepAlive)
-	client, err := rueidis.NewClient(options)
+	connect := rueidis.NewClient
+	if options.Sentinel.MasterSet != "" {
+		connect = newFollower
+	}
+	client, err := connect(options)
 	if notExecuted(err) || connectionBroke(err) || errors.Is(err, context.DeadlineExceeded) {
-		return client, fmt.Errorf("%w: %w", idem.ErrUnavailable, withRemedy(err))
+		return client, fmt.Errorf("%w: %w", idem.ErrUnavailable, withClosedHint(withRemedy(err)))
 	}
 	return client, withRemedy(err)
 }

@@ -106,6 +106,9 @@ func (s *Store) begin(ctx context.Context, epoch string, complete bool) error {
 	}
 	if lost > 0 {
 		if err := s.loss(fmt.Sprintf("%d of %d partitions", lost, len(s.parts))); err != nil {
+			if s.unfit != nil && s.readsDespite(ctx, err) { // an eviction may have caused it; the partitions stay lost
+				return nil
+			}
 			return err
 		}
 	}
@@ -120,7 +123,7 @@ func (s *Store) begin(ctx context.Context, epoch string, complete bool) error {
 // loss tells of lost records: as an error, or as a warning if the store may go on.
 func (s *Store) loss(what string) error {
 	if !s.config.AcceptLoss {
-		return retry.Never(fmt.Errorf("%w (%s): keys that were used may run again. Restore the server's data, or set AcceptLoss", ErrLost, what))
+		return retry.Never(fmt.Errorf("%w (%s): keys that were used may run again. Restore the server's data, or start afresh with another prefix", ErrLost, what))
 	}
 	s.config.Logger.Warn("idemredis: redis has lost records, keys that were used may run again", "prefix", s.config.Prefix, "lost", what)
 	return nil

@@ -9,8 +9,11 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/remote/inspecting"
 	"github.com/idembolt/idem/internal/remote/orphans"
 	"github.com/idembolt/idem/internal/remote/servertime"
+	"github.com/idembolt/idem/internal/retry"
 )
 
 // Open returns the store that the client's Redis keeps under Config.Prefix, and begins it if there is none. The client
@@ -25,12 +28,12 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 		return nil, err
 	}
 	s := &Store{client: client, config: c, clock: servertime.NewClock(), publish: "PUBLISH", connecting: make(chan struct{}, connectingAtOnce)}
-	s.stepping = make(chan struct{}, steppingAtOnce)
+	s.replicas, s.stepping = c.Replicas, make(chan struct{}, steppingAtOnce)
 	s.orphans = orphans.New(s.removeOrphans)
 	if client.Mode() == rueidis.ClientModeCluster {
 		s.publish = "SPUBLISH" // the other one tells every node
 	}
-	if err := s.checkSettings(ctx); err != nil {
+	if err := s.checkSettings(ctx); err != nil && !s.readsDespite(ctx, err) {
 		return nil, openError(c, err)
 	}
 	readOnly, err := s.checkRole(ctx)
@@ -42,6 +45,10 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 		secret = string(c.Secret)
 	}
 	member, err := s.join(ctx, secret)
+	if c.Replicas > 0 && (errors.Is(err, errNotReplicated) || readOnly && err != nil) && s.readsDespite(ctx, err) {
+		s.config.Replicas = 0
+		member, err = s.join(ctx, secret)
+	}
 	if err == nil && c.Secret != nil && !bytes.Equal(member.secret, c.Secret) {
 		err = errors.New("it has a different secret from Config.Secret: choose a Config.Prefix that is new")
 	}
@@ -53,6 +60,16 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 		return nil, openError(c, err)
 	}
 	return s, nil
+}
+
+// readsDespite reports whether the store is opened for inspection. If so, it answers writes with the reason why it is unfit for work.
+func (s *Store) readsDespite(ctx context.Context, reason error) bool {
+	if !inspecting.Marked(ctx) {
+		return false
+	}
+	s.unfit = retry.Never(fmt.Errorf("%w: %s", idem.ErrReadOnly, reason.Error()))
+	s.config.Logger.Warn("idemredis: the records can be read, but no work can run", "reason", reason)
+	return true
 }
 
 func openError(c Config, err error) error {

@@ -3,6 +3,7 @@ package idemredis
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -46,6 +47,9 @@ type Store struct {
 	hungUp   atomic.Pointer[time.Time] // see leaveDemoted
 	demoted  atomic.Bool               // a replica has rejected a write since the last heartbeat
 	rejected atomic.Pointer[rejection] // the latest
+
+	replicas int   // Config.Replicas as it was given
+	unfit    error // why a store that was opened for inspection only reads, or nil
 
 	joining sync.Mutex // held while the store is joined
 	joined  atomic.Pointer[membership]
@@ -94,6 +98,9 @@ func (s *Store) Swap(ctx context.Context, version uint64, rec idem.Record) (stor
 
 // put stores rec over the version with the digits given, or where there is no record for "".
 func (s *Store) put(ctx context.Context, held string, rec idem.Record) (idem.Record, error) {
+	if s.unfit != nil {
+		return idem.Record{}, s.unfit
+	}
 	rec.Version = 0
 	data, err := idem.MarshalRecord(rec)
 	if err != nil {
@@ -142,7 +149,7 @@ func liveUntil(rec *idem.Record) int64 {
 
 // Delete implements idem.Store.
 func (s *Store) Delete(ctx context.Context, key idem.Key, version uint64) error {
-	if err := key.Validate(); err != nil {
+	if err := cmp.Or(key.Validate(), s.unfit); err != nil {
 		return err
 	}
 	text := key.String()

@@ -31,6 +31,23 @@ func (s *Store) Warnings(ctx context.Context) []string {
 	return found
 }
 
+// Notes returns the reasons why a failover can lose acknowledged work. Unlike Warnings, they may be a deliberate choice.
+// idemctl doctor shows them.
+func (s *Store) Notes(ctx context.Context) (found []string) {
+	if s.config.AcceptLoss {
+		return nil
+	}
+	for address, node := range s.client.Nodes() {
+		info, _ := s.infoOf(ctx, node) // Warnings reports the error
+		if there := infoNumber(info, "connected_slaves"); infoField(info, "role") == "master" && there > int64(s.replicas) {
+			found = append(found, fmt.Sprintf("A failover can lose acknowledged work: writes wait for %d of the %d replicas of redis %s. "+
+				"For a planned failover, shut the primary down instead of forcing one", s.replicas, there, address))
+		}
+	}
+	slices.Sort(found)
+	return found
+}
+
 func (s *Store) warningsOf(ctx context.Context, node rueidis.Client, info string) (found []string) {
 	if policy := infoField(info, "maxmemory_policy"); policy != "" && policy != "noeviction" {
 		found = append(found, "has maxmemory-policy "+policy+": keys in use run again when its memory is full. Set it to noeviction")
@@ -48,8 +65,11 @@ func (s *Store) warningsOf(ctx context.Context, node rueidis.Client, info string
 	if infoField(info, "role") != "master" {
 		return found
 	}
-	if there := infoNumber(info, "connected_slaves"); there < int64(s.config.Replicas) {
-		found = append(found, fmt.Sprintf("has %d replicas, and Config.Replicas waits for %d: calls fail", there, s.config.Replicas))
+	if there := infoNumber(info, "connected_slaves"); there < int64(s.replicas) {
+		found = append(found, fmt.Sprintf("has %d replicas, and Config.Replicas waits for %d (replicas in a URL): calls fail. "+
+			"Restore the missing nodes, or lower that number", there, s.replicas))
+	} else if s.config.Replicas < s.replicas {
+		found = append(found, fmt.Sprintf("had fewer than %d replicas that confirm writes: calls fail. Restore the replicas", s.replicas))
 	}
 	if good := infoField(info, "min_slaves_good_slaves"); good != "" { // present only with min-replicas-to-write
 		value, _ := s.setting(ctx, node, "min-replicas-to-write")
