@@ -56,6 +56,8 @@ type BoltInfo struct {
 	// Warnings are things a person should know, for instance a file that other
 	// users can read.
 	Warnings []string `json:"warnings"`
+	// Notes are facts that need no repair, such as a migration, or a server whose failover can lose work. The admin API sets them.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // ExpiredKeys describes expired records that a file has removed.

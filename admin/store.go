@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/convention/moving"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -38,6 +39,9 @@ func (h *Handler) info(r *http.Request) (_ any, err error) {
 		// No file is described: clients such as purge would take its version and count for those of all records.
 		for _, s := range capability.All[idem.Store](h.guard.Store()) {
 			info, err := infoOf(r.Context(), s)
+			if a.Notes = append(a.Notes, info.Notes...); capability.LeavingPhase(r.Context(), s) == moving.Moving {
+				a.Notes = append(a.Notes, capability.Copying)
+			}
 			if a.Warnings = append(a.Warnings, info.Warnings...); err != nil {
 				a.Warnings = append(a.Warnings, err.Error())
 			}
@@ -68,6 +72,9 @@ func infoOf(ctx context.Context, store idem.Store) (info idem.BoltInfo, err erro
 	}
 	if s, ok := capability.As[capability.Warner](store); ok {
 		info.Warnings = append(info.Warnings, s.Warnings(ctx)...)
+	}
+	if s, ok := capability.As[capability.Noter](store); ok {
+		info.Notes = s.Notes(ctx)
 	}
 	return info, err
 }

@@ -18,6 +18,10 @@ type (
 	Warner interface {
 		Warnings(context.Context) []string
 	}
+	// Noter is a store that reports the trade-offs of its server's setup.
+	Noter interface {
+		Notes(context.Context) []string
+	}
 	// Historian is a store that keeps a history of calls.
 	Historian interface {
 		History(context.Context) ([]idem.HourCounts, error)

@@ -42,12 +42,12 @@ var layout = map[string]string{
 	"idemctl/transfer": "admin app archive chunks exporter format idem imported keylist kind private proxy records render sheet spelling transfer walltime",
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
 	"patterns":         "admin app fsm idem outbox records render spelling token walltime",
-	"report":           "admin app chart htmlreport idem outbox quantity records render selector summary traffic walltime",
+	"report":           "admin app capability chart htmlreport idem outbox quantity records render selector summary traffic walltime",
 	"each":             "app housekeeping idem imported items job kind placeholder private records render resolve rules runner runvalue sheet summary verdict walltime",
 	"job/run":          "app idem job outfile private procid records render resolve runlog runner runvalue spelling summary",
 	"job":              "app chunks housekeeping idem private procid render runlog runner runvalue verdict",
 	"serve":            "admin app idem proxy render",
-	"records":          "admin app chunks flockinfo idem kind kinds procid released render resolve runlog runner runvalue selector shown spell summary table traffic verdict walltime",
+	"records":          "admin app capability chunks flockinfo idem kind kinds procid released render resolve runlog runner runvalue selector shown spell summary table traffic verdict walltime",
 	"runner":           "runvalue",
 	"runlog":           "admin chunks idem idemhttp kind kinds runner runvalue",
 	"app":              "admin archive boltfile capability engine format housekeeping idem live outfile render sleep spell spelling waitline wal walltime",
@@ -71,7 +71,7 @@ var layout = map[string]string{
 	"deadletter": "idem inbox",
 
 	// The patterns, idemhttp and admin use the exported API.
-	"admin":     "capability dump idem kind outbox procid resolve scratch selector shown spelling summary transfer walltime",
+	"admin":     "capability dump idem kind moving outbox procid resolve scratch selector shown spelling summary transfer walltime",
 	"ui":        "admin capability chart idem idemhttp kind kinds outbox quantity released resolve runvalue selector shown spelling summary token traffic walltime",
 	"fields":    "canonjson",
 	"resolve":   "idem idemhttp kind released runvalue survivors",
@@ -108,7 +108,7 @@ var layout = map[string]string{
 	"proxied":   "idem",
 
 	// What stands before a store has its optional interfaces; the models of tests run such code over small stores.
-	"capability":  "idem",
+	"capability":  "idem moving",
 	"dump":        "capability idem transfer",
 	"passthrough": "idem",
 	"servertime":  "idem",

@@ -39,7 +39,17 @@ func connectPostgres(ctx context.Context, u url.URL, c app.ServerConfig, session
 		pool.Close()
 		return nil, nil, err
 	}
-	return store, pool.Close, nil
+	return store, func() { closeBriefly(pool) }, nil
+}
+
+// closeBriefly does not wait for the 15 seconds in which pgx tries to cancel statements on a silent host. The process is about to exit.
+func closeBriefly(pool *pgxpool.Pool) {
+	closed := make(chan struct{})
+	go func() { pool.Close(); close(closed) }()
+	select {
+	case <-closed:
+	case <-time.After(time.Second):
+	}
 }
 
 // openPostgres migrates only when it has to, so a role without the CREATE privilege can use existing tables.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/idemredis"
 	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/remote/inspecting"
 )
 
 // redisParameters are checked because rueidis ignores others: a misspelt prefix would select another store.
@@ -35,18 +35,9 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTim
 	if err != nil || replicas < 0 {
 		return nil, nil, app.Usage("replicas in the Redis URL must be a number, 0 or more")
 	}
-	// rueidis would take a list of hosts for one host, or replace it with a default address.
-	hosts := strings.Split(strings.Join(append([]string{u.Host}, query["addr"]...), ","), ",")
-	u.Host, query["addr"] = hosts[0], hosts[1:]
-	u.Path, u.RawQuery = strings.TrimSuffix(u.Path, "/"), query.Encode()
-	options, err := rueidis.ParseURL(u.String())
+	options, err := redisOptions(u)
 	if err != nil {
 		return nil, nil, app.Usage("%w", err)
-	}
-	options.Password = cmp.Or(options.Password, query.Get("password"), os.Getenv("REDISCLI_AUTH"))
-	options.Sentinel.TLSConfig, options.DisableCache = options.TLSConfig, true
-	if options.Username == "" && options.Password != "" { // a Sentinel without a password accepts any for this user
-		options.Sentinel.Username, options.Sentinel.Password = "default", options.Password
 	}
 	client, err := awaitRedis(ctx, options, callTimeout(sessionTimeout))
 	if err != nil {
@@ -58,14 +49,14 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTim
 	}, c.Create)
 	if err != nil {
 		client.Close()
-		if replicas > 0 && (errors.Is(err, idemredis.ErrOutcomeUnknown) || errors.Is(err, idem.ErrUnavailable)) {
-			err = fmt.Errorf("%w (to inspect a server that cannot replicate, use replicas=0 in the URL)", err)
+		if replicas > 0 && errors.Is(err, idemredis.ErrOutcomeUnknown) {
+			err = fmt.Errorf("%w (restore the missing replicas, or lower replicas in the URL)", err)
 		}
 		return nil, nil, explainRedis(err)
 	}
 	if c.Create && query.Has("master_set") && !query.Has("replicas") {
 		log.Warn("a Sentinel failover loses the latest records, so their work runs again: " +
-			"add replicas=N to the URL to wait for all N replicas, or replicas=0 to accept that")
+			"add replicas=N to the URL to wait for N replicas, or replicas=0 to accept that")
 	}
 	return store, client.Close, nil
 }
@@ -97,6 +88,7 @@ func explainRedis(err error) error {
 // openRedis checks for the store first: Open would create one, with a secret that makes a later import fail.
 func openRedis(ctx context.Context, client rueidis.Client, config idemredis.Config, create bool) (*idemredis.Store, error) {
 	if !create {
+		ctx = inspecting.Mark(ctx)
 		ctx, cancel := context.WithTimeout(ctx, config.Timeout) // the client retries while the server loads its data
 		defer cancel()
 		exists, err := client.Do(ctx, client.B().Exists().Key("{"+config.Prefix+"}about").Build()).AsBool()

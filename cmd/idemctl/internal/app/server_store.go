@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/capability"
 )
 
 // serverStore adapts a Server to Store.
@@ -25,7 +26,11 @@ func (s *serverStore) Unwrap() []idem.Store { return []idem.Store{s.Server} }
 
 // Info has no ID, like that of a service without a file.
 func (s *serverStore) Info(ctx context.Context) (idem.BoltInfo, error) {
-	return idem.BoltInfo{Path: s.name, Now: s.Now(), Warnings: append([]string{}, s.Warnings(ctx)...)}, nil
+	info := idem.BoltInfo{Path: s.name, Now: s.Now(), Warnings: append([]string{}, s.Warnings(ctx)...)}
+	if noter, ok := s.Server.(capability.Noter); ok {
+		info.Notes = noter.Notes(ctx)
+	}
+	return info, nil
 }
 
 // Close keeps the connection for the command's next step.

@@ -1,11 +1,13 @@
 package job
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -116,6 +118,18 @@ func (*exitCodes) Type() string { return "codes" }
 func SucceededUnrecorded(err error) bool {
 	var notRecorded *idem.NotRecordedError
 	return errors.As(err, &notRecorded) && notRecorded.Func == nil && !errors.Is(notRecorded.Store, idem.ErrLeaseLost)
+}
+
+// LostClaim reports whether an attempt that ended with err has left no record that keeps the next call from running, as after a
+// failover that lost its claim.
+func (r *Call) LostClaim(err error) bool {
+	if !errors.Is(err, idem.ErrLeaseLost) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), r.App.Flags.LockTimeout+time.Second)
+	defer cancel()
+	rec, err := r.Store.Get(ctx, r.Key)
+	return errors.Is(err, idem.ErrNotFound) || err == nil && rec.Resume && ActionOn(r.Store, &rec).Retries()
 }
 
 // CompletionHelp prints the commands that resolve such keys. Even --quiet does not omit them: no later call knows the outcome.

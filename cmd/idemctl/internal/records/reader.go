@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/selector"
@@ -72,8 +73,16 @@ func newReader(ctx context.Context, a *app.App, access app.Access) (*Reader, err
 	err = r.With(ctx, func(s app.Store) (err error) {
 		r.Held = app.IsHeld(s)
 		r.Info, err = s.Info(ctx)
+		if _, isService := s.(*admin.Client); !isService && capability.HasMoved(ctx, s) {
+			r.Info.Notes = append(r.Info.Notes, capability.MovedAway)
+		}
 		return err
 	})
+	for _, note := range r.Info.Notes {
+		if note == capability.Copying || note == capability.MovedAway {
+			a.Note("%s.", note)
+		}
+	}
 	return r, err
 }
 

@@ -11,10 +11,20 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/capability"
 )
 
 // diagnoseServer passes on what a store that is no file says of the server that has the records.
 func diagnoseServer(f *findings, s *statistics) {
+	for _, note := range s.info.Notes {
+		if note == capability.Copying || note == capability.MovedAway {
+			f.add(severityNote, "migration", note, advice{why: "The new store is authoritative.", fix: "See docs/moving.md for the remaining steps."})
+			continue
+		}
+		f.add(severityNote, "failover", render.Printable(note), advice{
+			why: "Keys that the promoted server lacks are new there, so their work runs again.", fix: "See docs/cluster.md for the setups and their trade-offs.",
+		})
+	}
 	if records.HasFile(&s.info) {
 		return // what it warns of has findings of its own
 	}

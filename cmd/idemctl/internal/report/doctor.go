@@ -62,6 +62,8 @@ Warnings, of which those about calls cover the last 14 days:
 
 Notes:
 
+  failover             a failover of PostgreSQL or Redis can lose work
+  migration            the keys are moving, or have moved, to another store
   retryable            interrupted or failed work awaits the next call
   failed-calls         calls failed with errors that no record holds
   expired-records      expired records can be deleted

@@ -118,6 +118,9 @@ func (b *batch) ended(r *job.Call, rec *idem.Record, err error) itemOutcome {
 	var start *runner.StartError
 	var permanent *idem.FailedError
 	switch {
+	case errors.As(err, &notRecorded) && r.LostClaim(err):
+		o.reason = b.describeLostClaim(r, notRecorded.Func == nil)
+		b.stop(app.Fail(app.ExitRunFailure, "", "%w", err))
 	case errors.As(err, &notRecorded):
 		o.status, o.reason = itemInterrupted, fmt.Sprintf("the command ran (exit %d), but that was not recorded", r.Ran.ExitCode)
 		o.succeeded = job.SucceededUnrecorded(err)
@@ -131,4 +134,15 @@ func (b *batch) ended(r *job.Call, rec *idem.Record, err error) itemOutcome {
 		b.stop(app.Fail(start.Code, "", "%w", err))
 	}
 	return o
+}
+
+// describeLostClaim names the command that marks the item as done. each does not compare the arguments of an item's record.
+func (b *batch) describeLostClaim(r *job.Call, succeeded bool) string {
+	ran, when := fmt.Sprintf("ran (exit %d)", r.Ran.ExitCode), "If it did its work"
+	if succeeded {
+		ran, when = "succeeded", "To prevent that"
+	}
+	mark := b.app.Hint(fmt.Sprintf("run %s %s --retention %s --mark-done -- true",
+		app.FlagHint("--scope", r.Key.Scope), app.FlagHint("--key", r.Key.ID), b.flags.Retention))
+	return fmt.Sprintf("the command %s, but the store no longer has its claim, so the next call runs it again. %s: %s", ran, when, mark)
 }

@@ -297,6 +297,10 @@ func (r *onceRun) interrupted(rec *idem.Record) runOutcome {
 // settleHelp says what to do about the key. An attempt that has lost it may have
 // nothing left to settle.
 func (r *onceRun) settleHelp(err error) {
+	if r.LostClaim(err) {
+		_, _ = fmt.Fprintln(r.App.Err, "There is nothing to resolve: the next call runs the command.\nIf it did its work, repeat this call with --mark-done.")
+		return
+	}
 	if errors.Is(err, idem.ErrLeaseLost) {
 		if says := r.afterLoss(); says != "" {
 			fmt.Fprintln(r.App.Err, says)
@@ -313,10 +317,7 @@ func (r *onceRun) afterLoss() string {
 	ctx, cancel := context.WithTimeout(context.Background(), r.App.Flags.LockTimeout+time.Second)
 	defer cancel()
 	rec, err := r.Store.Get(ctx, r.Key)
-	switch {
-	case errors.Is(err, idem.ErrNotFound):
-		return "There is nothing to resolve: the next call runs the command."
-	case err != nil || job.ActionOn(r.Store, &rec).Interrupted():
+	if err != nil || job.ActionOn(r.Store, &rec).Interrupted() {
 		return ""
 	}
 	return "This call no longer owns the key: " + r.App.KeyHint("get", r.Key, "")
