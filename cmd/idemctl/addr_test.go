@@ -160,6 +160,7 @@ func TestSocketDuringMigration(t *testing.T) {
 		code int
 		want string
 	}{
+		{[]string{"get", "charge/1"}, 0, "A migration is copying"},
 		{[]string{"purge", "--prefix", "charge/", "--yes"}, 0, "Deleted 1 record."},
 		{[]string{"stats"}, 0, "0 records"},
 		{[]string{"check"}, 0, "OK"},

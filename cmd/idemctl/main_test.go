@@ -72,6 +72,7 @@ func TestScripts(t *testing.T) {
 			"exitcode":    exitCode,
 			"json":        checkJSON,
 			"jsonl":       checkJSONL,
+			"screen":      screen,
 		},
 	})
 }

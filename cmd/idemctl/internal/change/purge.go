@@ -193,6 +193,9 @@ func (c *purgeCommand) preview(ctx context.Context, pr app.Printer) (*purgePlan,
 	}
 	r.WarnKinds(c.filter.Kinds)
 	plan.version, plan.Total = newest, r.Records()
+	if !c.expired { // expired records are not part of the total
+		plan.listed = r.Total(ctx)
+	}
 	if records.HasFile(&r.Info) {
 		plan.space = " The file does not shrink: its space is used again."
 		plan.size = r.Info.FileBytes

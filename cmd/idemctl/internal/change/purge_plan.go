@@ -22,6 +22,7 @@ type purgePlan struct {
 	name    string // of the store
 	space   string // what becomes of the space in its file; "" if it has none
 	size    int64  // of its file
+	listed  int64  // the records that ls lists; 0 if unknown
 	byKey   bool   // the user named each record
 	now     time.Time
 	only    *selector.Matcher // fixed at now
@@ -66,8 +67,8 @@ func (k kindCounts) String() string {
 
 func (p *purgePlan) describe() string {
 	matched := app.Plural(p.Matched, "record")
-	if p.Total > 0 { // it is known
-		matched = render.Count(int64(p.Matched)) + " of " + app.Plural(int(p.Total), "record")
+	if p.listed > 0 {
+		matched = render.Count(int64(p.Matched)) + " of " + app.Plural(int(p.listed), "record")
 	}
 	text := fmt.Sprintf("%s in %s would be deleted (about %s).", matched, render.Escape(p.name), render.Bytes(p.Bytes))
 	text += p.details()

@@ -111,7 +111,7 @@ func (s *selection) named(ctx context.Context, r *records.Reader, keep func(*rec
 			}
 			rec.Key = key
 			e := records.Entry{Found: judge.Look(ctx, rec, err)}
-			if err := r.AddOutputSize(ctx, store, &e); err != nil {
+			if err := records.AddOutputSize(ctx, store, &e); err != nil {
 				return err
 			}
 			if keep(&e) {

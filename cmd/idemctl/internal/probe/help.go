@@ -4,7 +4,8 @@ const probeText = `Tests how a service handles a request that is retried with th
 Idempotency-Key, sent concurrently, changed, aborted, sent with a missing or
 malformed key, sent by another client, or retried after a restart. Results are
 compared with the IETF Idempotency-Key draft and with Stripe, and each fault
-comes with a suggested fix.
+comes with a suggested fix. The requests have real side effects: use a test
+system.
 
 The request uses curl syntax and must succeed with every new key. Use {{new}}
 for values that must be unique, such as an order number. Any key is replaced.
@@ -17,9 +18,9 @@ need --other-data, --other-header or --restart are skipped without that flag.
 --effects must return an integer, a JSON array, whose length counts, or a JSON
 object with one number.
 
-The requests have real side effects: use a test system. idemctl shows their
-number and prompts unless --yes is given. Credentials, keys and bodies are never
-printed. Use -H @FILE to keep headers out of the process list.
+idemctl shows the number of requests and prompts unless --yes is given.
+Credentials, keys and bodies are never printed. Use -H @FILE to keep headers out
+of the process list.
 
 Exit code 4 means that faults were found, 1 that the service is unreachable or
 rejects the original request. Inconclusive checks exit with 0 without --strict.`

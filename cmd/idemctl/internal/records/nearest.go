@@ -68,7 +68,7 @@ func Find(ctx context.Context, a *app.App, key idem.Key) (e Entry, now time.Time
 }
 
 func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, now time.Time, err error) {
-	info, err := s.Info(ctx)
+	info, err := readInfo(ctx, a, s)
 	if err != nil {
 		return e, now, err
 	}
@@ -87,7 +87,7 @@ func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, 
 		e.PendingGrace = info.GraceUntil
 	}
 	e.Detail, e.Released = describe(&e, info.Now), released.Reason(ctx, s, key)
-	err = new(Reader).AddOutputSize(ctx, s, &e)
+	err = AddOutputSize(ctx, s, &e)
 	return e, info.Now, err
 }
 

@@ -72,18 +72,24 @@ func newReader(ctx context.Context, a *app.App, access app.Access) (*Reader, err
 	r := &Reader{app: a, store: store, Most: largePage, kinds: make(map[string]bool)}
 	err = r.With(ctx, func(s app.Store) (err error) {
 		r.Held = app.IsHeld(s)
-		r.Info, err = s.Info(ctx)
-		if _, isService := s.(*admin.Client); !isService && capability.HasMoved(ctx, s) {
-			r.Info.Notes = append(r.Info.Notes, capability.MovedAway)
-		}
+		r.Info, err = readInfo(ctx, a, s)
 		return err
 	})
-	for _, note := range r.Info.Notes {
+	return r, err
+}
+
+// readInfo describes the store, and tells the user if a migration makes its records incomplete.
+func readInfo(ctx context.Context, a *app.App, s app.Store) (idem.BoltInfo, error) {
+	info, err := s.Info(ctx)
+	if _, isService := s.(*admin.Client); !isService && capability.HasMoved(ctx, s) {
+		info.Notes = append(info.Notes, capability.MovedAway)
+	}
+	for _, note := range info.Notes {
 		if note == capability.Copying || note == capability.MovedAway {
 			a.Note("%s.", note)
 		}
 	}
-	return r, err
+	return info, err
 }
 
 // With runs fn with the store open. fn may run twice: see app.Handle.Read.
@@ -208,7 +214,7 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep
 }
 
 // AddOutputSize adds the stored output to the Size of a record that was read by its key.
-func (*Reader) AddOutputSize(ctx context.Context, store idem.Store, e *Entry) error {
+func AddOutputSize(ctx context.Context, store idem.Store, e *Entry) error {
 	outputs := summary.Outputs{Only: e.Key}
 	_, err := outputs.Read(ctx, store, math.MaxInt64)
 	e.Size += outputs.Of(e.Key)

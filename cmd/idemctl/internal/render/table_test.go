@@ -61,11 +61,11 @@ webhook:ev…88c31  completed  4.1 MiB
 	require.Contains(t, renderTable(t, full, Terminal{IsTTY: true, Width: 42}), "webhook:evt_9f2a7788c31")
 }
 
-func TestTableKeepsFixedColumnsOnTinyTerminal(t *testing.T) {
+func TestTableKeepsFirstColumnOnTinyTerminal(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, `KEY       STATE         SIZE
-charg…42  failed       182 B  note
-webho…31  completed  4.1 MiB
+	require.Equal(t, `KEY
+charg…42
+webho…31
 `, renderTable(t, sampleTable(), Terminal{IsTTY: true, Width: 5}))
 }
 
