@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/redis/rueidis"
+
+	"github.com/idembolt/idem/internal/remote/inspecting"
 )
 
 // Warnings returns what a person should know of the servers as they are now: settings that lose records, a disk that takes
@@ -28,6 +30,9 @@ func (s *Store) Warnings(ctx context.Context) []string {
 		found = append(found, "redis "+replicaWarning)
 	}
 	slices.Sort(found) // the nodes come in any order
+	if s.unfit != nil {
+		found = append(found, inspecting.Unfit)
+	}
 	return found
 }
 
@@ -41,7 +46,7 @@ func (s *Store) Notes(ctx context.Context) (found []string) {
 		info, _ := s.infoOf(ctx, node) // Warnings reports the error
 		if there := infoNumber(info, "connected_slaves"); infoField(info, "role") == "master" && there > int64(s.replicas) {
 			found = append(found, fmt.Sprintf("A failover can lose acknowledged work: writes wait for %d of the %d replicas of redis %s. "+
-				"For a planned failover, shut the primary down instead of forcing one", s.replicas, there, address))
+				"Raise that number (replicas in a URL), or shut the primary down for a planned failover instead of forcing one", s.replicas, there, address))
 		}
 	}
 	slices.Sort(found)

@@ -128,7 +128,7 @@ func TestWaitingForEveryReplica(t *testing.T) {
 	signalServer(t, n.servers[0], syscall.SIGKILL)
 	eventually(t, "the failover", func() bool { return strings.Contains(n.sentinel.Log(), "+switch-master") })
 	require.Contains(t, run(t, 125, db, "run", "--key", "new", "--", "true"), "restore the missing replicas")
-	require.Contains(t, run(t, 4, db, "doctor", "--strict"), "has 1 replicas")
+	require.Contains(t, run(t, 1, db, "doctor"), "has 1 replicas")
 	require.Contains(t, run(t, 1, db, "purge", "run/job", "--yes"), "too few replicas")
 	require.Contains(t, run(t, 0, strings.Replace(db, "replicas=2", "replicas=1", 1), "get", "run/job"), "completed")
 }
@@ -158,7 +158,7 @@ func TestEvictingRedisCanBeInspected(t *testing.T) {
 	askRedis(t, server, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
 	require.Contains(t, run(t, 0, db, "ls"), "run/job")
 	run(t, 0, db, "export", filepath.Join(t.TempDir(), "export"))
-	require.Contains(t, run(t, 4, db, "doctor", "--strict"), "Set it to noeviction")
+	require.Contains(t, run(t, 1, db, "doctor"), "Set it to noeviction")
 	require.Contains(t, run(t, 125, db, "run", "--key", "new", "--", "true"), "set it to noeviction")
 	require.Contains(t, run(t, 1, db, "purge", "run/job", "--yes"), "set it to noeviction")
 }

@@ -3,6 +3,9 @@ package inspecting
 
 import "context"
 
+// Unfit is the warning of a store that was opened in this way. Its other warnings give the reason.
+const Unfit = "The records can be read, but no work can run on this server"
+
 type key struct{}
 
 // Mark returns a context with which Open accepts such a server. The store then rejects every write.

@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/remote/inspecting"
 )
 
 // diagnoseServer passes on what a store that is no file says of the server that has the records.
@@ -29,7 +30,11 @@ func diagnoseServer(f *findings, s *statistics) {
 		return // what it warns of has findings of its own
 	}
 	for _, warning := range s.info.Warnings {
-		f.add(severityWarning, "server", render.Printable(warning), advice{
+		level := severityWarning
+		if warning == inspecting.Unfit {
+			level = severityProblem
+		}
+		f.add(level, "server", render.Printable(warning), advice{
 			why: "The service reports this about its database server.", fix: "See docs/cluster.md for the guarantees of each setting.",
 		})
 	}

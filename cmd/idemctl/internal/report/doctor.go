@@ -2,11 +2,13 @@ package report
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/remote/inspecting"
 )
 
 func newDoctorCommand(a *app.App) *cobra.Command {
@@ -69,7 +71,8 @@ Notes:
   expired-records      expired records can be deleted
   free-space           compaction can reclaim space
 
-Exit code 4 means that there are problems, or with --strict, warnings.`,
+Exit code 4 means that there are problems, or with --strict, warnings. Exit
+code 1 means that the store cannot be opened, or that no work can run on it.`,
 		Example: "  idemctl doctor\n  idemctl doctor --strict --json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -115,6 +118,9 @@ func doctor(ctx context.Context, a *app.App, strict bool) error {
 		}
 		p.Line("%s", verdict(found))
 		err = p.Err
+	}
+	if err == nil && slices.Contains(s.info.Warnings, inspecting.Unfit) { // as for any store that cannot be opened for work
+		return app.Silent(app.ExitFailure)
 	}
 	if err == nil && !healthy {
 		err = app.Silent(app.ExitProblems)
