@@ -215,7 +215,9 @@ func (c *lsCommand) footer(ctx context.Context, r *records.Reader, count int, fo
 	switch {
 	case count == 0:
 		c.Note("No records match.")
-		if id := c.filter.Prefix; id != "" && c.filter.ID == "" && !strings.Contains(id, "/") {
+		if id := c.filter.Prefix; strings.Contains(id, "*") {
+			c.Note("A prefix is literal. --scope takes a pattern of scopes, and --match a pattern of keys.")
+		} else if id != "" && c.filter.ID == "" && !strings.Contains(id, "/") {
 			c.Note("To search by id or id_hash: %s", c.Hint("ls --id "+render.ShellQuote(id)))
 		}
 	case found.Cut && found.Last != "":
