@@ -18,6 +18,8 @@ import (
 type subject struct {
 	filter    records.Filter
 	lastLines bool
+	// unmatched keeps the calls of scopes without a selected record. A report omits them, because it may be handed to one tenant.
+	unmatched bool
 }
 
 func (s *subject) addFlags(a *app.App, cmd *cobra.Command) {
@@ -54,19 +56,30 @@ func (s *subject) ignoredByCalls() []selector.Condition {
 	})
 }
 
+// countsCalls reports whether the calls of a scope of the history are shown.
+func (s *statistics) countsCalls(scope string) bool {
+	switch {
+	case !s.unmatched:
+		return s.Selected(scope)
+	case scope == idem.OtherScopes:
+		return s.filter.Scope == "" && s.filter.Prefix == ""
+	}
+	return s.filter.CoversScope(scope)
+}
+
 // narrowHistory keeps the hours and scopes that the filter covers. The summary must be complete.
 func (s *statistics) narrowHistory() {
 	if !s.filter.Since.IsZero() {
 		since := s.offset().Cutoff(s.filter.Since).Ago(s.now())
 		s.history = slices.DeleteFunc(s.history, func(h idem.HourCounts) bool { return !h.Hour.Add(time.Hour).After(since) })
 	}
-	if s.Selected(idem.OtherScopes) { // then every scope is
+	if s.countsCalls(idem.OtherScopes) { // then every scope is
 		return
 	}
 	for i, all := range s.history {
 		hour := idem.HourCounts{Hour: all.Hour, Scopes: map[string]idem.CallCounts{}}
 		for name, counts := range all.Scopes {
-			if s.Selected(name) {
+			if s.countsCalls(name) {
 				hour.Scopes[name] = counts
 				hour.Add(counts)
 			}
@@ -87,7 +100,7 @@ func (s *statistics) caveats() (sentences []string) {
 		flags = append(flags, "--"+c.Flag())
 	}
 	if len(flags) > 0 {
-		sentences = append(sentences, "Call counts and hit rates ignore "+strings.Join(flags, ", ")+" within the scopes that have a match.")
+		sentences = append(sentences, "Call counts and hit rates ignore "+strings.Join(flags, ", ")+": calls are counted only by scope and hour.")
 	}
 	if !s.filter.Since.IsZero() {
 		sentences = append(sentences, "Call counts begin with the full hour that contains --since.")

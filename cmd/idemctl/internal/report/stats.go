@@ -20,7 +20,7 @@ import (
 
 func newStatsCommand(a *app.App) *cobra.Command {
 	var top int
-	var of subject
+	of := subject{unmatched: true}
 	cmd := &cobra.Command{
 		Use:     "stats",
 		GroupID: app.GroupInspect,
