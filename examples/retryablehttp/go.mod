@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/hashicorp/go-retryablehttp v0.7.8
-	github.com/idembolt/idem v0.0.0-20261228041729-4c28ceac7789
+	github.com/idembolt/idem v0.0.0-20261228070759-2d8b168bc3bb
 	github.com/stretchr/testify v1.12.1
 )
 

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261228041729-4c28ceac7789
+	github.com/idembolt/idem v0.0.0-20261228070759-2d8b168bc3bb
 	github.com/idembolt/idem/idempg v0.0.0-20261228041729-f09e257fd606
 	github.com/idembolt/idem/idemredis v0.0.0-20261228041729-582a1c1cdc3f
 	github.com/jackc/pgx/v5 v5.12.0
