@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261228070759-2d8b168bc3bb
-	github.com/idembolt/idem/idempg v0.0.0-20261228041729-f09e257fd606
+	github.com/idembolt/idem/idempg v0.0.0-20261228070806-324afdf91caf
 	github.com/idembolt/idem/idemredis v0.0.0-20261228070806-59ddfa3d5c24
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
