@@ -2,7 +2,9 @@ package each
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,6 +14,17 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 )
+
+// takenOver returns the path of a store in which another process has completed s/a.
+func takenOver(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "idem.db")
+	g, err := idem.Open(path)
+	require.NoError(t, err)
+	_, err = idem.Do(t.Context(), g, idem.Key{Scope: "s", ID: "a"}, nil, func(context.Context, *idem.Attempt) (int, error) { return 0, nil })
+	require.NoError(t, errors.Join(err, g.Close()))
+	return path
+}
 
 func TestEachAdvisesOnUnrecordedItems(t *testing.T) {
 	t.Parallel()
@@ -32,10 +45,14 @@ func TestEachAdvisesOnUnrecordedItems(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var said bytes.Buffer
-			a := &app.App{Out: &said, Err: &said, Flags: app.GlobalFlags{Quiet: tt.quiet}}
+			a := &app.App{Out: &said, Err: &said, Flags: app.GlobalFlags{Quiet: tt.quiet, DB: takenOver(t)}, Getenv: func(string) string { return "" }}
+			store, err := a.Open(t.Context(), app.Read)
+			require.NoError(t, err)
+			defer a.Close()
 			b := &batch{app: a, report: newEachReport(a, "s", false), stop: func(error) {}}
 			for id, err := range tt.items {
-				b.report.count(idem.Key{Scope: "s", ID: id}, b.ended(&job.Call{Ran: &runner.Result{}}, &idem.Record{}, err))
+				call := &job.Call{App: a, Store: store, Key: idem.Key{Scope: "s", ID: id}, Ran: &runner.Result{}}
+				b.report.count(call.Key, b.ended(call, &idem.Record{}, err))
 			}
 			b.report.sum.describe(a, app.Printer{})
 			b.report.sum.describeUnrecorded(a)
