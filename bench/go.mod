@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261228070759-2d8b168bc3bb
+	github.com/idembolt/idem v0.0.0-20261228071434-9b5e1e869165
 	github.com/idembolt/idem/idempg v0.0.0-20261228070806-324afdf91caf
 	github.com/idembolt/idem/idemredis v0.0.0-20261228070806-59ddfa3d5c24
 	github.com/jackc/pgx/v5 v5.13.0

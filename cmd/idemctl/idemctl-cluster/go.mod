@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261228070759-2d8b168bc3bb
+	github.com/idembolt/idem v0.0.0-20261228071434-9b5e1e869165
 	github.com/idembolt/idem/idempg v0.0.0-20261228070806-324afdf91caf
 	github.com/idembolt/idem/idemredis v0.0.0-20261228070806-59ddfa3d5c24
 	github.com/jackc/pgx/v5 v5.12.0
