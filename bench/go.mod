@@ -9,7 +9,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20261228071434-9b5e1e869165
 	github.com/idembolt/idem/idempg v0.0.0-20261228070806-324afdf91caf
-	github.com/idembolt/idem/idemredis v0.0.0-20261228070806-59ddfa3d5c24
+	github.com/idembolt/idem/idemredis v0.0.0-20261228071435-cff7ce52af0e
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
