@@ -59,7 +59,7 @@ func (db *DB) Shrink(ctx context.Context, progress func(done, all int64)) error 
 }
 
 func (db *DB) shrink(ctx context.Context, progress func(done, all int64)) error {
-	if !db.w.Memo().Empty() {
+	if m := db.w.Memo(); !m.Head.Empty() || m.HasAppendices() {
 		_ = db.w.Touch() // counts are best effort
 	}
 	if err := db.w.Repair(ctx); err != nil {

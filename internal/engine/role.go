@@ -62,8 +62,8 @@ func (direct) beginLog() bool           { return false }
 func (direct) segmentFull() error       { return nil }
 
 func (d direct) saveCounts(counts format.Counts) error {
-	if d.w.AddToMemo(counts) {
-		return nil
+	if saved, err := d.w.AddToMemo(counts); saved || err != nil {
+		return d.w.Health.ReadError(err)
 	}
 	return d.w.Health.ReadError(boltfile.UnlessNoSpace(d.w.Update(writer.Bulk, func(tx *format.Tx) error {
 		tx.State.Time = d.w.TimeState(tx.Now)

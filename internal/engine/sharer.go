@@ -114,7 +114,7 @@ func (s *Sharer) Relock() bool {
 // Unshare is Relock that turns an opening without a log into that of an ordinary visitor, which the caller must close.
 func (s *Sharer) Unshare() bool {
 	k := s.kept
-	if k == nil || k.log != nil || !s.Relock() || k.w.LoadMemo() != nil {
+	if k == nil || k.log != nil || !s.Relock() {
 		return false
 	}
 	k.sharer, s.kept = nil, nil

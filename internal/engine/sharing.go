@@ -107,7 +107,10 @@ func (s *sharing) catchUp() bool {
 	if s.w.Health.Usable() != nil || s.leftover || s.unjoined || age > longestOpening || drift.Abs() > largestDrift {
 		return false
 	}
-	return s.log == nil || s.log.Follow(func(b wal.Batch) error {
+	if s.log == nil {
+		return s.w.FollowMemo() == nil
+	}
+	return s.log.Follow(func(b wal.Batch) error {
 		state, changed, err := s.w.Current().Active.Follow(b, s.w.Counter)
 		s.w.Observe(changed, nil, func() {}) // no other call is in progress
 		s.planned.Follow(state)

@@ -101,7 +101,7 @@ func (c *copying) begin(ctx context.Context, at Moment) error {
 			}
 			close(captured)
 			newest := active()
-			newest.Counts.Add(w.ReadMemo(checked.Root(tx).Commit()), w.Counter)
+			newest.Counts.Add(w.ReadMemo(checked.Root(tx).Commit()).All(w.Counter), w.Counter)
 			c.segments = append(c.segments, newest)
 			if err != nil {
 				return err

@@ -243,7 +243,7 @@ func initialMmapSize() int {
 func (f *File) confirm(meta pagewalk.Meta) (err error) {
 	switch {
 	case !pagewalk.IsSealed(f.handle, meta):
-		header, offset := make([]byte, memoOffset), int64(meta.TxID%2)*meta.PageSize
+		header, offset := make([]byte, HeaderSector), int64(meta.TxID%2)*meta.PageSize
 		if _, err = f.handle.ReadAt(header, offset); err == nil {
 			_, err = f.config.Disk.Confirm(f.handle, !f.config.ReadOnly, header, offset)
 		}

@@ -1,6 +1,7 @@
 package boltfile
 
 import (
+	"bytes"
 	"errors"
 	"time"
 
@@ -94,6 +95,18 @@ func (f *File) Current() bool {
 		f.identified = began
 	}
 	return f.gate.pass(func() error { return Guard(f.unlocked.Load().check) }) == nil // its mutex orders this after the caller's reads
+}
+
+// StillHas reports whether the header pages of an unlocked file have these bytes at an offset, without a system call. It is false for
+// a locked file.
+func (f *File) StillHas(offset int64, b []byte) (has bool) {
+	if u := f.unlocked.Load(); u != nil && u.pages != nil {
+		_ = Guard(func() error { // a read reports the fault
+			has = bytes.HasPrefix(u.pages.HeaderPages()[offset:], b)
+			return nil
+		})
+	}
+	return has
 }
 
 // Relock takes the exclusive lock if the file is unchanged and soon free. After ErrLocked the caller may wait in line: see Config.Kept.

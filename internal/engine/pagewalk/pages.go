@@ -56,6 +56,9 @@ func (p *Pages) Headers() Headers {
 	return Headers{[metaSize]byte(p.mapped[pageHeaderSize:]), [metaSize]byte(p.mapped[p.meta.PageSize+pageHeaderSize:])}
 }
 
+// HeaderPages returns the first two pages of a mapped file. Other processes may change them.
+func (p *Pages) HeaderPages() []byte { return p.mapped[:2*p.meta.PageSize] }
+
 // WithFree returns the same pages, of which none counts as free.
 func (p *Pages) WithFree() *Pages { return &Pages{meta: p.meta, r: p.r, mapped: p.mapped} }
 

@@ -3,12 +3,12 @@ package view
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"maps"
 	"slices"
 	"sync"
 
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/memo"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/sealed"
 )
@@ -69,14 +69,14 @@ func (p *PendingCounts) Copy() format.Counts {
 type countsReader struct {
 	levels  *View
 	stored  pagewalk.Bucket
-	memo    map[string][]byte
+	memo    *memo.Memo
 	counter format.Counter
 }
 
 // countsIn returns a reader of a commit's counts. root need not exist if the log has all that is asked for. Counts that are flushed
 // meanwhile may count twice.
 func (r *Reader) countsIn(root pagewalk.Bucket, l *View) countsReader {
-	c := countsReader{levels: l, memo: r.Memo().Keys, counter: r.Counter}
+	c := countsReader{levels: l, memo: r.Memo(), counter: r.Counter}
 	if !root.Exists() || c.counter == nil || r.noCounts.Load() == root.Commit().TxID {
 		return c
 	}
@@ -101,9 +101,7 @@ func (c countsReader) of(key []byte) (sum []byte) {
 			sum = format.StoredNotes.Open(key, it.Value)
 		})
 	}
-	if delta := c.memo[string(key)]; delta != nil {
-		sum = c.counter.AddKey(sum, delta)
-	}
+	sum = c.memo.AddKey(sum, key, c.counter)
 	for _, s := range slices.Backward(c.levels.Segments()) {
 		if e, _ := s.Get(key); e.NewKey && !e.InFile {
 			sum = nil // of an earlier item
@@ -141,7 +139,7 @@ func (r *Reader) HourCounts(ctx context.Context, fn func(hour int64, sum []byte)
 	if err != nil {
 		return r.Health.ReadError(err)
 	}
-	for hour, delta := range r.Memo().Hours {
+	for hour, delta := range r.Memo().Head.Hours {
 		sums[hour] = r.Counter.AddHour(sums[hour], delta)
 	}
 	for _, s := range slices.Backward(l.Segments()) {
@@ -157,31 +155,24 @@ func (r *Reader) HourCounts(ctx context.Context, fn func(hour int64, sum []byte)
 	return nil
 }
 
-// ReadMemo returns the counts that were written after a commit.
-func (r *Reader) ReadMemo(commit pagewalk.Meta) format.Counts {
-	var c format.Counts
-	if memo := r.file.Memo(commit); len(memo) == 0 || r.Counter == nil || json.Unmarshal(memo, &c) != nil {
-		return format.Counts{}
+// ReadMemo returns the counts that were saved after a commit.
+func (r *Reader) ReadMemo(commit pagewalk.Meta) *memo.Memo {
+	if r.Counter == nil {
+		return new(memo.Memo)
 	}
-	return c
+	return memo.Read(r.file, commit, r.Memo())
 }
 
-// Memo returns the memo as of the opening or of this process's last write.
-func (r *Reader) Memo() format.Counts {
-	if c := r.memo.Load(); c != nil {
-		return *c
-	}
-	return format.Counts{}
-}
+// Memo returns the memo as this process last saw it. That is current while it holds the lock of the file.
+func (r *Reader) Memo() *memo.Memo { return r.memo.Load() }
 
-// RememberMemo replaces the result of Memo. Nil means that there is none.
-func (r *Reader) RememberMemo(c *format.Counts) { r.memo.Store(c) }
+// RememberMemo replaces the result of Memo.
+func (r *Reader) RememberMemo(m *memo.Memo) { r.memo.Store(m) }
 
 // LoadMemo reads the memo from the file.
 func (r *Reader) LoadMemo() error {
 	return r.file.Read(func(root pagewalk.Bucket) error {
-		c := r.ReadMemo(root.Commit())
-		r.memo.Store(&c)
+		r.RememberMemo(r.ReadMemo(root.Commit()))
 		return nil
 	})
 }

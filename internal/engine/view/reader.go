@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"io"
 	"sync"
 	"sync/atomic"
 
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/health"
+	"github.com/idembolt/idem/internal/engine/memo"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
@@ -23,8 +25,8 @@ type File interface {
 	Settle() error
 	// Touched notes that fn has read so many bytes.
 	Touched(root pagewalk.Bucket, bytes int)
-	// Memo returns the memo that was written after a commit, or nil.
-	Memo(commit pagewalk.Meta) []byte
+	// ReadAt reads the memo, which belongs to no commit.
+	io.ReaderAt
 	// Used returns the number of bytes in use.
 	Used() int64
 }
@@ -55,7 +57,7 @@ type Reader struct {
 	current  atomic.Pointer[View]
 	changing sync.Mutex // held to replace current; the runs change only within a commit of the file
 	stored   atomic.Pointer[format.State]
-	memo     atomic.Pointer[format.Counts]
+	memo     atomic.Pointer[memo.Memo]
 	noCounts atomic.Uint64 // a commit that has no counts of keys
 
 	census     format.SharedCensus // of the file
@@ -69,6 +71,7 @@ func NewReader(file File, found *format.Stored, left *Journal, by *clock.Clock, 
 	r.inTree.Seed = maphash.MakeSeed()
 	r.census.AddAll(found.Census)
 	r.SetStored(found.State)
+	r.RememberMemo(new(memo.Memo))
 	found.Runs.Publish()
 	r.current.Store(&View{Active: r.replay(left), Runs: found.Runs, Lost: found.Lost})
 	return r

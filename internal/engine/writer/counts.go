@@ -1,27 +1,30 @@
 package writer
 
 import (
-	"encoding/json"
-
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/format"
-	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/memo"
 	"github.com/idembolt/idem/internal/engine/view"
 )
 
 // Counts do not justify a commit. A visitor that has nothing else to write adds them to the file's memo, and the next commit of any
 // process moves them to their buckets.
 
-// applyMemo must precede the other changes of a transaction, which may remove the items that were counted.
-func (w *Writer) applyMemo(tx *format.Tx) error {
-	if w.wrote.Load() && !w.Config.Visitor {
+// foldAppendices moves a memo with appendices to the buckets. That takes a separate commit, which keeps statistics from failing
+// another change for lack of space, and lets bbolt split the pages that have grown. It fails only if the file is no longer usable.
+func (w *Writer) foldAppendices() error {
+	if !w.Memo().HasAppendices() || w.File.IsShort() {
 		return nil
 	}
-	last := tx.Root.Commit()
-	last.TxID = uint64(tx.Raw.ID()) - 1
-	return w.ApplyCounts(tx, w.ReadMemo(last))
+	err := w.Repairing(0, func() error {
+		return w.UpdateOnce(Bulk, func(tx *format.Tx) error { return w.ApplyCounts(tx, w.Memo().All(w.Counter)) }, nil)
+	})
+	if boltfile.IsLocal(err) {
+		return nil
+	}
+	return boltfile.UnlessNoSpace(err)
 }
 
 // ApplyCounts adds counts to the file, except those of items that are gone.
@@ -42,34 +45,56 @@ func (w *Writer) Affordable(tx *bolt.Tx, c format.Counts) format.Counts {
 	return c
 }
 
-// AddToMemo reports whether the counts were saved without a commit.
-func (w *Writer) AddToMemo(counts format.Counts) bool {
-	const mostKeys = 70 // more cannot fit
-	if len(counts.Keys) > mostKeys || w.HasRewrites() || !w.ClockIsSaved() {
-		return false // a commit is due anyway
+// AddToMemo reports whether the counts were saved. It commits only to empty a memo that is full.
+func (w *Writer) AddToMemo(counts format.Counts) (bool, error) {
+	if w.HasRewrites() || !w.ClockIsSaved() {
+		return false, nil // a commit is due anyway
 	}
-	return w.SetMemo(w.WithMemo(counts))
+	if len(counts.Keys) < memo.HeadKeys && w.SetMemo(w.WithMemo(counts)) || w.appendToMemo(counts) {
+		return true, nil
+	}
+	if err := w.foldAppendices(); err != nil {
+		return false, err
+	}
+	return w.appendToMemo(counts), nil
 }
 
-// WithMemo returns the sum of the file's memo and counts.
+func (w *Writer) appendToMemo(counts format.Counts) bool {
+	hours := w.WithMemo(format.Counts{Hours: counts.Hours}).Hours
+	return w.changeMemo(func(m *memo.Memo) bool { return m.Append(w.File, counts.Keys, hours) })
+}
+
+// WithMemo returns the sum of the memo's head and counts.
 func (w *Writer) WithMemo(counts format.Counts) format.Counts {
 	var all view.PendingCounts
-	_ = w.File.Read(func(root pagewalk.Bucket) error { // a commit reports what is wrong
-		all.Add(w.ReadMemo(root.Commit()), w.Counter)
-		return nil
-	})
+	all.Add(w.Memo().Head, w.Counter)
 	all.Add(counts, w.Counter)
 	return all.Copy()
 }
 
-// SetMemo replaces the memo and reports whether that was possible.
-func (w *Writer) SetMemo(counts format.Counts) (set bool) {
-	_ = w.File.Read(func(root pagewalk.Bucket) error { // a commit reports what is wrong
-		memo, err := json.Marshal(counts)
-		if set = err == nil && w.File.SetMemo(root.Commit(), memo); set {
-			w.RememberMemo(&counts)
-		}
+// SetMemo replaces the memo's head and reports whether that was possible.
+func (w *Writer) SetMemo(counts format.Counts) bool {
+	return w.changeMemo(func(m *memo.Memo) bool { return m.SetHead(w.File, counts) })
+}
+
+// changeMemo calls write with the memo of the last commit.
+func (w *Writer) changeMemo(write func(*memo.Memo) bool) bool {
+	if w.LoadMemo() != nil || !write(w.Memo()) {
+		return false // a commit reports what is wrong
+	}
+	_ = w.LoadMemo() // the counts are saved all the same
+	return true
+}
+
+// FollowMemo reads what other processes have added to the memo. No other call may be in progress.
+func (w *Writer) FollowMemo() error {
+	earlier := w.Memo()
+	if offset, stored := earlier.Stored(); stored != nil && w.File.StillHas(offset, stored) {
 		return nil
-	})
-	return set
+	}
+	if err := w.LoadMemo(); err != nil || w.Memo() == earlier {
+		return err
+	}
+	w.Observe(w.Memo().KeysSince(earlier), nil, func() {})
+	return nil
 }

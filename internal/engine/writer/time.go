@@ -66,6 +66,9 @@ func (w *Writer) MoveTime(d time.Duration) error {
 	if d == 0 {
 		return nil
 	}
+	if err := w.foldAppendices(); err != nil { // within Update, that commit would record half of the move
+		return w.Health.Poison(err)
+	}
 	w.Clock.Move(d)
 	now := w.Clock.Now()
 	err := w.Update(Ordinary, func(tx *format.Tx) error {

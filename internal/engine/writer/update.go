@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/memo"
 )
 
 // Kind says how a transaction is made.
@@ -24,8 +25,11 @@ const (
 
 // Update is UpdateOnce, repeated after a repair if it meets corruption.
 func (w *Writer) Update(kind Kind, fn func(*format.Tx) error, done func()) error {
+	if err := w.foldAppendices(); err != nil {
+		return err
+	}
 	next := func(tx *format.Tx) error {
-		if err := w.applyMemo(tx); err != nil {
+		if err := w.ApplyCounts(tx, w.Memo().Head); err != nil { // before fn, which may remove the items that were counted
 			return err
 		}
 		return fn(tx)
@@ -80,7 +84,7 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 		w.SetStored(next)
 		w.savedMachine.Store(machine)
 		w.wrote.Store(true)
-		w.RememberMemo(nil)
+		w.RememberMemo(new(memo.Memo))
 		notes = nil
 		if done != nil {
 			done()

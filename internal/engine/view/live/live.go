@@ -136,8 +136,7 @@ func (s *Store) journalError(err error) error {
 func (s *Store) publish() {
 	active, frozen := s.journal.levels(s.found.State.Flushed)
 	s.Reader.Adopt(&s.found, active, frozen)
-	memo := s.Reader.ReadMemo(s.commit.meta)
-	s.Reader.RememberMemo(&memo)
+	s.Reader.RememberMemo(s.Reader.ReadMemo(s.commit.meta))
 }
 
 // reload makes the reader see everything that was acknowledged before the call. The caller holds mu.
@@ -174,8 +173,8 @@ func (s *Store) Settle() error { return nil }
 // Touched implements view.File. A scan that passes an item has made progress.
 func (s *Store) Touched(pagewalk.Bucket, int) { s.stalled = time.Time{} }
 
-// Memo implements view.File.
-func (s *Store) Memo(commit pagewalk.Meta) []byte { return boltfile.ReadMemo(s.file, commit) }
+// ReadAt implements view.File.
+func (s *Store) ReadAt(b []byte, offset int64) (int, error) { return s.file.ReadAt(b, offset) }
 
 // Used implements view.File. It is an upper bound if the holder has stored no freelist.
 func (s *Store) Used() (used int64) {

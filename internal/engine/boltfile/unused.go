@@ -1,0 +1,33 @@
+package boltfile
+
+import (
+	"errors"
+	"math"
+
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+)
+
+// HeaderSector is the part of a header page that has the header and the seal.
+const HeaderSector = 512
+
+var errInUse = errors.New("a commit may depend on that part of the file")
+
+// ReadAt reads the file without the memory map.
+func (f *File) ReadAt(b []byte, offset int64) (int, error) { return f.handle.ReadAt(b, offset) }
+
+// WriteAt writes without a commit or a sync. It accepts only space on which no commit depends: a header page after its HeaderSector,
+// and whatever follows the last page. The file must be locked.
+func (f *File) WriteAt(b []byte, offset int64) (int, error) {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	last, err := pagewalk.ReadMeta(f.handle, math.MaxUint64)
+	if err != nil {
+		return 0, err
+	}
+	page, start := offset/last.PageSize, offset%last.PageSize
+	unused := offset >= last.Size() || page < 2 && start >= HeaderSector && start+int64(len(b)) <= last.PageSize
+	if !unused || f.failed != nil || f.unlocked.Load() != nil {
+		return 0, errInUse
+	}
+	return f.handle.WriteAt(b, offset)
+}
