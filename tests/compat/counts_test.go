@@ -1,0 +1,151 @@
+//go:build unix
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	batchItems  = 80 // of testdata/batch.go; too many for the header page
+	sectorBytes = 512
+)
+
+// programs are built from one tree.
+type programs struct{ idemctl, batch string }
+
+func buildPrograms(t *testing.T, tree string) programs {
+	p := programs{buildTree(t, tree), filepath.Join(t.TempDir(), "batch")}
+	source, err := filepath.Abs("testdata/batch.go")
+	require.NoError(t, err)
+	_, err = output(tree, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", p.batch, source)
+	require.NoError(t, err)
+	return p
+}
+
+// batchFile is a store with one completed batch.
+type batchFile struct{ sharedFile }
+
+func newBatchFile(t *testing.T, image []byte) batchFile {
+	f := batchFile{sharedFile{t, t.TempDir()}}
+	if image != nil {
+		require.NoError(t, os.WriteFile(filepath.Join(f.dir, "idem.db"), image, 0o600))
+	}
+	return f
+}
+
+func (f batchFile) image() []byte {
+	image, err := os.ReadFile(filepath.Join(f.dir, "idem.db"))
+	require.NoError(f, err)
+	return image
+}
+
+func (f batchFile) runBatch(p programs, store string, wantRan int) {
+	out, err := f.command(p.batch, store).CombinedOutput()
+	require.NoError(f, err, "%s", out)
+	require.Equal(f, strconv.Itoa(wantRan), string(out))
+}
+
+func (f batchFile) replays(idemctl string) int {
+	out, err := f.command(idemctl, "stats", "-o", "json").Output()
+	require.NoError(f, err)
+	var stats struct{ Replays int }
+	require.NoError(f, json.Unmarshal(out, &stats))
+	return stats.Replays
+}
+
+// crashStates returns what a power failure can leave of unsynced writes: every subset of the changed pages, and each page torn after its
+// first changed sector. The file has its new size, or ends with the last page that was written.
+func crashStates(before, after []byte) (states [][]byte) {
+	size, grown := os.Getpagesize(), slices.Concat(before, make([]byte, len(after)-len(before)))
+	var changed []int
+	for at := 0; at < len(after); at += size {
+		if !bytes.Equal(grown[at:at+size], after[at:at+size]) {
+			changed = append(changed, at)
+		}
+	}
+	for subset := range 1 << len(changed) {
+		state, end := bytes.Clone(grown), len(before)
+		for i, at := range changed {
+			if subset>>i&1 == 1 {
+				end = max(end, at+copy(state[at:], after[at:at+size]))
+			}
+		}
+		if states = append(states, state); end < len(state) {
+			states = append(states, state[:end])
+		}
+	}
+	for _, page := range changed {
+		state, at := bytes.Clone(after), page
+		for grown[at] == after[at] {
+			at++
+		}
+		at += sectorBytes - at%sectorBytes
+		copy(state[at:], grown[at:page+size])
+		states = append(states, state)
+	}
+	return states
+}
+
+// Whatever a crash leaves of appended replay counts, a release and the working tree miss at most those counts.
+func TestCrashStatesOfAppendedCounts(t *testing.T) {
+	current := buildPrograms(t, "../..")
+	openers := map[string]programs{"working tree": current}
+	for _, release := range []string{"2157fa0", "451926f2"} {
+		tree, err := unpackRelease("../..", release)
+		require.NoError(t, err)
+		openers[release] = buildPrograms(t, tree)
+	}
+
+	f := newBatchFile(t, nil)
+	f.runBatch(current, "idem.db", batchItems)
+	f.works(current.idemctl, "", "compact") // so that appending also changes the size of the file
+	headers, pagesEnd := 2*os.Getpagesize(), len(f.image())
+	f.runBatch(current, "idem.db", 0)
+	before := f.image()
+	f.runBatch(current, "idem.db", 0)
+	after := f.image()
+	require.Greater(t, len(after), len(before))
+	require.Equal(t, before[headers:], after[headers:len(before)], "the counts are only appended")
+	require.Equal(t, 2*batchItems, f.replays(current.idemctl))
+
+	// The earlier appendix was not synced either, and an interrupted commit leaves its pages in the place of both.
+	firstLost, overwritten := bytes.Clone(after), bytes.Clone(after)
+	clear(firstLost[pagesEnd:len(before)])
+	copy(overwritten[pagesEnd:], after[headers:])
+	states := append(crashStates(before, after), firstLost, overwritten, after[:pagesEnd])
+	t.Log(len(states), "states")
+
+	for name, opener := range openers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for _, state := range states {
+				f := newBatchFile(t, state)
+				f.works(opener.idemctl, "", "check")
+				f.runBatch(opener, "idem.db", 0)
+				f.works(opener.idemctl, "new", job("new", "")...)
+				f.works(current.idemctl, "", "check")
+				require.InDelta(t, 2*batchItems, f.replays(current.idemctl), batchItems, "the last batch is counted, and none twice")
+			}
+
+			// Without headers, salvage searches the whole file for pages.
+			var reports []string
+			for _, tail := range [][]byte{after[pagesEnd:], make([]byte, len(after)-pagesEnd)} {
+				f := newBatchFile(t, slices.Concat(make([]byte, headers), after[headers:pagesEnd], tail))
+				report, _ := f.command(opener.idemctl, "salvage", "saved.db").CombinedOutput() // the exit code reports the corruption
+				reports = append(reports, strings.ReplaceAll(string(report), f.dir, ""))
+				f.runBatch(opener, "saved.db", 0)
+			}
+			require.Equal(t, reports[1], reports[0])
+		})
+	}
+}
