@@ -43,12 +43,13 @@ func (u *unlocked) check() error {
 }
 
 // Unlock lets other processes use the file. Until Relock nothing may be written, and the result of a View counts only if Unchanged
-// is true after it: a commit overwrites no page of its predecessor. Unlock and Relock must not overlap with other calls.
+// is true after it: a commit overwrites no page of its predecessor. From Unlock to the end of Relock, calls must not overlap.
 func (f *File) Unlock() error {
 	if f.unlocked.Load() == nil {
 		u := new(unlocked)
 		_ = f.read(func(tx *bolt.Tx) error { // else it counts as changed
 			pages := checked.Pages(tx)
+			pages.Remember()
 			u.headers, u.pages = pages.Headers(), pages
 			return nil
 		})

@@ -40,8 +40,8 @@ func (b Bucket) Page() uint64 {
 	return b.root
 }
 
-// Bucket returns a nested bucket, or the zero Bucket if the name is absent.
-func (b Bucket) Bucket(name []byte) (Bucket, error) {
+// findBucket is Bucket without what the pages remember.
+func (b Bucket) findBucket(name []byte) (Bucket, error) {
 	it, err := b.Get(name, nil)
 	switch {
 	case err != nil || it.Key == nil:
@@ -143,6 +143,16 @@ func (b Bucket) Get(key []byte, trust func(neighbour Item) bool) (Item, error) {
 		return Item{}, problemf(n.id, "an item next to %q is corrupt or missing", key)
 	}
 	return Item{}, nil
+}
+
+// Find returns the value of a key, or nil if it is absent or unreadable. Unlike Get it proves no miss, so it is only for statistics
+// that have a checksum.
+func (b Bucket) Find(key []byte) []byte {
+	n, _, err := b.descend(func(n node) int { return n.route(key) })
+	if i, found := n.search(key); err == nil && found && n.verifyElement(i) == nil {
+		return n.item(i).Value
+	}
+	return nil
 }
 
 // Damage is a part of a bucket that cannot be read.

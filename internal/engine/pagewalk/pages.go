@@ -14,6 +14,7 @@ type Pages struct {
 	mapped   []byte
 	freelist []byte // its page
 	free     []byte // ascending page numbers within it, 8 bytes each
+	known    *known // nil without Remember
 }
 
 // Cache is a file that keeps pages in memory, which Pages then does not copy.
@@ -67,6 +68,9 @@ func (p *Pages) At(id uint64) Bucket { return Bucket{pages: p, root: id} }
 
 // IsFree reports whether a page is on the stored freelist.
 func (p *Pages) IsFree(id uint64) bool {
+	if set := p.freeBitmap(); set != nil {
+		return id < p.meta.Pages && set.has(id)
+	}
 	_, found := sort.Find(len(p.free)/8, func(i int) int { return cmp.Compare(id, u64(p.free[8*i:])) })
 	return found
 }

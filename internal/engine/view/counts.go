@@ -96,10 +96,7 @@ func (c countsReader) of(key []byte) (sum []byte) {
 		return nil
 	}
 	if c.stored.Exists() {
-		_ = sealed.Try(func() {
-			it, _ := c.stored.Get(key, func(pagewalk.Item) bool { return true }) // a miss needs no proof
-			sum = format.StoredNotes.Open(key, it.Value)
-		})
+		_ = sealed.Try(func() { sum = format.StoredNotes.Open(key, c.stored.Find(key)) })
 	}
 	sum = c.memo.AddKey(sum, key, c.counter)
 	for _, s := range slices.Backward(c.levels.Segments()) {
