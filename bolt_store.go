@@ -311,32 +311,50 @@ func (s *BoltStore) stored(ctx context.Context, key Key) (Record, error) {
 	if err := key.Validate(); err != nil {
 		return Record{}, err // its text form could be that of a valid key
 	}
-	mark, text := s.cache.Mark(key), []byte(key.String())
-	var found *Record // no record is allocated for a new key
-	err := s.db.Get(ctx, text, func(value, counts []byte) error {
-		if value == nil {
-			return ErrNotFound
-		}
-		rec, err := decodeRecord(text, value, true)
-		decodeKeyCounts(counts).fill(&rec)
-		found = &rec
-		return err
-	})
+	mark := s.cache.Mark(key)
+	rec, err := s.lookUp(ctx, key)
 	switch {
 	case err != nil:
 		return Record{}, s.err(err)
-	case !s.live(found):
+	case !s.live(&rec):
 		return Record{}, ErrNotFound
 	}
-	s.noteOwner(found)
-	rec := *found
+	s.noteOwner(&rec)
 	s.db.UseGrace(ctx, rec.ExpiresAt)
-	if (rec.State == Completed || rec.State == Failed) && len(rec.Value) <= largestCached { // no attempt will change them
+	finished := rec.State == Completed || rec.State == Failed // no attempt will change it
+	if finished && len(rec.Value) <= largestCached && s.cache.Admits(key) {
 		kept := rec.clone()
 		s.cache.Fill(mark, kept.Key, &kept) // not the caller's: see Key.clone
 	}
 	s.events.addTo(&rec)
 	return rec, nil
+}
+
+// lookup is the memory of one read. It is reused, because whatever the engine's callback writes to escapes to the heap.
+type lookup struct {
+	key []byte
+	rec Record
+}
+
+var lookups = sync.Pool{New: func() any { return new(lookup) }}
+
+func (l *lookup) decode(value, counts []byte) (err error) {
+	if value == nil {
+		return ErrNotFound
+	}
+	l.rec, err = decodeRecord(l.key, value, true)
+	decodeKeyCounts(counts).fill(&l.rec)
+	return err
+}
+
+// lookUp reads the record of a valid key from the engine.
+func (s *BoltStore) lookUp(ctx context.Context, key Key) (rec Record, err error) {
+	l := lookups.Get().(*lookup)
+	defer lookups.Put(l)
+	l.key = append(l.key[:0], key.String()...)
+	err = s.db.Get(ctx, l.key, l.decode)
+	rec, l.rec = l.rec, Record{}
+	return rec, err
 }
 
 // Expire implements Store. It also checks that the file at the path is still the

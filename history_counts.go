@@ -113,6 +113,7 @@ func (c *eventCounts) Take(all bool) format.Counts {
 		return format.Counts{}
 	}
 	taken := format.Counts{Keys: make(map[string][]byte, len(c.keys)), Hours: make(map[int64]format.HourCounts, len(c.hours))}
+	c.taken = slices.Grow(c.taken, len(c.keys))
 	for key, n := range c.keys {
 		taken.Keys[key.String()] = n.encode()
 		c.taken = append(c.taken, key)

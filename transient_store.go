@@ -118,6 +118,9 @@ func (t *TransientStore) finish(ctx context.Context, file *BoltStore, fn func(*B
 }
 
 func withoutPoison(err error) error {
+	if err == nil {
+		return nil // errors.As would allocate
+	}
 	if poisoned := (*PoisonedError)(nil); errors.As(err, &poisoned) && !errors.Is(err, errOtherSecret) {
 		return poisoned.Cause // it was this opening's; the next call reads the truth
 	}

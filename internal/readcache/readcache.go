@@ -28,6 +28,7 @@ type Cache[K comparable, V any] struct {
 	used      int64
 	suspended bool
 	stripes   [stripes]stripe
+	offered   offered
 }
 
 type stripe struct {

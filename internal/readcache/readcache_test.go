@@ -1,6 +1,7 @@
 package readcache_test
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -110,4 +111,23 @@ func TestNone(t *testing.T) {
 	c.Suspend()
 	c.Resume()
 	require.False(t, has(c, "k"))
+}
+
+func TestAdmitsKeysThatAreOfferedAgain(t *testing.T) {
+	t.Parallel()
+	require.False(t, newCache(0).Admits("k"))
+	c := newCache(1 << 20)
+	offer := func(from, to int) (admitted int) {
+		for n := from; n < to; n++ {
+			if key := strconv.Itoa(n); c.Admits(key) {
+				c.Fill(c.Mark(key), key, "v")
+				admitted++
+			}
+		}
+		return admitted
+	}
+	require.Equal(t, 64, offer(0, 64))
+	require.Less(t, offer(1000, 2000), 50)
+	require.Equal(t, 1000, offer(1000, 2000))
+	require.Less(t, offer(100_000, 500_000), 100_000, "the filter does not fill up")
 }
