@@ -107,10 +107,14 @@ func twoPuts(write func(func(*bolt.Tx) error) error, n int64) error {
 	return nil
 }
 
-var repeatStores = []struct {
+// repeatStore is where replays come from.
+type repeatStore struct {
 	name   string
 	config idem.BoltConfig
-}{{"cache", idem.BoltConfig{}}, {"bbolt", idem.BoltConfig{CacheBytes: -1}}}
+	keys   int
+}
+
+var repeatStores = []repeatStore{{"cache", idem.BoltConfig{}, 1}, {"bbolt", idem.BoltConfig{CacheBytes: -1}, 100_000}}
 
 func BenchmarkRepeat(b *testing.B) {
 	type order struct {
@@ -124,7 +128,7 @@ func BenchmarkRepeat(b *testing.B) {
 	for _, store := range repeatStores {
 		for _, input := range inputs {
 			b.Run(fmt.Sprintf("from=%s/input=%s", store.name, input.name), func(b *testing.B) {
-				repeats(b, benchGuard(b, store.config), input.value, benchWork)
+				repeats(b, store, input.value, benchWork)
 			})
 		}
 	}
@@ -161,7 +165,7 @@ func BenchmarkRepeatTypical(b *testing.B) {
 	}
 	for _, store := range repeatStores {
 		b.Run("from="+store.name, func(b *testing.B) {
-			repeats(b, benchGuard(b, store.config), input, charge)
+			repeats(b, store, input, charge)
 			b.ReportMetric(float64(len(encoded)), "input-bytes")
 		})
 	}
@@ -202,15 +206,27 @@ func repeatsAgainstJSON[T any](b *testing.B, g *idem.Guard, input any, work func
 	b.ReportMetric(float64(replaying)/float64(coding), "replay/json")
 }
 
-// repeats completes one key and measures its replays.
-func repeats[T any](b *testing.B, g *idem.Guard, input any, work func(context.Context, *idem.Attempt) (T, error)) {
+// repeats completes the keys of a store, and measures their replays in turn. They are then in the journal and in several runs.
+func repeats[T any](b *testing.B, store repeatStore, input any, work func(context.Context, *idem.Attempt) (T, error)) {
 	b.Helper()
-	ctx, key := b.Context(), benchKey(1)
-	_, err := idem.Do(ctx, g, key, input, work)
-	require.NoError(b, err)
+	const callers = 128
+	ctx, g, keys := b.Context(), benchGuard(b, store.config), make([]idem.Key, store.keys)
+	var filling sync.WaitGroup
+	for first := range callers {
+		filling.Go(func() {
+			for n := first; n < len(keys); n += callers {
+				keys[n] = benchKey(int64(n))
+				if _, err := idem.Do(ctx, g, keys[n], input, work); err != nil {
+					b.Error(err)
+					return
+				}
+			}
+		})
+	}
+	filling.Wait()
 	b.ReportAllocs()
-	for b.Loop() {
-		if res, err := idem.Do(ctx, g, key, input, work); err != nil || !res.Replayed {
+	for n := 0; b.Loop(); n++ {
+		if res, err := idem.Do(ctx, g, keys[n%len(keys)], input, work); err != nil || !res.Replayed {
 			b.Fatal(res.Replayed, err)
 		}
 	}

@@ -20,7 +20,8 @@ type contender struct {
 	run  func(round int) error
 }
 
-// compare runs the contenders in rotating order and prints medians. The ratios are computed within each round.
+// compare runs the contenders in rotating order and prints medians. The ratios are computed within each round. The ratio of all
+// rounds together also reflects work that only some of them do.
 func compare(title string, rounds int, contenders ...contender) error {
 	fmt.Println(title)
 	wall, cpu := make([][]float64, len(contenders)), make([][]float64, len(contenders)) // seconds per operation
@@ -44,6 +45,7 @@ func compare(title string, rounds int, contenders ...contender) error {
 				ratios[round] = wall[i][round] / wall[0][round]
 			}
 			fmt.Printf("   %s has %.2f× the throughput (%.2f–%.2f)", contenders[0].name, median(ratios), slices.Min(ratios), slices.Max(ratios))
+			fmt.Printf(", %.2f× in all rounds together", sum(wall[i])/sum(wall[0]))
 		}
 		fmt.Println()
 	}
@@ -53,6 +55,13 @@ func compare(title string, rounds int, contenders ...contender) error {
 func median(values []float64) float64 {
 	sorted := slices.Sorted(slices.Values(values))
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
+}
+
+func sum(values []float64) (total float64) {
+	for _, v := range values {
+		total += v
+	}
+	return total
 }
 
 func childCPU() time.Duration {

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	_ "github.com/mattn/go-sqlite3" // the driver
 
@@ -23,15 +24,16 @@ const sharerEnv = "BENCH_SHARER"
 const hotCalls = 20
 
 // shared times whole processes, including opening and closing. Replays come from new processes, so a cache helps only with the hot key.
+// Each round has its own keys, except that "recurring" always replays those of the first.
 func (b *bench) shared(ctx context.Context, keys int) error {
 	for _, processes := range []int{1, 4} {
-		for _, work := range []string{"new", "replayed", "hot"} {
+		for _, work := range []string{"new", "replayed", "recurring", "hot"} {
 			calls := keys
 			if work == "hot" {
 				calls *= hotCalls
 			}
 			var contenders []contender
-			for _, store := range []string{"idem", "sqlite"} {
+			for _, store := range []string{"idem", "sqlite", "counting"} {
 				sharer := func(first, count int) error {
 					task := fmt.Sprintf("%s=%s %q %d %d %s", sharerEnv, store, b.path(store, processes, keys), first, count, work)
 					cmd := command(ctx, "", "/proc/self/exe")
@@ -43,6 +45,9 @@ func (b *bench) shared(ctx context.Context, keys int) error {
 					return err
 				}
 				contenders = append(contenders, contender{store, processes * calls, func(round int) error {
+					if work == "recurring" {
+						round = 0
+					}
 					return concurrently(processes, func(p int) error { return sharer((round*processes+p)*keys, calls) })
 				}})
 			}
@@ -67,6 +72,12 @@ func concurrently(n int, work func(int) error) error {
 // once stores result under a new key, or returns the stored result.
 type once func(key string, result []byte) (stored []byte, isNew bool, err error)
 
+var sharedStores = map[string]func(path string) (once, io.Closer, error){
+	"idem":     openIdem,
+	"sqlite":   func(path string) (once, io.Closer, error) { return openSQLite(path) },
+	"counting": openCountingSQLite,
+}
+
 func share(task string) (err error) {
 	var (
 		store, path, work string
@@ -75,11 +86,7 @@ func share(task string) (err error) {
 	if _, err := fmt.Sscanf(task, "%s %q %d %d %s", &store, &path, &first, &count, &work); err != nil {
 		return err
 	}
-	open := openIdem
-	if store == "sqlite" {
-		open = openSQLite
-	}
-	do, file, err := open(path)
+	do, file, err := sharedStores[store](path)
 	if err != nil {
 		return err
 	}
@@ -112,7 +119,7 @@ func openIdem(path string) (once, io.Closer, error) {
 }
 
 // openSQLite reads before it claims, so a replay takes no write lock.
-func openSQLite(path string) (once, io.Closer, error) {
+func openSQLite(path string) (once, *sql.DB, error) {
 	db, err := sql.Open("sqlite3", "file:"+path+"?_journal_mode=WAL&_synchronous=FULL&_busy_timeout=600000")
 	if err != nil {
 		return nil, nil, err
@@ -140,4 +147,50 @@ func openSQLite(path string) (once, io.Closer, error) {
 		}
 		return result, true, err
 	}, db, nil
+}
+
+// replayCounts are kept in memory and saved by Close in one transaction, as idem does.
+type replayCounts struct {
+	db   *sql.DB
+	keys map[string]int
+}
+
+// openCountingSQLite is openSQLite with the number of replays of each key, and the time of the last one.
+func openCountingSQLite(path string) (once, io.Closer, error) {
+	do, db, err := openSQLite(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	if _, err := db.Exec("CREATE TABLE IF NOT EXISTS replays (key TEXT PRIMARY KEY, count INTEGER, last INTEGER) WITHOUT ROWID"); err != nil {
+		return nil, nil, errors.Join(err, db.Close())
+	}
+	counts := replayCounts{db, make(map[string]int)}
+	return func(key string, result []byte) ([]byte, bool, error) {
+		stored, isNew, err := do(key, result)
+		if !isNew {
+			counts.keys[key]++
+		}
+		return stored, isNew, err
+	}, counts, nil
+}
+
+func (c replayCounts) Close() (err error) {
+	defer func() { err = errors.Join(err, c.db.Close()) }()
+	if _, err := c.db.Exec("PRAGMA synchronous = NORMAL"); err != nil { // idem does not sync its counts either
+		return err
+	}
+	tx, err := c.db.Begin()
+	if err != nil {
+		return err
+	}
+	add, err := tx.Prepare("INSERT INTO replays VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET count = count + ?2, last = ?3")
+	if err != nil {
+		return errors.Join(err, tx.Rollback())
+	}
+	for key, n := range c.keys {
+		if _, err := add.Exec(key, n, time.Now().UnixMicro()); err != nil {
+			return errors.Join(err, tx.Rollback())
+		}
+	}
+	return tx.Commit()
 }
