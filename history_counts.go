@@ -20,14 +20,9 @@ import (
 	"github.com/idembolt/idem/internal/engine/format"
 )
 
-const (
-	// countedKeys bounds the keys whose counts wait for a commit; those of further keys are
-	// dropped.
-	countedKeys = 4096
-	// countsInterval is how often counts may ride along with a commit: each key's dirty a page
-	// of their own.
-	countsInterval = time.Second
-)
+// countsInterval is how often counts may ride along with a commit: each key's dirty a page
+// of their own.
+const countsInterval = time.Second
 
 // eventCounts collects what happened until a commit that is made anyway takes it along. It never
 // causes a sync of its own, so a crash loses the latest counts. It implements format.Counter.
@@ -59,7 +54,7 @@ func (c *eventCounts) record(e Event, now time.Time) {
 	}
 	n := c.keys[e.Key]
 	if n == nil {
-		if len(c.keys) >= countedKeys {
+		if len(c.keys) >= format.CountedKeys {
 			return
 		}
 		if c.keys == nil {

@@ -42,7 +42,7 @@ var layout = map[string]string{
 	"idemctl/transfer": "admin app archive chunks exporter format idem imported keylist kind private proxy records render sheet spelling transfer walltime",
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
 	"patterns":         "admin app fsm idem outbox records render spelling token walltime",
-	"report":           "admin app capability chart htmlreport idem inspecting outbox quantity records render selector summary traffic walltime",
+	"report":           "admin app capability chart format htmlreport idem inspecting outbox quantity records render selector summary traffic walltime",
 	"each":             "app housekeeping idem imported items job kind placeholder private records render resolve rules runner runvalue sheet summary verdict walltime",
 	"job/run":          "app idem job outfile private procid records render resolve runlog runner runvalue spelling summary",
 	"job":              "app chunks housekeeping idem private procid render runlog runner runvalue verdict",

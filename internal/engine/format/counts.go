@@ -14,6 +14,9 @@ import (
 // HoursKept is for how many hours the counts of an hour are kept.
 const HoursKept = 14 * 24
 
+// CountedKeys bounds the keys whose counts a process keeps between two saves. Those of further keys are dropped.
+const CountedKeys = 4096
+
 // Counts are what the caller counts beside its items: by key, which are dropped with the item, and by hour since
 // 1970. They are best effort: no commit is made for them, and a crash may lose the latest.
 type Counts struct {
