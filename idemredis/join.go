@@ -106,9 +106,6 @@ func (s *Store) begin(ctx context.Context, epoch string, complete bool) error {
 	}
 	if lost > 0 {
 		if err := s.loss(fmt.Sprintf("%d of %d partitions", lost, len(s.parts))); err != nil {
-			if s.unfit != nil && s.readsDespite(ctx, err) { // an eviction may have caused it; the partitions stay lost
-				return nil
-			}
 			return err
 		}
 	}

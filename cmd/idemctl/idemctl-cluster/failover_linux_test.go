@@ -161,4 +161,8 @@ func TestEvictingRedisCanBeInspected(t *testing.T) {
 	require.Contains(t, run(t, 1, db, "doctor"), "Set it to noeviction")
 	require.Contains(t, run(t, 125, db, "run", "--key", "new", "--", "true"), "set it to noeviction")
 	require.Contains(t, run(t, 1, db, "purge", "run/job", "--yes"), "set it to noeviction")
+
+	// An export of what an eviction has left would look complete.
+	askRedis(t, server, "EVAL", "return redis.call('DEL', redis.call('KEYS', '*state')[1])", "0")
+	require.Contains(t, run(t, 1, db, "export", filepath.Join(t.TempDir(), "export")), "keys that were used may run again")
 }

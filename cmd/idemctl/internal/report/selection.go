@@ -73,7 +73,7 @@ func (s *statistics) narrowHistory() {
 		since := s.offset().Cutoff(s.filter.Since).Ago(s.now())
 		s.history = slices.DeleteFunc(s.history, func(h idem.HourCounts) bool { return !h.Hour.Add(time.Hour).After(since) })
 	}
-	if s.countsCalls(idem.OtherScopes) { // then every scope is
+	if s.countsCalls(idem.OtherScopes) { // no scope is omitted
 		return
 	}
 	for i, all := range s.history {
