@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 )
 
@@ -43,31 +44,35 @@ func placeOf(key []byte) place {
 	return place{hash % slots, 1 << (hash / slots % 32)}
 }
 
-// encodeAppendix returns whole pages, so that the next appendix does not write to a page of this one.
-func encodeAppendix(pageSize int, counts ...map[string][]byte) (label, []byte) {
-	entries, filters := make([][]byte, slots), make([]uint32, slots)
-	size := indexBytes + slots*crc32.Size
-	var key, entry []byte
-	for _, keys := range counts {
-		for text, delta := range keys {
-			key = append(key[:0], text...)
-			entry = appendText(appendText(entry[:0], key), delta)
-			at := placeOf(key)
-			entries[at.slot] = append(entries[at.slot], entry...)
-			filters[at.slot] |= at.bit
-			size += len(entry)
-		}
+// builder collects the entries of an appendix.
+type builder struct {
+	entries [slots][]byte
+	filters [slots]uint32
+}
+
+func (b *builder) add(key, sum []byte) {
+	at := placeOf(key)
+	entries := slices.Grow(b.entries[at.slot], 2+len(key)+len(sum))
+	b.entries[at.slot] = appendText(appendText(entries, key), sum)
+	b.filters[at.slot] |= at.bit
+}
+
+// encode returns whole pages, so that the next appendix does not write to a page of this one.
+func (b *builder) encode(pageSize int) (label, []byte) {
+	size := indexBytes
+	for _, entries := range &b.entries {
+		size += crc32.Size + len(entries)
 	}
 	size = (size + pageSize - 1) / pageSize * pageSize
-	l, b := label{Size: uint32(size), Seed: rand.Uint32()}, make([]byte, indexBytes, size)
+	l, stored := label{Size: uint32(size), Seed: rand.Uint32()}, make([]byte, indexBytes, size)
 	for slot := range uint32(slots) {
-		binary.BigEndian.PutUint32(b[8*slot:], uint32(len(b)))
-		binary.BigEndian.PutUint32(b[8*slot+4:], filters[slot])
-		b = binary.BigEndian.AppendUint32(b, checksum(l.Seed+slot, entries[slot]))
-		b = append(b, entries[slot]...)
+		binary.BigEndian.PutUint32(stored[8*slot:], uint32(len(stored)))
+		binary.BigEndian.PutUint32(stored[8*slot+4:], b.filters[slot])
+		stored = binary.BigEndian.AppendUint32(stored, checksum(l.Seed+slot, b.entries[slot]))
+		stored = append(stored, b.entries[slot]...)
 	}
-	binary.BigEndian.PutUint32(b[8*slots:], uint32(len(b)))
-	return l, b[:size]
+	binary.BigEndian.PutUint32(stored[8*slots:], uint32(len(stored)))
+	return l, stored[:size]
 }
 
 func appendText(b, text []byte) []byte {
@@ -83,20 +88,21 @@ func cutText(b []byte) (text, rest []byte) {
 	return b[n:][:size:size], b[n:][size:]
 }
 
-// find calls fn with each count of a key.
-func (a *appendix) find(key []byte, at place, fn func(delta []byte)) {
+// find returns the counts of a key, or nil.
+func (a *appendix) find(key []byte, at place) (found []byte) {
 	if a.loaded.Load() == nil && a.lookups.Add(1) == loadAfter {
 		a.load()
 	}
-	a.eachIn(at.slot, at.bit, func(other, delta []byte) {
+	a.eachIn(at.slot, at.bit, func(other, sum []byte) {
 		if bytes.Equal(other, key) {
-			fn(delta)
+			found = sum
 		}
 	})
+	return found
 }
 
 // each calls fn with every entry.
-func (a *appendix) each(fn func(key, delta []byte)) {
+func (a *appendix) each(fn func(key, sum []byte)) {
 	a.load()
 	for slot := range uint32(slots) {
 		a.eachIn(slot, math.MaxUint32, fn)
@@ -104,7 +110,7 @@ func (a *appendix) each(fn func(key, delta []byte)) {
 }
 
 // eachIn calls fn with the entries of a slot, unless it is corrupt or its filter has none of the bits.
-func (a *appendix) eachIn(slot, bits uint32, fn func(key, delta []byte)) {
+func (a *appendix) eachIn(slot, bits uint32, fn func(key, sum []byte)) {
 	index := a.read(8*slot, 8*slot+12)
 	if index == nil || binary.BigEndian.Uint32(index[4:])&bits == 0 {
 		return
@@ -114,10 +120,10 @@ func (a *appendix) eachIn(slot, bits uint32, fn func(key, delta []byte)) {
 		return
 	}
 	for b = b[crc32.Size:]; len(b) > 0; {
-		var key, delta []byte
+		var key, sum []byte
 		key, b = cutText(b)
-		if delta, b = cutText(b); delta != nil {
-			fn(key, delta)
+		if sum, b = cutText(b); sum != nil {
+			fn(key, sum)
 		}
 	}
 }

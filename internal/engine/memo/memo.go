@@ -25,7 +25,7 @@ const (
 // HeadKeys exceeds the number of keys that fit into the head.
 const HeadKeys = 70
 
-// A lookup searches every appendix, and the next commit has to store them all.
+// A lookup may search every appendix, and the next commit has to store them all.
 const (
 	maxAppendices    = 16
 	maxAppendedBytes = 2 << 20
@@ -109,32 +109,42 @@ func (m *Memo) Stored() (offset int64, b []byte) {
 // HasAppendices reports whether there are counts in addition to Head.
 func (m *Memo) HasAppendices() bool { return len(m.appendices) > 0 }
 
-// AddKey returns the sum plus all counts of a key.
-func (m *Memo) AddKey(sum, key []byte, counter format.Counter) []byte {
-	if m.HasAppendices() {
-		at := placeOf(key)
-		for _, a := range m.appendices {
-			a.find(key, at, func(delta []byte) { sum = counter.AddKey(sum, delta) })
+// appendedFor returns the counts of a key in addition to Head, or nil. The newest appendix that has the key includes the earlier ones.
+func (m *Memo) appendedFor(key []byte) []byte {
+	if !m.HasAppendices() {
+		return nil
+	}
+	at := placeOf(key)
+	for _, a := range slices.Backward(m.appendices) {
+		if sum := a.find(key, at); sum != nil {
+			return sum
 		}
 	}
-	if delta := m.Head.Keys[string(key)]; delta != nil {
-		sum = counter.AddKey(sum, delta)
+	return nil
+}
+
+// AddKey returns the sum plus all counts of a key.
+func (m *Memo) AddKey(sum, key []byte, counter format.Counter) []byte {
+	for _, delta := range [][]byte{m.appendedFor(key), m.Head.Keys[string(key)]} {
+		if delta != nil {
+			sum = counter.AddKey(sum, delta)
+		}
 	}
 	return sum
 }
 
 // Appended returns the counts in addition to Head. The memo does not depend on the file afterwards.
-func (m *Memo) Appended(counter format.Counter) format.Counts {
+func (m *Memo) Appended() format.Counts {
 	sums := make(map[string][]byte)
 	for _, a := range m.appendices {
-		a.each(func(key, delta []byte) { sums[string(key)] = counter.AddKey(sums[string(key)], delta) })
+		a.each(func(key, sum []byte) { sums[string(key)] = sum })
 	}
 	return format.Counts{Keys: sums}
 }
 
 // All returns the sum of Head and Appended.
 func (m *Memo) All(counter format.Counter) format.Counts {
-	sums := m.Appended(counter).Keys
+	sums := m.Appended().Keys
 	for key, delta := range m.Head.Keys {
 		sums[key] = counter.AddKey(sums[key], delta)
 	}
@@ -158,14 +168,28 @@ func (m *Memo) KeysSince(earlier *Memo) (keys [][]byte) {
 // committed nothing.
 func (m *Memo) SetHead(file io.WriterAt, counts format.Counts) bool { return m.writeHead(file, counts) }
 
-// Append is SetHead for any number of keys. Their counts and those in Head.Keys go into a new appendix, and hours replaces Head.Hours.
-func (m *Memo) Append(file io.WriterAt, keys map[string][]byte, hours map[int64]format.HourCounts) bool {
-	l, b := encodeAppendix(int(m.commit.PageSize), m.Head.Keys, keys)
+// Append is SetHead for any number of keys. Their counts and those in Head.Keys go into a new appendix, and the hours replace Head.Hours.
+func (m *Memo) Append(file io.WriterAt, counts format.Counts, counter format.Counter) bool {
+	var next builder
+	var key []byte
+	add := func(text string, delta []byte) {
+		key = append(key[:0], text...)
+		next.add(key, m.AddKey(delta, key, counter))
+	}
+	for text, delta := range counts.Keys {
+		add(text, delta)
+	}
+	for text := range m.Head.Keys {
+		if counts.Keys[text] == nil {
+			add(text, nil)
+		}
+	}
+	l, b := next.encode(int(m.commit.PageSize))
 	if !m.hasRoom(l) {
 		return false
 	}
 	_, err := file.WriteAt(b, m.end())
-	return err == nil && m.writeHead(file, format.Counts{Hours: hours}, l)
+	return err == nil && m.writeHead(file, format.Counts{Hours: counts.Hours}, l)
 }
 
 func (m *Memo) writeHead(file io.WriterAt, counts format.Counts, added ...label) bool {

@@ -60,8 +60,8 @@ func (w *Writer) AddToMemo(counts format.Counts) (bool, error) {
 }
 
 func (w *Writer) appendToMemo(counts format.Counts) bool {
-	hours := w.WithMemo(format.Counts{Hours: counts.Hours}).Hours
-	return w.changeMemo(func(m *memo.Memo) bool { return m.Append(w.File, counts.Keys, hours) })
+	counts.Hours = w.WithMemo(format.Counts{Hours: counts.Hours}).Hours
+	return w.changeMemo(func(m *memo.Memo) bool { return m.Append(w.File, counts, w.Counter) })
 }
 
 // WithMemo returns the sum of the memo's head and counts.

@@ -40,7 +40,7 @@ func (s *Store) Copy(ctx context.Context, path string) (newest format.State, seg
 	for _, segment := range s.Reader.Current().Segments() {
 		segments = append([]*view.Segment{segment.Capture(s.counter)()}, segments...)
 	}
-	segments[0].Counts.Add(s.Reader.Memo().Appended(s.counter), s.counter) // the copy has only the head of the memo
+	segments[0].Counts.Add(s.Reader.Memo().Appended(), s.counter) // the copy has only the head of the memo
 	return s.journal.newest(s.found.State), segments, requireSoundPages(to, s.commit.meta)
 }
 
