@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261228071434-9b5e1e869165
+	github.com/idembolt/idem v0.0.0-20261228081234-6d986ded1a48
 	github.com/idembolt/idem/idempg v0.0.0-20261228071435-905f11bd6f97
 	github.com/idembolt/idem/idemredis v0.0.0-20261228071435-cff7ce52af0e
 	github.com/jackc/pgx/v5 v5.13.0

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261228071434-9b5e1e869165
+	github.com/idembolt/idem v0.0.0-20261228081234-6d986ded1a48
 	github.com/idembolt/idem/idempg v0.0.0-20261228071435-905f11bd6f97
 	github.com/idembolt/idem/idemredis v0.0.0-20261228071435-cff7ce52af0e
 	github.com/jackc/pgx/v5 v5.12.0
