@@ -9,7 +9,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20261228081234-6d986ded1a48
 	github.com/idembolt/idem/idempg v0.0.0-20261228071435-905f11bd6f97
-	github.com/idembolt/idem/idemredis v0.0.0-20261228071435-cff7ce52af0e
+	github.com/idembolt/idem/idemredis v0.0.0-20261228081234-7ca9e19d1fc5
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
