@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261228081234-6d986ded1a48
-	github.com/idembolt/idem/idempg v0.0.0-20261228071435-905f11bd6f97
+	github.com/idembolt/idem/idempg v0.0.0-20261228081234-d137720d10f6
 	github.com/idembolt/idem/idemredis v0.0.0-20261228081234-7ca9e19d1fc5
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
