@@ -64,33 +64,31 @@ func (f batchFile) replays(idemctl string) int {
 }
 
 // crashStates returns what a power failure can leave of unsynced writes: every subset of the changed pages, and each page torn after its
-// first changed sector. The file has its new size, or ends with the last page that was written.
+// first changed sector.
 func crashStates(before, after []byte) (states [][]byte) {
-	size, grown := os.Getpagesize(), slices.Concat(before, make([]byte, len(after)-len(before)))
+	size := os.Getpagesize()
 	var changed []int
 	for at := 0; at < len(after); at += size {
-		if !bytes.Equal(grown[at:at+size], after[at:at+size]) {
+		if !bytes.Equal(before[at:at+size], after[at:at+size]) {
 			changed = append(changed, at)
 		}
 	}
 	for subset := range 1 << len(changed) {
-		state, end := bytes.Clone(grown), len(before)
+		state := bytes.Clone(before)
 		for i, at := range changed {
 			if subset>>i&1 == 1 {
-				end = max(end, at+copy(state[at:], after[at:at+size]))
+				copy(state[at:], after[at:at+size])
 			}
 		}
-		if states = append(states, state); end < len(state) {
-			states = append(states, state[:end])
-		}
+		states = append(states, state)
 	}
 	for _, page := range changed {
 		state, at := bytes.Clone(after), page
-		for grown[at] == after[at] {
+		for before[at] == after[at] {
 			at++
 		}
 		at += sectorBytes - at%sectorBytes
-		copy(state[at:], grown[at:page+size])
+		copy(state[at:], before[at:page+size])
 		states = append(states, state)
 	}
 	return states
@@ -108,21 +106,22 @@ func TestCrashStatesOfAppendedCounts(t *testing.T) {
 
 	f := newBatchFile(t, nil)
 	f.runBatch(current, "idem.db", batchItems)
-	f.works(current.idemctl, "", "compact") // so that appending also changes the size of the file
-	headers, pagesEnd := 2*os.Getpagesize(), len(f.image())
+	f.works(current.idemctl, "", "compact") // so that the file ends with its last page
+	committed := f.image()
 	f.runBatch(current, "idem.db", 0)
-	before := f.image()
+	first := f.image()
 	f.runBatch(current, "idem.db", 0)
-	after := f.image()
-	require.Greater(t, len(after), len(before))
-	require.Equal(t, before[headers:], after[headers:len(before)], "the counts are only appended")
+	after, headers, pagesEnd := f.image(), 2*os.Getpagesize(), len(committed)
+	require.Len(t, after, len(first), "the file has grown with room to spare")
+	require.Equal(t, committed[headers:], after[headers:pagesEnd], "the counts are only appended")
 	require.Equal(t, 2*batchItems, f.replays(current.idemctl))
 
-	// The earlier appendix was not synced either, and an interrupted commit leaves its pages in the place of both.
+	// The first appendix can also be lost after the second was written, and an interrupted commit leaves its pages in the place of both.
 	firstLost, overwritten := bytes.Clone(after), bytes.Clone(after)
-	clear(firstLost[pagesEnd:len(before)])
-	copy(overwritten[pagesEnd:], after[headers:])
-	states := append(crashStates(before, after), firstLost, overwritten, after[:pagesEnd])
+	clear(firstLost[pagesEnd:len(bytes.TrimRight(first, "\x00"))])
+	copy(overwritten[pagesEnd:], committed[headers:])
+	grown := slices.Concat(committed, make([]byte, len(first)-pagesEnd))
+	states := slices.Concat(crashStates(grown, first), crashStates(first, after), [][]byte{firstLost, overwritten, after[:pagesEnd]})
 	t.Log(len(states), "states")
 
 	for name, opener := range openers {

@@ -15,8 +15,8 @@ var errInUse = errors.New("a commit may depend on that part of the file")
 // ReadAt reads the file without the memory map.
 func (f *File) ReadAt(b []byte, offset int64) (int, error) { return f.handle.ReadAt(b, offset) }
 
-// WriteAt writes without a commit or a sync. It accepts only space on which no commit depends: a header page after its HeaderSector,
-// and whatever follows the last page. The file must be locked.
+// WriteAt writes without a commit, and does not sync the bytes. It accepts only space on which no commit depends: a header page after
+// its HeaderSector, and whatever follows the last page. The file must be locked.
 func (f *File) WriteAt(b []byte, offset int64) (int, error) {
 	f.writing.Lock()
 	defer f.writing.Unlock()
@@ -29,5 +29,21 @@ func (f *File) WriteAt(b []byte, offset int64) (int, error) {
 	if !unused || f.failed != nil || f.unlocked.Load() != nil {
 		return 0, errInUse
 	}
+	if err := f.growTo(offset + int64(len(b))); err != nil {
+		return 0, err
+	}
 	return f.handle.WriteAt(b, offset)
+}
+
+// growTo extends a shorter file as bbolt does: with room to spare, and durably. A commit that finds the file long enough calls only
+// fdatasync, which does not store the size in older versions of ext4 and F2FS.
+func (f *File) growTo(size int64) error {
+	const mostSpare = 1 << 20
+	if info, err := f.handle.Stat(); err != nil || info.Size() >= size {
+		return err
+	}
+	if _, err := f.handle.WriteAt([]byte{0}, size+min(size, mostSpare)-1); err != nil { // Windows cannot truncate a mapped file
+		return err
+	}
+	return f.handle.Sync()
 }
