@@ -135,7 +135,7 @@ var layout = map[string]string{
 	"engine":   "backup batch bbolt boltfile clock durable fileid format groupcommit housekeeping item live merge pagewalk recovery storage transfer txn view wal writer",
 	"format":   "bbolt boltfile checked clock item pagewalk run sealed storage",
 	"writer":   "bbolt boltfile checked clock durable format item memo pagewalk storage view wal",
-	"backup":   "bbolt boltfile checked clock durable format health live merge recovery storage view wal writer",
+	"backup":   "bbolt boltfile checked clock durable format health live memo merge pagewalk recovery storage view wal writer",
 	"live":     "boltfile clock durable fileid format pagewalk storage view waitline wal",
 	"health":   "boltfile pagewalk storage",
 	"batch":    "bbolt boltfile checked clock format item memtable pagewalk sealed storage view wal writer",

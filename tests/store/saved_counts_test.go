@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/backup"
 	"github.com/idembolt/idem/internal/engine/view/live"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -128,6 +129,11 @@ func TestEveryReaderSeesAppendedCounts(t *testing.T) {
 		"snapshot of a held file":  func(r *replayedStore) countingStore { return r.openSnapshot(r.openHeld()) },
 		"service that has written": func(r *replayedStore) countingStore { return r.written(r.open(hook.WithJournal(service))) },
 		"sharer that has written":  func(r *replayedStore) countingStore { return r.written(r.openTransient(sharer)) },
+		"restored file": func(r *replayedStore) countingStore {
+			_, err := backup.Restore{From: r.path, To: r.path + ".copy"}.Run(r.Context())
+			require.NoError(r, err)
+			return r.written(openFault(r.T, r.path+".copy", service))
+		},
 		"shared journal": func(r *replayedStore) countingStore {
 			s := r.written(r.openTransient(hook.WithJournal(sharer)))
 			r.replay()

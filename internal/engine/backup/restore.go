@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/memo"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
 	"github.com/idembolt/idem/internal/platform/durable"
@@ -45,6 +47,13 @@ func (r Restore) Run(ctx context.Context) (kept []string, err error) {
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
 	s := &snapshot{db: Still(from, found.Newest), path: durable.TemporaryName(r.To), issued: r.Issued}
+	err = from.File.Read(func(root pagewalk.Bucket) error {
+		s.counts = memo.Read(from.File, root.Commit(), new(memo.Memo))
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
 	err = boltfile.Replace(r.To, s.path, func() (err error) {
 		if r.Stamp != nil && !bytes.Equal(Stamp(r.To), r.Stamp) {
 			return boltfile.ErrLocked

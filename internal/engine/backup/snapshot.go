@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -15,7 +16,9 @@ import (
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/health"
+	"github.com/idembolt/idem/internal/engine/memo"
 	"github.com/idembolt/idem/internal/engine/merge"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view"
@@ -87,6 +90,8 @@ type snapshot struct {
 	// For a restore: the highest version and the journal's digest of the store that the copy replaces.
 	issued   uint64
 	replaced []byte
+	// counts is the memo of a source that has no Counter to add it with, or nil.
+	counts *memo.Memo
 
 	remainder
 }
@@ -143,6 +148,9 @@ func (s *snapshot) recover(ctx context.Context) (err error) {
 	}, nil)
 	if err != nil {
 		return err
+	}
+	if last, err := pagewalk.ReadMeta(made.File, math.MaxUint64); err == nil && s.counts != nil {
+		s.counts.CopyTo(made.File, last)
 	}
 	return verify(ctx, made)
 }

@@ -192,6 +192,17 @@ func (m *Memo) Append(file io.WriterAt, counts format.Counts, counter format.Cou
 	return err == nil && m.writeHead(file, format.Counts{Hours: counts.Hours}, l)
 }
 
+// CopyTo makes m the memo of another file's last commit, as far as that is possible.
+func (m *Memo) CopyTo(file io.WriterAt, commit pagewalk.Meta) {
+	copied := &Memo{commit: commit}
+	for _, a := range m.appendices {
+		if _, err := file.WriteAt(a.read(0, a.Size), copied.end()); err == nil {
+			copied.appendices = append(copied.appendices, a)
+		}
+	}
+	copied.writeHead(file, m.Head)
+}
+
 func (m *Memo) writeHead(file io.WriterAt, counts format.Counts, added ...label) bool {
 	h := head{Counts: counts}
 	for _, a := range m.appendices {
