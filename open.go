@@ -126,7 +126,8 @@ func (g *Guard) reportRound(removed int, err error) {
 
 // OpenShared is Open for programs that may run several times at once, such as commands and cron jobs. The file is locked only
 // during a read or write, never while a guarded function runs. Close the guard before exiting; otherwise the newest
-// records may stay in the journal beside the file until the next program writes. See TransientStore.
+// records may stay in the journal beside the file until the next program writes, and the latest counts of calls are lost.
+// See TransientStore.
 //
 // It takes the options of Open. admin.Socket serves nothing, because idemctl opens a shared file itself. Transactions need
 // Open. docs/concepts.md lists the other differences.

@@ -76,7 +76,9 @@ type Record struct {
 	// Replays and LastReplayAt count the repeats this record has answered. They
 	// are filled in on reading, best effort: a crash may lose the latest ones.
 	// A file store counts at most 4,096 distinct keys between two saves of its
-	// counts. Replays and mismatches of further keys appear only in its history.
+	// counts. Replays and mismatches of further keys appear only in its history,
+	// so 0 does not prove that a key is unused. Counts are saved by Close, with a
+	// write at most once per second, and in a shared file by each janitor round.
 	Replays      uint64
 	LastReplayAt time.Time
 	// Mismatches counts repeats that came with other content, and
