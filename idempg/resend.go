@@ -12,7 +12,7 @@ import (
 )
 
 // writeRecord is write for a change that stores rec. The guard retries an outcome but not a claim, so if a failover within
-// Config.Timeout has cut off a claim, writeRecord completes it on the new primary, which either has it or will never receive it.
+// Config.Timeout has cut off a claim, writeRecord completes it on the new primary.
 func (s *Store) writeRecord(ctx context.Context, rec *idem.Record, c *change) outcome {
 	if len(s.primary.hosts.addresses) == 1 || rec.State != idem.Processing {
 		return s.write(ctx, c)
@@ -29,6 +29,14 @@ func (s *Store) writeRecord(ctx context.Context, rec *idem.Record, c *change) ou
 	case <-limited.Done():
 		return first
 	case <-s.closed:
+		return first
+	}
+	// The pool may have sent the first try to the new primary, where no read sees it until it commits. A second try waits for that.
+	second := s.write(limited, &change{sql: c.sql, key: c.key, args: c.args, data: c.data})
+	switch {
+	case second.err == nil && second.current == nil:
+		return second
+	case second.err != nil && !errors.Is(second.err, pgx.ErrNoRows):
 		return first
 	}
 	var version uint64
