@@ -9,7 +9,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20261228091711-233bae970a03
 	github.com/idembolt/idem/idempg v0.0.0-20261228081234-d137720d10f6
-	github.com/idembolt/idem/idemredis v0.0.0-20261228081234-7ca9e19d1fc5
+	github.com/idembolt/idem/idemredis v0.0.0-20261228091712-5171eafd6cd0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
