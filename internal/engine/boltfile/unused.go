@@ -45,5 +45,12 @@ func (f *File) growTo(size int64) error {
 	if _, err := f.handle.WriteAt([]byte{0}, size+min(size, mostSpare)-1); err != nil { // Windows cannot truncate a mapped file
 		return err
 	}
-	return f.handle.Sync()
+	if f.config.Scratch {
+		return nil // whoever keeps the file syncs it, and must be the one to see a failure
+	}
+	err := f.pages().Sync()
+	if err != nil && !isNoSpace(err) {
+		return f.fail(err) // the kernel reports it only once
+	}
+	return err
 }

@@ -1,6 +1,7 @@
 package boltfile_test
 
 import (
+	"errors"
 	"math"
 	"testing"
 
@@ -34,5 +35,23 @@ func TestWriteAtAcceptsOnlyUnusedSpace(t *testing.T) {
 		require.NoError(t, f.Unlock())
 		_, err = f.WriteAt([]byte("xx"), last.Size())
 		require.Error(t, err, "another process may have committed")
+	}
+}
+
+type unsyncable struct{ pagewalk.File }
+
+func (unsyncable) Sync() error { return errors.New("the disk has failed") }
+
+func TestFailedSyncOfGrowthEndsWrites(t *testing.T) {
+	t.Parallel()
+	for scratch, want := range map[bool]error{false: boltfile.ErrUnknown, true: nil} {
+		c := config()
+		c.Scratch, c.Pages = scratch, func(f pagewalk.File) pagewalk.File { return unsyncable{f} }
+		f := open(t, newPath(t), c)
+		info, err := f.Stat()
+		require.NoError(t, err)
+		_, err = f.WriteAt([]byte("xx"), info.Size())
+		require.ErrorIs(t, err, want)
+		require.ErrorIs(t, f.Update(false, put("a"), ignore), want)
 	}
 }
