@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261228091711-233bae970a03
+	github.com/idembolt/idem v0.0.0-20261228102913-3eeb7faf2935
 	github.com/idembolt/idem/idempg v0.0.0-20261228091712-f4e4ce9c98cc
 	github.com/idembolt/idem/idemredis v0.0.0-20261228091712-5171eafd6cd0
 	github.com/jackc/pgx/v5 v5.13.0
