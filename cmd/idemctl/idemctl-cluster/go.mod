@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261228102913-3eeb7faf2935
-	github.com/idembolt/idem/idempg v0.0.0-20261228091712-f4e4ce9c98cc
+	github.com/idembolt/idem/idempg v0.0.0-20261228102913-7279bc3a59ed
 	github.com/idembolt/idem/idemredis v0.0.0-20261228102913-ecb038e1cb25
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
