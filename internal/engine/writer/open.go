@@ -5,6 +5,7 @@ package writer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
@@ -90,7 +92,12 @@ func Open(ctx context.Context, path string, c Config) (*Writer, *Found, error) {
 	var raw *bolt.DB
 	file, err := boltfile.Open(ctx, path, boltfile.Config{
 		LockTimeout: c.LockTimeout, ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate, Scratch: c.Scratch,
-		Create: func(tx *bolt.Tx) error { return format.CreateBuckets(tx, c.Source().Wall, c.Secret) },
+		Create: func(tx *bolt.Tx) error {
+			if err := rejectOrphanedLog(path); err != nil {
+				return err
+			}
+			return format.CreateBuckets(tx, c.Source().Wall, c.Secret)
+		},
 		Marker: format.BucketTree,
 		Accept: func(tx *bolt.Tx) (err error) { found.Stored, err = format.ReadStored(checked.Root(tx)); return err },
 		Tap:    func(opened *bolt.DB) { raw = opened },
@@ -114,6 +121,24 @@ func Open(ctx context.Context, path string, c Config) (*Writer, *Found, error) {
 		return nil, nil, boltfile.Explain(errors.Join(err, file.GiveUp()))
 	}
 	return w, found, nil
+}
+
+// rejectOrphanedLog returns an error if path has a journal but no store, because no journal can match a new file. The check precedes
+// the creation: once a file has its name, another process may be using it, so it cannot be removed.
+func rejectOrphanedLog(path string) error {
+	logPath := path + wal.Suffix
+	_, err := wal.Read(logPath, wal.Config{ReadOnly: true}, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if _, statErr := os.Lstat(path); !errors.Is(statErr, fs.ErrNotExist) {
+		return statErr // nil if another process has created the store, and then its journal
+	}
+	if errors.Is(err, wal.ErrForeign) {
+		return fmt.Errorf("%w: %s exists without its store: restore the matching store file, or move the -wal file aside to start an empty store",
+			storage.ErrJournal, logPath)
+	}
+	return view.JournalError(err)
 }
 
 func (w *Writer) load(found *Found) (err error) {
