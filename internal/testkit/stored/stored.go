@@ -34,6 +34,9 @@ const ThirdRelease = "92833ef"
 // FourthRelease has no purge backups, and gives every file grace periods.
 const FourthRelease = "2157fa0"
 
+// FifthRelease neither renews records nor appends replay counts.
+const FifthRelease = "451926f2"
+
 // Cases maps a name to calls that first write records and later meet them again. Cases run in the order of their names.
 type Cases map[string]func(*Run)
 
