@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/position"
+	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/retry"
 	"github.com/idembolt/idem/internal/survivors"
 	"github.com/idembolt/idem/internal/verdict"
@@ -92,7 +93,11 @@ func (g *Guard) adoptFormerKey(ctx context.Context, c *call) error {
 
 // isAnswer tells the guard's own errors from a failure of the store.
 func isAnswer(err error) bool {
-	return errors.Is(err, ErrInProgress) || errors.Is(err, ErrInterrupted)
+	if err == nil {
+		return false
+	}
+	var refusal *rules.Refusal
+	return errors.Is(err, ErrInProgress) || errors.Is(err, ErrInterrupted) || errors.As(err, &refusal)
 }
 
 // todo is what a call does about the record it met.

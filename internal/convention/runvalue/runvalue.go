@@ -32,6 +32,8 @@ type Result struct {
 	Duration  time.Duration `json:"duration_ns"` // 0 if an operator resolved the key
 	// Merged means that standard error was recorded as part of standard output.
 	Merged bool `json:"merged,omitempty"`
+	// Unflushed means that the command succeeded, but --sync failed, so its files may be lost.
+	Unflushed bool `json:"unflushed,omitempty"`
 }
 
 // Chunk is a piece of output.
@@ -51,6 +53,12 @@ type Stored struct {
 func Of(rec *idem.Record) (res Result, ok bool) {
 	ok = rec.BuiltinKind() == kind.Run && json.Unmarshal(rec.Value, &res) == nil
 	return res, ok
+}
+
+// Unflushed reports whether an interrupted record is that of a command whose files could not be flushed.
+func Unflushed(rec *idem.Record) bool {
+	res, ok := Of(rec)
+	return ok && res.Unflushed
 }
 
 // OutputBytes is how much recorded output the result has or refers to.

@@ -25,7 +25,8 @@ type Call[Parts, Record any] struct {
 	// KeepUnknown stores the value that the function returns alongside an error whose outcome is unknown.
 	KeepUnknown bool
 	// Admit is called before the claim is written and again after it, so that of two calls that look for each
-	// other's claim at least one finds it. An error withdraws the claim and ends the call.
+	// other's claim at least one finds it. An error withdraws the claim and ends the call. It counts as a failure of the
+	// store, unless it is a *Refusal or reports another attempt.
 	Admit func(context.Context) error
 	// SilentReplay means that a completed record answers the call without an event, so that no replay is counted.
 	SilentReplay bool
@@ -37,6 +38,14 @@ type Call[Parts, Record any] struct {
 	// Decider takes over between the claim and the end of an attempt of idem.Do.
 	Decider Decider[Record]
 }
+
+// Refusal is an error of Admit that has nothing to do with the store. The guard returns it without an event.
+type Refusal struct{ Err error }
+
+func (r *Refusal) Error() string { return r.Err.Error() }
+
+// Unwrap returns the reason.
+func (r *Refusal) Unwrap() error { return r.Err }
 
 // Carrier is a call option that holds private rules.
 type Carrier[Parts, Record any] interface {

@@ -197,7 +197,11 @@ func (c *getCommand) print(e *records.Entry, pr app.Printer, now time.Time) erro
 	default:
 		c.Note("The outcome of attempt %d is unknown. Resolve the key by %s: after that, a call runs it again.",
 			e.Attempt, e.Offset.Format(e.ValidUntil()))
-		if !c.Flags.Quiet {
+		switch {
+		case c.Flags.Quiet:
+		case runvalue.Unflushed(&e.Record):
+			records.UnflushedHelp(c.App, e.Key)
+		default:
 			records.SettleHelp(c.App, e.Key, e.BuiltinKind())
 		}
 	}

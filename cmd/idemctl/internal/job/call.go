@@ -12,6 +12,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
@@ -19,6 +20,7 @@ import (
 	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/platform/procid"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // Call is a guarded call of one command: all of run, or one attempt at an item of each.
@@ -28,6 +30,7 @@ type Call struct {
 	Key   idem.Key
 	Argv  []string
 	Store *app.Handle
+	Files *flush.Group   // of --sync
 	Ran   *runner.Result // of the command, with what is not stored; nil if it did not run
 
 	deadline *runner.Deadline // of the current attempt's command
@@ -61,6 +64,19 @@ func (r *Call) Open(ctx context.Context) (_ *idem.Guard, err error) {
 		idem.WithClassifier(outcomeOf), idem.WithWait(r.Flags.Wait), idem.WithKeepFailure())
 }
 
+// OpenFiles returns an error for private.Rules.Admit if the files of a command could not be flushed. It precedes the claim, which
+// would discard an earlier result.
+func OpenFiles(files *flush.Group) error {
+	err := files.Open()
+	if err == nil {
+		return nil
+	}
+	if files.Err() == nil {
+		err = app.Fail(app.ExitRunFailure, "again after creating the directory or mounting its disk", "%w; nothing ran", err)
+	}
+	return &rules.Refusal{Err: err}
+}
+
 // Command returns what an attempt runs, without its streams.
 func (r *Call) Command(at *idem.Attempt) runner.Command {
 	return runner.Command{
@@ -69,14 +85,22 @@ func (r *Call) Command(at *idem.Attempt) runner.Command {
 	}
 }
 
-// Keep turns what the runner returned into the result and the error of the attempt. It stores large output unless rest ends.
+// Keep turns what the runner returned into the result and the error of the attempt. It flushes the files of a command that has
+// succeeded, and stores large output unless rest ends.
 func (r *Call) Keep(ctx, rest context.Context, at *idem.Attempt, res runner.Result, err error) (runner.Result, error) {
 	if caught := new(runner.CaughtError); errors.As(context.Cause(ctx), &caught) { // that signal stopped the command, not the storing
 		ctx, rest = context.WithoutCancel(ctx), context.WithoutCancel(rest)
 	}
 	err = r.Flags.outcomes.check(res, err, r.Flags.OnFailure == ReplayFailure)
+	if err == nil {
+		r.Files.Flush() // first, because it has no time limit and the expiry of stored output is fixed when that is written
+	}
 	if res.Large != nil && (err == nil || outcomeOf(err) != idem.OutcomeNothing) {
 		r.keepOutput(ctx, rest, at, &res)
+	}
+	if lost := r.Files.Err(); err == nil && lost != nil {
+		res.Unflushed = true
+		err = fmt.Errorf("the command's files may be lost: %w", lost)
 	}
 	kept := res
 	if res.Large != nil && res.Stored == nil && res.Lost == nil { // a retryable failure keeps only what fits its record

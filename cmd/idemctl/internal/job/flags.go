@@ -1,6 +1,7 @@
 package job
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 )
 
 // Flags are the flags that run and each share.
@@ -21,6 +23,7 @@ type Flags struct {
 	OnInterrupted string
 	OnChange      string
 	Inputs        []string
+	Sync          []string
 	RetentionSet  bool // by the user
 	WaitSet       bool
 	LeaseSet      bool
@@ -61,6 +64,7 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 		failInterrupted, RerunInterrupted)
 	f.outcomes.register(cmd)
 	flags.StringArrayVar(&f.Inputs, "input", nil, "a `FILE` or directory whose content must be the same in later calls; may be repeated")
+	flags.StringArrayVar(&f.Sync, "sync", nil, "flush the file system of `DIR` before recording a success, so that the command's files survive a power cut (Linux); may be repeated")
 	changes := append([]string{failChange}, v.OnChange...)
 	last := len(changes) - 1
 	app.AddChoice(cmd, "on-change", &f.OnChange, failChange, "`WHAT` to do "+v.Changed+": "+strings.Join(changes[:last], ", ")+" or "+changes[last], changes...)
@@ -105,6 +109,12 @@ func (f *Flags) Extend(rec *idem.Record) bool {
 func (f *Flags) Validate() error {
 	if f.maxOutput > mostOutput {
 		return app.Usage("invalid --max-output: at most 1GiB can be kept")
+	}
+	if len(f.Sync) > 0 && !flush.Supported {
+		return app.Usage("--sync requires Linux: remove it, and let the command flush its own files")
+	}
+	if slices.Contains(f.Sync, "") {
+		return app.Usage("--sync is empty: check for an unset shell variable")
 	}
 	if err := f.policy().Validate(); err != nil {
 		return app.Usage("%w", err)

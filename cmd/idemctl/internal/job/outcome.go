@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 )
 
@@ -63,12 +64,13 @@ func (f *outcomeFlags) check(res runner.Result, err error, replayFailures bool) 
 	}
 }
 
-// outcomeOf classifies an error of check. After any other error the command did not start.
+// outcomeOf classifies an error of Keep. After any other error the command did not start.
 func outcomeOf(err error) idem.Outcome {
 	var cut *runner.CutShortError
+	var unflushed *flush.Error
 	var failed *CommandError
 	switch {
-	case errors.As(err, &cut):
+	case errors.As(err, &cut), errors.As(err, &unflushed):
 		return idem.OutcomeUnknown
 	case errors.As(err, &failed) && failed.permanent:
 		return idem.OutcomePermanent

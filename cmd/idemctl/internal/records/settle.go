@@ -25,3 +25,12 @@ func SettleHelp(a *app.App, key idem.Key, builtinKind string) {
 		a.KeyHint("resolve", key, "--failed MESSAGE --reason TEXT"),
 		a.KeyHint("resolve", key, "--retry --reason TEXT"))
 }
+
+// UnflushedWarning explains why an operator cannot confirm the work of a command after --sync has failed.
+const UnflushedWarning = "Files that were not flushed may look whole until the disk is mounted again."
+
+// UnflushedHelp replaces SettleHelp after --sync has failed.
+func UnflushedHelp(a *app.App, key idem.Key) {
+	_, _ = fmt.Fprintf(a.Err, "%s\nCheck the disk. If the command is safe to repeat, release its key:\n  %s\n",
+		UnflushedWarning, a.KeyHint("resolve", key, "--retry --reason TEXT"))
+}

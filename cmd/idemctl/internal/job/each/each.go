@@ -2,6 +2,7 @@
 package each
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
@@ -39,6 +41,7 @@ type batch struct {
 	store  *app.Handle // nil in a dry run before the store exists
 	guard  *idem.Guard
 	runner *runner.Supervisor
+	files  *flush.Group
 	report *eachReport
 	keeper *keeper
 
@@ -123,7 +126,8 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if f.keepsListed() { // a renewal reaches further than the extension to a longer --retention, and holds up no item
 		f.RetentionSet = false
 	}
-	b := &batch{app: a, flags: f, report: newEachReport(a, f.Scope, pr.IsJSON())}
+	b := &batch{app: a, flags: f, files: flush.NewGroup(f.Sync), report: newEachReport(a, f.Scope, pr.IsJSON())}
+	defer b.files.Close()
 	if b.list, err = openList(a, &f, argv, b.report.warn); err != nil {
 		return err
 	}
@@ -161,7 +165,7 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
 		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught))))
 	}
-	return b.conclude(pr, context.Cause(b.starting))
+	return b.conclude(pr, cmp.Or(b.files.Err(), context.Cause(b.starting)))
 }
 
 // isFirstRun reports whether no command has done work in the scope yet. That decides only a note, so it reads few records.

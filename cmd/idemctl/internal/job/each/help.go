@@ -45,6 +45,10 @@ Standard output carries only its last attempt. --replay-output also prints the
 output of skipped items, so that a resumed "> results" is complete. With -o
 json, the output goes to standard error and the summary to standard output.
 
+A power cut can lose the files of a command that is recorded as completed. On
+Linux, --sync DIR prevents that by flushing the file system of DIR first. It
+does not cover a redirection of idemctl's own output.
+
 The first Ctrl-C or SIGTERM lets the running items finish and starts no more.
 The second stops them, which leaves them interrupted. So does a signal to the
 whole process tree, as from systemctl stop, unless --graceful is given.

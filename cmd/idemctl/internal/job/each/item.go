@@ -57,6 +57,7 @@ type itemOutcome struct {
 	renewing   bool           // the keeper reports the expiry
 	recorded   bool           // the failure is the permanent one of an earlier call
 	succeeded  bool           // the item is interrupted only because its success could not be recorded
+	unflushed  bool           // the item is interrupted because --sync failed
 }
 
 // runItem attempts an item, up to --retries more times.
@@ -81,7 +82,7 @@ func (b *batch) attempt(ctx context.Context, it item, slot int, out *itemOutput,
 	if err != nil {
 		return itemOutcome{status: itemFailed, reason: err.Error()}
 	}
-	r := &job.Call{App: b.app, Flags: b.flags.Flags, Key: b.key(it), Argv: b.list.command.expand(it, slot), Store: b.store}
+	r := &job.Call{App: b.app, Flags: b.flags.Flags, Key: b.key(it), Argv: b.list.command.expand(it, slot), Store: b.store, Files: b.files}
 	if !last {
 		r.Flags.OnFailure = job.RetryFailure
 	}
@@ -113,7 +114,10 @@ func (b *batch) ended(r *job.Call, rec *idem.Record, err error) itemOutcome {
 	if err == nil {
 		return itemOutcome{status: itemCompleted, expires: rec.ExpiresAt, ran: true}
 	}
-	o := itemOutcome{status: itemFailed, reason: err.Error(), ran: true}
+	o := itemOutcome{status: itemFailed, reason: err.Error(), ran: true, unflushed: r.Ran.Unflushed}
+	if o.unflushed {
+		b.stop(b.files.Err())
+	}
 	var notRecorded *idem.NotRecordedError
 	var start *runner.StartError
 	var permanent *idem.FailedError
@@ -138,6 +142,9 @@ func (b *batch) ended(r *job.Call, rec *idem.Record, err error) itemOutcome {
 
 // describeLostClaim names the command that marks the item as done. each does not compare the arguments of an item's record.
 func (b *batch) describeLostClaim(r *job.Call, succeeded bool) string {
+	if r.Ran.Unflushed {
+		return "the command's files may be lost, and the store no longer has its claim, so the next call runs it again"
+	}
 	ran, when := fmt.Sprintf("ran (exit %d)", r.Ran.ExitCode), "If it did its work"
 	if succeeded {
 		ran, when = "succeeded", "To prevent that"

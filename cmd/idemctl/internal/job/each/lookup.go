@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/private"
@@ -259,7 +260,8 @@ func (b *batch) found(rec *idem.Record) itemOutcome {
 	case verdict.Wait:
 		return itemOutcome{status: itemElsewhere}
 	case verdict.Reject:
-		return itemOutcome{status: itemInterrupted, reason: cmp.Or(summary.PublicError(rec), "its process died or stalled"), expires: rec.ExpiresAt}
+		reason := cmp.Or(summary.PublicError(rec), "its process died or stalled")
+		return itemOutcome{status: itemInterrupted, reason: reason, expires: rec.ExpiresAt, unflushed: runvalue.Unflushed(rec)}
 	default:
 		return itemOutcome{status: itemPending}
 	}

@@ -9,11 +9,14 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
 // soon is how near the first expiry must be for every summary to show it, unless a quarter of --retention is less.
 const soon = 7 * 24 * time.Hour
+
+const unflushedAdvice = records.UnflushedWarning + "\nCheck the disk, then resolve the interrupted items with --retry if they are safe to repeat"
 
 // eachSummary is what each prints with -o json.
 type eachSummary struct {
@@ -47,6 +50,7 @@ type eachSummary struct {
 	firstSkipped          time.Time  // the first expiry of a skipped item, before any renewal
 	firstDue              time.Time  // the same for the items whose expiry the keeper reports
 	unrecorded            []idem.Key // interrupted items that are known to have succeeded
+	unflushed             bool       // an item is interrupted because --sync failed
 }
 
 func (s *eachSummary) listIsEmpty() bool { return s.ListItems != nil && *s.ListItems == 0 }
@@ -125,6 +129,7 @@ func (r *eachReport) count(key idem.Key, o itemOutcome) {
 		}
 	case itemInterrupted:
 		s.Interrupted++
+		s.unflushed = s.unflushed || o.unflushed
 		if o.succeeded {
 			s.unrecorded = append(s.unrecorded, key)
 		}
@@ -256,8 +261,11 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 		}
 	}
 	if s.Interrupted > 0 && len(s.unrecorded) == 0 {
-		a.Note("Check whether the interrupted items did their work, then resolve them with --completed or --retry:\n  %s\n  %s",
-			s.listInterrupted(a), a.Hint("resolve "+app.FlagHint("--prefix", s.Scope+"/")+" --retry --reason TEXT"))
+		advice := "Check whether the interrupted items did their work, then resolve them with --completed or --retry"
+		if s.unflushed {
+			advice = unflushedAdvice
+		}
+		a.Note("%s:\n  %s\n  %s", advice, s.listInterrupted(a), a.Hint("resolve "+app.FlagHint("--prefix", s.Scope+"/")+" --retry --reason TEXT"))
 	}
 }
 
@@ -272,7 +280,11 @@ func (s *eachSummary) describeUnrecorded(a *app.App) {
 	}
 	job.CompletionHelp(a, s.unrecorded...)
 	if s.Interrupted > int64(len(s.unrecorded)) {
-		a.Note("Then check whether the other interrupted items did their work, and resolve each with --completed or --retry:\n  %s", s.listInterrupted(a))
+		advice := "Then check whether the other interrupted items did their work, and resolve each with --completed or --retry"
+		if s.unflushed {
+			advice = unflushedAdvice
+		}
+		a.Note("%s:\n  %s", advice, s.listInterrupted(a))
 	}
 }
 

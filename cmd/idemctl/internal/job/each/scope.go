@@ -78,7 +78,10 @@ func (b *batch) admitCommand(ctx context.Context) error {
 
 // admitItem returns why no item may be claimed now, or nil.
 func (b *batch) admitItem(context.Context) error {
-	if err := b.starting.Err(); err != nil || b.rememberCommand == nil {
+	if err := b.starting.Err(); err != nil {
+		return &rules.Refusal{Err: err}
+	}
+	if err := job.OpenFiles(b.files); err != nil || b.rememberCommand == nil {
 		return err
 	}
 	return b.rememberCommand()

@@ -61,6 +61,11 @@ func (l *list) parseTemplates(a *app.App, f *eachFlags, argv []string) (err erro
 	if l.paths, err = p.Paths(f.Inputs); err != nil {
 		return templateError("--input: ", err)
 	}
+	for _, dir := range f.Sync {
+		if t, err := p.Paths([]string{dir}); err != nil || !t.Fixed(0) {
+			return app.Usage("--sync takes no placeholders, but %q has one: name any directory of the file system that the commands write to", dir)
+		}
+	}
 	if p.Lists == 0 {
 		key, err := p.Key(f.rowKey)
 		if err != nil {

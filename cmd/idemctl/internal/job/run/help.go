@@ -39,6 +39,10 @@ The error of a failed command includes the last line of its standard error,
 unless --max-output is 0. If both streams go to one place, such as a terminal,
 it is the last line of either. idemctl ls -o wide shows it.
 
+A power cut can lose the files of a command that is recorded as completed. On
+Linux, --sync DIR prevents that by flushing the file system of DIR first. It
+does not cover a redirection of idemctl's own output.
+
 The store is not locked while the command runs, so commands can run
 concurrently. If it is locked afterwards, idemctl waits up to 30 seconds to
 store output over 64 KiB, which is buffered in a temporary file, and up to 30

@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
@@ -68,7 +69,10 @@ func (r *onceRun) admit(ctx context.Context) error {
 	if r.outwaitedPeriod() {
 		return errPeriodEnded
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return job.OpenFiles(r.Files)
 }
 
 // excludeOtherPeriods returns an *idem.InProgressError if the job is running under the key of another period.
@@ -76,8 +80,8 @@ func (r *onceRun) excludeOtherPeriods(ctx context.Context) error {
 	if r.flags.oncePer == "" || r.flags.oncePer == perBoot {
 		return nil
 	}
-	job := idem.Key{Scope: r.Key.Scope, ID: r.flags.key + "@"}
-	for rec, err := range r.Store.Scan(ctx, idem.Query{Prefix: job.String(), OmitValues: true}) {
+	periods := idem.Key{Scope: r.Key.Scope, ID: r.flags.key + "@"}
+	for rec, err := range r.Store.Scan(ctx, idem.Query{Prefix: periods.String(), OmitValues: true}) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return err
 		}

@@ -81,6 +81,8 @@ func (r *onceRun) judge(res idem.Result[runner.Result], err error) runOutcome {
 		return r.refuse(outcomeError, app.ExitRunFailure, fmt.Errorf("mark as done: %w", notRecorded.Store), "")
 	case errors.As(err, &notRecorded):
 		return r.lostRecord(res.Value, err)
+	case r.Ran != nil && r.Ran.Unflushed:
+		return r.unflushed(res.Value, &res.Record)
 	case errors.As(err, &cut):
 		return r.cutShort(res.Value, &res.Record, cut)
 	case errors.As(err, &failed):
@@ -261,8 +263,17 @@ func (r *onceRun) lostRecord(res runner.Result, err error) runOutcome {
 	if job.SucceededUnrecorded(err) {
 		job.CompletionHelp(r.App, r.Key)
 	} else {
-		r.settleHelp(err)
+		r.settleHelp(err, res.Unflushed)
 	}
+	return o
+}
+
+// unflushed reports a command that succeeded in this call, but whose files could not be flushed.
+func (r *onceRun) unflushed(res runner.Result, rec *idem.Record) runOutcome {
+	r.unwritten(res.Unwritten)
+	o := runOutcome{Outcome: outcomeInterrupted, ExitCode: app.ExitRunFailure, CommandExitCode: &res.ExitCode}
+	o.Error = r.tell("%s is interrupted: %s", r.Key, summary.PublicError(rec))
+	records.UnflushedHelp(r.App, r.Key)
 	return o
 }
 
@@ -274,7 +285,7 @@ func (r *onceRun) cutShort(res runner.Result, rec *idem.Record, cut *runner.CutS
 		o.Outcome = outcomeTimeout
 	}
 	o.Error = r.tell("%w: the outcome of attempt %d of %s is unknown%s", cut, rec.Attempt, r.Key, resolve.StillRunning(rec))
-	r.settleHelp(cut)
+	r.settleHelp(cut, false)
 	return o
 }
 
@@ -290,13 +301,17 @@ func (r *onceRun) interrupted(rec *idem.Record) runOutcome {
 	o := runOutcome{Outcome: outcomeInterrupted, ExitCode: app.ExitRunInterrupted}
 	o.Error = r.tell("attempt %d of %s was interrupted, its outcome is unknown: %s (began %s ago); nothing ran now%s", rec.Attempt,
 		r.Key, why, since(r.Store.Now(), rec.StartedAt), resolve.StillRunning(rec))
-	r.settleHelp(nil)
+	r.settleHelp(nil, runvalue.Unflushed(rec))
 	return o
 }
 
 // settleHelp says what to do about the key. An attempt that has lost it may have
 // nothing left to settle.
-func (r *onceRun) settleHelp(err error) {
+func (r *onceRun) settleHelp(err error, unflushed bool) {
+	if unflushed {
+		records.UnflushedHelp(r.App, r.Key)
+		return
+	}
 	if r.LostClaim(err) {
 		_, _ = fmt.Fprintln(r.App.Err, "There is nothing to resolve: the next call runs the command.\nIf it did its work, repeat this call with --mark-done.")
 		return

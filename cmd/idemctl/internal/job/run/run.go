@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
@@ -185,7 +186,9 @@ func run(ctx context.Context, a *app.App, f runFlags, argv []string) error {
 		return notOpened(a, signals, err)
 	}
 
-	o := (&onceRun{Call: job.Call{App: a, Flags: f.Flags, Key: key, Argv: argv}, flags: f, signals: signals}).do()
+	files := flush.NewGroup(f.Sync)
+	defer files.Close()
+	o := (&onceRun{Call: job.Call{App: a, Flags: f.Flags, Key: key, Argv: argv, Files: files}, flags: f, signals: signals}).do()
 	o.Key = key.String()
 	if err := file.write(o); err != nil {
 		a.Warn("the result file was not written: %s", render.Printable(err.Error()))

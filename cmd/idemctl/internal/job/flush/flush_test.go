@@ -1,0 +1,56 @@
+package flush
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// heldVolume ends each flush with the next result that it receives.
+type heldVolume chan error
+
+func (v heldVolume) Flush() error { return <-v }
+func (heldVolume) Close() error   { return nil }
+
+// behindOneFlush starts a flush, and three more calls while it is in progress.
+func behindOneFlush(t *testing.T) (g *Group, v heldVolume, results chan error) {
+	v, results = make(heldVolume), make(chan error, 4)
+	g = newGroup([]string{"out"}, func(string) (volume, error) { return v, nil })
+	require.NoError(t, g.Open())
+	for range cap(results) {
+		go func() {
+			g.Flush()
+			results <- g.Err()
+		}()
+		synctest.Wait()
+	}
+	require.Empty(t, results)
+	return g, v, results
+}
+
+func TestCallersShareOnlyALaterFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, v, results := behindOneFlush(t)
+		v <- nil
+		synctest.Wait()
+		require.Len(t, results, 1)
+		v <- nil
+		for range cap(results) {
+			require.NoError(t, <-results)
+		}
+	})
+}
+
+func TestOneFailureStandsForLaterFlushes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, v, results := behindOneFlush(t)
+		lost := errors.New("input/output error")
+		v <- lost
+		for range cap(results) {
+			require.ErrorIs(t, <-results, lost)
+		}
+		require.ErrorIs(t, g.Open(), lost)
+	})
+}

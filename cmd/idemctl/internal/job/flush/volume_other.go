@@ -1,0 +1,10 @@
+//go:build !linux
+
+package flush
+
+import "errors"
+
+// Supported reports whether the platform can flush a file system, wait for that, and report errors.
+const Supported = false
+
+func openVolume(string) (volume, error) { return nil, errors.ErrUnsupported }
