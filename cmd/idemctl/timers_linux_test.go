@@ -23,13 +23,10 @@ type installed struct {
 func install(t *testing.T) *installed {
 	t.Helper()
 	root := t.TempDir()
-	i := &installed{root, strings.NewReplacer("/usr/local/bin/", root+"/usr/local/bin/", "/var/lib/", root+"/var/lib/")}
-	for _, dir := range []string{"usr/local/bin", "var/lib/shop", "var/lib/node_exporter", "units"} {
+	i := &installed{root, strings.NewReplacer("/usr/bin/", root+"/usr/bin/", "/usr/local/bin/", root+"/usr/local/bin/", "/var/lib/", root+"/var/lib/")}
+	for _, dir := range []string{"usr/bin", "usr/local/bin", "var/lib/shop", "var/lib/node_exporter", "units"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(root, dir), 0o755))
 	}
-	program, err := exec.LookPath("idemctl")
-	require.NoError(t, err)
-	require.NoError(t, os.Symlink(program, filepath.Join(root, "usr/local/bin/idemctl")))
 	syscall.ForkLock.RLock() // a child that inherited the open file would cause "text file busy"
 	defer syscall.ForkLock.RUnlock()
 	require.NoError(t, os.WriteFile(filepath.Join(root, "usr/local/bin/shop-backup"), []byte("#!/bin/sh\necho done >>"+root+"/backups\n"), 0o755))
@@ -89,6 +86,9 @@ func TestTimerUnits(t *testing.T) {
 		unit := filepath.Join(i.root, "units", name)
 		require.NoError(t, os.WriteFile(unit, []byte(i.example(t, name)), 0o644))
 		verify = append(verify, unit)
+		if text := i.example(t, name); strings.Contains(text, "ProtectSystem=strict") {
+			require.Contains(t, text, "\nPrivateTmp=yes", "%s needs a temporary directory", name)
+		}
 	}
 	out, err := exec.CommandContext(t.Context(), "systemd-analyze", verify...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
