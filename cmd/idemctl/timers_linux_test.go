@@ -23,8 +23,8 @@ type installed struct {
 func install(t *testing.T) *installed {
 	t.Helper()
 	root := t.TempDir()
-	i := &installed{root, strings.NewReplacer("/usr/bin/", root+"/usr/bin/", "/usr/local/bin/", root+"/usr/local/bin/", "/var/lib/", root+"/var/lib/")}
-	for _, dir := range []string{"usr/bin", "usr/local/bin", "var/lib/shop", "var/lib/node_exporter", "units"} {
+	i := &installed{root, strings.NewReplacer("/usr/local/bin/", root+"/usr/local/bin/", "/var/lib/", root+"/var/lib/")}
+	for _, dir := range []string{"usr/local/bin", "var/lib/shop", "var/lib/node_exporter", "units"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(root, dir), 0o755))
 	}
 	syscall.ForkLock.RLock() // a child that inherited the open file would cause "text file busy"
