@@ -32,6 +32,7 @@ var rows = map[string]struct {
 }{
 	"shared":     {(*bench).shared, []int{500, 3000}},
 	"each-new":   {(*bench).eachNew, []int{10_000}},
+	"each-sync":  {(*bench).eachSync, []int{1000}},
 	"each-done":  {(*bench).eachDone, []int{100_000}},
 	"each-large": {(*bench).eachLarge, []int{1_000_000}},
 	"each-renew": {(*bench).eachRenew, []int{1_000_000}},
@@ -52,7 +53,7 @@ func run() (err error) {
 	if task := os.Getenv(sharerEnv); task != "" {
 		return share(task)
 	}
-	const all = "shared,each-new,each-done,each-large,each-renew,run-io,run-large,run-start,service"
+	const all = "shared,each-new,each-sync,each-done,each-large,each-renew,run-io,run-large,run-start,service"
 	var b bench
 	only := flag.String("only", all, "`rows` to measure")
 	flag.IntVar(&b.size, "n", 0, "override each row's `size`: keys per process or caller, items, runs or records")
