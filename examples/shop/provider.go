@@ -89,6 +89,9 @@ func (p *provider) enter(m movement) (movement, error) {
 		return m, idem.Unknown(err)
 	}
 	p.made[m.Key] = m
+	if err := p.file.Sync(); err != nil {
+		return m, idem.Unknown(err)
+	}
 	return m, nil
 }
 
