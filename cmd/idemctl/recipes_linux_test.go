@@ -62,7 +62,7 @@ func TestRecipeBackupMailsOnlyFailures(t *testing.T) {
 	t.Parallel()
 	i := install(t)
 	mail := i.cron(t)
-	line := regexp.MustCompile(`\S+idemctl -q run .*`).FindString(i.example(t, "crontab"))
+	line := regexp.MustCompile(`idemctl -q run .*`).FindString(i.example(t, "crontab"))
 
 	i.write(t, "usr/local/bin/shop-backup", "#!/bin/sh\nexit 3\n")
 	require.Contains(t, mail(line), "exit code 3")

@@ -72,7 +72,7 @@ func OpenFiles(files *flush.Group) error {
 		return nil
 	}
 	if files.Err() == nil {
-		err = app.Fail(app.ExitRunFailure, "again after creating the directory or mounting its disk", "%w; nothing ran", err)
+		err = app.Fail(app.ExitRunFailure, "--sync with an existing directory on the disk that the command writes to", "%w; nothing ran", err)
 	}
 	return &rules.Refusal{Err: err}
 }

@@ -113,8 +113,8 @@ func (f *Flags) Validate() error {
 	if len(f.Sync) > 0 && !flush.Supported {
 		return app.Usage("--sync requires Linux: remove it, and let the command flush its own files")
 	}
-	if slices.Contains(f.Sync, "") {
-		return app.Usage("--sync is empty: check for an unset shell variable")
+	if slices.Contains(f.Sync, "") || slices.Contains(f.Sync, "--") {
+		return app.Usage("--sync needs a directory: name one, or check for an unset shell variable")
 	}
 	if err := f.policy().Validate(); err != nil {
 		return app.Usage("%w", err)

@@ -63,7 +63,7 @@ func newEachCommand(a *app.App) *cobra.Command {
 		Args:    job.NeedsCommand,
 		Long:    eachHelp(),
 		Example: `  idemctl each --scope import -j 8 --file files.txt -- ./import.sh {}
-  idemctl each --scope fetch --file urls.txt --retries 3 -- curl -fsSO {}
+  idemctl each --scope fetch --file urls.txt --retries 3 --sync . -- curl -fsSO {}  # Linux
   idemctl each --scope welcome --format csv --key '{id}' -a customers.csv -- ./send.sh {email} {name}`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !cmd.Flags().Changed("lock-timeout") {
