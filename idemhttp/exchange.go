@@ -32,6 +32,8 @@ type exchange struct {
 	returned bool      // the handler has returned
 	failed   failure
 	broken   error // what the handler has announced and not kept to
+
+	redirectStored bool // the key holds a 307 or 308 for the same request with the other final slash
 }
 
 // errGone releases the key of a client that hung up before the handler began:

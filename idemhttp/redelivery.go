@@ -41,8 +41,11 @@ func (x *exchange) mayChange(rec *idem.Record, part string) bool {
 const otherURLAdvice = "if the URL has moved, add " + wholeHost + " or " + wholeQuery + " to ignore-fields (IgnoreFields); " +
 	"if these are separate tenants, add " + wholeHost + " or query:NAME to key-fields (KeyFields), after which recorded events can run again"
 
-// adviceOn returns what an operator can do about a rejected event, or "".
+// adviceOn returns what an operator can do about a rejected request, or "".
 func (x *exchange) adviceOn(p *Problem) string {
+	if x.redirectStored {
+		return redirectAdvice
+	}
 	if (x.m.webhook || len(x.m.keyFields) > 0) && (slices.Contains(p.Parts, "host") || slices.Contains(p.Parts, "query")) {
 		return otherURLAdvice
 	}

@@ -12,6 +12,10 @@ import (
 // Routers redirect /orders to /orders/, or the reverse, before any handler runs. The client follows with the same key, and
 // sends its retries to the first URL again.
 
+// redirectAdvice is logged when a request is rejected although it may have followed such a redirect.
+const redirectAdvice = "the key holds a redirect from this URL with or without its final slash: " +
+	"if the service never sends 307 or 308 after doing the work, add them to free-on (FreeOn)"
+
 // keepsMethod reports whether a status makes the client send the same request to another URL.
 func keepsMethod(status int) bool {
 	return status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
@@ -48,7 +52,14 @@ func (x *exchange) matchesRedirected(ctx context.Context, rec idem.Record, same 
 		return false
 	}
 	var stored Response
-	if stored.UnmarshalBinary(rec.Value) != nil || stored.Status/100 != 3 {
+	if stored.UnmarshalBinary(rec.Value) != nil {
+		return true
+	}
+	x.redirectStored = keepsMethod(stored.Status)
+	if x.redirectStored || stored.Status == http.StatusMovedPermanently || stored.Status == http.StatusNotFound {
+		return false // these are about the other URL, and behind a gateway their Location may be this one
+	}
+	if stored.Status/100 != 3 {
 		return true
 	}
 	target, err := x.r.URL.Parse(stored.Header.Get("Location"))

@@ -1,6 +1,7 @@
 package idemhttp_test
 
 import (
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -63,6 +64,21 @@ func TestRedirectedRequestRunsOnce(t *testing.T) {
 
 	post = keyedPoster(t, http.RedirectHandler("/orders/", http.StatusMovedPermanently))
 	require.Equal(t, []string{"executed", "mismatch"}, []string{post("/orders"), post("/orders/")})
+}
+
+// The Location has a prefix that a gateway strips, so it does not show where it leads.
+func TestWhichStatusesReplayAtTheOtherSlash(t *testing.T) {
+	t.Parallel()
+	for status, want := range map[int]string{
+		200: "replayed", 302: "replayed", 303: "replayed", 400: "replayed", 301: "mismatch", 307: "mismatch", 308: "mismatch", 404: "mismatch",
+	} {
+		for first, second := range map[string]string{"/orders": "/orders/", "/orders/": "/orders"} {
+			var log strings.Builder
+			post := keyedPoster(t, http.RedirectHandler("/api"+second, status), idemhttp.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+			require.Equal(t, []string{"executed", want, "replayed"}, []string{post(first), post(second), post(first)}, status)
+			require.Equal(t, status == 307 || status == 308, strings.Contains(log.String(), "free-on"), status)
+		}
+	}
 }
 
 func TestNamesOfTheHostAndTheQuery(t *testing.T) {
