@@ -261,6 +261,8 @@ type RouteCounts struct {
 	// OtherHosts is the number of requests that matched routes of the proxy in everything but the host. Route is then their
 	// pattern with "*" for the host, KeySource is "", and KeyFound reports that another request matched one of them.
 	OtherHosts uint64 `json:"other_hosts,omitempty"`
+	// OwnHost reports that the host in a key was the server's own address, as behind a gateway that replaces the Host header.
+	OwnHost bool `json:"own_host,omitempty"`
 }
 
 const (
@@ -309,7 +311,7 @@ func (h hourCounts) appendRoutes(b []byte) []byte {
 	}
 	weight := func(name string) uint64 {
 		events := h[name].Events
-		return events[EventUnprotected] + events[EventMismatch] + events[EventRejected] + events[EventInProgress]
+		return events[EventUnprotected] + events[EventMismatch] + events[EventRejected] + events[EventInProgress] + events[EventReplayed]
 	}
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(weight(b), weight(a)), strings.Compare(a, b)) })
 	for _, name := range names {
@@ -337,7 +339,7 @@ func (h hourCounts) takeRoutes() (routes []RouteCounts) {
 			routes = append(routes, RouteCounts{
 				Route: route, KeySource: source,
 				KeyFound: events[EventExecuted] > 0, Keyless: events[EventUnprotected], Mismatches: events[EventMismatch],
-				BadSignatures: events[EventRejected], OtherHosts: events[EventInProgress],
+				BadSignatures: events[EventRejected], OtherHosts: events[EventInProgress], OwnHost: events[EventReplayed] > 0,
 			})
 		}
 	}

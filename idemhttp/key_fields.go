@@ -15,6 +15,7 @@ func (m *middleware) protectByFields(w http.ResponseWriter, r *http.Request, nex
 	id, err := m.fieldKey(r, scope, body)
 	switch {
 	case err == nil:
+		m.watchKeyHost(r)
 		m.protect(w, r, next, idem.Key{Scope: scope, ID: id}, body)
 	case errors.Is(err, errSpool), errors.Is(err, errBodyTooLarge), errors.Is(err, errBodyConsumed):
 		m.refuse(w, r, idem.Key{Scope: scope}, bodyProblem(err), err)

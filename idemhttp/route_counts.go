@@ -36,6 +36,7 @@ type tally struct {
 	keyed, keyless    uint64
 	foundAt, loggedAt time.Time
 	loggedKeyless     uint64 // the value of keyless at loggedAt
+	ownHostAt         time.Time
 }
 
 // update changes the tally of a route, and returns a copy of it and the result of change.

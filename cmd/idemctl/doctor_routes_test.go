@@ -28,7 +28,7 @@ func routeFindings(t *testing.T, s *shop) (found []string) {
 	}
 	require.NoError(t, json.Unmarshal([]byte(out), &report))
 	for _, f := range report.Findings {
-		if f.Name == "keyless-route" || f.Name == "webhook-mismatches" || f.Name == "bad-signatures" || f.Name == "other-hosts" {
+		if f.Name == "keyless-route" || f.Name == "webhook-mismatches" || f.Name == "bad-signatures" || f.Name == "other-hosts" || f.Name == "own-host" {
 			found = append(found, f.Severity+": "+f.Seen)
 		}
 	}
@@ -161,4 +161,34 @@ func TestDoctorReportsRoutesThatMissByTheirHost(t *testing.T) {
 	_, log := f.end(t)
 	require.Equal(t, 1, strings.Count(log, `route="POST */pay" host=127.0.0.1`), log)
 	require.Contains(t, routeFindings(t, s), "note"+pay)
+}
+
+func TestDoctorReportsTheOwnAddressInAKey(t *testing.T) {
+	t.Parallel()
+	s, service := newShop(t), httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(service.Close)
+	hosts := map[string]string{"/v4": "127.0.0.1:8080", "/v6": "[::1]:8080", "/name": "LocalHost", "/tenant": "a.example"}
+	flags := []string{"--scope", "hooks", "--route", "/plain key-fields=id"}
+	for path := range hosts {
+		flags = append(flags, "--route", path+" webhook=true key-fields=host:*,id")
+	}
+	f := s.proxy(service.URL, flags...)
+	deliver(t, f.url+"/plain", `{"id":1}`, 1)
+	var want []string
+	for path, host := range hosts {
+		for id := range 12 {
+			r := request(t, http.MethodPost, f.url+path, "", fmt.Sprintf(`{"id":%d}`, id))
+			r.Host = host
+			_, err := send(r)
+			require.NoError(t, err)
+		}
+		if path != "/tenant" {
+			want = append(want, "note: Route "+path+" had the server's own address as the host in a key in the last 14 days")
+		}
+	}
+	require.ElementsMatch(t, want, routeFindings(t, s), "running")
+	require.NoError(t, f.Process.Signal(syscall.SIGTERM))
+	_, log := f.end(t)
+	require.Equal(t, len(want), strings.Count(log, "own address"), log)
+	require.ElementsMatch(t, want, routeFindings(t, s), "stopped")
 }

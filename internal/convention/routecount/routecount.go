@@ -10,7 +10,8 @@ import (
 
 // Scope is the scope of the events' keys. Their kind is EventExecuted if the key was found, EventUnprotected if it was
 // not, and EventMismatch for a webhook's mismatch. EventRejected counts a signature that was not accepted, and EventReleased
-// ends a series of those. EventInProgress counts a request that missed the route only by its host.
+// ends a series of those. EventInProgress counts a request that missed the route only by its host, and EventReplayed
+// reports a key with the server's own address as its host.
 const Scope = "idem.route"
 
 // maxPart is the most bytes of either part of an ID.

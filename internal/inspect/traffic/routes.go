@@ -41,6 +41,7 @@ func ByRoute(history []idem.HourCounts, span Span) []Route {
 			sum.Mismatches += counts.Mismatches
 			sum.BadSignatures += counts.BadSignatures
 			sum.OtherHosts += counts.OtherHosts
+			sum.OwnHost = sum.OwnHost || counts.OwnHost
 			sum.Last, sum.FoundLast = hour.Hour, counts.KeyFound
 		}
 	}

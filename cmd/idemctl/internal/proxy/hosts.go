@@ -72,7 +72,7 @@ func (h *hostWatch) miss(g *hostGroup, r *http.Request) {
 	g.found.Store(false)
 	if total := g.missed.Add(1); isPowerOfTen(total) {
 		h.log.Warn("request missed its route only because of the host, so it is not deduplicated: "+
-			"have the gateway pass the original host (nginx: proxy_set_header Host $host), or add a route for this one",
+			"have the gateway pass the original host (nginx: proxy_set_header Host $http_host), or add a route for this one",
 			"route", g.pattern, "host", fmt.Sprintf("%.253s", plainHost(r.Host)), "total", total)
 	}
 }

@@ -32,6 +32,9 @@ func diagnoseRoutes(a *app.App, f *findings, s *statistics) {
 		if r.OtherHosts > 0 {
 			reportOtherHosts(f, r)
 		}
+		if r.OwnHost {
+			reportOwnHost(f, r)
+		}
 	}
 }
 
@@ -81,8 +84,17 @@ func reportOtherHosts(f *findings, r traffic.Route) {
 		fmt.Sprintf("%s missed %s in 14 days only because of the host", routeTitle(r), app.Plural(int(r.OtherHosts), "request")),
 		advice{
 			why: "These requests ran unprotected, so every duplicate ran again. A route that verifies signatures rejected them instead.",
-			fix: "The proxy's log names the host that arrived. Have the gateway pass the original one (nginx: proxy_set_header Host $host), " +
+			fix: "The proxy's log names the host that arrived. Have the gateway pass the original one (nginx: proxy_set_header Host $http_host), " +
 				"or add a route for it.",
+		})
+}
+
+func reportOwnHost(f *findings, r traffic.Route) {
+	f.add(severityNote, "own-host", routeTitle(r)+" had the server's own address as the host in a key in the last 14 days",
+		advice{
+			why: "If a gateway replaces the host, tenants share their keys: an event is acknowledged without running if another tenant has used its id.",
+			fix: "Have the gateway pass the original host (nginx: proxy_set_header Host $http_host). " +
+				"That changes the keys, so recorded events run again if they are redelivered.",
 		})
 }
 

@@ -56,6 +56,7 @@ Warnings, of which those about calls cover the last 14 days:
                        below 5 requests
   other-hosts          requests missed a route of the proxy only by their host;
                        a note below 5 requests, or if others match
+  own-host             the host in a key is the server's own address; a note
   wide-mode            other users can read the file
   wide-folder          other users can replace the file
   clock                store time and the system clock are over a minute apart
