@@ -33,6 +33,9 @@ func parseServerURL(text string) (*url.URL, error) {
 	}
 	for name, values := range query {
 		freeText := name == "options" || strings.HasSuffix(name, "password")
+		if !freeText && strings.Contains(strings.Join(values, ""), "PRIVATE KEY-----") {
+			return nil, errors.New("the store's URL contains a private key: specify the path of its file instead")
+		}
 		if !freeText && (slices.Contains(values, "") || strings.Contains(strings.Join(values, ""), "=")) {
 			return nil, malformed
 		}
@@ -48,9 +51,34 @@ func parseServerURL(text string) (*url.URL, error) {
 
 func isRedis(u *url.URL) bool { return strings.HasPrefix(u.Scheme, "redis") }
 
-// publicParameters select a store or protect the connection to it, and hold no secret.
-const publicParameters = "host hostaddr port user dbname database service servicefile passfile schema target_session_attrs " +
-	"sslmode sslrootcert sslcert sslkey sslnegotiation channel_binding require_auth addr db master_set prefix replicas skip_verify session_timeout"
+// publicParameters select a store or determine how to reach it, and hold no secret. They are listed because PostgreSQL accepts any
+// other name as a setting, which may be an application's secret or a misspelt password.
+const publicParameters = "session_timeout " +
+	// PostgreSQL connections
+	"host hostaddr port user dbname database service servicefile passfile schema target_session_attrs connect_timeout " +
+	"sslmode sslrootcert sslcert sslcertmode sslkey sslsni sslnegotiation channel_binding require_auth krbspn krbsrvname " +
+	"min_protocol_version max_protocol_version " +
+	// pgx
+	"default_query_exec_mode statement_cache_capacity description_cache_capacity pool_max_conns " +
+	// PostgreSQL settings
+	"role search_path application_name client_encoding standard_conforming_strings synchronous_commit " +
+	"default_transaction_read_only default_transaction_isolation statement_timeout lock_timeout transaction_timeout " +
+	"idle_in_transaction_session_timeout idle_session_timeout " +
+	// Redis
+	"addr db master_set prefix replicas cacert cert key skip_verify dial_timeout write_timeout protocol client_name"
+
+func isPublic(name string) bool { return slices.Contains(strings.Fields(publicParameters), name) }
+
+// arePublicOptions reports whether PostgreSQL's options parameters have only public settings, as "-c NAME=VALUE" or "--NAME=VALUE".
+func arePublicOptions(options []string) bool {
+	for word := range strings.FieldsSeq(strings.Join(options, " ")) {
+		name, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(word, "-c"), "--"), "=")
+		if word != "-c" && !isPublic(strings.ReplaceAll(name, "-", "_")) {
+			return false
+		}
+	}
+	return true
+}
 
 // publicURL names the same store without any password.
 func publicURL(u url.URL) string {
@@ -62,7 +90,9 @@ func publicURL(u url.URL) string {
 	default:
 		u.User = url.User(name)
 	}
-	return KeepParameters(u, func(name string) bool { return slices.Contains(strings.Fields(publicParameters), name) })
+	return KeepParameters(u, func(name string) bool {
+		return isPublic(name) || name == "options" && arePublicOptions(u.Query()[name])
+	})
 }
 
 // KeepParameters returns u with only the selected query parameters. It preserves their encoding, on which drivers disagree.

@@ -43,6 +43,25 @@ func TestPublicURL(t *testing.T) {
 	}
 }
 
+func TestHintKeepsParameters(t *testing.T) {
+	hint := func(db string) string { return (&App{Flags: GlobalFlags{DB: db}}).Hint("ls") }
+	for _, db := range []string{
+		"postgres://db?default_query_exec_mode=exec&pool_max_conns=1&connect_timeout=30&sslsni=0&role=jobs",
+		"postgres://db?options=-c%20role%3Djobs%20--lock-timeout=0%20-csearch_path=a,b",
+		"rediss://app:@db?cacert=ca.pem&cert=my%20cert.pem&key=key.pem&protocol=2&dial_timeout=30s",
+	} {
+		for _, secret := range []string{"", "&password=hunter2", "&sslpassword=hunter2", "&pasword=hunter2", "&app.token=hunter2"} {
+			assert.Equal(t, "idemctl "+FlagHint("--db", db)+" ls", hint(db+secret))
+		}
+		for _, secret := range []string{
+			"&options=-c%20role=jobs%20-c%20app.token=hunter2", "&options=hunter2",
+			"&key=-----BEGIN+PRIVATE+KEY-----%0Ahunter2", "&sslkey=-----BEGIN%20EC%20PRIVATE%20KEY-----%0Ahunter2",
+		} {
+			assert.NotContains(t, hint(db+secret), "hunter2")
+		}
+	}
+}
+
 func TestHidePasswords(t *testing.T) {
 	for _, url := range []string{"postgres://app:a/@hunter2@db", "redis://hunter2@db", "postgres://db?sslpassword=hunter2"} {
 		assert.NotContains(t, hidePasswords("unexpected argument "+url), "hunter2")
