@@ -22,7 +22,8 @@ import (
 )
 
 // redisParameters are checked because rueidis ignores others: a misspelt prefix would select another store.
-const redisParameters = "prefix, replicas, session_timeout, password, db, addr, master_set, skip_verify, dial_timeout, write_timeout, protocol, client_name"
+const redisParameters = "prefix, replicas, session_timeout, password, db, addr, master_set, " +
+	"cacert, cert, key, skip_verify, dial_timeout, write_timeout, protocol, client_name"
 
 func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTimeout time.Duration, log *slog.Logger) (app.Server, func(), error) {
 	query := u.Query()
@@ -41,7 +42,7 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTim
 	}
 	client, err := awaitRedis(ctx, options, callTimeout(sessionTimeout))
 	if err != nil {
-		return nil, nil, explainRedis(err)
+		return nil, nil, explainRedis(explainTLS(explainLogin(err, options), options.TLSConfig))
 	}
 	store, err := openRedis(ctx, client, idemredis.Config{
 		Prefix: cmp.Or(query.Get("prefix"), "idem"), Replicas: replicas, SessionTimeout: sessionTimeout, Timeout: callTimeout(sessionTimeout),
@@ -73,6 +74,23 @@ func awaitRedis(ctx context.Context, options rueidis.ClientOption, limit time.Du
 			}
 			return client, nil
 		}
+	}
+}
+
+// explainLogin adds the next step if a server or Sentinel rejects the credentials. The client does not report which of them did.
+func explainLogin(err error, options rueidis.ClientOption) error {
+	code, _, _ := strings.Cut(err.Error(), " ")
+	switch {
+	case code != "NOAUTH" && code != "WRONGPASS":
+		return err
+	case options.Password == "":
+		return fmt.Errorf("%w (set REDISCLI_AUTH to the password)", err)
+	case options.Sentinel.MasterSet != "":
+		return fmt.Errorf("%w (the password must be valid both on Redis and for the default user of the Sentinels)", err)
+	case options.Username == "":
+		return fmt.Errorf("%w (to name a user, write USER:@HOST: without the colon, USER is the password)", err)
+	default:
+		return err
 	}
 }
 

@@ -2,14 +2,10 @@ package main
 
 import (
 	"cmp"
-	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"net"
 	"net/url"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/redis/rueidis"
@@ -33,30 +29,15 @@ func redisOptions(u url.URL) (rueidis.ClientOption, error) {
 	}
 	options.Password = cmp.Or(options.Password, query.Get("password"), os.Getenv("REDISCLI_AUTH"))
 	options.Sentinel.TLSConfig, options.DisableCache = options.TLSConfig, true
-	if options.Username == "" && options.Password != "" { // a Sentinel without a password accepts any for this user
+	if options.Password != "" { // a Sentinel without a password accepts any for this user
 		options.Sentinel.Username, options.Sentinel.Password = "default", options.Password
 	}
 	if options.TLSConfig != nil {
 		options.DialCtxFn = dialTLS
+		return options, loadCertificates(options.TLSConfig, query)
+	}
+	if query.Has("cacert") || query.Has("cert") || query.Has("key") {
+		return options, errors.New("cacert, cert and key require TLS: start the URL with rediss://")
 	}
 	return options, nil
-}
-
-// dialTLS accepts a certificate for the node's own name, or for the first host of the URL: nodes that Sentinel or a Cluster announces
-// by their addresses often share that one.
-func dialTLS(ctx context.Context, address string, dialer *net.Dialer, config *tls.Config) (conn net.Conn, err error) {
-	host, _, _ := net.SplitHostPort(address) // dialing reports a malformed one
-	names := slices.Compact([]string{host, config.ServerName})
-	if net.ParseIP(host) != nil {
-		slices.Reverse(names)
-	}
-	for _, name := range names {
-		named := config.Clone()
-		named.ServerName = name
-		conn, err = (&tls.Dialer{NetDialer: dialer, Config: named}).DialContext(ctx, "tcp", address)
-		if !errors.As(err, new(x509.HostnameError)) {
-			break
-		}
-	}
-	return conn, err
 }
