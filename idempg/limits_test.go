@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -19,7 +17,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemtest"
-	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -236,41 +233,11 @@ func TestSessionSilent(t *testing.T) {
 // TestPooler: between the pool and the server is a pgbouncer that gives a connection away after each transaction.
 func TestPooler(t *testing.T) {
 	needs.Time(t)
-	needs.File(t, "/usr/sbin/pgbouncer", "pgbouncer")
 	direct := sharedPool(t)
-	dir := dbserver.TempDir(t)
-	program, err := os.ReadFile("/usr/sbin/pgbouncer")
-	require.NoError(t, err)
-	unprepared := ""
-	if bytes.Contains(program, []byte("max_prepared_statements")) { // versions before 1.21 reject the setting
-		unprepared = "max_prepared_statements = 0"
-	}
-	require.NoError(t, os.WriteFile(dir+"/ini", fmt.Appendf(nil, `[databases]
-* = host=%s user=idem
-single = host=%[1]s user=idem dbname=postgres pool_size=1
-sessions = host=%[1]s user=idem dbname=postgres pool_mode=session
-[pgbouncer]
-listen_addr =
-listen_port = 5432
-unix_socket_dir = %s
-auth_type = any
-pool_mode = transaction
-default_pool_size = 8
-%s
-`, shared.server.Dir, dir, unprepared), 0o644))
-	require.NoError(t, dbserver.Disown(dir))
-	bouncer := dbserver.Unprivileged(exec.Command("/usr/sbin/pgbouncer", "-q", dir+"/ini"), dir)
-	var out bytes.Buffer
-	bouncer.Stdout, bouncer.Stderr = &out, &out
-	require.NoError(t, bouncer.Start())
-	t.Cleanup(func() {
-		_ = bouncer.Process.Kill()
-		_ = bouncer.Wait()
-	})
+	dir := startPooler(t)
 	pool, err := connectTo(dir, "default_query_exec_mode=exec")
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	require.Eventually(t, func() bool { return pool.Ping(t.Context()) == nil }, time.Minute, 10*time.Millisecond)
 
 	var log bytes.Buffer
 	schema := newSchema(t, direct)
@@ -280,12 +247,17 @@ default_pool_size = 8
 	session := open(t, pool, idempg.Config{Schema: schema, Session: direct.Config().ConnConfig})
 	require.True(t, strings.HasPrefix(session.Owner(), "pg:"))
 	settled(t, direct, schema)
-	require.True(t, session.Alive(store.Owner()), "heartbeats pass the pooler")
+	for _, c := range []idempg.Config{{}, {SessionTimeout: -1}, {Session: pool.Config().ConnConfig}} {
+		c.Schema = schema
+		leased := open(t, pool, c)
+		require.True(t, strings.HasPrefix(leased.Owner(), "pg-lease:"))
+		require.Equal(t, session.Warnings(t.Context()), leased.Warnings(t.Context()))
+	}
 	for _, database := range []string{"postgres", "sessions"} {
 		own, err := connectTo(dir, "default_query_exec_mode=exec dbname="+database)
 		require.NoError(t, err)
 		t.Cleanup(own.Close)
-		pooled := open(t, own, idempg.Config{Schema: schema})
+		pooled := open(t, own, idempg.Config{Schema: schema, SessionTimeout: time.Minute})
 		require.Equal(t, database, resultOf(t, guardOn(t, pooled), database))
 		purge(t, session)
 		require.Equal(t, "again", resultOf(t, guardOn(t, pooled), "again"), "nothing is cached")
@@ -294,8 +266,9 @@ default_pool_size = 8
 		require.NoError(t, own.QueryRow(t.Context(), "SELECT count(*) FROM pg_listening_channels()").Scan(&channels))
 		require.Zero(t, channels)
 		owner := pooled.Owner()
+		require.True(t, open(t, pool, idempg.Config{Schema: schema}).Alive(owner), "heartbeats pass the pooler")
 		require.NoError(t, pooled.Close())
-		require.False(t, session.Alive(owner), "its end is known without a lease")
+		require.False(t, store.Alive(owner), "its end is known without a lease, also to a process without a session")
 	}
 
 	preparing, err := connectTo(dir, "dbname=single")

@@ -45,18 +45,21 @@ type session struct {
 	connected atomic.Bool
 	pooled    atomic.Bool // the last connection led through a pooler, so it carries only heartbeats
 
+	requested bool               // Config.SessionTimeout was positive, which keeps the session behind a pooler
+	forgo     context.CancelFunc // stops the keeper
+
 	stop context.CancelFunc
 	done sync.WaitGroup
 }
 
-func newSession(s *Store) *session {
+func newSession(s *Store, requested bool) *session {
 	channel := fnv.New64a()
 	_, _ = channel.Write([]byte(s.config.Schema)) // it never fails
 	log := s.config.Logger
 	if log == nil {
 		log = slog.DiscardHandler
 	}
-	n := &session{store: s, log: slog.New(log), timeout: s.config.SessionTimeout}
+	n := &session{store: s, log: slog.New(log), timeout: s.config.SessionTimeout, requested: requested}
 	if n.timeout < 0 { // the connection must still be known to carry signals
 		n.timeout = liveness.DefaultTimeout
 	}
@@ -67,15 +70,16 @@ func newSession(s *Store) *session {
 	return n
 }
 
-// errPooled: a pooler may give the connection to others between two transactions. While it is idle, that cannot be told from session mode.
-var errPooled = errors.New("a pooler is between this program and PostgreSQL: set Config.Session to a direct connection")
-
 // start returns when the session has begun or failed once. Without a session the store works as well, but others take longer to notice.
 func (n *session) start() {
-	var ctx context.Context
+	var ctx, keeping context.Context
 	ctx, n.stop = context.WithCancel(context.Background())
-	_ = n.keeper.Begin(ctx) // the failure is logged, and Run tries again
-	n.done.Go(func() { n.keeper.Run(ctx) })
+	keeping, n.forgo = context.WithCancel(ctx)
+	if !n.requested && n.store.config.Session == nil {
+		n.findPooler(ctx)
+	}
+	_ = n.keeper.Begin(keeping) // the failure is logged, and Run tries again
+	n.done.Go(func() { n.keeper.Run(keeping) })
 	n.done.Go(func() { n.signalThroughPool(ctx) })
 	n.done.Go(func() {
 		for sleep.For(ctx, pollEvery) {
@@ -121,6 +125,16 @@ func (n *session) signalThroughPool(ctx context.Context) {
 
 // Begin implements liveness.Link.
 func (n *session) Begin(ctx context.Context, owner string) (time.Time, error) {
+	if !n.forgone() {
+		if err := n.connect(ctx); err != nil {
+			return time.Time{}, n.drop(ctx, err)
+		}
+	}
+	if n.forgone() { // connecting may have revealed the pooler
+		n.forgo()
+		n.disconnect(ctx)
+		return time.Time{}, errPooled
+	}
 	return n.beat(ctx, n.store.sql.beginSession, owner, n.store.config.Timeout)
 }
 
@@ -169,9 +183,7 @@ func (n *session) connect(ctx context.Context) (err error) {
 	if err != nil && !pooled {
 		return err
 	}
-	if was := n.pooled.Swap(pooled); pooled && !was {
-		n.log.Info("idempg: results are not cached, and waiting callers poll", slog.Any("reason", err))
-	}
+	n.setPooled(pooled)
 	if err := n.store.registerServer(ctx, n.conn); err != nil {
 		return err
 	}
@@ -185,18 +197,23 @@ func (n *session) connect(ctx context.Context) (err error) {
 
 // drop closes the connection after an error, and returns the error.
 func (n *session) drop(ctx context.Context, err error) error {
-	n.silent = n.connected.Swap(false) && errors.Is(err, context.DeadlineExceeded) || n.silent
+	n.silent = n.connected.Load() && errors.Is(err, context.DeadlineExceeded) || n.silent
+	n.disconnect(ctx)
+	if !isClosed(n.store.closed) && !n.warned {
+		n.warned = true
+		n.log.Warn("idempg: the session has lost its connection, or cannot connect", slog.Any("error", err))
+	}
+	return err
+}
+
+func (n *session) disconnect(ctx context.Context) {
+	n.connected.Store(false)
 	n.store.results.Suspend()
 	n.store.wakeAll() // what changes from now on is not signalled
 	if n.conn != nil {
 		hangUp(ctx, n.conn)
 		n.conn = nil
 	}
-	if !isClosed(n.store.closed) && !n.warned {
-		n.warned = true
-		n.log.Warn("idempg: the session has lost its connection, or cannot connect", slog.Any("error", err))
-	}
-	return err
 }
 
 func hangUp(ctx context.Context, conn *pgx.Conn) {
@@ -207,12 +224,8 @@ func hangUp(ctx context.Context, conn *pgx.Conn) {
 
 // settleDown readies a connection that is to last, and runs further statements in the same round trip.
 func settleDown(ctx context.Context, conn *pgx.Conn, further ...string) error {
-	var backend uint32
-	if err := conn.QueryRow(ctx, "SELECT pg_backend_pid()", pgx.QueryExecModeExec).Scan(&backend); err != nil {
+	if err := checkDirect(ctx, conn); err != nil {
 		return err
-	}
-	if backend != conn.PgConn().PID() { // poolers make up what they tell their clients
-		return errPooled
 	}
 	// The server closes the connection after 20 seconds without a sign of life from this machine.
 	_, err := conn.Exec(ctx, "SET tcp_keepalives_idle = 5; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3; "+

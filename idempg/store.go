@@ -53,6 +53,7 @@ type Config struct {
 	// SessionTimeout is after how long without a heartbeat this process counts as dead, so that its attempts are interrupted without
 	// waiting for their leases. It cancels them itself after seven tenths of that time: choose about twice what a restart or a
 	// failover takes. 0 means 10 seconds, less than 0 that only leases count. At least 1 second. Processes may differ in it.
+	// Behind a pooler, only a positive value gives this process a session. With 0, it still respects the sessions of others.
 	SessionTimeout time.Duration
 	// CacheBytes bounds the memory for finished results, which this process repeats without asking the server. It takes
 	// a session to have them. 0 means 32 MiB, less than 0 none.
@@ -133,6 +134,7 @@ func Open(ctx context.Context, pool *pgxpool.Pool, c Config) (*Store, error) {
 	if pool == nil {
 		return nil, errors.New("idempg: a store needs a pool")
 	}
+	sessionRequested := c.SessionTimeout > 0
 	c, err := c.withDefaults()
 	if err != nil {
 		return nil, fmt.Errorf("idempg: %w", err)
@@ -150,7 +152,7 @@ func Open(ctx context.Context, pool *pgxpool.Pool, c Config) (*Store, error) {
 		return nil, fmt.Errorf("idempg: open schema %q: %w", c.Schema, err)
 	}
 	s.watch.Store(new(watch.Keys[uint64]))
-	s.session = newSession(s)
+	s.session = newSession(s, sessionRequested)
 	if stale {
 		s.session.log.Warn("idempg: the server " + staleWarning)
 		s.session.warned = true // that explains why there is no session

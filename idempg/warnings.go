@@ -49,7 +49,7 @@ func (s *Store) Warnings(ctx context.Context) []string {
 		return []string{fmt.Sprintf("PostgreSQL does not answer: %v", err)}
 	}
 	found := now.warnings()
-	if !s.session.connected.Load() && !now.ReadOnly {
+	if !s.session.connected.Load() && !s.session.forgone() && !now.ReadOnly {
 		found = append(found, "this process has no session at PostgreSQL: only leases can detect that it died. Its log has the cause")
 	}
 	return found

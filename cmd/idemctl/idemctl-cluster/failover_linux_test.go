@@ -66,7 +66,7 @@ func TestBatchSurvivesFailover(t *testing.T) {
 			server, fault, _ := strings.Cut(name, "/")
 			var n *nodes
 			if server == "postgres" {
-				n = postgresNodes(t, "ANY 1 (*)")
+				n = postgresNodes(t, "ANY 1 (standby)")
 			} else {
 				n = redisNodes(t, 1)
 			}
@@ -144,7 +144,7 @@ func TestDoctorTellsWhetherAFailoverCanLoseWork(t *testing.T) {
 	for _, fewer := range []string{"0", "1"} {
 		require.Contains(t, doctor(strings.Replace(redis.url, "replicas=2", "replicas="+fewer, 1)), loses+": writes wait for "+fewer+" of the 2")
 	}
-	postgres := postgresNodes(t, "ANY 1 (*)")
+	postgres := postgresNodes(t, "ANY 1 (standby)")
 	require.NotContains(t, doctor(postgres.url), loses)
 	require.Contains(t, doctor(postgres.url+"&synchronous_commit=local"), loses+": PostgreSQL has synchronous_commit local")
 	setPostgres(t, postgres.servers[0], "synchronous_standby_names", "")

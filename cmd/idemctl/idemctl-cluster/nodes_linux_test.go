@@ -107,7 +107,7 @@ func (n *nodes) promote(t *testing.T) {
 		first, second = second, first
 	}
 	askPostgres(t, first, "SELECT pg_promote()")
-	setPostgres(t, second, "primary_conninfo", dbserver.PostgresAddress(first.Dir))
+	setPostgres(t, second, "primary_conninfo", dbserver.PostgresAddress(first.Dir)+" application_name=standby")
 }
 
 func askRedis(t *testing.T, s *dbserver.Server, command ...string) string {

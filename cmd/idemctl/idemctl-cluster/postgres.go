@@ -34,6 +34,9 @@ func connectPostgres(ctx context.Context, u url.URL, c app.ServerConfig, session
 		Schema: u.Query().Get("schema"), SessionTimeout: sessionTimeout, Timeout: callTimeout(sessionTimeout),
 		RequirePrimary: c.Job, Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log.Handler(),
 	}
+	if u.Query().Get("session_timeout") == "" {
+		config.SessionTimeout = 0 // the same default, but it requests no session behind a pooler
+	}
 	store, err := openPostgres(ctx, pool, config, c.Create)
 	if err != nil {
 		pool.Close()
