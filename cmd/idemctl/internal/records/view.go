@@ -28,7 +28,7 @@ func ListView(pr app.Printer, now time.Time, sorted string) render.View[Entry] {
 			return render.CountCell(f(e))
 		}
 	}
-	spare := []string{"expires", "kind", "size", "lease", "replays", "next call", "attempt", "mismatches", "trace", "owner", "version", "fingerprint"}
+	spare := []string{"age", "expires", "kind", "size", "lease", "replays", "next call", "attempt", "mismatches", "trace", "owner", "version", "fingerprint"}
 	spare = slices.DeleteFunc(spare, func(name string) bool { return name == sorted })
 	column := func(name string) render.Column {
 		return render.Column{Name: name, Spare: 1 + slices.Index(spare, name)}
@@ -39,10 +39,10 @@ func ListView(pr app.Printer, now time.Time, sorted string) render.View[Entry] {
 		Name: func(e Entry) string { return e.Key.String() },
 		JSON: func(e Entry) any { return NewRecordJSON(&e) },
 		Fields: []render.Field[Entry]{
-			{Column: flex("key"), Cell: func(e Entry) render.Cell { return render.Text(e.Key.String()) }},
+			{Column: render.Column{Name: "key", Key: true}, Cell: func(e Entry) render.Cell { return render.Text(e.Key.String()) }},
 			{Column: column("state"), Cell: func(e Entry) render.Cell { return StateStyle(e.State).Text(e.State) }},
 			{Column: column("kind"), Cell: text(func(e Entry) string { return e.Kind }), Wide: true},
-			createdField(pr, now),
+			createdField(pr, now, column("age").Spare),
 			{Column: column("lease"), Cell: func(e Entry) render.Cell { return leaseCell(pr, &e, now) }},
 			{Column: column("expires"), Cell: func(e Entry) render.Cell { return expiryCell(pr, &e, now) }},
 			{Column: right("size"), Cell: func(e Entry) render.Cell { return sizeCell(&e) }},
@@ -65,21 +65,23 @@ func ListView(pr app.Printer, now time.Time, sorted string) render.View[Entry] {
 	}
 }
 
-// errorCell leaves out, on a terminal, the words that every failed command has.
+// BriefError is an error for a table on a terminal: it omits the words that every failed command has.
+func BriefError(text string) string { return strings.TrimPrefix(text, "the command ended with ") }
+
 func errorCell(e Entry) render.Cell {
 	cell := app.OrNone(summary.FullError(&e.Record))
-	cell.Text, cell.Piped = strings.TrimPrefix(cell.Text, "the command ended with "), cell.Text
+	cell.Text, cell.Piped = BriefError(cell.Text), cell.Text
 	return cell
 }
 
 // createdField is an age where times are relative, else a time.
-func createdField(pr app.Printer, now time.Time) render.Field[Entry] {
+func createdField(pr app.Printer, now time.Time, spare int) render.Field[Entry] {
 	field := render.Field[Entry]{
-		Column: render.Column{Name: "created"},
+		Column: render.Column{Name: "created", Spare: spare},
 		Cell:   func(e Entry) render.Cell { return pr.TimeCell(e.CreatedAt, now) },
 	}
 	if pr.Times == render.TimeRelative {
-		field.Column = render.Column{Name: "age"}
+		field.Name = "age"
 		field.CSVName = "created"
 		field.Cell = func(e Entry) render.Cell {
 			if e.CreatedAt.IsZero() {

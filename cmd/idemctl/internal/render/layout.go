@@ -1,19 +1,16 @@
 package render
 
-import (
-	"math"
-	"slices"
-)
+import "slices"
 
 const (
 	gutter        = 2       // blanks between columns
 	minFlexWidth  = 8       // below this a cut text says nothing
-	fairFlexWidth = 40      // spare columns give way to a text of this width
+	fairWrapWidth = 40      // spare columns give way to a wrapped text of this width
 	omitted       = -gutter // the width of a column that is not shown
 )
 
 // layout decides the width of every column: its widest cell, unless that exceeds limit. Spare columns are then omitted, the
-// flexible ones are cut, and as a last resort, columns are omitted from the right.
+// flexible ones are cut, and as a last resort, columns are omitted from the right. See [Column.Key] for keys.
 func (t *Table) layout(rows [][]Cell, limit int) []int {
 	widths := make([]int, len(t.Columns))
 	for _, row := range rows {
@@ -29,26 +26,46 @@ func (t *Table) layout(rows [][]Cell, limit int) []int {
 	if limit == 0 || t.Full {
 		return widths
 	}
+	fair, least := slices.Clone(widths), slices.Clone(widths)
+	for i, column := range t.Columns {
+		if column.Wrap {
+			fair[i] = fairWrapWidth
+		}
+		if column.Flex {
+			least[i] = minFlexWidth
+		}
+		if column.Key {
+			beside := widths[:min(i+2, len(widths))]
+			least[i] = max(minFlexWidth, widestWithin(rows, i, limit-total(beside, beside)+widths[i]))
+		}
+	}
 	for _, i := range t.spareColumns() {
-		if t.total(widths, fairFlexWidth) > limit {
+		if total(widths, fair) > limit {
 			widths[i] = omitted
 		}
 	}
-	for i := len(widths) - 1; i > 0 && t.total(widths, minFlexWidth) > limit; i-- {
+	for i := len(widths) - 1; i > 0 && total(widths, least) > limit; i-- {
 		widths[i] = omitted
 	}
-	t.cut(widths, t.total(widths, math.MaxInt)-limit)
+	cut(widths, least, total(widths, widths)-limit)
 	return widths
 }
 
-// total is the width of a line whose flexible columns are at most flex wide.
-func (t *Table) total(widths []int, flex int) int {
+// widestWithin is the width of a column's widest cell that does not exceed room.
+func widestWithin(rows [][]Cell, column, room int) (widest int) {
+	for _, row := range rows {
+		if width := Width(row[column].display()); width <= room {
+			widest = max(widest, width)
+		}
+	}
+	return widest
+}
+
+// total is the width of a line in which no column is wider than its bound.
+func total(widths, bounds []int) int {
 	sum := -gutter
 	for i, width := range widths {
-		if t.Columns[i].Flex {
-			width = min(width, flex)
-		}
-		sum += width + gutter
+		sum += min(width, bounds[i]) + gutter
 	}
 	return sum
 }
@@ -71,12 +88,12 @@ func (t *Table) spareColumns() []int {
 	return append(empty, spare...)
 }
 
-// cut takes excess from the flexible columns. The widest give first, so that narrow ones stay whole.
-func (t *Table) cut(widths []int, excess int) {
+// cut takes excess from the columns that exceed their least width. The widest give first, so that narrow ones stay whole.
+func cut(widths, least []int, excess int) {
 	for ; excess > 0; excess-- {
 		widest := -1
 		for i, width := range widths {
-			if t.Columns[i].Flex && width > minFlexWidth && (widest < 0 || width > widths[widest]) {
+			if width > least[i] && (widest < 0 || width > widths[widest]) {
 				widest = i
 			}
 		}

@@ -15,6 +15,9 @@ type Column struct {
 	// Flex lets the column be cut where the terminal is too narrow. The other
 	// columns never are: a number with its middle missing is a wrong number.
 	Flex bool
+	// Key marks values that people paste into commands. One is cut only if it does not fit beside the preceding columns and the
+	// next one.
+	Key bool
 	// Wrap has a Flex column go on in the next line where it would be cut.
 	Wrap bool
 	// Spare, if positive, lets a narrow terminal omit the column rather than cut the Flex ones short. The highest goes first.

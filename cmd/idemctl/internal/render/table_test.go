@@ -89,6 +89,28 @@ func TestTableShrinksTheWidestFirst(t *testing.T) {
 	require.Contains(t, got, "aaaaaaaaaaaa…aaaaa  0123456789\n")
 }
 
+func TestKeyIsWholeIfItFitsBesideItsState(t *testing.T) {
+	t.Parallel()
+	key, cause := strings.Repeat("k", 51), strings.Repeat("e", 60)
+	for _, other := range []string{"short", strings.Repeat("x", 300)} {
+		table := &Table{Columns: []Column{{Name: "key", Key: true}, {Name: "state"}, {Name: "size", Spare: 1}, {Name: "error", Flex: true}}}
+		table.AddRow(Text(key), Text("failed"), BytesCell(1), Text(cause))
+		table.AddRow(Text(other), Text("failed"))
+		for width := 20; width < 150; width++ {
+			got := renderTable(t, table, Terminal{IsTTY: true, Width: width})
+			require.Contains(t, got, "failed")
+			require.Equal(t, width >= len(key+"  failed"), strings.Contains(got, key), got)
+			if width >= len(key+"  failed  ")+minFlexWidth {
+				require.Contains(t, got, "ERROR")
+			}
+			require.False(t, strings.Contains(got, "SIZE") && strings.Contains(got, ellipsis), got)
+			for line := range strings.SplitSeq(got, "\n") {
+				require.LessOrEqual(t, Width(line), width)
+			}
+		}
+	}
+}
+
 func TestColorIsNotWidth(t *testing.T) {
 	t.Parallel()
 	term := wideTTY()

@@ -9,8 +9,11 @@ import (
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
+// errorColumn wraps, because the cause may be anywhere in an error.
+func errorColumn() render.Column { return render.Column{Name: "error", Flex: true, Wrap: true} }
+
 func newErrorTable() section {
-	return section{columns: []render.Column{number("count"), {Name: "state"}, {Name: "error", Flex: true}, {Name: "example", Flex: true}}}
+	return section{columns: []render.Column{number("count"), {Name: "state"}, errorColumn(), {Name: "example", Spare: 1}}}
 }
 
 // addErrors adds up to most groups to a table of newErrorTable, and a row with the label rest for all others.

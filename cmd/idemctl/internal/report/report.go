@@ -63,6 +63,9 @@ func reportStore(ctx context.Context, a *app.App, of *subject, format string) er
 	case "json":
 		pr.Format = render.FormatJSON
 	}
+	if pr.Term.IsTTY && !pr.IsJSON() && !of.lastLines { // other output gets forwarded, and the lines may be private
+		of.lastLines, of.linesImplied = true, true
+	}
 	s, err := collect(ctx, a, of, reportTop)
 	if err != nil {
 		return err

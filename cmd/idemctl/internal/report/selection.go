@@ -18,6 +18,8 @@ import (
 type subject struct {
 	filter    records.Filter
 	lastLines bool
+	// linesImplied reports that a terminal set lastLines, so that hints need no flag for it.
+	linesImplied bool
 	// unmatched keeps the calls of scopes without a selected record. A report omits them, because it may be handed to one tenant.
 	unmatched bool
 }
@@ -42,7 +44,7 @@ func (s *subject) listHint(a *app.App, flags string, states ...string) string {
 
 func (s *subject) fullReportHint(a *app.App) string {
 	command := "report --full "
-	if s.lastLines {
+	if s.lastLines && !s.linesImplied {
 		command += "--show-stderr "
 	}
 	return a.Hint(strings.TrimSpace(command + render.Printable(s.filter.String())))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
@@ -64,7 +65,12 @@ func (p *page) sections(list ...section) {
 
 func (p *page) table(s section) {
 	t := render.Table{Columns: s.columns}
+	errorAt := slices.Index(s.columns, errorColumn())
 	for _, row := range s.rows {
+		if errorAt >= 0 && p.Printer.Term.Width > 0 { // a pipe has no width
+			row = slices.Clone(row)
+			row[errorAt].Text = records.BriefError(row[errorAt].Text)
+		}
 		t.AddRow(row...)
 	}
 	if t.Len() > 0 {
