@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem/internal/convention/keyid"
 	"github.com/idembolt/idem/internal/convention/routecount"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // EventKind says what happened to a call. The zero value is not valid.
@@ -142,7 +143,8 @@ func (g *Guard) emit(e Event) {
 		g.reportUnresolved()
 	}
 	g.counters.add(e)
-	if g.recorder != nil && !e.expiredUnresolved() { // the store has counted that itself
+	rerouted := e.Kind == EventReleased && errors.Is(e.Err, rules.ErrRerouted)
+	if g.recorder != nil && !rerouted && !e.expiredUnresolved() { // the store has counted the latter itself
 		g.recorder.RecordEvent(e)
 	}
 	if g.settings.logger != nil {

@@ -3,10 +3,12 @@ package idemhttp
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/protocol/proxied"
 )
 
@@ -22,7 +24,7 @@ import (
 const overridesPart = "overrides"
 
 // errDetour releases the key in the route's own scope.
-var errDetour = errors.New("the request is recorded in the scope for detours")
+var errDetour = fmt.Errorf("%w to the scope for detours", rules.ErrRerouted)
 
 // do calls the guard. A record in the route's own scope answers every request. The scope for detours is used only while the
 // key is held in the route's own, so that a detour and a direct request never run concurrently.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/protocol/proxied"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 )
@@ -99,6 +100,9 @@ func (x *exchange) outcome() ([]byte, error) {
 	answered := fmt.Errorf("answered %d %s", response.Status, http.StatusText(response.Status))
 	switch x.meaning() {
 	case idem.OutcomeNothing:
+		if keepsMethod(response.Status) && !x.m.webhook { // the sender of a webhook may not follow it
+			return nil, fmt.Errorf("%w: %w", answered, rules.ErrRerouted)
+		}
 		return nil, answered
 	case idem.OutcomeUnknown:
 		return nil, idem.Unknown(answered)

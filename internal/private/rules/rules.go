@@ -4,6 +4,7 @@ package rules
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -38,6 +39,9 @@ type Call[Parts, Record any] struct {
 	// Decider takes over between the claim and the end of an attempt of idem.Do.
 	Decider Decider[Record]
 }
+
+// ErrRerouted is matched by an error that releases a key because the work continues at another key or URL. The history does not count it.
+var ErrRerouted = errors.New("the request is rerouted")
 
 // Refusal is an error of Admit that has nothing to do with the store. The guard returns it without an event.
 type Refusal struct{ Err error }
