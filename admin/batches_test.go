@@ -41,7 +41,7 @@ func TestBatchesOfAService(t *testing.T) {
 		}
 		answer := httptest.NewRecorder()
 		api.ServeHTTP(answer, r)
-		_, _ = w.Write(bytes.ReplaceAll(answer.Body.Bytes(), []byte(`"errors"`), []byte(`"unknown"`)))
+		_, _ = w.Write(bytes.ReplaceAll(answer.Body.Bytes(), []byte(`"attention"`), []byte(`"unknown"`)))
 	})
 	for _, handler := range []http.Handler{api, older} {
 		service := httptest.NewServer(handler)
@@ -53,6 +53,7 @@ func TestBatchesOfAService(t *testing.T) {
 			require.NoError(t, admin.NewJudge(client, false).Summarize(t.Context(), sum))
 		}
 		require.Len(t, sum.Batches.First, 1)
+		require.Len(t, sum.Attention.Scopes.First, 1)
 		require.Equal(t, sum.Batches.First[0].Errors, sum.Errors)
 		require.EqualValues(t, 1, sum.Batches.First[0].Done)
 		require.Equal(t, []*summary.ErrorGroup{{State: "failed", Error: "exit 1", Count: 1, Retryable: 1, Example: "job/2"}}, sum.Batches.First[0].Errors)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
@@ -18,20 +17,22 @@ import (
 // Summarize adds the next records of the store to sum, and is called until sum.Done. A file may be released between calls.
 // It serves idemctl and package ui; other programs use GET /v1/summary.
 func (j Judge) Summarize(ctx context.Context, sum *summary.Summary) error {
-	defer sum.ReadLists(ctx, j.store)
 	if c, ok := j.store.(*Client); ok {
 		return c.summarize(ctx, sum)
 	}
-	if ready, err := readOutputs(ctx, j.store, sum); !ready {
+	if ready, err := prepareSummary(ctx, j.store, sum); !ready {
 		return err
 	}
 	began := time.Now()
 	return j.scan(ctx, sum, func() bool { return time.Since(began) < searchTime })
 }
 
-// readOutputs reads the next sizes of large outputs, and reports whether the records can follow. With a deadline, they follow in any case.
-func readOutputs(ctx context.Context, s idem.Store, sum *summary.Summary) (ready bool, err error) {
-	done, err := sum.Outputs.Read(ctx, s, searchTime)
+// prepareSummary reads the next lists of batches and sizes of large outputs, and reports whether the records can follow. With a deadline, they follow in any case.
+func prepareSummary(ctx context.Context, s idem.Store, sum *summary.Summary) (ready bool, err error) {
+	done, err := sum.Lists.Read(ctx, s, searchTime)
+	if done {
+		done, err = sum.Outputs.Read(ctx, s, searchTime)
+	}
 	return err == nil && (done || !sum.Deadline.IsZero()), err
 }
 
@@ -81,11 +82,10 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 		sum.Deadline = time.Now().Add(within)
 	}
 	for ready := false; !ready; {
-		if ready, err = readOutputs(ctx, h.guard.Store(), sum); err != nil {
+		if ready, err = prepareSummary(ctx, h.guard.Store(), sum); err != nil {
 			return nil, err
 		}
 	}
-	defer sum.ReadLists(ctx, h.guard.Store())
 	return sum, h.judge().scan(ctx, sum, func() bool { return !sum.Overdue() })
 }
 
@@ -97,12 +97,12 @@ func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
 		if !sum.Deadline.IsZero() {
 			query.Set("within", time.Until(sum.Deadline).String())
 		}
-		if c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told) == nil && isCurrent(&told) {
+		if c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told) == nil && told.Attention != nil {
 			*sum = told
 			return nil
 		}
 	}
-	if ready, err := readOutputs(ctx, c, sum); !ready {
+	if ready, err := prepareSummary(ctx, c, sum); !ready {
 		return err
 	}
 	for began := time.Now(); !sum.Done && time.Since(began) < searchTime; {
@@ -116,10 +116,4 @@ func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
 		sum.Reached(part.Next)
 	}
 	return nil
-}
-
-// isCurrent reports whether a summary has the errors and the outcomes by scope, which that of an older service lacks.
-func isCurrent(sum *summary.Summary) bool {
-	hasOutcomes := func(s *summary.Scope) bool { return s.Completed+s.Failed+s.Interrupted+s.Running+s.Expired > 0 }
-	return sum.Errors != nil && (len(sum.Scopes.First) == 0 || slices.ContainsFunc(sum.Scopes.First, hasOutcomes))
 }

@@ -42,9 +42,7 @@ func TestFailuresWithoutARecordAreMentioned(t *testing.T) {
 	require.ErrorIs(t, err, refused)
 	require.NoError(t, g.Close())
 
-	for _, args := range [][]string{{"ls", "--state", "failed,retryable"}, {"doctor", "--strict"}} {
-		code, out, errOut := s.run(append(args, "--db", path)...)
-		require.Zero(t, code, errOut)
-		require.Contains(t, out+errOut, "WithKeepFailure", args)
-	}
+	code, _, errOut := s.run("ls", "--state", "failed,retryable", "--db", path)
+	require.Zero(t, code, errOut)
+	require.Regexp(t, `1 failed call .*\nFor Go programs: .*WithKeepFailure`, errOut)
 }

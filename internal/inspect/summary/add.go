@@ -6,6 +6,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
@@ -57,7 +58,7 @@ func (s *Summary) Add(r *idem.Record, name string, ownerAlive *bool) {
 	if state == shown.Interrupted { // its expiry is the deadline for resolving it
 		s.entry.ExpiresAt = cmp.Or(r.GraceUntil, r.ExpiresAt)
 	}
-	s.addToLists(&s.entry, idem.StandsForWork(r.BuiltinKind()))
+	s.addToLists(&s.entry, r.BuiltinKind())
 	if state == shown.Expired && r.Unresolved() {
 		s.Unresolved.Add(&s.entry)
 	}
@@ -66,9 +67,14 @@ func (s *Summary) Add(r *idem.Record, name string, ownerAlive *bool) {
 func (s *Summary) beginScope(name string) {
 	if s.scope.Records > 0 {
 		s.Scopes.Add(&s.scope)
+		s.Attention.Scopes.Add(&s.scope)
 	}
 	if s.batch.Commands {
 		s.batch.Finish()
+		s.attend(s.batch)
+		if s.Only == nil { // a selection may omit items
+			s.batch.setList(s.Lists.byScope[s.batch.Scope])
+		}
 		s.Batches.Add(&s.batch)
 	}
 	if _, called := s.calls[name]; called {
@@ -111,10 +117,13 @@ func (s *Summary) addTimes(r *idem.Record, state shown.State) {
 	}
 }
 
-func (s *Summary) addToLists(e *Entry, work bool) {
+func (s *Summary) addToLists(e *Entry, builtinKind string) {
+	work := idem.StandsForWork(builtinKind)
 	s.Largest.Add(e)
 	if e.Replays > 0 {
-		if s.Replayed.Add(e); work && e.LeftAtReplay() < e.Retention()/5 {
+		s.Replayed.Add(e)
+		late := work && e.LeftAtReplay() < e.Retention()/5
+		if late && (builtinKind != kind.Run || !period.In(e.ID)) { // no call uses the key of a period after its end
 			s.LateReplays.Add(e)
 		}
 	}

@@ -3,26 +3,64 @@ package summary
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/platform/procid"
 )
 
-// List describes the last list that idemctl each was given for a scope. Its JSON is the value of the scope's each.command record.
+// List describes the last list that idemctl each was given for a scope.
 type List struct {
 	Items      *int64 `json:"items"`       // nil if the list was not read to its end
 	NotStarted *int64 `json:"not_started"` // distinct items without a record; nil if unknown
 	// Estimated reports that no call has counted NotStarted, as while one runs or after it was killed. It is never stored.
 	Estimated bool `json:"estimated,omitempty"`
+	// AtLeast is a lower bound of NotStarted, from a call that stopped counting.
+	AtLeast int64 `json:"not_started_at_least,omitempty"`
+	// AtLimit reports that the call stopped at --limit.
+	AtLimit bool `json:"at_limit,omitempty"`
+}
+
+// StoredList is the value of a scope's each.command record.
+type StoredList struct {
+	List
+	// Process is the procid.ID of a call that has not ended. It shows that a batch is running between two items.
+	Process string `json:"process,omitempty"`
+}
+
+// Remaining is the number of items that are known or estimated not to have started. l may be nil.
+func (l *List) Remaining() int64 {
+	switch {
+	case l == nil:
+		return 0
+	case l.NotStarted == nil:
+		return l.AtLeast
+	}
+	return max(*l.NotStarted, l.AtLeast)
+}
+
+// listOf returns the list in an each.command record, or nil.
+func listOf(rec *idem.Record) *StoredList {
+	var list StoredList
+	if rec.BuiltinKind() != kind.EachCommand || json.Unmarshal(rec.Value, &list) != nil {
+		return nil
+	}
+	return &list
 }
 
 // ReadList sets the List of a batch whose keys have been counted. The counts stand without it, so an unreadable record leaves it nil.
 func (b *Batch) ReadList(ctx context.Context, store idem.Store) {
-	var list List
-	rec, err := store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: b.Scope})
-	if err != nil || rec.BuiltinKind() != kind.EachCommand || json.Unmarshal(rec.Value, &list) != nil {
+	if rec, err := store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: b.Scope}); err == nil {
+		b.setList(listOf(&rec))
+	}
+}
+
+func (b *Batch) setList(stored *StoredList) {
+	if stored == nil {
 		return
 	}
+	list := stored.List
 	if list.Items != nil && list.NotStarted == nil {
 		missing := max(0, *list.Items-b.Total())
 		list.NotStarted, list.Estimated = &missing, true
@@ -30,25 +68,42 @@ func (b *Batch) ReadList(ctx context.Context, store idem.Store) {
 	b.List = &list
 }
 
-// ReadLists adds the lists that a service has not sent to the batches of a finished summary. A selection has none: it may omit items.
-func (s *Summary) ReadLists(ctx context.Context, store idem.Store) {
-	if !s.Done || s.Only != nil {
-		return
+// isRunning reports whether the call that stored the list is alive on this machine.
+func (l *StoredList) isRunning() bool {
+	id, err := procid.Parse(l.Process)
+	return err == nil && id.Liveness() == procid.Alive
+}
+
+// Lists holds the lists of all scopes of idemctl each, which decide the rank of a batch. The zero value has read none.
+type Lists struct {
+	byScope map[string]*StoredList // nil for a scope without a readable list
+	after   string
+	done    bool
+}
+
+// Read continues to read the lists, for about as long as given, and reports whether it has read them all.
+func (l *Lists) Read(ctx context.Context, store idem.Store, limit time.Duration) (done bool, err error) {
+	if l.done {
+		return true, nil
 	}
-	for _, b := range s.Batches.First {
-		if b.List == nil {
-			b.ReadList(ctx, store)
+	if l.byScope == nil {
+		l.byScope = make(map[string]*StoredList)
+	}
+	began := time.Now()
+	for rec, err := range store.Scan(ctx, idem.Query{Prefix: kind.EachCommand + "/", After: l.after}) {
+		if err != nil && rec.Key == (idem.Key{}) {
+			return false, err
+		} else if err != nil { // the scan of the records reports a corrupt one
+			continue
+		}
+		l.byScope[rec.Key.ID], l.after = listOf(&rec), rec.Key.String()
+		if time.Since(began) > limit {
+			return false, nil
 		}
 	}
-	s.Batches.Order = compareBatches // JSON does not carry it
-	s.Batches.Sort()
+	l.done = true
+	return true, nil
 }
 
 // unfinished is the number of items that are known not to be done.
-func (b *Batch) unfinished() int64 {
-	n := b.Total() - b.Done
-	if b.List != nil && b.List.NotStarted != nil {
-		n += *b.List.NotStarted
-	}
-	return n
-}
+func (b *Batch) unfinished() int64 { return b.Total() - b.Done + b.List.Remaining() }

@@ -20,6 +20,7 @@ type Summary struct {
 	Done     bool              `json:"-"`
 	Only     *selector.Matcher `json:"-"` // if set, the records that count
 	Outputs  Outputs           `json:"-"` // read before the records
+	Lists    Lists             `json:"-"` // likewise
 
 	Records           int64             `json:"records"`
 	Damaged           int64             `json:"damaged"`
@@ -48,6 +49,8 @@ type Summary struct {
 	LateReplays Top[Entry] `json:"late_replays"` // in the last fifth of the retention
 	Stuck       Top[Entry] `json:"stuck"`
 	Unresolved  Top[Entry] `json:"expired_unresolved"` // expired and not yet removed
+
+	Attention *Attention `json:"attention"` // nil from a service of an earlier release
 
 	calls map[string]idem.CallCounts // the history, by scope
 	met   map[string]bool            // those of its scopes in which a record was counted
@@ -86,6 +89,7 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 	s := &Summary{
 		At: now, States: map[string]*State{}, Hold: idem.Durations{}, calls: map[string]idem.CallCounts{}, met: map[string]bool{},
 		Attempts: Attempts{At: now}, Retryable: oldest, Stuck: oldest, Unresolved: oldest,
+		Attention:   newAttention(now, limit, history),
 		Scopes:      Top[Scope]{Limit: limit, Order: func(a, b *Scope) int { return cmp.Compare(b.Records, a.Records) }},
 		Batches:     Top[Batch]{Limit: limit, Order: compareBatches},
 		Largest:     list(func(a, b *Entry) int { return cmp.Compare(b.Size, a.Size) }),
@@ -120,6 +124,7 @@ func (s *Summary) Reached(next string) {
 	if s.Next, s.Done = next, next == "" || s.Overdue(); s.Done {
 		s.beginScope("")
 		s.finish()
+		s.finishAttention()
 		s.Scopes.Sort()
 		s.Batches.Sort()
 		for _, list := range s.lists() {

@@ -1,6 +1,9 @@
 package summary
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Times returns every store time of a finished summary, for conversion.
 func (s *Summary) Times() []*time.Time {
@@ -8,10 +11,10 @@ func (s *Summary) Times() []*time.Time {
 	for _, state := range s.States {
 		times = append(times, &state.Oldest)
 	}
-	for _, scope := range s.Scopes.First {
+	for _, scope := range slices.Concat(s.Scopes.First, s.Attention.Scopes.First) {
 		times = append(times, &scope.UpdatedAt)
 	}
-	for _, b := range s.Batches.First {
+	for _, b := range slices.Concat(s.Batches.First, s.Attention.Unfinished.First, s.Attention.Progressing.First) {
 		times = append(times, &b.UpdatedAt)
 	}
 	for _, list := range s.lists() {

@@ -127,7 +127,7 @@ func (c *lsCommand) run(ctx context.Context) error {
 	}
 	r.WarnKinds(c.filter.Kinds)
 	c.footer(ctx, r, out.Count(), found)
-	return errors.Join(r.HintRetryable(ctx, &c.filter), r.HintReleased(ctx, &c.filter), c.Unreadable(found.Damaged))
+	return errors.Join(r.HintRetryable(ctx, &c.filter), r.HintReleased(ctx, &c.filter, out.Count()), c.Unreadable(found.Damaged))
 }
 
 func (c *lsCommand) entries(ctx context.Context, r *records.Reader) iter.Seq2[records.Entry, error] {

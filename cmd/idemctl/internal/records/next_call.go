@@ -7,6 +7,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/verdict"
 )
@@ -31,8 +32,8 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	case action == verdict.Replay && e.ValueOmitted > 0:
 		does = "reports that the work was done, without its result,"
 	}
-	if period, end := periodOf(e.Key.ID); period != "" && e.BuiltinKind() == kind.Run {
-		return periodText(does, period, end, pr)
+	if name, end := period.Of(e.Key.ID); name != "" && e.BuiltinKind() == kind.Run {
+		return periodText(does, name, end, pr)
 	}
 	switch {
 	case e.PendingGrace.IsZero():

@@ -3,13 +3,11 @@ package report
 import (
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 // diagnoseAttempts looks at attempts that have not ended as they should.
@@ -32,7 +30,7 @@ func diagnoseAttempts(a *app.App, f *findings, s *statistics) {
 			lastError = " (" + render.Printable(oldest.Error) + ")"
 		}
 		f.add(severityNote, "retryable",
-			fmt.Sprintf("%s did not succeed and can be retried; the oldest began %s: %s%s", app.Plural(int(s.Retryable.Count), "attempt"),
+			fmt.Sprintf("%s; the oldest began %s: %s%s", s.retryableText(),
 				render.Relative(oldest.StartedAt, s.now()), render.ShellQuote(oldest.Key().String()), lastError),
 			advice{
 				why:      "The next call recovers each key automatically. Until then, the work may be incomplete.",
@@ -59,25 +57,16 @@ func diagnoseAttempts(a *app.App, f *findings, s *statistics) {
 	}
 }
 
-// diagnoseFailedCalls reports failures that only the history has counted. Commands keep their errors, so their scopes do not count.
-func diagnoseFailedCalls(a *app.App, f *findings, s *statistics) {
-	released, kept := int64(s.calls().Sum.Events[idem.EventReleased]), s.RetryableFailures
-	for _, b := range s.Batches.First {
-		kept = max(0, kept-b.Retryable)
+// retryableText describes the records in the state retryable.
+func (s *statistics) retryableText() string {
+	keys, were, them := app.Plural(int(s.Retryable.Count), "key"), "were", "them"
+	if s.Retryable.Count == 1 {
+		were, them = "was", "it"
 	}
-	for _, scope := range s.callScopes(math.MaxInt) {
-		if slices.ContainsFunc(s.Batches.First, func(b *summary.Batch) bool { return b.Scope == scope.Name }) {
-			released -= int64(scope.Sum.Events[idem.EventReleased])
-		}
+	if s.RetryableFailures < s.Retryable.Count {
+		return keys + " failed or " + were + " interrupted, and the next call retries " + them
 	}
-	if released <= kept || len(s.ignoredByCalls()) > 0 { // such a filter may hide the records that hold the errors
-		return
-	}
-	f.add(severityNote, "failed-calls", app.Plural(int(released-kept), "call")+" failed in 14 days with an error that no record holds", advice{
-		why:      "A plain error releases its key, so only the history counts it, and ls cannot list it.",
-		fix:      "Look for the errors in the service's log. idem.WithKeepFailure keeps the last error of a key until a retry succeeds.",
-		commands: []string{s.fullReportHint(a)},
-	})
+	return keys + " failed, and the next call retries " + them
 }
 
 // diagnoseClients looks at what clients send.
@@ -101,7 +90,8 @@ func diagnoseClients(a *app.App, f *findings, s *statistics) {
 				app.WereAre(s.LateReplays.Count, "key"), render.ShellQuote(latest.Key().String()),
 				render.Age(max(0, latest.LeftAtReplay())), render.Age(latest.Retention().Round(time.Second))),
 			advice{
-				why:      "A retry after the record expires runs the work again.",
+				why: "A retry after the record expires runs the work again. The exception is a key under a sliding retention, " +
+					"which every call renews, and which is reported here once it is about four retentions old.",
 				fix:      "Set a retention that is longer than the longest retry: Policy.Retention, --retention of idemctl run, retention of a policy of idemctl proxy.",
 				commands: []string{a.KeyHint("get", latest.Key(), "")},
 			})

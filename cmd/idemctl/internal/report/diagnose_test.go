@@ -141,20 +141,3 @@ func TestStoreBehindTheClock(t *testing.T) {
 	all := found(t, func(s *statistics) { s.info.Behind = 3 * time.Hour })
 	require.Equal(t, "The store's time is 3h behind the clock", all["clock"].Seen)
 }
-
-func TestFailedCallsWithoutRecords(t *testing.T) {
-	t.Parallel()
-	note := func(kept int64, batches ...*summary.Batch) finding {
-		return found(t, func(s *statistics) {
-			calls := idem.CallCounts{Events: map[idem.EventKind]uint64{idem.EventReleased: 50}}
-			s.history = []idem.HourCounts{{Hour: s.now().Truncate(time.Hour), CallCounts: calls, Scopes: map[string]idem.CallCounts{"charge": calls}}}
-			s.RetryableFailures, s.Batches.First = kept, batches
-		})["failed-calls"]
-	}
-	require.Equal(t, severityNote, note(0).Severity)
-	require.Contains(t, note(0).Fix, "WithKeepFailure")
-	require.Contains(t, note(20).Seen, "30 calls failed")
-	require.Contains(t, note(20, &summary.Batch{Scope: "mail", Retryable: 20}).Seen, "50 calls failed")
-	require.Zero(t, note(50), "every error is in a record")
-	require.Zero(t, note(0, &summary.Batch{Scope: "charge"}), "commands keep their errors already")
-}

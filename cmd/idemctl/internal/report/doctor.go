@@ -56,7 +56,6 @@ Warnings, of which those about calls cover the last 14 days:
                        below 5 requests
   other-hosts          requests missed a route of the proxy only by their host;
                        a note below 5 requests, or if others match
-  own-host             the host in a key is the server's own address; a note
   wide-mode            other users can read the file
   wide-folder          other users can replace the file
   clock                store time and the system clock are over a minute apart
@@ -67,8 +66,12 @@ Notes:
 
   failover             a failover of PostgreSQL or Redis can lose work
   migration            the keys are moving, or have moved, to another store
-  retryable            interrupted or failed work awaits the next call
-  failed-calls         calls failed with errors that no record holds
+  retryable            work failed or was interrupted; the next call retries it
+  unfinished-batches   items of a list never started, and none is running;
+                       a call that stopped at --limit does not count
+  failed-calls         a scope had at least 10 failed calls in 24 hours and no
+                       success or replay; a batch also has no completed item
+  own-host             the host in a key is the server's own address
   expired-records      expired records can be deleted
   free-space           compaction can reclaim space
 

@@ -86,14 +86,22 @@ func (v view) size() string {
 	return render.Bytes(sum)
 }
 
-// scopes lists those with the most records.
+// scopes lists those with interrupted or failed records, and then the largest. The progress of batches follows.
 func (v view) scopes(most int) section {
 	t := section{caption: "Scopes", columns: []render.Column{
 		{Name: "scope", Flex: true}, number("completed"), number("failed"), number("interrupted"), number("running"), number("other"),
 		number("expired"), number("size"), number("replays"), {Name: "updated"},
 	}}
-	for _, c := range v.Scopes.First[:min(most, len(v.Scopes.First))] {
-		other := c.Records - c.Completed - c.Failed - c.Interrupted - c.Running - c.Expired // an older service counts no states
+	scopes, progressing := v.Attention.Scopes.First, v.Attention.Progressing.First
+	progressing = progressing[:min(most/2, len(progressing))]
+	if !v.app.Flags.Full { // the notes take the place of rows
+		most -= len(progressing)
+		if v.Scopes.Count > int64(most) {
+			most--
+		}
+	}
+	for _, c := range scopes[:min(most, len(scopes))] {
+		other := c.Records - c.Completed - c.Failed - c.Interrupted - c.Running - c.Expired // such as abandoned locks
 		t.addRow(render.Text(c.Name), render.CountCell(c.Completed), render.CountCell(c.Failed), render.CountCell(c.Interrupted),
 			render.CountCell(c.Running), render.CountCell(other), render.CountCell(c.Expired), render.BytesCell(c.Bytes),
 			render.CountCell(int64(c.Replays)), v.timeCell(c.UpdatedAt))
@@ -107,6 +115,9 @@ func (v view) scopes(most int) section {
 	}
 	if more := int(v.Scopes.Count) - len(t.rows); more > 0 {
 		t.addNote("and %s", app.Plural(more, "more scope"))
+	}
+	for _, b := range progressing {
+		t.addNote("In progress: %s", batchProgress(b, v.now()))
 	}
 	return t
 }

@@ -51,7 +51,8 @@ type advice struct {
 func diagnose(a *app.App, s *statistics) []finding {
 	f := findings{list: []finding{}}
 	diagnoseAttempts(a, &f, s)
-	diagnoseFailedCalls(a, &f, s)
+	diagnoseBatches(a, &f, s)
+	diagnoseFailingScopes(a, &f, s)
 	diagnoseUnresolved(&f, s)
 	diagnoseClients(a, &f, s)
 	if s.narrowed() {

@@ -128,6 +128,9 @@ func (v view) states() section {
 	if n := v.Attempts.Count; n > 0 {
 		t.addNote("%s interrupted (%s): %s", render.Count(int64(n)), v.whyInterrupted(), v.listHint(v.app, "", "interrupted"))
 	}
+	if v.Retryable.Count > 0 && v.printer.Term.IsTTY {
+		t.addNote("retryable: %s", v.retryableText())
+	}
 	return t
 }
 
@@ -169,6 +172,9 @@ func (v view) activity() section {
 		if n := sum.Events[kind]; n > 0 {
 			t.addRow(render.Text(kind.String()+rejectedText(kind, sum)), render.CountCell(int64(n)))
 		}
+	}
+	if sum.Events[idem.EventReleased] > 0 && v.printer.Term.IsTTY {
+		t.addNote("released: the call failed, and the next call retries it")
 	}
 	t.addNote("hit rate %s", hitRate(sum))
 	if why := traffic.Why(sum, 8); why != "" {

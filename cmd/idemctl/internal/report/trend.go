@@ -28,10 +28,17 @@ func (v view) briefTrend() section {
 	if sum.Failed() > 0 {
 		line += ", " + render.Percent(int64(sum.Failed()), int64(sum.Calls())) + " failed"
 	}
+	if released := sum.Events[idem.EventReleased]; released > 0 {
+		line += " (" + render.Count(int64(released)) + " released for a retry)"
+	}
 	t := section{caption: line, sparks: []string{line}, charts: calls.Charts()}
 	values := calls.Values(func(c idem.CallCounts) float64 { return float64(c.Calls()) })
-	if slices.Max(values) < float64(sum.Calls()) { // a single period is no trend
-		t.sparks[0] += "  " + render.Spark(values)
+	switch spark, width := render.Spark(values), v.printer.Term.Width; {
+	case slices.Max(values) == float64(sum.Calls()): // a single period is no trend
+	case width > 0 && render.Width(line+"  "+spark) > width:
+		t.sparks = append(t.sparks, spark)
+	default:
+		t.sparks[0] += "  " + spark
 	}
 	return t
 }

@@ -41,6 +41,8 @@ type eachSummary struct {
 	sameRows  int   // that --on-respelled same has given a record
 	unstarted int64 // failed items without a record
 
+	notStartedSoFar int64 // a lower bound if NotStarted is unknown
+
 	incomplete            int    // items whose output --replay-output could not print in full
 	reachedAll            bool   // every item of the list has an outcome
 	stoppedBy             string // the flag that ended a portion

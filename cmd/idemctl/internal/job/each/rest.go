@@ -42,6 +42,11 @@ func (b *batch) countRest(signalled context.Context) {
 	r := rest{probe: &batch{app: b.app, flags: b.flags, list: b.list, store: b.store, report: b.report, starting: ctx, stop: func(error) { cancel() }}}
 	r.probe.flags.dryRun = true
 	r.probe.done.Store(b.done.Load())
+	defer func() {
+		if sum.NotStarted == nil {
+			sum.notStartedSoFar = int64(len(distinct(r.notStarted)))
+		}
+	}()
 	for _, it := range b.left {
 		if r.add(ctx, it) != nil {
 			return

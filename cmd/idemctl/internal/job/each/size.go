@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/platform/procid"
 )
 
 const (
@@ -32,13 +33,16 @@ func (b *batch) publishSize() (stop func()) {
 				return
 			}
 		}
-		size := b.queue.size.Load()
-		if _ = b.storeSize(summary.List{Items: size}); size != nil { // the write at the end reports a failure
+		running := summary.StoredList{Process: procid.Self().String()}
+		running.Items = b.queue.size.Load()
+		_ = b.storeSize(running) // the write at the end reports a failure
+		if running.Items != nil {
 			return
 		}
 		select {
 		case <-b.queue.sized:
-			_ = b.storeSize(summary.List{Items: b.queue.size.Load()})
+			running.Items = b.queue.size.Load()
+			_ = b.storeSize(running)
 		case <-ctx.Done():
 		}
 	})
@@ -53,20 +57,25 @@ func (b *batch) rememberSize() {
 	if b.flags.dryRun {
 		return
 	}
-	sum := &b.report.sum
-	list := summary.List{Items: sum.ListItems}
+	sum, cause := &b.report.sum, context.Cause(b.starting)
+	list := summary.List{Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(cause, errLimit)}
+	if b.flags.limit == 0 { // the call has only counted
+		last := summary.Batch{Scope: b.flags.Scope}
+		last.ReadList(context.Background(), b.store)
+		list.AtLimit = list.AtLimit && (last.List.Remaining() == 0 || last.List.AtLimit)
+	}
 	if sum.NotStarted != nil {
 		withoutRecord := *sum.NotStarted + sum.unstarted
 		list.NotStarted = &withoutRecord
 	}
-	err := b.storeSize(list)
-	if cause := context.Cause(b.starting); err != nil && (cause == nil || isPlanned(cause)) {
+	err := b.storeSize(summary.StoredList{List: list})
+	if err != nil && (cause == nil || isPlanned(cause)) {
 		b.report.note("the size of the list was not stored, so stats may show an earlier one: " + err.Error())
 	}
 }
 
 // storeSize updates the value of the scope's record if it differs. It creates no record and converts no file.
-func (b *batch) storeSize(list summary.List) error {
+func (b *batch) storeSize(list summary.StoredList) error {
 	value, err := json.Marshal(list)
 	if err != nil {
 		return err

@@ -1,15 +1,24 @@
-package records
+// Package period defines the names that --once-per adds to keys. They are a stored format.
+package period
 
 import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
-// periodOf returns the period that run --once-per has added to an id, or "", and its end if the id determines that.
-func periodOf(id string) (period string, end time.Time) {
-	m := regexp.MustCompile(`@(?:(\d{4}-\d\d-\d\dT\d\d[-+]\d\d:\d\d)(?:@[^@]+)?|(\d{4}-(?:W\d\d|\d\d(?:-\d\d)?))@([^@]+)|boot-[\w-]+)$`).FindStringSubmatch(id)
+var suffix = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`@(?:(\d{4}-\d\d-\d\dT\d\d[-+]\d\d:\d\d)(?:@[^@]+)?|(\d{4}-(?:W\d\d|\d\d(?:-\d\d)?))@([^@]+)|boot-[\w-]+)$`)
+})
+
+// In reports whether run --once-per has added a period to an id.
+func In(id string) bool { return suffix().MatchString(id) }
+
+// Of returns the period that run --once-per has added to an id, or "", and its end if the id determines that.
+func Of(id string) (period string, end time.Time) {
+	m := suffix().FindStringSubmatch(id)
 	if m == nil {
 		return "", end
 	}

@@ -1,0 +1,81 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/summary"
+)
+
+// namedScopes is how many scopes one finding names.
+const namedScopes = 3
+
+// diagnoseBatches reports the batches that were stopped before the end of their lists.
+func diagnoseBatches(a *app.App, f *findings, s *statistics) {
+	unfinished := s.Attention.Unfinished
+	if unfinished.Count == 0 {
+		return
+	}
+	var named []string
+	for _, b := range unfinished.First {
+		named = append(named, batchProgress(b, s.now()))
+	}
+	title := "1 batch is unfinished: "
+	if unfinished.Count > 1 {
+		title = render.Count(unfinished.Count) + " batches are unfinished: "
+	}
+	f.add(severityNote, "unfinished-batches", title+firstFew(named, unfinished.Count), advice{
+		why:      "Some items of the last list never started, and none is running.",
+		fix:      "Repeat the same idemctl each command to resume. The finding ends when a call leaves no item of its list unstarted.",
+		commands: []string{a.Hint("stats " + app.FlagHint("--scope", unfinished.First[0].Scope))},
+	})
+}
+
+// batchProgress describes a batch with remaining items.
+func batchProgress(b *summary.Batch, now time.Time) string {
+	remaining := render.Count(b.List.Remaining())
+	switch {
+	case b.List.Items == nil:
+		remaining = "at least " + remaining
+	case b.List.Estimated:
+		remaining = "about " + remaining + " of " + render.Count(*b.List.Items)
+	default:
+		remaining += " of " + render.Count(*b.List.Items)
+	}
+	return fmt.Sprintf("%s (%s not started, last item %s)", render.Printable(b.Scope), remaining, render.Relative(b.UpdatedAt, now))
+}
+
+// diagnoseFailingScopes reports the scopes in which every recent call has failed.
+func diagnoseFailingScopes(a *app.App, f *findings, s *statistics) {
+	failing := s.Attention.Failing
+	if len(failing) == 0 {
+		return
+	}
+	scopes := slices.SortedFunc(maps.Keys(failing), func(x, y string) int { return cmp.Or(cmp.Compare(failing[y], failing[x]), cmp.Compare(x, y)) })
+	var named []string
+	for _, scope := range scopes {
+		named = append(named, fmt.Sprintf("%s (%s failed)", render.Printable(scope), app.Plural(int(failing[scope]), "call")))
+	}
+	seen := app.Plural(len(scopes), "scope") + " had no successful call in 24 hours: " + firstFew(named, int64(len(scopes)))
+	f.add(severityNote, "failed-calls", seen, advice{
+		why:      "The work of such a scope is not being done.",
+		fix:      "Find the errors in the scope's records, or else in the log of the program that makes the calls.",
+		commands: []string{a.Hint("ls " + app.FlagHint("--scope", scopes[0]) + " --state failed,retryable -o wide")},
+	})
+}
+
+// firstFew joins the first of count names.
+func firstFew(names []string, count int64) string {
+	names = names[:min(namedScopes, len(names))]
+	text := strings.Join(names, ", ")
+	if more := count - int64(len(names)); more > 0 {
+		text += " and " + render.Count(more) + " more"
+	}
+	return text
+}

@@ -1,0 +1,269 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"html"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/testkit/needs"
+)
+
+// story is something that happens to a store, and the verdict with which an operator would agree. Add one for every new finding.
+type story struct {
+	name     string
+	happen   func(*shop)
+	findings []string // "SEVERITY NAME"; there must be no others
+	shows    string   // a pattern in the report and its page
+	hides    string
+}
+
+var stories = []story{
+	{name: "jobs fail once", happen: failOnce, shows: `14 released`},
+	{name: "jobs fail once and expire", happen: func(s *shop) {
+		failOnce(s)
+		s.rewrite(func(rec *idem.Record) { rec.ExpiresAt = rec.UpdatedAt })
+		s.exits(0, "purge", "--expired", "--yes")
+	}},
+	{name: "jobs fail once and are purged", happen: func(s *shop) {
+		failOnce(s)
+		s.exits(0, "purge", "--prefix", "job", "--yes")
+	}},
+	{name: "a batch is stopped eight times and finishes", happen: func(s *shop) {
+		_, args := s.eachOf(200, `[ $(($1 % 20)) != 0 ] || [ $1 -gt 160 ] || kill $PPID`, "-j", "4", "--graceful")
+		for range 8 {
+			s.run(args...)
+		}
+		s.exits(0, args...)
+	}},
+	{name: "a nightly list is skipped", happen: func(s *shop) {
+		for range 14 {
+			s.batch(0, 20, "true", "--keep-listed")
+		}
+	}},
+	{name: "a nightly list has one bad item", findings: []string{"note retryable"}, happen: func(s *shop) {
+		s.batch(0, 1, `[ $1 = 1 ]`)
+		s.exits(0, "export", "--with-secret", "records") // the history forgets the success, as it does after a day
+		require.NoError(s.t, os.Remove(filepath.Join(s.dir, "idem.db")))
+		s.exits(0, "import", "records")
+		s.batch(1, 2, `[ $1 = 1 ]`, "--retries", "10", "--retry-delay", "0")
+	}},
+	{name: "a daily timer", happen: lateReplay("--once-per", "day")},
+	{name: "a weekly timer", happen: lateReplay("--once-per", "week")},
+	{name: "a monthly timer", happen: lateReplay("--once-per", "month")},
+	{name: "a retry just in time", happen: lateReplay(), findings: []string{"warning short-retention"}},
+	{name: "a daily quota", shows: `In progress: s \(48 of 50 not started`, happen: func(s *shop) {
+		s.batch(0, 50, "true", "--limit", "2")
+		s.batch(0, 50, "true", "--limit", "0")
+		s.calls(20, 1, nil)
+	}},
+	{name: "a batch is running", happen: runningBatch(gatedItem), shows: `In progress: s \(about 4\d of 50`},
+	{name: "a batch pauses between items", happen: runningBatch("true", "--delay", "1h"), shows: `In progress: s \(about 4\d of 50`},
+	{name: "webhooks with a final slash", hides: "% failed", happen: func(s *shop) {
+		url := s.proxyFor(func(http.ResponseWriter, *http.Request) {}, "--route", "POST /h webhook=true key-fields=id")
+		for id := range 12 {
+			deliver(s.t, url+"/h/", fmt.Sprintf(`{"id":%d}`, id), 1)
+		}
+	}},
+	{name: "redirects for a final slash", happen: retryAfter(http.StatusTemporaryRedirect), hides: "% failed"},
+	{name: "retries after 401", happen: retryAfter(http.StatusUnauthorized)},
+	{name: "retries after 429", happen: retryAfter(http.StatusTooManyRequests)},
+	{name: "a shop declines some cards", shows: "card declined", happen: func(s *shop) {
+		s.calls(1, 2, idem.Permanent(errors.New("card declined")))
+		s.calls(1, 100, nil)
+	}},
+	{name: "a signal stops a batch", findings: []string{"note unfinished-batches"}, shows: `s \(\d+ of 500 not started, last item`, happen: func(s *shop) {
+		s.batch(143, 500, `[ $1 != 20 ] || kill $PPID`, "--graceful")
+		s.batch(0, 500, `[ $1 != 20 ] || kill $PPID`, "--limit", "0")
+		for newer := range 25 {
+			s.exits(0, "run", "--scope", fmt.Sprint("job", newer), "--key", "a", "true")
+		}
+	}},
+	{name: "--fail-fast", findings: []string{"note retryable", "note unfinished-batches"}, shows: `47 of 50 not started`, happen: func(s *shop) {
+		s.batch(1, 50, `[ $1 != 3 ]`, "--fail-fast", "-j", "1")
+	}},
+	{name: "--max-failures in an open pipe", findings: []string{"note retryable", "note unfinished-batches"}, shows: `at least 48 not started`, happen: func(s *shop) {
+		s.startProgram("sh", "-c", "mkfifo pipe; exec 3<>pipe; seq 50 >&3; idemctl each --scope s --max-failures 2 false <&3").end(s.t)
+	}},
+	{name: "items will be retried", findings: []string{"note retryable"}, shows: `2 keys failed, and the next call retries them.*exit code 3`, happen: func(s *shop) {
+		s.batch(1, 5, `[ $1 -gt 2 ] || exit 3`)
+	}},
+	{name: "a scope fails permanently", findings: []string{"note failed-calls"}, shows: `shop0 \(50 calls failed\)`, happen: failingScope(idem.Permanent(errors.New("down")))},
+	{name: "a scope fails with plain errors", findings: []string{"note failed-calls"}, shows: `shop0 \(50 calls failed\)`, happen: failingScope(errors.New("down"))},
+	{name: "a job is killed", findings: []string{"problem interrupted"}, shows: `(?s)get .*tiny/a.*tiny\b[^/]`, happen: func(s *shop) {
+		s.calls(20, 2, nil)
+		s.exits(137, "run", "--scope", "tiny", "--key", "a", "sh", "-c", "kill -9 $$")
+	}},
+	{name: "the store is full", findings: []string{"warning store-errors"}, happen: func(s *shop) {
+		s.calls(1, 3, nil, idem.WithBolt(idem.BoltConfig{MaxRecords: 2}))
+	}},
+}
+
+func TestStories(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	for _, c := range stories {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t)
+			require.NoError(t, os.Chmod(s.dir, 0o700))
+			c.happen(s)
+			c.check(s)
+			if len(c.findings) > 0 { // a service sends its own summary
+				g, err := idem.Open(filepath.Join(s.dir, "idem.db"), admin.Socket(admin.Config{}))
+				require.NoError(t, err)
+				defer func() { require.NoError(t, g.Close()) }()
+				c.check(s)
+			}
+		})
+	}
+}
+
+func (c story) check(s *shop) {
+	t := s.t
+	code, doctor, _ := s.run("doctor", "--strict", "--json")
+	report := s.exits(0, "report")
+	for _, document := range []string{doctor, s.exits(0, "report", "-o", "json")} {
+		var parsed struct {
+			Findings []struct{ Name, Severity string }
+		}
+		require.NoError(t, json.Unmarshal([]byte(document), &parsed))
+		var found []string
+		for _, f := range parsed.Findings {
+			found = append(found, f.Severity+" "+f.Name)
+		}
+		require.ElementsMatch(t, c.findings, found, report)
+	}
+	require.Equal(t, len(c.findings) == 0 || strings.HasPrefix(c.findings[0], "note"), code == 0, "notes do not fail --strict")
+
+	page := html.UnescapeString(s.exits(0, "report", "--html", "-"))
+	require.Equal(t, len(c.findings), strings.Count(page, `<article class="finding`))
+	for _, text := range []string{report, page} {
+		require.Equal(t, len(c.findings) == 0, strings.Contains(text, "Nothing needs attention"), report)
+		require.Regexp(t, c.shows, text)
+	}
+	if c.hides != "" {
+		require.NotContains(t, report, c.hides)
+	}
+	if len(c.findings) == 0 && !strings.Contains(report, "Most frequent errors") {
+		require.LessOrEqual(t, strings.Count(report, "\n"), 12, report)
+	}
+}
+
+// exits runs idemctl, checks its exit code and returns its output.
+func (s *shop) exits(want int, args ...string) string {
+	s.t.Helper()
+	code, out, errOut := s.run(args...)
+	require.Equal(s.t, want, code, errOut)
+	return out
+}
+
+func (s *shop) batch(want, items int, script string, flags ...string) {
+	s.t.Helper()
+	_, args := s.eachOf(items, script, flags...)
+	s.exits(want, args...)
+}
+
+// calls has a Go program call some keys in each of some scopes. A single scope is shop0, which is not among several.
+func (s *shop) calls(scopes, keys int, result error, opts ...idem.Option) {
+	g, err := idem.Open(filepath.Join(s.dir, "idem.db"), opts...)
+	require.NoError(s.t, err)
+	for i := range scopes * keys {
+		key := idem.Key{Scope: fmt.Sprint("shop", scopes-1+i/keys), ID: fmt.Sprint(i)}
+		_, _ = idem.Do(s.t.Context(), g, key, nil, func(context.Context, *idem.Attempt) (int, error) { return 0, result })
+	}
+	require.NoError(s.t, g.Close())
+}
+
+// rewrite changes the times of all records.
+func (s *shop) rewrite(change func(*idem.Record)) {
+	store, err := idem.OpenBoltStore(s.t.Context(), filepath.Join(s.dir, "idem.db"), idem.BoltConfig{})
+	require.NoError(s.t, err)
+	for rec, err := range store.Scan(s.t.Context(), idem.Query{}) {
+		require.NoError(s.t, err)
+		change(&rec)
+		_, err = store.Swap(s.t.Context(), rec.Version, rec)
+		require.NoError(s.t, err)
+	}
+	require.NoError(s.t, store.Close())
+}
+
+// proxyFor returns the URL of a proxy in front of a handler.
+func (s *shop) proxyFor(h http.HandlerFunc, flags ...string) string {
+	service := httptest.NewServer(h)
+	s.t.Cleanup(service.Close)
+	return s.proxy(service.URL, append(flags, "--scope", "web")...).url
+}
+
+func failOnce(s *shop) {
+	for job := range 14 {
+		for _, code := range []int{1, 0} {
+			s.exits(code, "run", "--scope", fmt.Sprint("job", job), "--key", "a", "sh", "-c", `! mkdir "$0"`, fmt.Sprint(job))
+		}
+	}
+}
+
+// lateReplay replays a job when most of its retention has passed.
+func lateReplay(flags ...string) func(*shop) {
+	return func(s *shop) {
+		args := append(append([]string{"run", "--key", "a"}, flags...), "true")
+		s.exits(0, args...)
+		s.rewrite(func(rec *idem.Record) { rec.UpdatedAt = rec.UpdatedAt.AddDate(-1, 0, 0) })
+		s.exits(0, args...)
+	}
+}
+
+func runningBatch(script string, flags ...string) func(*shop) {
+	return func(s *shop) {
+		_, args := s.eachOf(50, script, flags...)
+		batch := s.start(args...)
+		s.t.Cleanup(func() {
+			require.NoError(s.t, batch.Process.Signal(syscall.SIGTERM))
+			s.openGate()
+			batch.end(s.t)
+		})
+		require.Eventually(s.t, func() bool {
+			_, stats, _ := s.run("stats", "--scope", "s")
+			return strings.Contains(stats, "about 4")
+		}, time.Minute, 20*time.Millisecond)
+	}
+}
+
+// retryAfter has a service answer the first request of every key with a status, and its client try again.
+func retryAfter(status int) func(*shop) {
+	return func(s *shop) {
+		var requests atomic.Int64
+		url := s.proxyFor(func(w http.ResponseWriter, _ *http.Request) {
+			if requests.Add(1)%2 == 1 {
+				w.Header().Set("Location", "/orders/")
+				w.WriteHeader(status)
+			}
+		})
+		for i := range 24 {
+			_, err := send(request(s.t, http.MethodPost, url+"/orders", fmt.Sprint("key", i/2), "{}"))
+			require.NoError(s.t, err)
+		}
+		require.EqualValues(s.t, 24, requests.Load())
+	}
+}
+
+func failingScope(err error) func(*shop) {
+	return func(s *shop) {
+		s.calls(1, 50, err)
+		s.calls(20, 60, nil)
+	}
+}
