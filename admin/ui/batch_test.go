@@ -136,6 +136,7 @@ func TestLargeOutput(t *testing.T) {
 	require.Regexp(t, `^€+ the last$`, passages[1])
 	require.Less(t, len(page), 80<<10)
 	require.Contains(t, page, "not shown")
+	require.Regexp(t, `<dt>Size</dt><dd>[89]\d\d[.\d]* [kK]i?B`, page, "the size includes the output")
 
 	result = s.largeOutput(t, "2", "what is left")
 	result.Stored.Records++

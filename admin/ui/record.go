@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"math"
 	"net/http"
 	"net/url"
 	"time"
@@ -86,6 +87,13 @@ func (h *Handler) record(r *http.Request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	outputs := summary.Outputs{Only: found.Key}
+	if found.Damage == nil {
+		if _, err := outputs.Read(r.Context(), h.guard.Store(), math.MaxInt64); err != nil {
+			return answer{}, err
+		}
+	}
+	found.Size += outputs.Of(found.Key)
 	h.conceal(&found)
 	d := detail{Found: &found, Now: idem.StoreNow(h.guard.Store()), CanShow: !h.config.HideValues && found.Record.Value != nil}
 	if !h.config.HideValues {

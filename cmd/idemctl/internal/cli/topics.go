@@ -200,9 +200,9 @@ other filter takes one value.
 conditions scan the store, so add one of the two if it is large.`
 
 const recordsText = `An attempt with an unknown outcome is "interrupted" if an operator must resolve
-it, and "retryable" if the next call recovers automatically. A failed command is
-"retryable" too, unless its failure is replayed. ls lists corrupt records as
-"damaged", and then exits with 1.
+it, and "retryable" if the next call recovers automatically. A command is
+"retryable" too if it failed and the next call retries it. ls lists corrupt
+records as "damaged", and then exits with 1.
 
 The record in which idemctl each remembers its command is listed only with
 --kind each.command. Likewise, chunks of large responses and outputs need

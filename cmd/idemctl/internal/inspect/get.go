@@ -43,7 +43,7 @@ includes it, and --value prints it alone. --run-output prints the output
 recorded by idemctl run to its original streams.
 
 Exit code 3 means that there is no record, or only the last failure of a command
-that will run again, which is still shown. 5 means that --run-output is
+that the next call retries, which is still shown. 5 means that --run-output is
 incomplete.`,
 		Example: `  idemctl get charge/order-1042
   idemctl get charge/order-1042 -o json

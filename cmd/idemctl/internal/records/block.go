@@ -26,7 +26,7 @@ import (
 func Block(e *Entry, pr app.Printer, now time.Time, format string) *app.Block {
 	b := app.NewBlock(pr, now)
 	b.Add("Key", render.Bold.Text(e.Key.String()))
-	b.Add("State", StateStyle(e.State).Text(stateText(e, now)))
+	b.Add("State", stateLine(e, now))
 	b.Line("Next call", nextCallText(e, pr, now))
 	b.Line("Kind", e.Kind)
 	b.Line("Attempt", fmt.Sprint(e.Attempt))
@@ -91,6 +91,15 @@ func contentText(content []byte) string {
 		return hex.EncodeToString(content)
 	}
 	return strings.TrimRight(string(content), "\n")
+}
+
+// stateLine explains a kept failure on a terminal. A pipe gets the name that --state selects.
+func stateLine(e *Entry, now time.Time) render.Cell {
+	cell := StateStyle(e.State).Text(stateText(e, now))
+	if summary.RetryableFailure(&e.Record, e.State) {
+		cell.Text, cell.Piped = cell.Text+": it failed, and the next call retries it", cell.Text
+	}
+	return cell
 }
 
 func stateText(e *Entry, now time.Time) string {
