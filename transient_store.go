@@ -53,6 +53,8 @@ type TransientStore struct {
 	clock  atomic.Pointer[clock.Clock] // of the opening that was furthest ahead: time never goes back
 	last   atomic.Pointer[clock.Clock] // of the last opening, which knows best what others have seen
 	kept   keptFile
+
+	uncounted atomic.Int64 // records that Expire has removed beyond its limit, and not reported yet
 }
 
 // OpenTransient prepares to work on the file at path and creates it if there is
@@ -475,14 +477,31 @@ func (t *TransientStore) Scan(ctx context.Context, q Query) iter.Seq2[Record, er
 
 // Expire implements Store. Records that ran out while the service that owns the
 // file was down are left to it.
+//
+// A large store removes records in bulk. Those beyond the limit are counted by the next calls.
 func (t *TransientStore) Expire(ctx context.Context, limit int) (removed int, err error) {
-	err = t.call(ctx, access{}, func(s *BoltStore) (err error) {
-		if removed, err = s.Expire(ctx, limit); err != nil {
+	if limit > 0 && t.uncounted.Load() >= int64(limit) && ctx.Err() == nil {
+		return t.takeUncounted(limit), nil
+	}
+	err = t.call(ctx, access{}, func(s *BoltStore) error {
+		n, err := s.Expire(ctx, limit)
+		if n > 0 {
+			t.uncounted.Add(int64(n + s.db.TakeUncounted()))
+		}
+		removed = t.takeUncounted(limit)
+		if err != nil {
 			return err
 		}
 		return s.saveCounts() // a process that only replays has no other write
 	})
 	return removed, err
+}
+
+func (t *TransientStore) takeUncounted(limit int) int {
+	all := t.uncounted.Swap(0)
+	taken := min(all, int64(max(0, limit)))
+	t.uncounted.Add(all - taken)
+	return int(taken)
 }
 
 func (s *BoltStore) saveCounts() error {

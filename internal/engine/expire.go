@@ -3,9 +3,11 @@ package engine
 import (
 	"cmp"
 	"context"
+	"math"
 
 	"github.com/idembolt/idem/internal/engine/batch"
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -23,6 +25,10 @@ func (db *DB) Expire(ctx context.Context, limit int) (removed int, err error) {
 	defer db.reader.Health.Leave()
 	return db.holder.expire(ctx, limit)
 }
+
+// TakeUncounted returns how many removed items later calls of Expire would count, and resets that number. A merge can remove far
+// more than the limit, and Close discards the count. Call it after an Expire that removed something.
+func (db *DB) TakeUncounted() int { return db.merger.TakeDropped(math.MaxInt) }
 
 func (t *thisProcess) expire(ctx context.Context, limit int) (removed int, err error) {
 	db := t.db
@@ -58,8 +64,17 @@ func (db *DB) expireDue(ctx context.Context, limit int) (removed int, err error)
 			break
 		}
 	}
-	n, err := db.merger.Reclaim(ctx, limit-removed)
+	n, err := db.merger.Reclaim(ctx, limit-removed, db.effortFor(limit-removed))
 	return removed + n, err
+}
+
+// effortFor keeps merging in proportion to the items that a caller asks for, so that removing a few alongside other work is quick.
+func (db *DB) effortFor(items int) merge.Effort {
+	const itemsPerStep = 64
+	if items < itemsPerStep && db.w.Config.Visitor {
+		return merge.Effort{Steps: 1} // stands in for the background, which a visitor lacks
+	}
+	return merge.Effort{Steps: items / itemsPerStep, Eager: true}
 }
 
 // expire removes up to limit items from the tree and the log. It looks before it writes, so that an idle round costs nothing,

@@ -20,26 +20,28 @@ import (
 // indexPage is how many entries of the expiry index are copied at a time.
 const indexPage = 256
 
-// Reclaim returns how many items merging has removed since the last time, at most limit. It merges a table for each 64 items of
-// the limit, if there is anything to gain: who removes a few beside other work is not to wait long. A visitor has no background, so
-// with a smaller limit it merges one table if a service would. Until the runs are crowded, it leaves tiers to the callers that flush
-// a log, whose limit is higher: a step takes several times as long as a command that writes one key.
-func (m *Merger) Reclaim(ctx context.Context, limit int) (removed int, err error) {
+// Effort is how much one call of Reclaim may merge.
+type Effort struct {
+	Steps int // each writes about one table
+	// Eager merges for the sake of single items. Otherwise Reclaim merges only what a service would, and leaves tiers to eager
+	// callers until the runs are crowded: a step takes several times as long as a command that writes one key.
+	Eager bool
+}
+
+// Reclaim merges if there is anything to gain, and returns how many items merging has removed since the last time, at most limit.
+// One step can remove more, which TakeDropped or the next call reports.
+func (m *Merger) Reclaim(ctx context.Context, limit int, effort Effort) (removed int, err error) {
 	if m.w.Config.ReadOnly || limit <= 0 || !m.merging.TryRLock() {
 		return 0, nil
 	}
 	defer m.merging.RUnlock()
-	steps, eager := limit/64, true
-	if steps == 0 && m.w.Config.Visitor {
-		steps, eager = 1, false
-	}
 	const leastSteps = 4 // enough to keep up with the flushes of a shared log
-	for step := 0; step < steps && (step < leastSteps || ctx.Err() == nil); step++ {
-		job := m.Pick(eager)
+	for step := 0; step < effort.Steps && (step < leastSteps || ctx.Err() == nil); step++ {
+		job := m.Pick(effort.Eager)
 		if job == nil || err != nil || m.dropped.Load() >= int64(limit) {
 			break
 		}
-		if len(job) > 1 && !eager && len(m.w.Current().Runs) <= crowdedRuns {
+		if len(job) > 1 && !effort.Eager && len(m.w.Current().Runs) <= crowdedRuns {
 			break
 		}
 		_, err = m.Step(job)

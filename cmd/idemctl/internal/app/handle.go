@@ -147,12 +147,25 @@ func (h *Handle) sharesNothing(ctx context.Context) (held bool) {
 
 // IsHeld reports whether s is a file that is read without the lock, because another process holds it.
 func IsHeld(s idem.Store) bool {
+	db, ok := engineOf(s)
+	return ok && db.IsHeld()
+}
+
+// TakeUncounted returns how many records Expire has removed from a file beyond its limit. Closing the file would lose that count.
+func TakeUncounted(s idem.Store) int {
+	if db, ok := engineOf(s); ok {
+		return db.TakeUncounted()
+	}
+	return 0
+}
+
+func engineOf(s idem.Store) (*engine.DB, bool) {
 	file, ok := s.(*idem.BoltStore)
 	if !ok {
-		return false
+		return nil, false
 	}
 	db, ok := file.Transfer().(*engine.DB)
-	return ok && db.IsHeld()
+	return db, ok
 }
 
 // Patient returns a Transient handle of the same store that waits so long for the file. The caller closes it.

@@ -302,8 +302,11 @@ func (c *purgeCommand) summary(plan *purgePlan) {
 		c.Note("%s\nA deleted key runs again if it is retried.", plan.describe())
 	case plan.Matched > 0:
 		c.Note("Deleted %s.%s", c.describeDeleted(plan), plan.space)
-		if left := plan.Matched - plan.Deleted - plan.Changed; left > 0 {
-			c.Note("%s already deleted, or expired during the service's downtime and left for its janitor.", app.WereAre(int64(left), "record"))
+		if gone := plan.Matched - plan.Deleted - plan.Changed - plan.left; gone > 0 {
+			c.Note("%s already deleted, or expired in the meantime.", app.WereAre(int64(gone), "record"))
+		}
+		if plan.left > 0 {
+			c.Note("%s left for the store to remove later.", app.WereAre(int64(plan.left), "expired record"))
 		}
 	}
 	if c.backup != "" && plan.Backup == "" {

@@ -12,12 +12,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
-const (
-	expireBatch = 1024
-	// expireBytes is the least of a file that one such batch merges in search of expired records.
-	expireBytes = 4 << 20
-)
-
 // selected yields those of the records that the purge is about which keep takes, see selection.entries. Ages count at the time of
 // the preview: what has become old enough since then was not shown.
 func (c *purgeCommand) selected(ctx context.Context, r *records.Reader, plan *purgePlan, keep func(*records.Entry) bool) records.EntrySeq {
@@ -32,16 +26,7 @@ func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 	shown := app.NewProgress(c.App, "deleted", int64(plan.Matched), render.Count)
 	defer shown.End()
 	if c.expired {
-		spare := plan.size / expireBytes // batches that may find nothing
-		if err := c.Turns(ctx, func(s app.Store) (bool, error) {
-			n, err := s.Expire(ctx, expireBatch)
-			plan.Deleted = min(plan.Deleted+n, plan.Matched) // parts expire too, and were not counted
-			shown.Step(int64(plan.Deleted))
-			if n == 0 {
-				spare--
-			}
-			return n > 0 || spare >= 0 && plan.Deleted < plan.Matched, err
-		}); err != nil {
+		if err := c.expire(ctx, plan, func() { shown.Step(int64(plan.Deleted)) }); err != nil {
 			return err
 		}
 		return c.deleteCompanions(ctx, plan)

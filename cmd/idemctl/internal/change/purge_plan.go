@@ -47,6 +47,8 @@ type purgePlan struct {
 	Changed     int    `json:"changed"` // left alone because they were changed meanwhile
 	Backup      string `json:"backup,omitempty"`
 	Restore     string `json:"restore,omitempty"` // the command that imports Backup
+
+	left int // expired records that the store did not remove
 }
 
 // mayLose reports whether the backup, if there is one, holds this version of a record.
