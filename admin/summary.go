@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -89,15 +90,17 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 	return sum, h.judge().scan(ctx, sum, func() bool { return !sum.Overdue() })
 }
 
-// summarize has the service count. With a selector or LastLines, or if that fails, as with an older service or a gateway
-// timeout, it fetches the records instead.
+// summarize has the service count. With a selector, for the LastLines of failed commands, or if that fails, as with an older
+// service or a gateway timeout, it fetches the records instead.
 func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
-	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords && sum.Only == nil && !sum.LastLines {
+	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords && sum.Only == nil {
 		query, told := url.Values{"limit": {strconv.Itoa(limit)}}, summary.Summary{Done: true}
 		if !sum.Deadline.IsZero() {
 			query.Set("within", time.Until(sum.Deadline).String())
 		}
-		if c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told) == nil && told.Attention != nil {
+		err := c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told)
+		if err == nil && told.Attention != nil && (!sum.LastLines || !mayHaveLastLines(&told)) {
+			told.LastLines = sum.LastLines
 			*sum = told
 			return nil
 		}
@@ -116,4 +119,11 @@ func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
 		sum.Reached(part.Next)
 	}
 	return nil
+}
+
+// mayHaveLastLines reports whether a command may have failed. A service's summary omits the output of commands.
+func mayHaveLastLines(sum *summary.Summary) bool {
+	failed := func(b *summary.Batch) bool { return len(b.Errors) > 0 }
+	unlisted := sum.Batches.Count > int64(len(sum.Batches.First))
+	return len(sum.Errors) > 0 && (unlisted || slices.ContainsFunc(sum.Batches.First, failed))
 }

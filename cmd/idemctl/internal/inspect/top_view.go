@@ -71,7 +71,7 @@ func (p *page) running(now *sample) {
 	if len(now.attempts.List) == 0 {
 		return
 	}
-	t := render.Table{Columns: []render.Column{{Name: "key", Flex: true}, {Name: "age"}, {Name: "lease"}, {Name: "attempt", Right: true}, {Name: "owner"}}}
+	t := render.Table{Columns: []render.Column{{Name: "key", Key: true}, {Name: "age"}, {Name: "lease"}, {Name: "attempt", Right: true}, {Name: "owner"}}}
 	for _, r := range now.attempts.List {
 		t.AddRow(render.Text(r.Key), render.AgeCell(now.now.Sub(timeOf(r.StartedAt))), p.Printer.TimeCell(timeOf(r.LeaseUntil), now.now),
 			render.CountCell(int64(r.Attempt)), ownerCell(*app.OrEmpty(r.Owner)))

@@ -18,7 +18,7 @@ func (c *outboxLsCommand) view(pr app.Printer, now time.Time) render.View[admin.
 		return field{Column: render.Column{Name: name, Flex: true}, Cell: func(e event) render.Cell { return app.OrNone(*app.OrEmpty(of(&e))) }}
 	}
 	at := func(name string, of func(e *event) *time.Time) field {
-		return field{Column: render.Column{Name: name}, Cell: func(e event) render.Cell {
+		return field{Column: render.Column{Name: name, Spare: 1}, Cell: func(e event) render.Cell {
 			if t := of(&e); t != nil {
 				return pr.TimeCell(*t, now)
 			}
@@ -26,7 +26,7 @@ func (c *outboxLsCommand) view(pr app.Printer, now time.Time) render.View[admin.
 		}}
 	}
 	number := func(name string, cell func(int64) render.Cell, of func(e *event) int) field {
-		return field{Column: render.Column{Name: name, Right: true}, Cell: func(e event) render.Cell {
+		return field{Column: render.Column{Name: name, Right: true, Spare: 2}, Cell: func(e event) render.Cell {
 			if e.Problem != nil {
 				return render.NoCell()
 			}
@@ -48,9 +48,11 @@ func (c *outboxLsCommand) view(pr app.Printer, now time.Time) render.View[admin.
 	aggregate.CSVName = "-"
 	trace := text("trace", func(e *event) *string { return e.TraceID })
 	trace.Wide = true
+	id := text("id", func(e *event) *string { return e.ID })
+	id.Key = true
 	fields := []field{
 		{Column: render.Column{Name: "number", Right: true}, Cell: func(e event) render.Cell { return numberCell(e.Number) }},
-		text("id", func(e *event) *string { return e.ID }),
+		id,
 		aggregate,
 		{CSVName: "aggregate_type", Cell: func(e event) render.Cell { return render.Text(*app.OrEmpty(e.AggregateType)) }},
 		{CSVName: "aggregate_id", Cell: func(e event) render.Cell { return render.Text(*app.OrEmpty(e.AggregateID)) }},

@@ -26,13 +26,13 @@ func diagnoseBatches(a *app.App, f *findings, s *statistics) {
 	for _, b := range unfinished.First {
 		named = append(named, batchProgress(b, s.now()))
 	}
-	title := "1 batch is unfinished: "
+	title := "1 batch is unfinished, and resumes if its command is repeated: "
 	if unfinished.Count > 1 {
-		title = render.Count(unfinished.Count) + " batches are unfinished: "
+		title = render.Count(unfinished.Count) + " batches are unfinished, and resume if their commands are repeated: "
 	}
 	f.add(severityNote, "unfinished-batches", title+firstFew(named, unfinished.Count), advice{
 		why:      "Some items of the last list never started, and none is running.",
-		fix:      "Repeat the same idemctl each command to resume. The finding ends when a call leaves no item of its list unstarted.",
+		fix:      "Repeat the same idemctl each command. To abandon the remaining items instead, give it an empty list.",
 		commands: []string{a.Hint("stats " + app.FlagHint("--scope", unfinished.First[0].Scope))},
 	})
 }

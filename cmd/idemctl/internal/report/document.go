@@ -117,7 +117,11 @@ func (v view) scopes(most int) section {
 		t.addNote("and %s", app.Plural(more, "more scope"))
 	}
 	for _, b := range progressing {
-		t.addNote("In progress: %s", batchProgress(b, v.now()))
+		state := "In progress"
+		if b.List.AtLimit {
+			state = "Paused at --limit"
+		}
+		t.addNote("%s: %s", state, batchProgress(b, v.now()))
 	}
 	return t
 }
@@ -126,7 +130,7 @@ func (v view) scopes(most int) section {
 func (v view) interrupted() section {
 	t := section{
 		title:   "Interrupted: the outcome is unknown",
-		columns: []render.Column{{Name: "key", Flex: true}, {Name: "began"}, {Name: "resolve by"}, {Name: "why"}},
+		columns: []render.Column{{Name: "key", Key: true}, {Name: "began"}, {Name: "resolve by"}, {Name: "why"}},
 	}
 	for _, e := range v.Interrupted.First {
 		t.addRow(render.Text(e.Key().String()), v.timeCell(e.StartedAt), v.timeCell(e.ExpiresAt), render.Text(whyInterrupted(e, v.now())))

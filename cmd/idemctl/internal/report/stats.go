@@ -219,7 +219,7 @@ func rejectedText(kind idem.EventKind, sum idem.CallCounts) string {
 
 func (v view) rankedKeys() []section {
 	keys := func(title string, entries []*summary.Entry, column string, figure func(*summary.Entry) render.Cell) section {
-		t := section{title: title, columns: []render.Column{{Name: "key", Flex: true}, number(column)}}
+		t := section{title: title, columns: []render.Column{{Name: "key", Key: true}, number(column)}}
 		for _, e := range entries {
 			t.addRow(render.Text(e.Key().String()), figure(e))
 		}
