@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/survivors"
 )
@@ -171,13 +170,6 @@ func applied(err error) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
-}
-
-// sweep removes the large output of a command whose record was replaced or deleted.
-func sweep(ctx context.Context, s idem.Store, old *idem.Record) {
-	if _, large := runvalue.RefersToOutput(*old); large {
-		_ = runvalue.SweepOutput(ctx, s, old.Key) // what remains expires, or goes with the next purge
-	}
 }
 
 // pinned shows a guard the record that the operator saw, so that a verdict cannot apply to a later attempt.

@@ -49,7 +49,7 @@ var layout = map[string]string{
 	"serve":            "admin app idem proxy render",
 	"records":          "admin app capability chunks flockinfo idem kind kinds period procid released render resolve runlog runner runvalue selector shown spell summary table traffic verdict walltime",
 	"runner":           "runvalue",
-	"runlog":           "admin chunks idem idemhttp kind kinds runner runvalue",
+	"runlog":           "admin chunks idem kind kinds runner runvalue",
 	"app":              "admin archive boltfile capability engine format housekeeping idem live outfile render sleep spell spelling waitline wal walltime",
 
 	"proxy":       "capability fields idem idemhttp payload proxied refusal reqheader routecount sleep spell spelling",
@@ -74,7 +74,7 @@ var layout = map[string]string{
 	"admin":     "capability dump idem kind moving outbox procid resolve scratch selector shown spelling summary transfer walltime",
 	"ui":        "admin capability chart idem idemhttp kind kinds outbox quantity released resolve runvalue selector shown spelling summary token traffic walltime",
 	"fields":    "canonjson",
-	"resolve":   "idem idemhttp kind released runvalue survivors",
+	"resolve":   "chunks idem idemhttp kind released runvalue survivors",
 	"survivors": "kind procid sleep",
 	"runvalue":  "chunks idem kind",
 	"released":  "idem kind",

@@ -1,11 +1,14 @@
 package chunks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/platform/procid"
@@ -13,68 +16,136 @@ import (
 	"github.com/idembolt/idem/internal/retry"
 )
 
-// Sweep removes the chunks of a kind that no record refers to any more: it was deleted
-// or has expired, or its attempt died before it was written. refers returns the version
-// by which a finished record refers to its value, or false if it has none in chunks.
-// Sweep writes nothing if there is nothing to remove. If ctx ends, the rest stays for the
-// next call.
-func Sweep(ctx context.Context, store idem.Store, kind string, refers func(idem.Record) (version uint64, ok bool)) error {
-	return sweep(ctx, store, kind, mark, refers)
+const (
+	// removedAtOnce is how many chunks share a sync when they are removed.
+	removedAtOnce = 32
+	// seekAfter is how many chunks fill a page of a file's scan. From there on, a new scan is cheaper than the rest of the value.
+	seekAfter = 8
+)
+
+// Refers returns the version by which a finished record refers to its value, or false if it has none in chunks.
+type Refers func(idem.Record) (version uint64, ok bool)
+
+// Sweep runs a Sweeper to its end. If ctx ends, the rest stays for the next call.
+func Sweep(ctx context.Context, store idem.Store, kind string, refers Refers) error {
+	return (&Sweeper{Kind: kind, Refers: refers}).Finish(ctx, store)
 }
 
 // SweepKey removes the chunks of one key that Sweep would remove, those of all its attempts.
-func SweepKey(ctx context.Context, store idem.Store, kind string, key idem.Key, refers func(idem.Record) (version uint64, ok bool)) error {
-	return sweep(ctx, store, kind, keyPrefix(key), refers)
+func SweepKey(ctx context.Context, store idem.Store, kind string, key idem.Key, refers Refers) error {
+	return (&Sweeper{Kind: kind, Refers: refers, Only: key}).Finish(ctx, store)
 }
 
-func sweep(ctx context.Context, store idem.Store, kind, prefix string, refers func(idem.Record) (version uint64, ok bool)) error {
-	for after := ""; ; {
-		firsts, err := next(ctx, store, idem.Key{Scope: kind, ID: prefix}, after)
-		if err != nil || len(firsts) == 0 {
+// Sweeper makes one pass over the chunks of a kind, and removes those that no record refers to any more: the record was deleted or has
+// expired, or its attempt died. It writes nothing if there is nothing to remove.
+type Sweeper struct {
+	Kind   string
+	Refers Refers
+	// Only, unless zero, limits the pass to the chunks of one key.
+	Only idem.Key
+
+	after string // the key up to which the pass is complete
+}
+
+// Finish completes the pass.
+func (s *Sweeper) Finish(ctx context.Context, store idem.Store) error {
+	for {
+		more, err := s.Step(ctx, store, math.MaxInt64)
+		if err != nil || !more {
 			return err
 		}
-		for _, chunk := range firsts {
-			value := valuePrefix(chunk.Key)
-			owned, err := isOwned(ctx, store, chunk, func(rec idem.Record) bool {
-				version, ok := refers(rec)
-				return ok && Value{kind, rec.Key, version}.query().Prefix == value
-			})
-			if err == nil && !owned {
-				err = removeAll(ctx, store, value)
-			}
-			if err != nil {
-				return fmt.Errorf("remove parts of a value: %w", err)
-			}
-			after = value + "~" // behind all of its numbers
+	}
+}
+
+// Step continues the pass for about budget at most, and always advances. It keeps only its position, so the store may be closed or
+// changed between steps.
+func (s *Sweeper) Step(ctx context.Context, store idem.Store, budget time.Duration) (more bool, err error) {
+	orphans := removal{store: store}
+	next, err := s.find(ctx, store, budget, &orphans)
+	if err := errors.Join(err, orphans.flush(ctx)); err != nil {
+		return false, fmt.Errorf("remove parts of a value: %w", err)
+	}
+	s.after = next
+	return next != "", nil
+}
+
+// query includes expired chunks, because a scan would otherwise read any number of them without returning control.
+func (s *Sweeper) query() idem.Query {
+	prefix := idem.Key{Scope: s.Kind, ID: mark}
+	if s.Only != (idem.Key{}) {
+		prefix.ID = keyPrefix(s.Only)
+	}
+	return idem.Query{Prefix: prefix.String(), After: s.after, Expired: true, OmitValues: true}
+}
+
+// find adds the unowned chunks of one scan to orphans. It returns the key after which to continue, or "" at the end.
+func (s *Sweeper) find(ctx context.Context, store idem.Store, budget time.Duration, orphans *removal) (next string, _ error) {
+	var value scannedValue
+	var began time.Time
+	for chunk, err := range scan(ctx, store, s.query()) {
+		readable := err == nil
+		switch {
+		case !readable && chunk.Key == (idem.Key{}):
+			return "", err
+		case ctx.Err() != nil:
+			return "", context.Cause(ctx)
+		case next == "": // a server's first page may take the whole budget
+			began = time.Now()
+		case readable && time.Since(began) >= budget:
+			return next, nil
+		}
+		unowned, err := s.judge(ctx, store, &value, chunk, readable)
+		if err != nil {
+			return "", err
+		}
+		if err := orphans.add(ctx, unowned); err != nil {
+			return "", err
+		}
+		if _, n, _ := Parse(chunk.Key); value.owned && n+1 >= seekAfter && !retry.OnServer(store) {
+			return value.prefix + "~", nil // after all of its numbers
+		}
+		if readable { // a corrupt key may be out of order
+			next = chunk.Key.String()
 		}
 	}
+	return "", nil
+}
+
+// scannedValue is the value whose chunks a scan is passing.
+type scannedValue struct {
+	prefix        string
+	judged, owned bool
+	waiting       []idem.Record // corrupt chunks do not name their owner, so they wait for a readable one
+}
+
+// judge takes the next chunk of a scan, and returns the chunks that are now known to have no owner.
+func (s *Sweeper) judge(ctx context.Context, store idem.Store, v *scannedValue, chunk idem.Record, readable bool) (unowned []idem.Record, err error) {
+	if prefix := valuePrefix(chunk.Key); prefix != v.prefix {
+		*v = scannedValue{prefix: prefix}
+	}
+	if readable && !v.judged {
+		v.owned, err = isOwned(ctx, store, chunk, func(rec idem.Record) bool {
+			version, ok := s.Refers(rec)
+			return ok && Value{s.Kind, rec.Key, version}.query().Prefix == v.prefix
+		})
+		if err != nil {
+			return nil, err
+		}
+		v.judged = true
+	}
+	switch {
+	case !v.judged:
+		v.waiting = append(v.waiting, chunk)
+	case !v.owned:
+		unowned, v.waiting = append(v.waiting, chunk), nil
+	}
+	return unowned, nil
 }
 
 // valuePrefix returns what the keys of all chunks of the same value begin with.
 func valuePrefix(chunk idem.Key) string {
 	text := chunk.String()
 	return text[:strings.LastIndex(text, mark)+len(mark)]
-}
-
-// next returns the first readable chunk, without its bytes, of each of the next values with a prefix.
-func next(ctx context.Context, store idem.Store, prefix idem.Key, after string) (firsts []idem.Record, _ error) {
-	limit := 1 // in a file, seeking past a value is cheaper than reading its other chunks
-	if retry.OnServer(store) {
-		limit = 256 // a server sends a whole page for each scan
-	}
-	last := ""
-	for rec, err := range scan(ctx, store, idem.Query{Prefix: prefix.String(), After: after, OmitValues: true}) {
-		if err != nil && rec.Key == (idem.Key{}) {
-			return nil, err
-		}
-		if err != nil || valuePrefix(rec.Key) == last { // a corrupt or lost chunk does not name its owner
-			continue
-		}
-		if firsts, last = append(firsts, rec), valuePrefix(rec.Key); len(firsts) == limit {
-			break
-		}
-	}
-	return firsts, nil
 }
 
 // isOwned reports whether a record refers to the value of a chunk, or may come to do so
@@ -112,44 +183,33 @@ func mayFinish(ctx context.Context, store idem.Store, rec idem.Record) bool {
 	return err != nil || now.Version != rec.Version
 }
 
-// removedAtOnce is how many chunks share a sync when they are removed. What was begun with
-// them is ended although ctx ends, so that a caller with little time gets on, too.
-const removedAtOnce = 16
-
-// removeAll removes the chunks of a value.
-func removeAll(ctx context.Context, store idem.Store, prefix string) error {
-	begun := context.WithoutCancel(ctx)
-	for after := ""; ; {
-		some, err := few(begun, store, idem.Query{Prefix: prefix, After: after, OmitValues: true})
-		if err != nil || len(some) == 0 {
-			return err
-		}
-		errs := make([]error, len(some))
-		var all sync.WaitGroup
-		for i, c := range some {
-			all.Go(func() { errs[i] = remove(begun, store, c) })
-		}
-		all.Wait()
-		if err := errors.Join(append(errs, context.Cause(ctx))...); err != nil {
-			return err
-		}
-		after = some[len(some)-1].Key.String()
-	}
+// removal deletes chunks in groups that share a sync.
+type removal struct {
+	store   idem.Store
+	pending []idem.Record
 }
 
-// few returns the first removedAtOnce records of a query. A damaged one has only its key.
-func few(ctx context.Context, store idem.Store, q idem.Query) (some []idem.Record, err error) {
-	for rec, err := range scan(ctx, store, q) {
-		if err != nil && rec.Key == (idem.Key{}) {
-			return nil, err
-		}
-		if some = append(some, rec); len(some) == removedAtOnce {
-			break
-		}
+func (r *removal) add(ctx context.Context, chunks []idem.Record) error {
+	r.pending = append(r.pending, chunks...)
+	if len(r.pending) < removedAtOnce {
+		return nil
 	}
-	return some, nil
+	return r.flush(ctx)
 }
 
+// flush deletes the pending chunks even if ctx has ended, so that a caller with little time makes progress too.
+func (r *removal) flush(ctx context.Context) error {
+	errs := make([]error, len(r.pending))
+	var all sync.WaitGroup
+	for i, chunk := range r.pending {
+		all.Go(func() { errs[i] = remove(context.WithoutCancel(ctx), r.store, chunk) })
+	}
+	all.Wait()
+	r.pending = r.pending[:0]
+	return cmp.Or(errs...)
+}
+
+// remove leaves a chunk that was written again since it was judged.
 func remove(ctx context.Context, store idem.Store, chunk idem.Record) error {
 	err := store.Delete(ctx, chunk.Key, chunk.Version)
 	if errors.Is(err, idem.ErrCorrupt) || errors.Is(err, idem.ErrFormat) {
@@ -157,7 +217,7 @@ func remove(ctx context.Context, store idem.Store, chunk idem.Record) error {
 			err = s.Discard(ctx, chunk.Key)
 		}
 	}
-	if errors.Is(err, idem.ErrNotFound) {
+	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrConflict) {
 		return nil
 	}
 	return err

@@ -170,7 +170,7 @@ func (c *purgeCommand) preview(ctx context.Context, pr app.Printer) (*purgePlan,
 		name: records.StoreName(&r.Info), byKey: len(c.keys) > 0, now: r.Now(), version: r.Info.Version, DryRun: c.dryRun,
 		preview: newPreview(), skipped: newSkipped(), running: map[idem.Key]bool{},
 	}
-	if err := plan.scopes.load(ctx, r); err != nil {
+	if err := plan.scopes.load(ctx, r, c.keys); err != nil {
 		return nil, err
 	}
 	grace, cancel := context.WithTimeout(ctx, survivors.Grace) // one wait for all records
@@ -193,7 +193,7 @@ func (c *purgeCommand) preview(ctx context.Context, pr app.Printer) (*purgePlan,
 	}
 	r.WarnKinds(c.filter.Kinds)
 	plan.version, plan.Total = newest, r.Records()
-	if !c.expired { // expired records are not part of the total
+	if !c.expired && !plan.byKey { // the total omits expired records, and takes a scan
 		plan.listed = r.Total(ctx)
 	}
 	if records.HasFile(&r.Info) {

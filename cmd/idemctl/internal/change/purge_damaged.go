@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
@@ -23,18 +24,24 @@ func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 	result := damagedResult{DryRun: c.dryRun, Deleted: []string{}, Readable: []string{}, Missing: []string{}}
 	var info idem.BoltInfo
 	if err := c.Use(ctx, c.access(), func(s app.Store) error {
-		info, _ = s.Info(ctx) // only for the wording
+		info, _ = s.Info(ctx) // only to recognize the key of a loss
 		for _, key := range c.keys {
 			if err := result.discard(ctx, s, key); err != nil {
 				return err
 			}
 		}
-		if len(result.Deleted) == 0 || c.dryRun {
-			return nil
-		}
-		return runlog.SweepParts(ctx, s)
+		return nil
 	}); err != nil {
 		return err
+	}
+	if len(result.Deleted) > 0 && !c.dryRun {
+		owners := c.keys
+		if slices.Contains(result.Deleted, info.Loss) {
+			owners = nil // the lost keys are unknown
+		}
+		if err := records.SweepChunks(ctx, c.App, owners); err != nil {
+			return err
+		}
 	}
 	if pr.IsJSON() {
 		return errors.Join(pr.WriteJSON(c.Out, result), result.err())

@@ -7,7 +7,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
@@ -87,21 +86,5 @@ func (c *purgeCommand) deleteCompanions(ctx context.Context, plan *purgePlan) er
 	}, func() {}); err != nil {
 		return err
 	}
-	return c.deleteParts(ctx)
-}
-
-// deleteParts removes what was deleted had in records of its own. Each turn looks from the
-// beginning, so the next one is longer: one has to come to the end.
-func (c *purgeCommand) deleteParts(ctx context.Context) error {
-	turn := app.HoldTime
-	return c.Turns(ctx, func(s app.Store) (more bool, err error) {
-		within, cancel := context.WithTimeout(ctx, turn)
-		defer cancel()
-		turn += turn / 4
-		err = runlog.SweepParts(within, s)
-		if within.Err() != nil && errors.Is(err, context.DeadlineExceeded) {
-			return true, nil
-		}
-		return false, err
-	})
+	return records.SweepChunks(ctx, c.App, c.keys)
 }

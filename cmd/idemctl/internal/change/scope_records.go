@@ -16,8 +16,11 @@ type scopeRecords struct {
 	met   []records.Entry
 }
 
-// load reads them all: there are only as many as batches.
-func (s *scopeRecords) load(ctx context.Context, r *records.Reader) error {
+// load reads those of the named keys. Without keys it reads them all: there are only as many as batches.
+func (s *scopeRecords) load(ctx context.Context, r *records.Reader, keys []idem.Key) error {
+	if len(keys) > 0 {
+		return r.With(ctx, func(store app.Store) error { return s.loadNamed(ctx, store, keys) })
+	}
 	all := *r
 	all.Only, all.ShowParts = nil, true
 	s.unmet = make(map[string][]records.Entry)
@@ -28,6 +31,27 @@ func (s *scopeRecords) load(ctx context.Context, r *records.Reader) error {
 				return err
 			}
 			s.unmet[e.Key.ID] = append(s.unmet[e.Key.ID], e)
+		}
+	}
+	return nil
+}
+
+func (s *scopeRecords) loadNamed(ctx context.Context, store app.Store, keys []idem.Key) error {
+	s.unmet = make(map[string][]records.Entry)
+	for _, key := range keys {
+		s.unmet[key.Scope] = nil
+	}
+	judge := records.NewJudge(store)
+	for scope := range s.unmet {
+		for _, name := range kind.PerScope() {
+			rec, err := store.Get(ctx, idem.Key{Scope: name, ID: scope})
+			switch {
+			case errors.Is(err, idem.ErrNotFound), errors.Is(err, idem.ErrCorrupt), errors.Is(err, idem.ErrFormat):
+			case err != nil:
+				return err
+			case rec.BuiltinKind() == name:
+				s.unmet[scope] = append(s.unmet[scope], records.Entry{Found: judge.Look(ctx, rec, nil)})
+			}
 		}
 	}
 	return nil

@@ -3,12 +3,12 @@ package repair
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
@@ -39,6 +39,8 @@ give exit code 1. Windows does not support compact.`,
 	return cmd
 }
 
+const compactStopped = "stopped: the store is intact, and the next compaction resumes from here"
+
 // compacted is the outcome in JSON. With --dry-run the size afterwards is an estimate.
 type compacted struct {
 	DryRun bool `json:"dry_run"`
@@ -50,10 +52,20 @@ func compact(ctx context.Context, a *app.App, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	return a.Use(ctx, app.Write, func(s app.Store) error { return compactStore(ctx, a, pr, s, dryRun) })
+	var swept error // a failure does not prevent the compaction, which may repair its cause
+	if !dryRun {
+		swept = records.SweepChunks(ctx, a, nil) // the chunks of a large result outlive its record
+	}
+	if by := app.Interrupted(ctx); by != nil {
+		return app.Fail(by.Code(), "", compactStopped)
+	}
+	if errors.Is(swept, idem.ErrLocked) { // do not wait twice
+		return swept
+	}
+	return a.Use(ctx, app.Write, func(s app.Store) error { return compactStore(ctx, a, pr, s, dryRun, swept) })
 }
 
-func compactStore(ctx context.Context, a *app.App, pr app.Printer, s app.Store, dryRun bool) (err error) {
+func compactStore(ctx context.Context, a *app.App, pr app.Printer, s app.Store, dryRun bool, swept error) (err error) {
 	result := compacted{DryRun: dryRun}
 	if dryRun {
 		info, err := s.Info(ctx)
@@ -67,12 +79,11 @@ func compactStore(ctx context.Context, a *app.App, pr app.Printer, s app.Store, 
 		result.Before, result.After = info.FileBytes, min(info.UsedBytes+info.UsedBytes/unevenly, info.FileBytes)
 	} else {
 		shown := app.NewProgress(a, "done", 0, render.Bytes)
-		swept := runlog.SweepParts(ctx, s) // the chunks of a large result outlive its record
 		result.Compacted, err = s.Compact(ctx, func(done, all int64) { shown.Total = all; shown.Step(done) })
 		err = cmp.Or(err, swept)
 		shown.End()
 		if by := app.Interrupted(ctx); err != nil && by != nil {
-			return app.Fail(by.Code(), "", "stopped: the store is intact, and the next compaction resumes from here")
+			return app.Fail(by.Code(), "", compactStopped)
 		}
 		if info, unknown := s.Info(ctx); unknown == nil { // a repair may have succeeded although the rest has failed
 			defer a.LossNote(&info)

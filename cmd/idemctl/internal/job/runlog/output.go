@@ -14,7 +14,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/runvalue"
@@ -78,9 +77,4 @@ func LargeResult(ctx context.Context, s idem.Store, rec *idem.Record, output []b
 		return nil, fmt.Errorf("value file: %w", err)
 	}
 	return json.Marshal(runvalue.Result{StartedAt: rec.StartedAt, Stored: stored})
-}
-
-// SweepParts removes what is left of records that had parts in records of their own.
-func SweepParts(ctx context.Context, store idem.Store) error {
-	return errors.Join(idemhttp.Sweep(ctx, store), chunks.Sweep(ctx, store, OutputKind, runvalue.RefersToOutput))
 }
