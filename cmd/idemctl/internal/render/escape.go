@@ -76,8 +76,10 @@ func unsafeRune(s string) (size int, unsafe bool) {
 // or reorder text. The default-ignorable ones outside Cf (Hangul fillers, for
 // example) print as nothing and would make two keys look the same.
 func invisible(r rune) bool {
-	return r <= 0x9f && r >= 0x7f ||
-		unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Other_Default_Ignorable_Code_Point)
+	if r <= 0x9f {
+		return r >= 0x7f
+	}
+	return unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Other_Default_Ignorable_Code_Point)
 }
 
 func appendEscape(out []byte, char string) []byte {

@@ -66,7 +66,11 @@ func marshal(v any, prefix string, indent bool) ([]byte, error) {
 // C0 only and lets DEL, C1 and bidi controls through to the terminal. In JSON
 // anything beyond ASCII is inside a string, where the escape means the same.
 func visibleJSON(doc []byte) []byte {
-	if bytes.IndexFunc(doc, func(r rune) bool { return r == utf8.RuneError || invisible(r) }) < 0 {
+	plain := 0 // most documents are ASCII, which needs no decoding
+	for plain < len(doc) && doc[plain] < 0x7f {
+		plain++
+	}
+	if bytes.IndexFunc(doc[plain:], func(r rune) bool { return r == utf8.RuneError || invisible(r) }) < 0 {
 		return doc
 	}
 	out := make([]byte, 0, len(doc)+16)

@@ -91,11 +91,12 @@ func (c *Exporter) readRecords(ctx context.Context, r *records.Reader, record fu
 	}
 	expired := r.Only.Narrow(idem.Query{}).Expired
 	r.ShowParts, r.Only = true, nil
+	partial := c.partial()
 	keep := func(e *records.Entry) bool {
 		if e.Damage != nil {
 			return c.Backup == nil // a purge does not delete it
 		}
-		return !c.partial() || selected[records.UnitOf(&e.Record)]
+		return !partial || selected[records.UnitOf(&e.Record)]
 	}
 	for e, err := range r.Entries(ctx, idem.Query{Expired: expired}, keep) {
 		if err != nil {
