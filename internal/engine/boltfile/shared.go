@@ -19,7 +19,7 @@ const CanUnlock = !openingGrows
 // relockTime is how long Relock tries. A place in the line makes every other process queue too, which costs far more than an append.
 const relockTime = 20 * time.Millisecond
 
-// keptBytes is how much of the mapping a sharer keeps resident.
+// keptBytes is how much of the mapping a sharer or a visiting writer keeps resident.
 const keptBytes = 10 << 20
 
 // IdentityInterval is how long Current relies on the path still naming the file.
@@ -146,11 +146,11 @@ func (f *File) tryRelock(givesWay bool) error {
 // with other calls.
 func (f *File) KeepPages() { f.keepsPages = true }
 
-// trim is Release, except that a sharer keeps some pages: mapping them again would cost more than its lookups.
+// trim is Release, except that a sharer or a writer keeps some pages: mapping them again would cost more than its lookups.
 func (f *File) trim(size int64) {
 	switch {
 	case f.keepsPages:
-	case !f.shared:
+	case !f.shared && f.config.ReadOnly:
 		f.release(size)
 	case size > keptBytes:
 		if now := residentBytes(); now == 0 || now > f.resident.Load()+keptBytes {
