@@ -1,13 +1,20 @@
 package batch
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/memtable"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
 )
+
+// denseChanges is the size from which a batch can fill several pages.
+const denseChanges = 64
 
 // IsEmpty reports whether the batch changes no item.
 func (b *Batch) IsEmpty() bool { return len(b.order) == 0 }
@@ -72,6 +79,9 @@ func (b *Batch) apply(tx *format.Tx, changes []format.Change) error {
 	if err := b.reserve(tx, changes); err != nil {
 		return err
 	}
+	if isDense(tx.Tree.Items.Committed, changes) {
+		tx.Tree.Items.Raw.FillPercent = format.IndexFill
+	}
 	for _, c := range changes {
 		if err := tx.Tree.Apply(&c); err != nil {
 			return err
@@ -82,6 +92,25 @@ func (b *Batch) apply(tx *format.Tx, changes []format.Change) error {
 	}
 	tx.State.Follow(b.State)
 	return b.census.Apply(tx.Raw, b.w.Clock)
+}
+
+// isDense reports whether the tree has fewer than two keys per change in the range of sorted changes, as when a command works through
+// the store in order. Nothing would fill the half-empty pages that bbolt leaves behind them. Scattered keys need that room.
+func isDense(tree pagewalk.Bucket, changes []format.Change) bool {
+	if len(changes) < denseChanges {
+		return false
+	}
+	stored, last := tree.Cursor(changes[0].Key), changes[len(changes)-1].Key
+	for range 2 * len(changes) {
+		it, err := stored.Next()
+		if err != nil {
+			return false // a change that needs the corrupt page reports it
+		}
+		if it.Key == nil || bytes.Compare(it.Key, last) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // CommitLapses records the lapses of a batch ahead of it, because the log has no place for them. It fails only if the store is
@@ -115,7 +144,7 @@ func (b *Batch) keys() [][]byte {
 	return keys
 }
 
-// changes returns the changes as the tree takes them.
+// changes returns the changes as the tree takes them, sorted by key.
 func (b *Batch) changes(l *view.View) []format.Change {
 	changes := make([]format.Change, len(b.order))
 	for i, st := range b.order {
@@ -124,6 +153,7 @@ func (b *Batch) changes(l *view.View) []format.Change {
 			Hides: st.Value == nil && l.Hides(st.key),
 		}
 	}
+	slices.SortFunc(changes, func(a, b format.Change) int { return bytes.Compare(a.Key, b.Key) })
 	return changes
 }
 
