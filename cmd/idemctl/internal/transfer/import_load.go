@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -22,7 +23,7 @@ import (
 const (
 	// importBytes bounds what is written in one opening of the file.
 	importBytes = 8 << 20
-	// sharedAtOnce replaces app.WritesAtOnce on a shared file, where more callers only take more memory.
+	// sharedAtOnce is the number of concurrent callers on a shared file. It serves one at a time, so more only take more memory.
 	sharedAtOnce = 64
 	// listedConflicts is how many keys of conflicts are named.
 	listedConflicts = 20
@@ -143,6 +144,28 @@ func (l *loader) writeRecords(ctx context.Context) error {
 // importStep handles one record. Many run concurrently.
 type importStep func(ctx context.Context, s idem.Store, rec idem.Record) (fate, error)
 
+// applyTo divides records among concurrent callers and counts their fates. A caller that takes several grows its stack only once.
+func (step importStep) applyTo(ctx context.Context, s idem.Store, window []idem.Record, callers int, count *tally) error {
+	perCaller := max(1, (len(window)+callers-1)/callers)
+	shares := slices.Collect(slices.Chunk(window, perCaller))
+	decided, err := app.AtOnce(ctx, shares, func(share []idem.Record) (fates []fate, _ error) {
+		for _, rec := range share {
+			f, err := step(ctx, s, rec)
+			if err != nil {
+				return fates, err
+			}
+			fates = append(fates, f)
+		}
+		return fates, nil
+	})
+	for i, fates := range decided {
+		for j, f := range fates {
+			count.add(f, shares[i][j].Key.String)
+		}
+	}
+	return err
+}
+
 // pass takes the records of some roles through a step, many at a time, so that the store can make them durable with one sync.
 func (l *loader) pass(ctx context.Context, verb string, count *tally, roles records.Role, step importStep) (err error) {
 	if roles&(l.src.units.roles|records.RoleOwner) == 0 {
@@ -152,21 +175,12 @@ func (l *loader) pass(ctx context.Context, verb string, count *tally, roles reco
 	defer shown.End()
 	defer func() { err = cmp.Or(err, l.release()) }()
 	var window []idem.Record
-	size, read, width := 0, 0, app.WritesAtOnce
+	size, read, callers := 0, 0, app.WritesAtOnce
 	if l.keys.given() {
-		width = sharedAtOnce
+		callers = sharedAtOnce
 	}
 	apply := func(s idem.Store) error {
-		fates, err := app.AtOnce(ctx, window, func(rec idem.Record) (fate, error) {
-			f, err := step(ctx, s, rec)
-			if err != nil {
-				f = undecided
-			}
-			return f, err
-		})
-		for i, f := range fates {
-			count.add(f, window[i].Key.String)
-		}
+		err := step.applyTo(ctx, s, window, callers, count)
 		shown.Step(int64(count.done()))
 		window, size = window[:0], 0
 		return err
@@ -198,7 +212,7 @@ func (l *loader) pass(ctx context.Context, verb string, count *tally, roles reco
 			*t = l.behind.Store(*t)
 		}
 		window, size = append(window, rec), size+len(rec.Value)
-		if len(window) < width && size < importBytes || read == l.src.total {
+		if len(window) < app.WritesAtOnce && size < importBytes || read == l.src.total {
 			return nil
 		}
 		return flush()
