@@ -137,6 +137,9 @@ func (c *lsCommand) entries(ctx context.Context, r *records.Reader) iter.Seq2[re
 // stream prints in key order while it reads.
 func (c *lsCommand) stream(ctx context.Context, r *records.Reader, out *render.Records[records.Entry]) (records.Listed, error) {
 	var found records.Listed
+	if c.limit > 0 && !slices.Contains(c.filter.States, admin.StateDamaged) {
+		r.Page = c.limit + 1 // one more shows that the list is cut
+	}
 	for e, err := range c.entries(ctx, r) {
 		if err != nil {
 			return found, err
@@ -163,10 +166,11 @@ func (c *lsCommand) stream(ctx context.Context, r *records.Reader, out *render.R
 
 // countRest counts the matches after the last listed one. Without conditions, the footer has the store's count instead.
 func (c *lsCommand) countRest(ctx context.Context, r *records.Reader, listed int, found *records.Listed) error {
-	if c.filter.Empty() || c.Flags.Quiet || found.Last == "" {
+	if c.filter.Empty() || c.Flags.Quiet || found.Last == "" || !r.IsSmall() {
 		return nil
 	}
-	found.Matched, r.Details = int64(listed), false
+	found.Matched = int64(listed)
+	r.Details, r.Page, r.Unsized = false, 0, true
 	count := func(*records.Entry) bool { found.Matched++; return false }
 	for _, err := range r.Entries(ctx, idem.Query{After: found.Last, OmitValues: true}, count) {
 		return err
@@ -178,6 +182,7 @@ func (c *lsCommand) countRest(ctx context.Context, r *records.Reader, listed int
 func (c *lsCommand) sorted(ctx context.Context, r *records.Reader, out *render.Records[records.Entry], order func(a, b *records.Entry) int) (records.Listed, error) {
 	var found records.Listed
 	first := summary.Top[records.Entry]{Limit: c.limit, Order: order}
+	r.Unsized = c.sort != "size" && c.limit > 0 // only the first need their sizes
 	for e, err := range c.entries(ctx, r) {
 		if err != nil {
 			return found, err
@@ -188,6 +193,11 @@ func (c *lsCommand) sorted(ctx context.Context, r *records.Reader, out *render.R
 		first.Add(&e)
 	}
 	first.Sort()
+	if r.Unsized {
+		if err := r.AddSizes(ctx, first.First); err != nil {
+			return found, err
+		}
+	}
 	found.Cut, found.Matched = first.Count > int64(len(first.First)), first.Count
 	for _, e := range first.First {
 		if e.InGrace() {

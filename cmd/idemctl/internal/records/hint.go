@@ -30,6 +30,7 @@ func (r *Reader) HintRetryable(ctx context.Context, f *Filter) error {
 // retryableFailures counts them under the other conditions of f.
 func (r *Reader) retryableFailures(ctx context.Context, f Filter) (failures int, err error) {
 	own := *r
+	own.Page, own.Unsized = 0, true
 	f.States = shown.Names(shown.Retryable)
 	own.Select(&f)
 	count := func(e *Entry) bool {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"iter"
-	"math"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -14,7 +13,6 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/selector"
-	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -47,8 +45,12 @@ type Reader struct {
 	Held bool
 	// Snapshot, unless nil, is scanned instead of the store, which still judges the records.
 	Snapshot idem.Store
+	// Page, unless 0, is how many records the caller will take. The reader then skips chunks, so it may miss corrupt ones.
+	Page int
+	// Unsized leaves stored output out of the sizes.
+	Unsized bool
 
-	outputs summary.Outputs
+	sizer sizer
 }
 
 // Records is how many there are in the file, without the parts met so far.
@@ -112,17 +114,15 @@ func (r *Reader) Offset() walltime.Offset { return walltime.Of(&r.Info) }
 func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bool) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		var page []Entry // its memory serves one page after the other
+		taken := 0
 		for size := firstPage; ; size = min(4*size, r.Most) {
 			var last string
 			var service *admin.Client // nobody waits for the file while it answers
 			page = page[:0]
-			sized := r.ShowParts || !q.OmitValues && !r.Details
+			if r.Page > 0 {
+				size = min(size, max(1, r.Page-taken))
+			}
 			err := r.With(ctx, func(s app.Store) (err error) {
-				if !sized {
-					if sized, err = r.outputs.Read(ctx, s, app.PageTime); !sized {
-						return err
-					}
-				}
 				if service, _ = s.(*admin.Client); service != nil && r.Snapshot == nil {
 					page, last, err = r.pageOf(ctx, service, q, keep, page[:0])
 				} else {
@@ -139,10 +139,10 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 				yield(Entry{}, err)
 				return
 			}
-			if sized && last == "" {
+			if last == "" {
 				return
 			}
-			q.After = cmp.Or(last, q.After)
+			q.After, taken = cmp.Or(r.pastChunks(last), last), taken+len(page)
 			if service == nil && !app.Sleep(ctx, app.YieldTime) {
 				yield(Entry{}, context.Cause(ctx))
 				return
@@ -168,13 +168,19 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 		r.kinds[e.Kind] = true
 		if r.omits(e.BuiltinKind()) {
 			r.parts++
+			if key := rec.Key.String(); r.pastChunks(key) != "" {
+				return page, key, nil
+			}
 		} else if selected, err := r.Only.Selects(ctx, source, &e.Record, e.State); err != nil {
 			return page, "", err
 		} else if selected {
 			if q.OmitValues {
 				e.Value = nil
 			}
-			if r.sumUp(&e, judge.Now()); keep(&e) {
+			if err := r.sumUp(ctx, s, q, &e, judge.Now()); err != nil {
+				return page, "", err
+			}
+			if keep(&e) {
 				page, held = append(page, e), held+len(e.Value)
 			}
 		}
@@ -188,7 +194,7 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 
 // pageOf is pageOfFile for the store of a running service, which searches by itself.
 func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
-	part, err := s.Search(ctx, q, admin.Filter{Matcher: r.Only}, largePage)
+	part, err := s.Search(ctx, q, admin.Filter{Matcher: r.Only}, min(cmp.Or(r.Page, largePage), largePage))
 	if err != nil {
 		return page, "", err
 	}
@@ -206,30 +212,42 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep
 	}
 	for _, found := range part.Found {
 		e = Entry{Found: found, Offset: r.Offset()}
-		if r.sumUp(&e, s.Now()); !r.omits(found.BuiltinKind()) && keep(&e) {
+		if err := r.sumUp(ctx, s, q, &e, s.Now()); err != nil {
+			return page, "", err
+		}
+		if !r.omits(found.BuiltinKind()) && keep(&e) {
 			page = append(page, e)
 		}
 	}
 	return page, part.Next, nil
 }
 
-// AddOutputSize adds the stored output to the Size of a record that was read by its key.
-func AddOutputSize(ctx context.Context, store idem.Store, e *Entry) error {
-	outputs := summary.Outputs{Only: e.Key}
-	_, err := outputs.Read(ctx, store, math.MaxInt64)
-	e.Size += outputs.Of(e.Key)
-	return err
-}
-
 // sumUp completes the size of a record, and replaces its value by a word on it if that is asked for.
-func (r *Reader) sumUp(e *Entry, now time.Time) {
-	if e.Size += r.outputs.Of(e.Key); !r.Details {
-		return
+func (r *Reader) sumUp(ctx context.Context, s idem.Store, q idem.Query, e *Entry, now time.Time) (err error) {
+	if !r.Unsized && !r.ShowParts && (q.OmitValues || r.Details) {
+		err = r.sizer.add(ctx, s, e)
+	}
+	if !r.Details {
+		return err
 	}
 	if d := describe(e, now); d != nil {
 		e.Detail = &kinds.Detail{Brief: d.Brief}
 	}
 	e.Value = nil
+	return err
+}
+
+// pastChunks returns a key after all chunks of its scope if key is that of a chunk that a page skips, and otherwise "".
+func (r *Reader) pastChunks(key string) string {
+	if r.Page == 0 || r.ShowParts {
+		return ""
+	}
+	for _, prefix := range []string{kind.HTTPChunk + "/" + kind.PartMark, kind.RunChunk + "/" + kind.PartMark} {
+		if end := prefix + "g"; prefix < key && key < end { // a hexadecimal tag follows the mark
+			return end
+		}
+	}
+	return ""
 }
 
 // Listed sums up what a listing has met.

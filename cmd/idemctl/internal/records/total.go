@@ -8,16 +8,21 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 )
 
-// A file up to this size is counted for a footer.
+// A store up to this size is counted for a footer.
 const (
-	countedEntries = 100_000
-	countedBytes   = 64 << 20
+	countedEntries = 10_000
+	countedBytes   = 8 << 20
 )
+
+// IsSmall reports whether the whole store can be counted for a footer.
+func (r *Reader) IsSmall() bool {
+	return r.Info.Records <= countedEntries && r.Info.FileBytes <= countedBytes
+}
 
 // Total returns how many records ls lists without a filter. It is 0 if counting them would take long or fails: a file knows only the
 // number of its entries, which include expired and hidden ones.
 func (r *Reader) Total(ctx context.Context) (n int64) {
-	if !HasFile(&r.Info) || r.Info.Records > countedEntries || r.Info.RecordBytes > countedBytes {
+	if !HasFile(&r.Info) || !r.IsSmall() {
 		return 0
 	}
 	nothing := admin.Filter{State: "none"}

@@ -28,6 +28,7 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 		return err
 	}
 	r.Select(&of.filter)
+	r.Unsized = true
 	b, damaged := &summary.Batch{Scope: of.filter.Scope, Causes: summary.Causes{LastLines: of.lastLines}}, 0
 	for e, err := range r.Entries(ctx, idem.Query{OmitValues: true}, func(*records.Entry) bool { return true }) {
 		if err != nil {
