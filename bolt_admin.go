@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/platform/procid"
 	"github.com/idembolt/idem/internal/platform/scratch"
+	"github.com/idembolt/idem/internal/totals"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -135,7 +136,7 @@ type journalWatch struct {
 // look returns nil while there is nothing new. A store that cannot be read says so
 // elsewhere.
 func (w *journalWatch) look(ctx context.Context) error {
-	about, err := w.store.db.Info(ctx)
+	about, err := w.store.db.Info(totals.Optional(ctx))
 	if err != nil || about.NoLog == w.told {
 		return nil //nolint:nilerror // see above
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem/internal/convention/moving"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/totals"
 )
 
 // Open opens the bbolt file at path, creating it if there is none, and returns a
@@ -200,7 +201,7 @@ func (w *fileWatch) look(ctx context.Context) error {
 	err := w.read(ctx, func(s *BoltStore) (err error) {
 		now = fileState{s.path, s.db.Reader().LossWarning(), s.db.Clock().Observe()}
 		if first {
-			info, err = s.Info(ctx)
+			info, err = s.Info(totals.Optional(ctx))
 		}
 		return err
 	})

@@ -50,10 +50,10 @@ func flushInSteps(t *testing.T, path string, before func(*DB)) (db *DB, flushed 
 func TestUsedDuringFlush(t *testing.T) {
 	t.Parallel()
 	var used []int64
-	db, err := flushInSteps(t, filepath.Join(t.TempDir(), "idem.db"), func(db *DB) { used = append(used, db.w.Used()) })
+	db, err := flushInSteps(t, filepath.Join(t.TempDir(), "idem.db"), func(db *DB) { used = append(used, db.w.Used(db.w.Totals())) })
 	require.NoError(t, err)
 	require.Greater(t, len(used), 2)
-	for _, later := range append(used, db.w.Used()) {
+	for _, later := range append(used, db.w.Used(db.w.Totals())) {
 		require.InDelta(t, used[0], later, 1<<20)
 	}
 	require.NoError(t, db.Close())

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -51,7 +52,7 @@ func (o otherProcess) scan(prefix, after []byte, fn func(key, value, counts []by
 
 func (o otherProcess) describe(info *Info) (err error) {
 	info.Stat, err = o.store.Stat()
-	info.Wide, info.Tolerated = err == nil && info.Stat.Mode().Perm()&0o077 != 0, o.store.Tolerated
+	info.Wide, info.Tolerated = err == nil && info.Stat.Mode().Perm()&0o077 != 0, cmp.Or(o.store.Tolerated, info.Tolerated)
 	return err
 }
 

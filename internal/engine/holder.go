@@ -49,7 +49,7 @@ func (t *thisProcess) describe(info *Info) (err error) {
 		info.NoLog = string(reason)
 	}
 	info.Stat, err = w.File.Stat()
-	info.Wide, info.Tolerated = w.File.IsWide(), cmp.Or(t.tolerated, w.File.CorruptAtOpening())
+	info.Wide, info.Tolerated = w.File.IsWide(), cmp.Or(t.tolerated, info.Tolerated, w.File.CorruptAtOpening())
 	return err
 }
 

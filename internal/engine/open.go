@@ -82,6 +82,8 @@ func (c *Config) writer() writer.Config {
 		Log:    wal.Config{SegmentBytes: c.SegmentBytes, Disk: c.Hooks.Disk},
 		Source: c.Hooks.source(), Tap: c.Hooks.Tap, Commit: c.Hooks.Commit, Pages: c.Hooks.Pages,
 	}
+	limited := c.MaxItems > 0 || c.MaxBytes > 0 // every new key then needs the totals
+	w.LeaveCensus = c.ReadOnly || c.Visitor && !limited
 	if !c.ReadOnly {
 		w.Repair = recovery.Repair
 	}

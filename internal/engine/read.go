@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/view"
+	"github.com/idembolt/idem/internal/totals"
 )
 
 // Reader returns the read path of the store, which also has its clock, identity, health, counts and lost ranges.
@@ -65,16 +66,23 @@ type Info struct {
 	SnapshotAt time.Time
 }
 
-// Info describes the store.
+// Info describes the store. It honours totals.Optional.
 func (db *DB) Info(ctx context.Context) (Info, error) {
 	if err := db.reader.Health.Enter(ctx); err != nil {
 		return Info{}, err
 	}
 	defer db.reader.Health.Leave()
-	var info Info
-	total, runs := db.reader.Totals(), db.reader.Current().Runs
+	info := Info{Used: totals.Unknown, Items: totals.Unknown, Bytes: totals.Unknown}
+	if db.reader.HasCensus() || !totals.AreOptional(ctx) {
+		total, tolerated, err := db.reader.ReadTotals()
+		if err != nil {
+			return Info{}, db.reader.Health.ReadError(err)
+		}
+		info.Used, info.Items, info.Bytes, info.Tolerated = db.reader.Used(total), total.Items, total.Bytes, tolerated
+	}
+	runs := db.reader.Current().Runs
 	info.ID, info.Created = hex.EncodeToString(db.reader.About.ID[:]), db.reader.About.Created
-	info.Used, info.Items, info.Bytes, info.Runs = db.reader.Used(), total.Items, total.Bytes, len(runs)
+	info.Runs = len(runs)
 	info.Ahead = -max(db.reader.Clock.Observe().Round(time.Second), -math.MaxInt64)
 	for _, r := range runs {
 		info.Tables += len(r.Tables)

@@ -135,7 +135,7 @@ func (b *Batch) Admit(added int64) error {
 		}
 	}
 	if limit := b.limits.MaxBytes; limit > 0 {
-		if used := b.w.Used(); used >= limit {
+		if used := b.w.Used(b.w.Totals()); used >= limit {
 			return fmt.Errorf("%w: %d bytes are in use, the limit is %d", storage.ErrFull, used, limit)
 		}
 	}

@@ -30,7 +30,7 @@ func TestCensusForgetsWhatRunsOut(t *testing.T) {
 		stored := func(c Census) (all Census) {
 			require.NoError(t, db.Update(func(tx *bolt.Tx) error { return c.Apply(tx, by) }))
 			require.NoError(t, db.View(func(tx *bolt.Tx) (err error) {
-				all, err = readCensus(checked.Root(tx), nil, time.Time{})
+				all, err = ReadCensus(checked.Root(tx), nil, time.Time{})
 				return err
 			}))
 			return all

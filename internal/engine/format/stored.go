@@ -25,7 +25,7 @@ type Stored struct {
 	Grace   time.Duration // see MetaGrace
 	Runs    run.Set
 	Lost    Losses
-	Census  Census
+	Census  Census // nil if it was left in the file
 	HasLog  bool
 	// Abandoned says that the file has MetaAbandoned.
 	Abandoned bool
@@ -40,24 +40,29 @@ type Stored struct {
 	CleanRuns bool // see run.LoadChecked
 }
 
-// ReadStored reads what an opening needs.
-func ReadStored(root pagewalk.Bucket) (Stored, error) { return RereadStored(root, nil) }
+// Reading specifies what ReadStored may skip.
+type Reading struct {
+	// Known are the runs of an earlier commit. Most commits keep them, and they take the longest.
+	Known run.Set
+	// LeaveCensus leaves a census of more than ShortCensus entries in the file, unverified.
+	LeaveCensus bool
+}
 
-// RereadStored is ReadStored for a caller that knows the runs of an earlier commit. Most commits keep them, and they take the longest.
-func RereadStored(root pagewalk.Bucket, known run.Set) (Stored, error) {
-	s, err := readStored(root, known)
+// ReadStored reads what an opening needs.
+func ReadStored(root pagewalk.Bucket, how Reading) (Stored, error) {
+	s, err := readStored(root, how)
 	if page, bare := err.(pagewalk.Problem); bare { //nolint:errorlint // a wrapped one has its explanation
 		err = fmt.Errorf("%w: %w", storage.ErrCorrupt, page)
 	}
 	return s, err
 }
 
-func readStored(root pagewalk.Bucket, known run.Set) (s Stored, err error) {
+func readStored(root pagewalk.Bucket, how Reading) (s Stored, err error) {
 	if s.About, s.State, err = ReadMeta(root); err != nil {
 		return s, err
 	}
-	if len(known) > 0 && known.IsListed(root) {
-		s.Runs, s.CleanRuns = known, true
+	if len(how.Known) > 0 && how.Known.IsListed(root) {
+		s.Runs, s.CleanRuns = how.Known, true
 	} else if s.Runs, s.CleanRuns, err = run.LoadChecked(root); err != nil {
 		return s, err
 	}
@@ -89,8 +94,11 @@ func readStored(root pagewalk.Bucket, known run.Set) (s Stored, err error) {
 		s.Census, err = censusOfIndex(root, s.State)
 		return s, err
 	}
+	if how.LeaveCensus && hasLongCensus(root) {
+		return s, nil
+	}
 	var problem error
-	if s.Census, problem = readCensus(root, s.Runs, s.State.Time.Now); problem != nil {
+	if s.Census, problem = ReadCensus(root, s.Runs, s.State.Time.Now); problem != nil {
 		s.Rewrites |= RewriteCensus
 		s.Tolerated = cmp.Or(s.Tolerated, problem)
 	}
@@ -104,7 +112,7 @@ const (
 )
 
 // Rewrite is the first step of a commit, so a conversion to the current format is atomic.
-func Rewrite(tx *bolt.Tx, m Meta, parts uint32, census func() Census, by *clock.Clock) error {
+func Rewrite(tx *bolt.Tx, m Meta, parts uint32, census func(root pagewalk.Bucket) Census, by *clock.Clock) error {
 	if parts&RewriteCopies != 0 {
 		if err := errors.Join(m.reset(tx), run.Rewrite(tx)); err != nil {
 			return err
@@ -119,7 +127,7 @@ func Rewrite(tx *bolt.Tx, m Meta, parts uint32, census func() Census, by *clock.
 		if _, err := checked.Empty(tx, BucketCensus); err != nil {
 			return err
 		}
-		if err := census().Apply(tx, by); err != nil {
+		if err := census(checked.Root(tx)).Apply(tx, by); err != nil {
 			return err
 		}
 	}

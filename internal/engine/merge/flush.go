@@ -150,6 +150,12 @@ func (s *flushStep) make() (err error) {
 	if err := s.reserve(); err != nil {
 		return err
 	}
+	if first := s.flusher.run == nil; first && !s.m.w.HasCensus() {
+		// A recount between two steps would include a part of the segment, which the last step adds again.
+		if err := s.flush.Segment.Census.Copy().Verify(s.tx.Raw, s.m.w.Clock); err != nil {
+			return err
+		}
+	}
 	if last := s.flush.Segment.Last.Load(); last != nil {
 		s.tx.State.Follow(*last)
 	}

@@ -152,8 +152,11 @@ func (s *survey) indexedKeys(holes []format.LostRange) (r format.LostRange) {
 // lastExpiry returns when every record in the file has expired according to the census, or the zero time.
 func (s *survey) lastExpiry() time.Time {
 	var last pagewalk.Item
-	damage := s.each(s.current[string(format.BucketCensus)], func(it pagewalk.Item) { last = it })
-	if damage != nil || len(last.Key) != 8 || format.StoredCensus.Open(last.Key, last.Value) == nil {
+	sound := true // an entry with a corrupt key may have been the last
+	damage := s.each(s.current[string(format.BucketCensus)], func(it pagewalk.Item) {
+		last, sound = it, sound && format.StoredCensus.Open(it.Key, it.Value) != nil
+	})
+	if damage != nil || !sound || len(last.Key) != 8 {
 		return time.Time{}
 	}
 	return clock.FromMicros(int64(binary.BigEndian.Uint64(last.Key)))

@@ -18,6 +18,7 @@ func (r *Reader) Adopt(found *format.Stored, active, frozen *Segment) {
 	}
 	change.AddAll(found.Census)
 	r.census.AddAll(change)
+	r.hasCensus.Store(found.Census != nil)
 	r.SetStored(found.State)
 	r.Change(func(l *View) {
 		*l = View{Active: active, Frozen: frozen, Runs: found.Runs, Lost: found.Lost, unreconciled: r.Stored()}

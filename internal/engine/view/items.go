@@ -37,18 +37,9 @@ func (r *Reader) Removable(value []byte, now time.Time) bool {
 	return r.Expired(value, now) && slices.ContainsFunc(r.Clock.Removable(now), func(s clock.Span) bool { return at.After(s.From) && !at.After(s.To) })
 }
 
-// Totals returns what there is of items. Some that have expired may still count, see format.Census.
-func (r *Reader) Totals() format.Tally {
-	sum := r.census.Alive(r.Clock)
-	for _, s := range r.Current().Segments() {
-		sum = sum.Plus(s.Census.Alive(r.Clock))
-	}
-	return format.Tally{Items: max(0, sum.Items), Bytes: max(0, sum.Bytes)}
-}
-
-// Used returns how many bytes of the file are in use, as if the log were flushed and the runs merged.
-func (r *Reader) Used() int64 {
-	used := r.file.Used() - r.unfinished.Load() + r.Totals().Bytes - r.Stored().Bytes
+// Used returns how many bytes of the file are in use, as if the log were flushed and the runs merged. total is the result of Totals.
+func (r *Reader) Used(total format.Tally) int64 {
+	used := r.file.Used() - r.unfinished.Load() + total.Bytes - r.Stored().Bytes
 	for _, in := range r.Current().Runs {
 		used -= in.Bytes()
 	}

@@ -61,6 +61,7 @@ type Reader struct {
 	noCounts atomic.Uint64 // a commit that has no counts of keys
 
 	census     format.SharedCensus // of the file
+	hasCensus  atomic.Bool
 	inTree     format.TreeKeys
 	unfinished atomic.Int64 // see SetUnfinished
 }
@@ -70,6 +71,7 @@ func NewReader(file File, found *format.Stored, left *Journal, by *clock.Clock, 
 	r := &Reader{Rules: rules, Clock: by, About: found.About, FoundMachine: found.Machine, file: file}
 	r.inTree.Seed = maphash.MakeSeed()
 	r.census.AddAll(found.Census)
+	r.hasCensus.Store(found.Census != nil)
 	r.SetStored(found.State)
 	r.RememberMemo(new(memo.Memo))
 	found.Runs.Publish()
@@ -95,12 +97,6 @@ func (r *Reader) Stored() *format.State { return r.stored.Load() }
 
 // SetStored replaces the result of Stored.
 func (r *Reader) SetStored(s format.State) { r.stored.Store(&s) }
-
-// Census returns a copy of the census of the file.
-func (r *Reader) Census() format.Census { return r.census.Copy() }
-
-// AddToCensus applies what a commit has changed in the census of the file.
-func (r *Reader) AddToCensus(change format.Census) { r.census.AddAll(change) }
 
 // SetUnfinished sets the size of the run that a flush is making, which Used must not count in addition to the segment.
 func (r *Reader) SetUnfinished(bytes int64) { r.unfinished.Store(bytes) }

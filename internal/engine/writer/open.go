@@ -37,6 +37,8 @@ type Config struct {
 	Unresolved func(key, value []byte) bool
 	Lapsed     func(key, value []byte)
 
+	// LeaveCensus is as in format.Reading.
+	LeaveCensus bool
 	// Source reads the machine's clocks. Nil means the system's.
 	Source clock.Source
 	// Log configures the journal. Open fills in the store's ID.
@@ -99,7 +101,10 @@ func Open(ctx context.Context, path string, c Config) (*Writer, *Found, error) {
 			return format.CreateBuckets(tx, c.Source().Wall, c.Secret)
 		},
 		Marker: format.BucketTree,
-		Accept: func(tx *bolt.Tx) (err error) { found.Stored, err = format.ReadStored(checked.Root(tx)); return err },
+		Accept: func(tx *bolt.Tx) (err error) {
+			found.Stored, err = format.ReadStored(checked.Root(tx), format.Reading{LeaveCensus: c.LeaveCensus})
+			return err
+		},
 		Tap:    func(opened *bolt.DB) { raw = opened },
 		Commit: c.Commit,
 		Pages:  c.Pages,

@@ -2,6 +2,7 @@ package writer
 
 import (
 	"bytes"
+	"errors"
 	"maps"
 
 	bolt "go.etcd.io/bbolt"
@@ -91,6 +92,9 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 		}
 	})
 	w.notes.giveBack(notes)
+	if errors.Is(err, format.ErrCensus) {
+		w.RewriteNext(format.RewriteCensus) // even if other corruption prevents a repair
+	}
 	return err
 }
 

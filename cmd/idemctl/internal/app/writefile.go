@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/totals"
 )
 
 // WriteFile has write fill the file of a name, or standard output for "-". A file that is there is replaced when the new one
@@ -64,7 +65,7 @@ func refuseStore(ctx context.Context, name string, t outfile.Target) error {
 	case err != nil:
 		return Fail(ExitFailure, "", "%q may be a store: remove it if it is not needed: %w", name, err)
 	}
-	info, err := s.Info(ctx)
+	info, err := s.Info(totals.Optional(ctx))
 	if err = errors.Join(err, s.Close()); err == nil && info.SnapshotOf == "" {
 		return Usage("%q is a store, not a snapshot: name another file, or remove it if it is not needed", name)
 	}

@@ -8,7 +8,9 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/totals"
 )
 
 const (
@@ -66,6 +68,10 @@ func (s *selection) reader(ctx context.Context) (*records.Reader, error) {
 	open := records.NewLockedReader
 	if s.dryRun {
 		open = records.NewReader
+	}
+	format, _ := render.ParseFormat(s.Flags.Output)                 // the command has validated it
+	if len(s.keys) > 0 && !(app.Printer{Format: format}).IsJSON() { // purge's JSON has the number of records
+		ctx = totals.Optional(ctx)
 	}
 	r, err := open(ctx, s.App)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/totals"
 	"github.com/idembolt/idem/token"
 )
 
@@ -140,7 +141,7 @@ func (c *tokenCommand) status(ctx context.Context, value string) (status token.S
 		if err != nil {
 			return err
 		}
-		if info, err = s.Info(ctx); err == nil {
+		if info, err = s.Info(totals.Optional(ctx)); err == nil {
 			status, err = tokens.Inspect(ctx, value)
 		}
 		return err

@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/totals"
 )
 
 // nearestCandidates bounds how many keys are compared with one that was not
@@ -68,7 +69,7 @@ func Find(ctx context.Context, a *app.App, key idem.Key) (e Entry, now time.Time
 }
 
 func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, now time.Time, err error) {
-	info, err := readInfo(ctx, a, s)
+	info, err := readInfo(totals.Optional(ctx), a, s)
 	if err != nil {
 		return e, now, err
 	}

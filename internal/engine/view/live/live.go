@@ -105,7 +105,7 @@ func (s *Store) load() error {
 			return err
 		}
 		root := pagewalk.Read(c, c.meta).Root()
-		found, err := format.RereadStored(root, s.found.Runs)
+		found, err := format.ReadStored(root, format.Reading{Known: s.found.Runs, LeaveCensus: true})
 		switch {
 		case c.overtaken:
 			continue

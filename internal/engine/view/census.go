@@ -1,0 +1,52 @@
+package view
+
+import (
+	"errors"
+
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+)
+
+// HasCensus reports whether the census of the file is in memory; see format.Reading.
+func (r *Reader) HasCensus() bool { return r.hasCensus.Load() }
+
+// Census returns a copy of the census of the file, whose newest commit is root.
+func (r *Reader) Census(root pagewalk.Bucket) format.Census {
+	if r.HasCensus() {
+		return r.census.Copy()
+	}
+	c, _ := format.ReadCensus(root, r.Current().Runs, r.Stored().Time.Now) // it recounts a corrupt one
+	return c
+}
+
+// AddToCensus applies what a commit has changed in the census of the file.
+func (r *Reader) AddToCensus(change format.Census) {
+	if r.HasCensus() {
+		r.census.AddAll(change)
+	}
+}
+
+// Totals returns the number and size of the items. Some that have expired may still count, see format.Census. It requires HasCensus.
+func (r *Reader) Totals() format.Tally { return r.plusSegments(r.Current(), r.census.Alive(r.Clock)) }
+
+// ReadTotals is Totals for any opening. tolerated is the corruption that made it count the items instead of summing the census.
+func (r *Reader) ReadTotals() (total format.Tally, tolerated, err error) {
+	for !r.HasCensus() {
+		l := r.Current()
+		err = r.Read(l, func(root pagewalk.Bucket) error {
+			total, tolerated = format.SumCensus(root, l.Runs, r.Clock)
+			return nil
+		})
+		if !errors.Is(err, ErrMoved) {
+			return r.plusSegments(l, total), tolerated, err
+		}
+	}
+	return r.Totals(), nil, nil
+}
+
+func (r *Reader) plusSegments(l *View, sum format.Tally) format.Tally {
+	for _, s := range l.Segments() {
+		sum = sum.Plus(s.Census.Alive(r.Clock))
+	}
+	return format.Tally{Items: max(0, sum.Items), Bytes: max(0, sum.Bytes)}
+}
