@@ -37,7 +37,7 @@ var layout = map[string]string{
 
 	// The families of commands share what is below them, and never each other.
 	"idemctl/probe":    "app probe render spelling",
-	"inspect":          "admin app idem procid proxy records render runlog runner runvalue spell spelling summary ui walltime",
+	"inspect":          "admin app idem procid proxy records render runlog runner runvalue spell spelling summary totals ui walltime",
 	"change":           "admin app exporter idem kind outfile private records render resolve runlog runner runvalue selector spelling summary survivors totals verdict walltime",
 	"idemctl/transfer": "admin app archive chunks exporter format idem imported keylist kind private proxy records render sheet spelling transfer walltime",
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/totals"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -98,7 +99,7 @@ func (c *lsCommand) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := records.NewReader(ctx, c.App)
+	r, err := records.NewReader(totals.Optional(ctx), c.App)
 	if err != nil {
 		return err
 	}
