@@ -1,6 +1,6 @@
 # Targets print themselves: make help.
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall test race bench scale microbench torture fuzz lint cross windows arm tidy ci full
+.PHONY: help build install uninstall test race bench scale upkeep microbench torture fuzz lint cross windows arm tidy ci full
 
 help: ## list the targets
 	@grep -E '^[a-z]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
@@ -37,6 +37,9 @@ bench: ## run idem beside other stores, about ten minutes: see bench/README.md
 
 scale: ## measure growth, reopening, retention and expiry, a quarter of an hour
 	cd bench && go run ./scale
+
+upkeep: ## compare the CPU time of idemctl's maintenance commands with SQLite's
+	cd bench && go run ./jobs -only maintenance
 
 microbench: ## run the short benchmarks: read them as ratios within one run
 	go test -run '^$$' -bench . . ./tests/...

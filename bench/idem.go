@@ -4,10 +4,9 @@ import (
 	"context"
 	"path/filepath"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/bench/internal/aged"
 )
 
 // idemStore is this library with its defaults. It makes its own claim, of about
@@ -28,51 +27,13 @@ func (s *idemStore) Setup(t target) error {
 	return err
 }
 
-// load creates finished records.
+// load creates a year of finished records. Like the other stores, idem may still have to merge them afterwards.
 func (s *idemStore) load(records int) error {
-	bolt, err := idem.OpenBoltStore(context.Background(), s.path, idem.BoltConfig{})
-	if err != nil {
-		return err
+	contents := aged.New(keyScope, records)
+	for n := 0; n < records; n += 20 {
+		s.keys = append(s.keys, contents.Record(n).Key.String())
 	}
-	defer bolt.Close()
-	value := make([]byte, resultBytes)
-	return load(records, func(keys []string) error {
-		s.keys = append(s.keys, keys[:min(1000, len(keys))]...)
-		return inParallel(keys, func(key string) error {
-			now := time.Now()
-			_, err := bolt.Create(context.Background(), idem.Record{
-				Key: idemKey(key), State: idem.Completed, Kind: "func", Attempt: 1, Value: value,
-				CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(idem.API.Retention),
-			})
-			return err
-		})
-	})
-}
-
-// inParallel calls do for every key, as many at once as a commit takes.
-func inParallel(keys []string, do func(string) error) error {
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, 1024)
-	failed := make(chan error, 1)
-	for _, key := range keys {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			if err := do(key); err != nil {
-				select {
-				case failed <- err:
-				default:
-				}
-			}
-		})
-	}
-	wg.Wait()
-	select {
-	case err := <-failed:
-		return err
-	default:
-		return nil
-	}
+	return contents.Write(context.Background(), s.path)
 }
 
 func idemKey(key string) idem.Key {

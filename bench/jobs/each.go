@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/bench/internal/aged"
 )
 
 const scope = "bench"
@@ -104,7 +105,7 @@ func (b *bench) eachDone(ctx context.Context, size int) error {
 		return err
 	}
 	items := list(size)
-	// The records have 30 days left, so no renewal is due.
+	// The records have at least 30 days left, so no renewal is due.
 	keeping := contender{"each --keep-listed", size, func(int) error { return b.skip(ctx, items, b.keeper(b.path("done", size), "7d")...) }}
 	contenders := []contender{each, keeping}
 	const header = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n"
@@ -144,20 +145,6 @@ func (b *bench) eachLarge(ctx context.Context, size int) error {
 	return b.peak(ctx, size, b.runner("each", b.path("done", size), "./job"))
 }
 
-// eachRenew renews every item of a list, in a copy of the store that the other rows use.
-func (b *bench) eachRenew(ctx context.Context, size int) error {
-	path, err := b.completed(ctx, size)
-	if err != nil || !installed("time") {
-		return err
-	}
-	renewed := b.path("renewed", size)
-	if err := b.feed(ctx, nil, "cp", path, renewed); err != nil {
-		return err
-	}
-	fmt.Printf("renewing %d items\n", size)
-	return b.peak(ctx, size, b.keeper(renewed, "60d"))
-}
-
 // keeper is the runner each with --keep-listed.
 func (b *bench) keeper(state, retention string) []string {
 	return slices.Insert(b.runner("each", state, "./job"), 2, "--keep-listed", "--retention", retention)
@@ -190,7 +177,7 @@ func (b *bench) skip(ctx context.Context, items []byte, args ...string) error {
 	return err
 }
 
-// completed returns a store of completed items. To save time, only the first one runs; the others get copies of its record.
+// completed returns an aged store of completed items. To save time, only the first one runs; the others get copies of its record.
 func (b *bench) completed(ctx context.Context, size int) (path string, err error) {
 	path = b.path("done", size)
 	if _, err := os.Stat(path); err == nil {
@@ -206,18 +193,15 @@ func (b *bench) completed(ctx context.Context, size int) (path string, err error
 	if err != nil {
 		return "", err
 	}
-	defer func() { err = errors.Join(err, store.Close()) }()
 	first, err := store.Get(ctx, idem.Key{Scope: scope, ID: item(0)})
-	if err != nil {
+	if err := errors.Join(err, store.Close()); err != nil {
 		return "", err
 	}
-	const writers = 512
-	return path, concurrently(writers, func(w int) (err error) {
-		for n := 1 + w; n < size && err == nil; n += writers {
-			rec := first
-			rec.Key.ID = item(n)
-			_, err = store.Create(ctx, rec)
-		}
-		return err
-	})
+	others := aged.New(scope, size-1)
+	others.Template = first
+	others.ID = func(n int) string { return item(n + 1) }
+	if err := others.Write(ctx, path); err != nil {
+		return "", err
+	}
+	return path, aged.Merge(ctx, path)
 }

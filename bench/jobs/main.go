@@ -1,6 +1,6 @@
 //go:build linux
 
-// Command jobs compares shared files, idemctl each and idemctl run with SQLite, rush and GNU parallel.
+// Command jobs compares shared files and idemctl's jobs and maintenance with SQLite, rush and GNU parallel.
 // See bench/README.md for the method.
 package main
 
@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -30,16 +31,16 @@ var rows = map[string]struct {
 	measure func(b *bench, ctx context.Context, size int) error
 	sizes   []int
 }{
-	"shared":     {(*bench).shared, []int{500, 3000}},
-	"each-new":   {(*bench).eachNew, []int{10_000}},
-	"each-sync":  {(*bench).eachSync, []int{1000}},
-	"each-done":  {(*bench).eachDone, []int{100_000}},
-	"each-large": {(*bench).eachLarge, []int{1_000_000}},
-	"each-renew": {(*bench).eachRenew, []int{1_000_000}},
-	"run-io":     {(*bench).runIO, []int{20}},
-	"run-large":  {(*bench).runLarge, []int{1_000_000}},
-	"run-start":  {(*bench).runStart, []int{50}},
-	"service":    {(*bench).service, []int{500}},
+	"shared":      {(*bench).shared, []int{500, 3000}},
+	"each-new":    {(*bench).eachNew, []int{10_000}},
+	"each-sync":   {(*bench).eachSync, []int{1000}},
+	"each-done":   {(*bench).eachDone, []int{100_000}},
+	"each-large":  {(*bench).eachLarge, []int{1_000_000}},
+	"run-io":      {(*bench).runIO, []int{20}},
+	"run-large":   {(*bench).runLarge, []int{1_000_000}},
+	"run-start":   {(*bench).runStart, []int{50}},
+	"service":     {(*bench).service, []int{500}},
+	"maintenance": {(*bench).maintenance, []int{100_000}},
 }
 
 func main() {
@@ -53,7 +54,7 @@ func run() (err error) {
 	if task := os.Getenv(sharerEnv); task != "" {
 		return share(task)
 	}
-	const all = "shared,each-new,each-sync,each-done,each-large,each-renew,run-io,run-large,run-start,service"
+	const all = "shared,each-new,each-sync,each-done,each-large,run-io,run-large,run-start,service,maintenance"
 	var b bench
 	only := flag.String("only", all, "`rows` to measure")
 	flag.IntVar(&b.size, "n", 0, "override each row's `size`: keys per process or caller, items, runs or records")
@@ -83,7 +84,7 @@ func run() (err error) {
 	if b.dir, err = filepath.Abs(b.dir); err != nil {
 		return err
 	}
-	if b.idemctl == "" && (strings.Contains(*only, "each") || strings.Contains(*only, "run")) {
+	if b.idemctl == "" && slices.ContainsFunc(names, func(name string) bool { return name != "shared" && name != "service" }) {
 		b.idemctl = b.path("idemctl")
 		if err := build(ctx, b.root, "./cmd/idemctl", b.idemctl); err != nil {
 			return err

@@ -28,8 +28,8 @@ type scale struct {
 func main() {
 	var s scale
 	parts := map[string]func(context.Context) error{"growth": s.growth, "reopening": s.reopening, "retention": s.retention, "expiry": s.expiry,
-		"operators": s.operators, "compacting": s.compacting, "tools": s.tools, "reading": s.reading}
-	only := flag.String("only", "growth,reopening,retention,expiry,operators,reading,compacting,tools", "`parts` to measure")
+		"operators": s.operators, "compacting": s.compacting, "reading": s.reading}
+	only := flag.String("only", "growth,reopening,retention,expiry,operators,reading,compacting", "`parts` to measure")
 	flag.StringVar(&s.dir, "dir", "", "make the stores in a new folder in `dir`, on the disk to measure")
 	flag.IntVar(&s.small, "small", 100_000, "`records` of the small store")
 	flag.IntVar(&s.large, "large", 5_000_000, "`records` of the large one")
@@ -65,39 +65,10 @@ func main() {
 	}
 }
 
-// growth compares the rate of a small and a large store, in turns.
-func (s *scale) growth(ctx context.Context) error {
-	const rounds = 9
-	sizes := []int{s.small, s.large}
-	guards, rates := make([]*idem.Guard, len(sizes)), make([][]float64, len(sizes))
-	for i, records := range sizes {
-		g, err := s.open(ctx, records)
-		if err != nil {
-			return err
-		}
-		defer g.Close()
-		guards[i] = g
-	}
-	for range rounds {
-		for i, g := range guards {
-			w := work(ctx, g, 32, 2*time.Second, time.Hour)
-			if w.err != nil {
-				return w.err
-			}
-			rates[i] = append(rates[i], w.rate())
-		}
-	}
-	for i, records := range sizes {
-		slices.Sort(rates[i])
-		fmt.Printf("  %9d records: %6.0f ops/s, %.2f of the first\n", records, rates[i][rounds/2], rates[i][rounds/2]/rates[0][rounds/2])
-	}
-	return nil
-}
-
 // reopening kills a process that writes to a store of either size, and opens it.
 func (s *scale) reopening(ctx context.Context) error {
 	for _, records := range []int{s.small, s.large} {
-		path, err := s.fill(ctx, records, time.Hour)
+		path, err := s.fill(ctx, yearOf(records))
 		if err != nil {
 			return err
 		}
@@ -146,7 +117,9 @@ func (s *scale) retention(ctx context.Context) error {
 func (s *scale) expiry(ctx context.Context) error {
 	const until = 2 * time.Minute
 	expires := time.Now().Add(until)
-	path, err := s.fill(ctx, s.expiring, until)
+	contents := yearOf(s.expiring)
+	contents.FirstExpiry, contents.ExpirySpan = expires, 0
+	path, err := s.fill(ctx, contents)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -126,7 +125,7 @@ func steady(ctx context.Context, g *idem.Guard, length time.Duration) worked {
 
 // serve opens a store with that many records as a service does.
 func (s *scale) serve(ctx context.Context, records int) (path string, g *idem.Guard, err error) {
-	if path, err = s.fill(ctx, records, time.Hour); err == nil {
+	if path, err = s.fill(ctx, yearOf(records)); err == nil {
 		g, err = idem.Open(path, admin.Socket(admin.Config{}))
 	}
 	return path, g, err
@@ -197,67 +196,4 @@ func (s *scale) browse(ctx context.Context, tool, path string) (close func()) {
 		stop()
 		_ = errors.Join(look.Wait(), page.Wait()) // they were killed
 	}
-}
-
-// tools measures the commands on s.expiring records: when the first output comes, when all is done, and their memory.
-func (s *scale) tools(ctx context.Context) error {
-	tool, err := s.build(ctx)
-	if err != nil {
-		return err
-	}
-	path, g, err := s.serve(ctx, s.expiring)
-	if err != nil {
-		return err
-	}
-	defer g.Close()
-	fmt.Printf("  %-28s %12s %12s %12s\n", "beside a running service", "first output", "end", "memory")
-	if err := s.measure(ctx, tool, path); err != nil {
-		return err
-	}
-	if err := g.Close(); err != nil {
-		return err
-	}
-	fmt.Println("  file at rest")
-	return s.measure(ctx, tool, path)
-}
-
-func (s *scale) measure(ctx context.Context, tool, path string) error {
-	for _, args := range s.commands() {
-		c := exec.CommandContext(ctx, tool, args...)
-		c.Env, c.Stderr = append(os.Environ(), "IDEM_DB="+path), io.Discard
-		out, err := c.StdoutPipe()
-		began := time.Now()
-		if err = errors.Join(err, c.Start()); err != nil {
-			return err
-		}
-		memory := watchMemory(c.Process.Pid)
-		first := "-"
-		buf := make([]byte, 64<<10)
-		if n, _ := out.Read(buf); n > 0 {
-			first = time.Since(began).Round(time.Millisecond).String()
-		}
-		_, _ = io.Copy(io.Discard, out)
-		_ = c.Wait() // what it found is not measured here
-		fmt.Printf("  %-28s %12s %12v %8d MiB\n", strings.Join(args[:min(len(args), 3)], " "), first, time.Since(began).Round(time.Millisecond), memory()>>10)
-	}
-	return nil
-}
-
-// watchMemory looks at a process until it ends. It returns a function that waits for that, and returns the most KiB that were
-// resident, mapped files included. What the system reports of a process that has ended counts the one that started it, too.
-func watchMemory(pid int) func() int {
-	most := make(chan int, 1)
-	go func() {
-		kib := 0
-		for ; ; time.Sleep(2 * time.Millisecond) {
-			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-			_, rest, found := strings.Cut(string(status), "VmHWM:")
-			if err != nil || !found {
-				most <- kib
-				return
-			}
-			_, _ = fmt.Sscan(rest, &kib)
-		}
-	}()
-	return func() int { return <-most }
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/bench/internal/aged"
 )
 
 // worked is what some time of work came to.
@@ -60,39 +61,25 @@ func work(ctx context.Context, g *idem.Guard, callers int, length, retention tim
 	return worked{slices.Concat(took...), time.Since(began), cmp.Or(errs...)}
 }
 
-// fill makes a store with that many finished records.
-func (s *scale) fill(ctx context.Context, records int, retention time.Duration) (path string, err error) {
-	path = filepath.Join(s.dir, fmt.Sprintf("%d-%d.db", records, serial.Add(1)))
-	store, err := idem.OpenBoltStore(ctx, path, idem.BoltConfig{})
-	if err != nil {
-		return "", err
-	}
-	expires := time.Now().Add(retention)
-	var left atomic.Int64
-	left.Store(int64(records))
-	errs := make([]error, 512)
-	var wg sync.WaitGroup
-	for c := range errs {
-		wg.Go(func() {
-			for left.Add(-1) >= 0 && errs[c] == nil {
-				now := time.Now()
-				_, errs[c] = store.Create(ctx, idem.Record{
-					Key: newKey(), State: idem.Completed, Kind: "func", Attempt: 1, Value: make([]byte, 400),
-					CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: expires,
-				})
-			}
-		})
-	}
-	wg.Wait()
-	return path, errors.Join(cmp.Or(errs...), store.Close())
+// yearOf describes a store that is a year old and has a few large outputs.
+func yearOf(records int) aged.Store {
+	contents := aged.New("scale", records)
+	contents.OutputEvery = 10_000
+	return contents
 }
 
-func (s *scale) open(ctx context.Context, records int) (*idem.Guard, error) {
-	path, err := s.fill(ctx, records, time.Hour)
-	if err != nil {
-		return nil, err
+// fill makes a store in which merging has finished.
+func (s *scale) fill(ctx context.Context, contents aged.Store) (path string, err error) {
+	path = filepath.Join(s.dir, fmt.Sprintf("%d-%d.db", contents.Records, serial.Add(1)))
+	if err := contents.Write(ctx, path); err != nil {
+		return "", err
 	}
-	return idem.Open(path)
+	began := time.Now()
+	if err := aged.Merge(ctx, path); err != nil {
+		return "", err
+	}
+	fmt.Printf("  %9d records: merging finished %v after loading\n", contents.Records, time.Since(began).Round(time.Second/10))
+	return path, nil
 }
 
 // openStore returns a guard and its store, which Close of the guard closes.
