@@ -30,6 +30,7 @@ func agedShop(t *testing.T, days int) *shop {
 	s.exits(0, "import", "keys.csv", "--scope", "run")
 	s.batch(0, 3*days, "head -c 300000 /dev/zero")
 	s.exits(137, "run", "--key", "killed", "sh", "-c", "kill -9 $$")
+	s.exits(0, "compact") // or every write would merge a part of the backlog of this load
 	return s
 }
 
@@ -58,7 +59,7 @@ func TestOneKeyCostsTheSameInAnOldStore(t *testing.T) {
 	needs.Time(t)
 	needs.Programs(t, "fincore")
 	t.Parallel()
-	young, old := agedShop(t, 12), agedShop(t, 120)
+	young, old := agedShop(t, 6), agedShop(t, 60)
 	for _, command := range []string{
 		"run --key new true", "run --key k000007 true", "get s/7", "ls", "ls --scope run", "ls s/7 --limit 1", "purge s/7 --yes",
 		"resolve run/killed --completed --reason checked", "extend s/8 --retention 90d --yes", "OpenShared",

@@ -3,20 +3,41 @@ package records
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/resolve"
 )
 
 // AddOutputSize adds the stored output to the Size of a record that was read by its key.
 func AddOutputSize(ctx context.Context, store idem.Store, e *Entry) error {
+	if !mayHaveChunks(ctx, store, e.Record) {
+		return nil
+	}
 	outputs := summary.Outputs{Only: e.Key}
 	_, err := outputs.Read(ctx, store, math.MaxInt64)
 	e.Size += outputs.Of(e.Key)
 	return err
+}
+
+// mayHaveChunks asks the record's value, because a fruitless search among the chunks reads those of other keys.
+func mayHaveChunks(ctx context.Context, store idem.Store, rec idem.Record) bool {
+	if len(rec.Value) == 0 { // the scan may have omitted it
+		whole, err := store.Get(ctx, rec.Key)
+		if err != nil { // it has expired, for example
+			return true
+		}
+		rec = whole
+	}
+	return slices.ContainsFunc(resolve.Sweepers(rec.Key), func(s *chunks.Sweeper) bool {
+		_, refers := s.Refers(rec)
+		return refers
+	})
 }
 
 // AddSizes adds the stored output to records that were read with Unsized.
@@ -40,7 +61,7 @@ func (r *Reader) AddSizes(ctx context.Context, entries []*Entry) error {
 }
 
 // missesPerStep is after how many fruitless lookups a sizer continues to read all chunks.
-const missesPerStep = 16
+const missesPerStep = 128
 
 // sizer is AddOutputSize for many records. Most have no chunks, and on a server each lookup takes round trips. It therefore spends
 // as much time on reading all chunks as it has spent on fruitless lookups, and needs no more of those once that is done.
