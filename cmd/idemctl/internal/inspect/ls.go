@@ -218,6 +218,13 @@ func (c *lsCommand) footer(ctx context.Context, r *records.Reader, count int, fo
 	case found.Matched > int64(count) && !c.filter.Empty():
 		all = "of " + render.Count(found.Matched) + " matching " + all
 	case r.ShowParts || slices.Contains(c.filter.States, admin.StateExpired): // the total does not include them
+	case !r.IsSmall():
+		if count == 1 {
+			all = "record" + strings.TrimPrefix(all, "records")
+		}
+		if !c.filter.Empty() {
+			all = "matching " + all
+		}
 	default:
 		if total := r.Total(ctx); total >= int64(count) {
 			all = "of " + render.Count(total) + " " + all

@@ -8,21 +8,25 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 )
 
-// A store up to this size is counted for a footer.
+// A file up to this size is counted for a preview, whose total shows whether a change affects nearly everything.
 const (
-	countedEntries = 10_000
-	countedBytes   = 8 << 20
+	countedEntries = 100_000
+	countedBytes   = 64 << 20
 )
 
-// IsSmall reports whether the whole store can be counted for a footer.
+// IsSmall reports whether the store can be counted even for the footer of one page.
 func (r *Reader) IsSmall() bool {
-	return r.Info.Records <= countedEntries && r.Info.FileBytes <= countedBytes
+	const smallFile, fewRecords = 8 << 20, 10_000
+	if HasFile(&r.Info) {
+		return r.Info.FileBytes <= smallFile
+	}
+	return r.Info.Records <= fewRecords
 }
 
 // Total returns how many records ls lists without a filter. It is 0 if counting them would take long or fails: a file knows only the
 // number of its entries, which include expired and hidden ones.
 func (r *Reader) Total(ctx context.Context) (n int64) {
-	if !HasFile(&r.Info) || !r.IsSmall() {
+	if !HasFile(&r.Info) || !r.IsSmall() && (r.Info.Records > countedEntries || r.Info.RecordBytes > countedBytes) {
 		return 0
 	}
 	nothing := admin.Filter{State: "none"}
