@@ -193,7 +193,7 @@ func (c *purgeCommand) preview(ctx context.Context, pr app.Printer) (*purgePlan,
 	}
 	r.WarnKinds(c.filter.Kinds)
 	plan.version, plan.Total = newest, r.Records()
-	if !c.expired && !plan.byKey { // the total omits expired records, and takes a scan
+	if !c.expired && (!plan.byKey || r.IsSmall()) { // the total omits expired records, and takes a scan
 		plan.listed = r.Total(ctx)
 	}
 	if records.HasFile(&r.Info) {
