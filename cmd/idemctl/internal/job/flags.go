@@ -27,6 +27,7 @@ type Flags struct {
 	RetentionSet  bool // by the user
 	WaitSet       bool
 	LeaseSet      bool
+	Sliding       bool // a new record and its output get the slack of a renewal
 
 	outcomes  outcomeFlags
 	maxOutput int64
