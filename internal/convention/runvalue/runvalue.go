@@ -34,6 +34,8 @@ type Result struct {
 	Merged bool `json:"merged,omitempty"`
 	// Unflushed means that the command succeeded, but --sync failed, so its files may be lost.
 	Unflushed bool `json:"unflushed,omitempty"`
+	// FailedCalls is how many calls of the key have counted towards --give-up-after.
+	FailedCalls int `json:"failed_calls,omitempty"`
 }
 
 // Chunk is a piece of output.

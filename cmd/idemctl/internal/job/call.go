@@ -33,7 +33,11 @@ type Call struct {
 	Files *flush.Group   // of --sync
 	Ran   *runner.Result // of the command, with what is not stored; nil if it did not run
 
-	deadline *runner.Deadline // of the current attempt's command
+	// WillRetry means that another attempt of --retries follows a failure, which is therefore neither counted nor permanent.
+	WillRetry bool
+
+	deadline    *runner.Deadline // of the current attempt's command
+	failedCalls int              // in the record that the current attempt has replaced
 }
 
 const (
@@ -91,7 +95,7 @@ func (r *Call) Keep(ctx, rest context.Context, at *idem.Attempt, res runner.Resu
 	if caught := new(runner.CaughtError); errors.As(context.Cause(ctx), &caught) { // that signal stopped the command, not the storing
 		ctx, rest = context.WithoutCancel(ctx), context.WithoutCancel(rest)
 	}
-	err = r.Flags.outcomes.check(res, err, r.Flags.OnFailure == ReplayFailure)
+	res.FailedCalls, err = r.judge(res, err)
 	if err == nil {
 		r.Files.Flush() // first, because it has no time limit and the expiry of stored output is fixed when that is written
 	}
@@ -153,11 +157,15 @@ func (r *Call) Attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, rul
 	work func(context.Context, *idem.Attempt) (runner.Result, error), opts ...idem.CallOption,
 ) (idem.Result[runner.Result], error) {
 	staleOutput := false
+	r.failedCalls = 0
 	rules.KeepUnknown = true
 	r.deadline = runner.NewDeadline()
 	defer r.deadline.Stop()
 	rules.Losing = r.deadline.EndBefore
-	rules.Replacing = func(rec idem.Record) { _, staleOutput = runvalue.RefersToOutput(rec) }
+	rules.Replacing = func(rec idem.Record) {
+		_, staleOutput = runvalue.RefersToOutput(rec)
+		r.failedCalls = carriedFailures(&rec)
+	}
 	res, err := idem.Do(ctx, g, r.Key, parts, func(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
 		if staleOutput {
 			// This is for tidy, if this process is killed. After an error, the output stays until it expires.

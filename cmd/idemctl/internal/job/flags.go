@@ -29,8 +29,9 @@ type Flags struct {
 	LeaseSet      bool
 	Sliding       bool // a new record and its output get the slack of a renewal
 
-	outcomes  outcomeFlags
-	maxOutput int64
+	outcomes    outcomeFlags
+	maxOutput   int64
+	giveUpAfter int // 0 means never
 }
 
 // The values of --on-failure, --on-interrupted and --on-change.
@@ -61,6 +62,7 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 	flags := cmd.Flags()
 	flags.Var(app.NewDurationFlag(&f.Timeout, 0), "timeout", "send the command SIGTERM after this time, then SIGKILL 5s later")
 	app.AddChoice(cmd, "on-failure", &f.OnFailure, RetryFailure, "`WHAT` later calls do about a failed command: retry, or replay the failure", RetryFailure, ReplayFailure)
+	flags.Var(app.NewCountFlag("give-up-after", &f.giveUpAfter, 0), "give-up-after", "replay a key's failure once `N` calls have failed, not counting --retry-codes (default 0, never)")
 	app.AddChoice(cmd, "on-interrupted", &f.OnInterrupted, failInterrupted, "`WHAT` to do about an interrupted run: fail, or rerun if running twice does no harm",
 		failInterrupted, RerunInterrupted)
 	f.outcomes.register(cmd)
@@ -95,6 +97,9 @@ func (f *Flags) policy() idem.Policy {
 	return p
 }
 
+// ReplaysFailures reports whether the flags can make a command's failure permanent.
+func (f *Flags) ReplaysFailures() bool { return f.OnFailure == ReplayFailure || f.giveUpAfter > 0 }
+
 // Extend moves the expiry of rec if the user has passed a longer --retention, and reports whether it did. That retention counts
 // from the end of the run, so repeating a call extends nothing.
 func (f *Flags) Extend(rec *idem.Record) bool {
@@ -110,6 +115,9 @@ func (f *Flags) Extend(rec *idem.Record) bool {
 func (f *Flags) Validate() error {
 	if f.maxOutput > mostOutput {
 		return app.Usage("invalid --max-output: at most 1GiB can be kept")
+	}
+	if f.giveUpAfter > 0 && f.OnFailure == ReplayFailure {
+		return app.Usage("--give-up-after cannot be combined with --on-failure replay, which gives up after the first failure: remove one of them")
 	}
 	if len(f.Sync) > 0 && !flush.Supported {
 		return app.Usage("--sync requires Linux: remove it, and let the command flush its own files")

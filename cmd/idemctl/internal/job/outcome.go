@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
 // A shell exits with these codes when its last command died of SIGKILL or SIGTERM.
@@ -51,7 +52,7 @@ func (f *outcomeFlags) validate() error {
 
 // check turns what the runner returned into the error of the attempt: nil if the work is
 // done, *CommandError if it failed, *runner.CutShortError if its outcome is unknown.
-func (f *outcomeFlags) check(res runner.Result, err error, replayFailures bool) error {
+func (f *outcomeFlags) check(res runner.Result, err error) error {
 	switch code := res.ExitCode; {
 	case err != nil, code == 0, f.done.has(code):
 		return err
@@ -60,8 +61,37 @@ func (f *outcomeFlags) check(res runner.Result, err error, replayFailures bool) 
 	case (code == exitWorkerKilled || code == exitWorkerTerminated) && !f.retry.has(code):
 		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, which reports a killed process", code)}
 	default:
-		return &CommandError{Code: code, permanent: replayFailures && !f.retry.has(code), lastLine: res.LastLine}
+		return &CommandError{Code: code, lastLine: res.LastLine}
 	}
+}
+
+// judge applies --on-failure and --give-up-after to the error of check. It also returns the count of failed calls to store. A success
+// clears that count, and an outcome that does not count passes it on.
+func (r *Call) judge(res runner.Result, runErr error) (failedCalls int, err error) {
+	err = r.Flags.outcomes.check(res, runErr)
+	if err == nil {
+		return 0, nil
+	}
+	var failed *CommandError
+	if !errors.As(err, &failed) || r.WillRetry || r.Flags.outcomes.retry.has(failed.Code) {
+		return r.failedCalls, err
+	}
+	if r.Flags.giveUpAfter == 0 {
+		failed.permanent = r.Flags.OnFailure == ReplayFailure
+		return r.failedCalls, failed
+	}
+	failedCalls = r.failedCalls + 1
+	failed.permanent = failedCalls >= r.Flags.giveUpAfter
+	return failedCalls, failed
+}
+
+// carriedFailures returns the count of failed calls that an attempt takes over from rec. One that replaces a result starts afresh.
+func carriedFailures(rec *idem.Record) int {
+	res, ok := runvalue.Of(rec)
+	if !ok || Finished(rec) {
+		return 0
+	}
+	return res.FailedCalls
 }
 
 // outcomeOf classifies an error of Keep. After any other error the command did not start.

@@ -83,10 +83,11 @@ func (b *batch) attempt(ctx context.Context, it item, slot int, out *itemOutput,
 		return itemOutcome{status: itemFailed, reason: err.Error()}
 	}
 	r := &job.Call{App: b.app, Flags: b.flags.Flags, Key: b.key(it), Argv: b.list.command.expand(it, slot), Store: b.store, Files: b.files}
-	if !last {
-		r.Flags.OnFailure = job.RetryFailure
-	}
+	r.WillRetry = !last
 	var opts []idem.CallOption
+	if b.flags.Sliding {
+		opts = append(opts, idem.WithSlidingRetention())
+	}
 	if claim.rerun {
 		opts = append(opts, idem.WithRerunOnChange())
 	}

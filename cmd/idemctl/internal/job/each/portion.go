@@ -64,9 +64,9 @@ func (p *portion) exhausts(o itemOutcome) bool {
 // warnNoProgress explains why repeating the call may never get further down the list.
 func (b *batch) warnNoProgress() {
 	s := &b.report.sum
-	retried := s.Failed > 0 && b.flags.OnFailure == job.RetryFailure || s.Interrupted > 0 && b.flags.OnInterrupted == job.RerunInterrupted
+	retried := s.Failed > 0 && !b.flags.ReplaysFailures() || s.Interrupted > 0 && b.flags.OnInterrupted == job.RerunInterrupted
 	if s.stoppedBy != "" && s.Completed == 0 && b.portion.failures.Load() > 0 && retried && (s.Remaining == nil || *s.Remaining > 0) {
 		b.report.warn("no item completed before " + s.stoppedBy + " was reached, and the next call starts with the same items: " +
-			"fix the cause, remove them from the list, or pass --on-failure replay to record their failures and move past them")
+			"fix the cause, remove them from the list, or pass --on-failure replay or --give-up-after N to record their failures and move past them")
 	}
 }

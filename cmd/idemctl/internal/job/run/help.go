@@ -35,6 +35,12 @@ unless they use --on-interrupted rerun and no process of the command is left.
 idemctl get --run-output prints what it wrote. --done-codes, --retry-codes and
 --unknown-codes change what an exit code means.
 
+--give-up-after N stores a key's Nth failed call as --on-failure replay would.
+Interruptions and --retry-codes do not count, so list the exit codes of an
+outage there. idemctl get shows the count. It expires with the record, so
+--retention must exceed the gap between calls. Changed input, --force, a purge,
+a kill or an older idemctl may reset it, and each period has a separate count.
+
 The error of a failed command includes the last line of its standard error,
 unless --max-output is 0. If both streams go to one place, such as a terminal,
 it is the last line of either. idemctl ls -o wide shows it.

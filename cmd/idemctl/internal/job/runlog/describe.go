@@ -37,6 +37,10 @@ func Describe(f *admin.Found) *kinds.Detail {
 	d.Brief = fmt.Sprintf("exit %d", r.ExitCode)
 	d.Members = map[string]any{"exit_code": r.ExitCode, "output_bytes": size, "output_not_kept": r.NotKept, "chunks": chunks}
 	d.Add("Exit code", "%d", r.ExitCode)
+	if r.FailedCalls > 0 {
+		d.Members["failed_calls"] = r.FailedCalls
+		d.Add("Failed calls", "%d", r.FailedCalls)
+	}
 	if r.NotKept > 0 {
 		d.Add("Output", "%v, and %v that were not kept", size, kinds.Bytes(r.NotKept))
 	} else {
