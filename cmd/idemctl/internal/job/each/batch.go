@@ -84,7 +84,7 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 		if !ok {
 			return
 		}
-		o, err := b.lookUp(j.item)
+		o, err := b.finder.lookUp(j.item)
 		if err != nil {
 			b.stop(err)
 		}

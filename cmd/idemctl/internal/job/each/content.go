@@ -31,17 +31,17 @@ type commonInputs struct {
 }
 
 // hasContent reports whether an item can change while its key stays the same.
-func (b *batch) hasContent(it item) bool { return len(it.columns) > 0 || len(b.flags.Inputs) > 0 }
+func (f *finder) hasContent(it item) bool { return len(it.columns) > 0 || len(f.flags.Inputs) > 0 }
 
 // contentOf reads the inputs of an item. A line has the fingerprint that run gives the same command, so that run replays it.
-func (b *batch) contentOf(it item) (c content, err error) {
+func (f *finder) contentOf(it item) (c content, err error) {
 	if len(it.columns) > 0 {
 		c.parts = rowInput(it)
 	} else {
-		c.parts = job.ArgvInput(b.list.command.expand(it, 0))
+		c.parts = job.ArgvInput(f.list.command.expand(it, 0))
 	}
-	for _, path := range job.SortedSet(b.list.inputs(it)) {
-		switch part, err := b.inputPart(path); {
+	for _, path := range job.SortedSet(f.list.inputs(it)) {
+		switch part, err := f.inputPart(path); {
 		case errors.Is(err, fs.ErrNotExist):
 			c.vanished = &missingInputError{err}
 		case err != nil:
@@ -57,37 +57,37 @@ func (b *batch) contentOf(it item) (c content, err error) {
 // the part still identifies the record as that of a command.
 func rowInput(it item) idem.Parts { return append(job.ArgvInput(nil), it.columns...) }
 
-func (b *batch) inputPart(path string) (idem.Part, error) {
+func (f *finder) inputPart(path string) (idem.Part, error) {
 	read := func(path string) (idem.Part, error) {
 		if info, err := os.Stat(path); err == nil && !info.IsDir() && !info.Mode().IsRegular() { // reading might block, or consume the list
 			return idem.Part{}, fmt.Errorf("input: %s is not a regular file or a directory", path)
 		}
-		return job.InputPart(b.app, path)
+		return job.InputPart(f.app, path)
 	}
-	b.common.once.Do(func() {
-		b.common.parts = map[string]func() (idem.Part, error){}
-		for _, literal := range b.flags.Inputs {
-			b.common.parts[literal] = sync.OnceValues(func() (idem.Part, error) { return read(literal) })
+	f.common.once.Do(func() {
+		f.common.parts = map[string]func() (idem.Part, error){}
+		for _, literal := range f.flags.Inputs {
+			f.common.parts[literal] = sync.OnceValues(func() (idem.Part, error) { return read(literal) })
 		}
 	})
-	if common, ok := b.common.parts[path]; ok {
+	if common, ok := f.common.parts[path]; ok {
 		return common()
 	}
 	return read(path)
 }
 
 // slowToCompare reports whether rec has all parts of an item, and reading its inputs would hold up the items behind it.
-func (b *batch) slowToCompare(it item, rec *idem.Record) bool {
+func (f *finder) slowToCompare(it item, rec *idem.Record) bool {
 	if (content{parts: it.columns}).unknownTo(rec) {
 		return false
 	}
 	var size int64
 	recorded := rec.Fingerprint.Names()
-	for _, path := range b.list.inputs(it) {
+	for _, path := range f.list.inputs(it) {
 		if !slices.Contains(recorded, job.InputName(path)) {
 			return false
 		}
-		if info, err := os.Stat(path); err == nil && !slices.Contains(b.flags.Inputs, path) {
+		if info, err := os.Stat(path); err == nil && !slices.Contains(f.flags.Inputs, path) {
 			if size += info.Size(); info.IsDir() {
 				size += quickInputBytes
 			}

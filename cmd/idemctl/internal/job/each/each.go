@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -43,16 +44,21 @@ type batch struct {
 	runner *runner.Supervisor
 	files  *flush.Group
 	report *eachReport
-	keeper *keeper
+	ledger *ledger
+	finder *finder
+	began  time.Time // by the clock of the store
+
+	rememberCommand func() error // nil unless admitCommand has postponed that
 
 	starting context.Context // ends when no further item may start
 	stop     context.CancelCauseFunc
 
 	dispatcher
-	finder
 }
 
-func (b *batch) key(it item) idem.Key { return idem.Key{Scope: b.flags.Scope, ID: it.id} }
+func (f *eachFlags) key(it item) idem.Key { return idem.Key{Scope: f.Scope, ID: it.id} }
+
+func (b *batch) key(it item) idem.Key { return b.flags.key(it) }
 
 func newEachCommand(a *app.App) *cobra.Command {
 	var f eachFlags
@@ -143,13 +149,19 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	defer b.stop(nil)
 	b.report.signalled = signals.Context().Done()
 	stopExplaining := b.explainSignal(signals)
-	b.keeper = newKeeper(signals.Rest(), b)
 	owner := &job.Call{App: a, Flags: f.Flags}
-	if err := b.open(b.starting, owner); err != nil {
+	err = b.open(b.starting, owner)
+	b.ledger = newLedger(signals.Rest(), b.store, f.ledgerSettings(b.list.table))
+	b.finder = newFinder(b.starting, b)
+	if err == nil && b.store != nil {
+		b.began = b.store.Now()
+		err = b.admitCommand(b.starting)
+	}
+	if err != nil {
 		b.stop(err)
 	} else {
 		b.report.sum.firstRun = b.isFirstRun()
-		b.keeper.begin()
+		keepFile(b.starting, b.list, b.ledger)
 		b.queue = b.readAhead(signals.Context())
 		defer b.queue.close()
 		b.runner = runner.NewSupervisor(signals)
@@ -160,7 +172,7 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if b.queue != nil {
 		b.account(signals.Context())
 	}
-	b.keeper.finish()
+	b.closeLedger()
 	owner.Tidy()
 	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
 		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught))))
@@ -191,14 +203,14 @@ func (b *batch) account(signalled context.Context) {
 	b.rememberSize()
 }
 
-// open gets the store and the guard, and checks the command. A dry run only reads, and creates no store.
+// open gets the store and the guard. A dry run only reads, and creates no store.
 func (b *batch) open(ctx context.Context, owner *job.Call) (err error) {
 	if !b.flags.dryRun {
 		if b.guard, err = owner.Open(ctx); err != nil {
 			return err
 		}
 		b.store = owner.Store
-		return b.admitCommand(ctx)
+		return nil
 	}
 	store, err := b.app.Open(ctx, app.Read|app.Shared)
 	if errors.Is(err, app.ErrNoStore) {
@@ -207,7 +219,7 @@ func (b *batch) open(ctx context.Context, owner *job.Call) (err error) {
 		return err
 	}
 	b.store = store
-	return b.checkCommand(ctx)
+	return nil
 }
 
 // conclude prints the summary and returns the exit code. cause is what stopped the batch, or nil.

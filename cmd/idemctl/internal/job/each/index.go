@@ -2,44 +2,52 @@ package each
 
 import (
 	"cmp"
-	"context"
 	"hash/maphash"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
 	"github.com/idembolt/idem/internal/verdict"
 )
 
 const (
-	// indexAfter is the number of skipped items after which one scan of the scope is likely to be cheaper than a read per item.
+	// indexAfter is the number of single reads after which one scan of the scope is likely to be cheaper than a read per item.
 	indexAfter = 1000
+	// scannedPerRead is how many records a scan passes in the time of a single read.
+	scannedPerRead = 8
 	// indexLife bounds how long a purge can go unnoticed.
 	indexLife = time.Minute
 	// maxIndexed bounds the memory of an index. Further items are read one by one.
 	maxIndexed = 1 << 20
 )
 
-// doneIndex lists records of a scope that skip their items and need no write. It may be incomplete, so a miss means nothing.
-type doneIndex struct {
+// scopeIndex is the result of one scan of a scope. It lists the records that skip their items, where a miss means nothing, and all
+// that are due for renewal.
+type scopeIndex struct {
+	*ledgerSettings
+	rows    bool
+	now     time.Time // of the store, when the scan began
+	ended   time.Time
+	records int64
+
 	entries []doneEntry     // sorted; a map would take twice the memory
 	seeds   [2]maphash.Seed // random, so that no list can be made to collide
-	made    time.Time
-	now     time.Time // of the store, when made
-	flags   *job.Flags
-	rows    bool
+
+	anyDue       bool
+	dueIDs       items.IDSet      // of the due records that entries cannot find by their id alone
+	dueSpellings *items.Spellings // of all due records; nil unless rows are checked for respelled keys
 }
 
 // doneEntry stands for a record by a 96-bit hash of its id and of the fingerprint that an item must have.
 type doneEntry struct {
 	high    uint64
 	low     uint32
-	seconds uint32 // from doneIndex.now to the expiry
+	seconds uint32 // from scopeIndex.now to the expiry
 }
 
-func (x *doneIndex) entry(id string, fp idem.Fingerprint) doneEntry {
+func (x *scopeIndex) entry(id string, fp idem.Fingerprint) doneEntry {
 	if !fp.IsZero() {
 		id += "\x00" + fp.String()
 	}
@@ -53,36 +61,57 @@ func compareEntries(a, b doneEntry) int {
 	return cmp.Compare(a.low, b.low)
 }
 
-// newDoneIndex returns an empty index. A record is listed with its fingerprint if rows are compared with it, and otherwise with the
+// newScopeIndex returns an empty index. A record is listed with its fingerprint if rows are compared with it, and otherwise with the
 // zero one.
-func newDoneIndex(store idem.Store, f *job.Flags, rows bool) *doneIndex {
-	return &doneIndex{
+func newScopeIndex(s *ledgerSettings, now time.Time, rows bool) *scopeIndex {
+	x := &scopeIndex{
+		ledgerSettings: s, rows: rows, now: now.Truncate(time.Second),
 		entries: make([]doneEntry, 0, maxIndexed), // 16 MiB; growing it would need several times as much
 		seeds:   [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
-		made:    time.Now(), now: idem.StoreNow(store).Truncate(time.Second), flags: f, rows: rows,
 	}
+	if s.newSpellings != nil && s.renewal != renewNever {
+		x.dueSpellings = s.newSpellings()
+	}
+	return x
 }
 
-// scanDone indexes a scope.
-func scanDone(ctx context.Context, store idem.Store, f *job.Flags, rows bool) *doneIndex {
-	x := newDoneIndex(store, f, rows)
-	for rec, err := range scanScope(ctx, store, f.Scope) {
-		if err != nil || len(x.entries) == maxIndexed { // reading the affected items reports the error
-			break
-		}
-		x.add(rec)
+// add takes a record that keeps its item from running.
+func (x *scopeIndex) add(rec *idem.Record) error {
+	x.records++
+	byID := x.addDone(*rec)
+	if !x.mayBeDue(rec.ExpiresAt) {
+		return nil
 	}
-	return x.sorted()
+	x.anyDue = true
+	if !byID {
+		x.dueIDs.Add(rec.Key.ID)
+	}
+	if x.dueSpellings == nil {
+		return nil
+	}
+	return x.dueSpellings.Add(rec.Key.ID)
 }
 
-// add lists a record if it skips its item and there is room. It reports whether the id alone then finds the record.
-func (x *doneIndex) add(rec idem.Record) (byID bool) {
+// mayBeDue allows for the rounding of the index's times.
+func (x *scopeIndex) mayBeDue(expires time.Time) bool {
+	return x.isDue(expires, x.now.Add(time.Second))
+}
+
+func (x *scopeIndex) hasDue(id string) bool {
+	if expires, ok := x.expiry(id, idem.Fingerprint{}); ok {
+		return x.mayBeDue(expires)
+	}
+	return x.dueIDs.Has(id)
+}
+
+// addDone lists a record if it skips its item and there is room. It reports whether the id alone then finds the record.
+func (x *scopeIndex) addDone(rec idem.Record) (byID bool) {
 	// The verdict must still hold when the index is last used.
 	replays := rec.Predict(x.now.Add(2*indexLife), false, 0) == verdict.Replay
-	if !replays || !job.AnswersCommands(&rec) || x.flags.Extend(&rec) || len(x.entries) == maxIndexed {
+	if !replays || x.Extend(&rec) || len(x.entries) == maxIndexed {
 		return false
 	}
-	if !x.rows || matchesAnything(x.flags, &rec) {
+	if !x.rows || matchesAnything(&x.Flags, &rec) {
 		rec.Fingerprint = idem.Fingerprint{}
 	} else if rec.Fingerprint.IsZero() { // it has yet to get its row's
 		return false
@@ -93,17 +122,21 @@ func (x *doneIndex) add(rec idem.Record) (byID bool) {
 	return rec.Fingerprint.IsZero()
 }
 
-// sorted makes the index ready for use, after the last add.
-func (x *doneIndex) sorted() *doneIndex {
+// finish makes the index ready for use, after the last add.
+func (x *scopeIndex) finish() {
 	slices.SortFunc(x.entries, compareEntries)
-	return x
+	x.ended = time.Now()
 }
 
-// usable reports whether x is an index that is still recent.
-func (x *doneIndex) usable() bool { return x != nil && time.Since(x.made) <= indexLife }
+// close releases what only renewals use. x may be nil.
+func (x *scopeIndex) close() {
+	if x != nil && x.dueSpellings != nil {
+		x.dueSpellings.Close()
+	}
+}
 
 // expiry returns when a listed record expires, to the second.
-func (x *doneIndex) expiry(id string, fp idem.Fingerprint) (time.Time, bool) {
+func (x *scopeIndex) expiry(id string, fp idem.Fingerprint) (time.Time, bool) {
 	i, ok := slices.BinarySearchFunc(x.entries, x.entry(id, fp), compareEntries)
 	if !ok {
 		return time.Time{}, false

@@ -34,7 +34,7 @@ func TestDoneIndexHoldsOnlyCompletedItems(t *testing.T) {
 			_, err := store.Create(t.Context(), rec)
 			require.NoError(t, err)
 		}
-		listed := func(x *doneIndex, fp idem.Fingerprint) (ids []string) {
+		listed := func(x *scopeIndex, fp idem.Fingerprint) (ids []string) {
 			for _, rec := range all {
 				if expires, ok := x.expiry(rec.Key.ID, fp); ok {
 					require.Equal(t, later, expires.UTC())
@@ -43,14 +43,23 @@ func TestDoneIndexHoldsOnlyCompletedItems(t *testing.T) {
 			}
 			return ids
 		}
-		flags := &job.Flags{Scope: "s", Retention: time.Hour, RetentionSet: true}
-		lines, rows := scanDone(t.Context(), store, flags, false), scanDone(t.Context(), store, flags, true)
+		settings := ledgerSettings{Flags: job.Flags{Scope: "s", Retention: time.Hour, RetentionSet: true}}
+		scan := func(rows bool) (*ledger, *scopeIndex) {
+			l := newLedger(t.Context(), &memoryTurns{MemoryStore: store}, settings)
+			t.Cleanup(func() { l.finish(false) })
+			l.rows = rows
+			x, err := l.scan(t.Context())
+			require.NoError(t, err)
+			return l, x
+		}
+		l, lines := scan(false)
+		_, rows := scan(true)
 		require.Equal(t, []string{"done", "imported"}, listed(lines, idem.Fingerprint{}))
 		require.Equal(t, []string{"done"}, listed(rows, row))
 		require.Equal(t, []string{"imported"}, listed(rows, idem.Fingerprint{}))
 
-		require.True(t, lines.usable())
+		require.NotNil(t, l.trusted())
 		time.Sleep(indexLife + time.Second)
-		require.False(t, lines.usable())
+		require.Nil(t, l.trusted())
 	})
 }

@@ -54,7 +54,7 @@ type itemOutcome struct {
 
 	heldBy     *similarRecord // the failure is that the key may be a respelling
 	notStarted bool           // the item has no record, although it has failed
-	renewing   bool           // the keeper reports the expiry
+	renewing   bool           // the ledger reports the expiry
 	recorded   bool           // the failure is the permanent one of an earlier call
 	succeeded  bool           // the item is interrupted only because its success could not be recorded
 	unflushed  bool           // the item is interrupted because --sync failed
@@ -131,7 +131,7 @@ func (b *batch) ended(r *job.Call, rec *idem.Record, err error) itemOutcome {
 		o.succeeded = job.SucceededUnrecorded(err)
 		b.stop(app.Fail(app.ExitRunFailure, "", "%w", err))
 	case errors.As(err, &permanent):
-		o.reason, o.expires = b.permanentFailure(rec), rec.ExpiresAt
+		o.reason, o.expires = b.finder.permanentFailure(rec), rec.ExpiresAt
 	case errors.Is(err, idem.ErrInterrupted):
 		o.status, o.reason, o.expires = itemInterrupted, cmp.Or(summary.PublicError(rec), o.reason), rec.ExpiresAt
 	case errors.As(err, &start) && b.list.command.fixedProgram() && !errors.Is(err, syscall.E2BIG):

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,144 +35,73 @@ func (f *eachFlags) registerSkip(cmd *cobra.Command) {
 	flags.BoolVar(&f.acceptCommand, "accept-command", false, "continue the scope with a changed command; completed items stay completed")
 }
 
-// finder is the state of a batch's search for earlier work.
+// finder compares items with their records, to find the work that earlier calls have done.
 type finder struct {
-	skipped   int // by reading their records
-	done      atomic.Pointer[doneIndex]
+	ctx    context.Context
+	app    *app.App
+	flags  eachFlags
+	list   *list
+	store  *app.Handle // nil in a dry run before the store exists
+	ledger *ledger
+	report *eachReport
+
 	common    commonInputs
 	listed    items.IDSet // the rows known to be in the table: see indexGoneKeys
 	inherited items.IDSet // the earlier keys whose records this call has given to a row
-
-	rememberCommand func() error // nil unless admitCommand has postponed that
 }
 
-// itemClaim is what the guard needs to know about an item.
-type itemClaim struct {
-	input idem.Parts
-	rules private.Rules
-	rerun bool // if the input has changed
-}
-
-// claimOf returns the claim of an item. An error makes the item fail.
-func (b *batch) claimOf(it item) (itemClaim, error) {
-	c, err := b.contentOf(it)
-	if err != nil {
-		return itemClaim{}, err
-	}
-	claim := itemClaim{input: c.parts, rerun: b.flags.OnChange == job.RerunChange && b.hasContent(it), rules: private.Rules{
-		// checkCommand has accepted the command, so it may continue what another one left unfinished.
-		Supersedes:   func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) },
-		Uncompared:   c.uncompared,
-		Admit:        b.admitItem,
-		SilentReplay: true,
-	}}
-	if c.vanished != nil {
-		// The item cannot run. But an attempt may have removed the input, and then its record decides.
-		if rec, err := b.store.Get(b.starting, b.key(it)); err != nil || rec.Resume {
-			return itemClaim{}, c.vanished
-		}
-		claim.rules.Admit = func(context.Context) error { return c.vanished }
-	}
-	return claim, nil
-}
-
-// refused is the outcome of an item whose claim the guard refused with err and the given record.
-func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
-	var mismatch *idem.MismatchError
-	var missing *missingInputError
-	switch {
-	case errors.Is(err, idem.ErrInProgress):
-		return itemOutcome{status: itemElsewhere}
-	case errors.As(err, &missing):
-		return itemOutcome{status: itemFailed, reason: missing.Error()}
-	case !job.AnswersCommands(rec) || rec.Resume:
-		b.stop(err)
-		return itemOutcome{}
-	case errors.As(err, &mismatch) && job.Finished(rec) && b.flags.OnChange == acceptChange:
-		o, err := b.compareContent(it, *rec)
-		if err != nil {
-			b.stop(err)
-		}
-		return o
-	case errors.As(err, &mismatch) && job.Finished(rec):
-		return changed(rec, mismatch.Parts)
-	}
-	if err := b.retain(rec, false); err != nil {
-		b.stop(err)
-		return itemOutcome{}
-	}
-	o := b.found(rec)
-	if o.status == itemPending { // another process has just released the key
-		o.status = itemElsewhere
-	}
-	return o
+func newFinder(ctx context.Context, of *batch) *finder {
+	return &finder{ctx: ctx, app: of.app, flags: of.flags, list: of.list, store: of.store, ledger: of.ledger, report: of.report}
 }
 
 // lookUp decides without the guard what it can about an item, so that skipping it decodes no result and takes none of the --jobs.
 // An item that it returns as pending may still turn out to be done.
-func (b *batch) lookUp(it item) (itemOutcome, error) {
-	if b.store == nil {
+func (f *finder) lookUp(it item) (itemOutcome, error) {
+	if f.store == nil {
 		return itemOutcome{}, nil
 	}
-	if b.list.table != nil && b.list.file == nil {
-		b.listed.Add(it.id)
+	if f.list.table != nil && f.list.file == nil {
+		f.listed.Add(it.id)
 	}
-	if expires, ok := b.indexed(it); ok {
+	if expires, ok := f.ledger.completed(it, f.store.Secret); ok {
 		return itemOutcome{status: itemSkipped, expires: expires}, nil
 	}
-	key := b.key(it)
-	rec, err := b.store.Get(b.starting, key)
+	key := f.flags.key(it)
+	rec, err := f.store.Get(f.ctx, key)
 	switch {
 	case errors.Is(err, idem.ErrNotFound):
-		return b.lookUpRespelled(it, 0)
+		return f.lookUpRespelled(it, 0)
 	case errors.Is(err, idem.ErrCorrupt):
-		return itemOutcome{status: itemFailed, reason: fmt.Sprintf("%v: see %s", err, b.app.Hint("check"))}, nil
+		return itemOutcome{status: itemFailed, reason: fmt.Sprintf("%v: see %s", err, f.app.Hint("check"))}, nil
 	case err != nil:
 		return itemOutcome{}, err
 	case !job.AnswersCommands(&rec):
 		return itemOutcome{}, app.Fail(app.ExitRunFailure, "another --scope", "%s is not the record of a command", key)
-	case job.ActionOn(b.store, &rec).Retries():
-		return b.lookUpRespelled(it, rec.Version)
+	case job.ActionOn(f.store, &rec).Retries():
+		return f.lookUpRespelled(it, rec.Version)
 	}
-	if err := b.retain(&rec, false); err != nil {
+	if err := f.retain(&rec, false); err != nil {
 		return itemOutcome{}, err
 	}
-	o, err := b.compare(it, rec)
-	if o.status == itemSkipped && len(b.flags.Inputs) == 0 {
-		if b.skipped++; b.skipped == indexAfter {
-			b.keeper.index(it)
-		}
+	o, err := f.compare(it, rec)
+	if o.status == itemSkipped {
+		f.ledger.skipped(it)
 	}
-	if o.status == itemInterrupted && (!b.flags.dryRun || b.flags.OnInterrupted == job.RerunInterrupted) {
+	if o.status == itemInterrupted && (!f.flags.dryRun || f.flags.OnInterrupted == job.RerunInterrupted) {
 		return itemOutcome{}, nil // the guard decides: the owner may have finished since the read
 	}
 	return o, err
 }
 
-// indexed returns the expiry of an item's record if the index shows that the item is done.
-func (b *batch) indexed(it item) (time.Time, bool) {
-	done := b.done.Load()
-	if !done.usable() {
-		return time.Time{}, false
-	}
-	if len(it.columns) > 0 {
-		fp, err := idem.NewFingerprint(b.store.Secret(), rowInput(it))
-		if expires, ok := done.expiry(it.id, fp); ok || err != nil {
-			return expires, err == nil
-		}
-	}
-	return done.expiry(it.id, idem.Fingerprint{})
-}
-
 // compare is the outcome of an item that has a record, given what the item is made of now.
-func (b *batch) compare(it item, rec idem.Record) (itemOutcome, error) {
-	if !job.Finished(&rec) || matchesAnything(&b.flags.Flags, &rec) || !b.hasContent(it) {
-		return b.found(&rec), nil
+func (f *finder) compare(it item, rec idem.Record) (itemOutcome, error) {
+	if !job.Finished(&rec) || matchesAnything(&f.flags.Flags, &rec) || !f.hasContent(it) {
+		return f.found(&rec), nil
 	}
-	if !b.flags.dryRun && b.slowToCompare(it, &rec) {
+	if !f.flags.dryRun && f.slowToCompare(it, &rec) {
 		return itemOutcome{}, nil
 	}
-	return b.compareContent(it, rec)
+	return f.compareContent(it, rec)
 }
 
 // matchesAnything reports whether no content counts as a change of rec. Only --on-change rerun compares an imported record, which
@@ -183,30 +111,30 @@ func matchesAnything(f *job.Flags, rec *idem.Record) bool {
 }
 
 // compareContent is compare for a finished record, however long reading the inputs takes.
-func (b *batch) compareContent(it item, rec idem.Record) (itemOutcome, error) {
-	c, err := b.contentOf(it)
+func (f *finder) compareContent(it item, rec idem.Record) (itemOutcome, error) {
+	c, err := f.contentOf(it)
 	if err != nil {
 		return itemOutcome{status: itemFailed, reason: err.Error(), expires: rec.ExpiresAt}, nil //nolint:nilerr // only this item is affected
 	}
-	fp, err := idem.NewFingerprint(b.store.Secret(), c.parts)
+	fp, err := idem.NewFingerprint(f.store.Secret(), c.parts)
 	if err != nil {
 		return itemOutcome{}, err
 	}
 	changes := c.changes(rec, fp)
 	switch {
-	case len(changes) > 0 && b.flags.OnChange == job.RerunChange:
+	case len(changes) > 0 && f.flags.OnChange == job.RerunChange:
 		return itemOutcome{}, nil
-	case len(changes) > 0 && b.flags.OnChange != acceptChange:
+	case len(changes) > 0 && f.flags.OnChange != acceptChange:
 		return changed(&rec, changes), nil
 	case len(changes) > 0 && job.Failed(&rec): // it stays a failure of the old content, so that rerun still runs the new one
 	case len(changes) > 0:
-		b.report.note(fmt.Sprintf("%s: %s changed; %s without running", rec.Key, strings.Join(changes, ", "), b.flags.tense("accepted", "would accept it")))
+		f.report.note(fmt.Sprintf("%s: %s changed; %s without running", rec.Key, strings.Join(changes, ", "), f.flags.tense("accepted", "would accept it")))
 		fallthrough
 	case c.unknownTo(&rec): // from now on, a change is noticed
 		rec.Fingerprint = fp
-		err = b.retain(&rec, true)
+		err = f.retain(&rec, true)
 	}
-	return b.found(&rec), err
+	return f.found(&rec), err
 }
 
 // changed is the outcome of an item that differs from its finished record in the given parts.
@@ -220,17 +148,17 @@ func changed(rec *idem.Record, parts []string) itemOutcome {
 
 // retain stores a record that keeps its item from running, if the caller has edited its fingerprint or a longer --retention applies. It leaves
 // the current record in rec, with version 0 if that has expired or was removed meanwhile.
-func (b *batch) retain(rec *idem.Record, edited bool) (err error) {
-	if b.flags.dryRun {
+func (f *finder) retain(rec *idem.Record, edited bool) (err error) {
+	if f.flags.dryRun {
 		return nil
 	}
 	read := *rec
-	*rec, err = private.Amend(b.starting, b.store, *rec, func(next *idem.Record) bool {
+	*rec, err = private.Amend(f.ctx, f.store, *rec, func(next *idem.Record) bool {
 		edits := edited && next.Attempt == read.Attempt && next.UpdatedAt.Equal(read.UpdatedAt) // a renewal changes only the version
 		if edits {
 			next.Fingerprint = read.Fingerprint
 		}
-		return (b.flags.Extend(next) || edits) && !job.ActionOn(b.store, next).Retries()
+		return (f.flags.Extend(next) || edits) && !job.ActionOn(f.store, next).Retries()
 	})
 	if err != nil {
 		return fmt.Errorf("update the record of an item: %w", err)
@@ -239,24 +167,24 @@ func (b *batch) retain(rec *idem.Record, edited bool) (err error) {
 }
 
 // permanentFailure describes a failed record.
-func (b *batch) permanentFailure(rec *idem.Record) string {
+func (f *finder) permanentFailure(rec *idem.Record) string {
 	reason := summary.PublicError(rec)
 	if rec.State == idem.Completed {
 		reason = imported.Failure(rec.Note)
 	}
-	return reason + " (recorded as permanent); to retry it: " + b.app.KeyHint("purge", rec.Key, "")
+	return reason + " (recorded as permanent); to retry it: " + f.app.KeyHint("purge", rec.Key, "")
 }
 
 // found is what a record means for its item.
-func (b *batch) found(rec *idem.Record) itemOutcome {
+func (f *finder) found(rec *idem.Record) itemOutcome {
 	if rec.Version == 0 {
 		return itemOutcome{status: itemPending}
 	}
-	switch job.ActionOn(b.store, rec) {
+	switch job.ActionOn(f.store, rec) {
 	case verdict.Replay:
 		return itemOutcome{status: itemSkipped, expires: rec.ExpiresAt}
 	case verdict.Fail:
-		return itemOutcome{status: itemFailed, reason: b.permanentFailure(rec), expires: rec.ExpiresAt, recorded: true}
+		return itemOutcome{status: itemFailed, reason: f.permanentFailure(rec), expires: rec.ExpiresAt, recorded: true}
 	case verdict.Wait:
 		return itemOutcome{status: itemElsewhere}
 	case verdict.Reject:

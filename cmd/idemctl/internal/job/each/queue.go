@@ -22,7 +22,7 @@ type itemQueue struct {
 func (b *batch) readAhead(signalled context.Context) *itemQueue {
 	l := b.list
 	q, ahead := &itemQueue{sized: make(chan struct{}), isFile: l.file != nil}, 1024
-	var kept int64 // by keeper.begin
+	var kept int64 // by keepFile
 	switch {
 	case q.isFile:
 		kept = l.count()
@@ -43,7 +43,7 @@ func (b *batch) readAhead(signalled context.Context) *itemQueue {
 				return
 			}
 			if it.number > kept { // all of a pipe, and what was appended to a file
-				b.keeper.keep(it)
+				b.ledger.keep(it)
 			}
 			select {
 			case q.items <- it:

@@ -50,7 +50,7 @@ type eachSummary struct {
 	keepListed            bool
 	kept                  bool       // the call has renewed its items
 	firstSkipped          time.Time  // the first expiry of a skipped item, before any renewal
-	firstDue              time.Time  // the same for the items whose expiry the keeper reports
+	firstDue              time.Time  // the same for the items whose expiry the ledger reports
 	unrecorded            []idem.Key // interrupted items that are known to have succeeded
 	unflushed             bool       // an item is interrupted because --sync failed
 }

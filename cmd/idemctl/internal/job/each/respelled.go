@@ -23,22 +23,22 @@ const (
 )
 
 // lookUpRespelled is lookUp for an item that its own key would let run. version is that of its retryable record, or 0.
-func (b *batch) lookUpRespelled(it item, version uint64) (o itemOutcome, err error) {
-	earlier, err := b.earlierSpelling(it)
+func (f *finder) lookUpRespelled(it item, version uint64) (o itemOutcome, err error) {
+	earlier, err := f.earlierSpelling(it)
 	switch {
 	case err != nil:
 		return o, fmt.Errorf("compare a new key with the earlier keys of the scope: %w", err)
 	case earlier == nil:
 		return o, nil
-	case b.flags.onRespelled == failRespelled:
+	case f.flags.onRespelled == failRespelled:
 		o = itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, heldBy: earlier}
-	case b.inherited.Has(earlier.Key.ID):
+	case f.inherited.Has(earlier.Key.ID):
 		o = itemOutcome{status: itemFailed, expires: earlier.ExpiresAt, reason: fmt.Sprintf(
 			"not run, because another row of the file is already taken as the same row as %q: pass --on-respelled new to run it", earlier.Key.ID)}
-	case job.ActionOn(b.store, &earlier.Record) == verdict.Replay:
-		return b.inherit(it, version, earlier.Record)
+	case job.ActionOn(f.store, &earlier.Record) == verdict.Replay:
+		return f.inherit(it, version, earlier.Record)
 	default: // the record is not copied, so that there is only one to resolve or purge
-		if o = b.found(&earlier.Record); o.status == itemInterrupted && b.flags.OnInterrupted == job.RerunInterrupted {
+		if o = f.found(&earlier.Record); o.status == itemInterrupted && f.flags.OnInterrupted == job.RerunInterrupted {
 			return itemOutcome{}, nil
 		}
 		o.reason = fmt.Sprintf("under its earlier key %s: %s", earlier.Key, o.reason)
@@ -66,25 +66,25 @@ const (
 
 // earlierSpelling returns a record that would keep the row from running if its key were spelled as before, or nil. Of several,
 // it prefers the one that is most like the row, and then the latest spelling.
-func (b *batch) earlierSpelling(it item) (earlier *similarRecord, err error) {
-	if !b.checksSpellings() {
+func (f *finder) earlierSpelling(it item) (earlier *similarRecord, err error) {
+	if f.ledger.newSpellings == nil {
 		return nil, nil
 	}
-	if b.list.gone == nil {
-		if err := b.indexGoneKeys(); err != nil {
+	if f.list.gone == nil {
+		if err := f.indexGoneKeys(); err != nil {
 			return nil, err
 		}
 	}
-	ids, err := b.list.gone.Like(it.values)
+	ids, err := f.list.gone.Like(it.values)
 	if len(ids) == 0 {
 		return nil, err
 	}
-	fp, err := idem.NewFingerprint(b.store.Secret(), rowInput(it))
+	fp, err := idem.NewFingerprint(f.store.Secret(), rowInput(it))
 	if err != nil {
 		return nil, err
 	}
-	for _, id := range slices.DeleteFunc(ids, b.listed.Has) {
-		rec, err := b.holder(b.starting, id)
+	for _, id := range slices.DeleteFunc(ids, f.listed.Has) {
+		rec, err := f.ledger.holder(f.ctx, id)
 		if err != nil {
 			return nil, err
 		} else if rec == nil {
@@ -92,7 +92,7 @@ func (b *batch) earlierSpelling(it item) (earlier *similarRecord, err error) {
 		}
 		cells := compareCells(it, fp, rec.Fingerprint)
 		better := earlier == nil || cells > earlier.cells || cells == earlier.cells && kind.IsRespelled(earlier.Note)
-		if better && (cells != otherRow || b.flags.onRespelled == sameRespelled) {
+		if better && (cells != otherRow || f.flags.onRespelled == sameRespelled) {
 			earlier = &similarRecord{*rec, cells}
 		}
 	}
@@ -130,46 +130,41 @@ func compareCells(it item, fp, recorded idem.Fingerprint) likeness {
 	return cellsUnknown
 }
 
-// checksSpellings reports whether a record can hold back a row with a similar key.
-func (b *batch) checksSpellings() bool {
-	return b.list.table != nil && b.flags.onRespelled != newRespelled
-}
-
 // indexGoneKeys indexes the keys of the scope that are not known to be in the table. Of a pipe, only the rows so far are known.
-func (b *batch) indexGoneKeys() error {
-	b.list.gone = b.list.table.NewSpellings()
-	file := b.list.again()
+func (f *finder) indexGoneKeys() error {
+	f.list.gone = f.list.table.NewSpellings()
+	file := f.list.again()
 	if file != nil {
-		defer func() { b.listed = items.IDSet{} }() // the index excludes them all
+		defer func() { f.listed = items.IDSet{} }() // the index excludes them all
 	}
-	return b.scanHolders(b.starting, func(rec *idem.Record) error {
-		if file != nil && b.listed.IsEmpty() { // not before, to spare a new scope
-			for it, err := range b.list.itemsOf(file) {
+	return f.ledger.scanHolders(f.ctx, func(rec *idem.Record) error {
+		if file != nil && f.listed.IsEmpty() { // not before, to spare a new scope
+			for it, err := range f.list.itemsOf(file) {
 				if err != nil {
 					return err
 				}
-				b.listed.Add(it.id)
+				f.listed.Add(it.id)
 			}
 		}
-		if b.listed.Has(rec.Key.ID) {
+		if f.listed.Has(rec.Key.ID) {
 			return nil
 		}
-		return b.list.gone.Add(rec.Key.ID)
+		return f.list.gone.Add(rec.Key.ID)
 	})
 }
 
 // inherit gives a row a copy of its completed record under the earlier key. The original stays, for a table with the old spelling.
-func (b *batch) inherit(it item, version uint64, earlier idem.Record) (itemOutcome, error) {
-	c, err := b.contentOf(it)
+func (f *finder) inherit(it item, version uint64, earlier idem.Record) (itemOutcome, error) {
+	c, err := f.contentOf(it)
 	if err != nil {
 		return itemOutcome{status: itemFailed, reason: err.Error()}, nil //nolint:nilerr // only this item is affected
 	}
-	fp, err := idem.NewFingerprint(b.store.Secret(), c.parts)
+	fp, err := idem.NewFingerprint(f.store.Secret(), c.parts)
 	if err != nil {
 		return itemOutcome{}, err
 	}
 	rec := earlier.Carried()
-	rec.Key, rec.Note = b.key(it), kind.UnmarkRespelled(rec.Note)
+	rec.Key, rec.Note = f.flags.key(it), kind.UnmarkRespelled(rec.Note)
 	same := !slices.ContainsFunc(c.changes(earlier, fp), func(part string) bool { return !slices.Contains(it.keyParts, part) })
 	if same && (!rec.Imported() || !rec.Fingerprint.IsZero()) { // the respelling is not a change, even if the command uses the cells of the key
 		rec.Fingerprint = fp
@@ -181,29 +176,29 @@ func (b *batch) inherit(it item, version uint64, earlier idem.Record) (itemOutco
 		}
 	}
 	switch {
-	case b.flags.dryRun:
+	case f.flags.dryRun:
 	case version == 0:
-		rec, err = b.store.Create(b.starting, rec)
+		rec, err = f.store.Create(f.ctx, rec)
 	default:
-		rec, err = b.store.Swap(b.starting, version, rec)
+		rec, err = f.store.Swap(f.ctx, version, rec)
 	}
-	if err == nil && !b.flags.dryRun {
-		_, err = private.Amend(b.starting, b.store, earlier, func(next *idem.Record) bool {
+	if err == nil && !f.flags.dryRun {
+		_, err = private.Amend(f.ctx, f.store, earlier, func(next *idem.Record) bool {
 			next.Note = kind.MarkRespelled(next.Note) // so that stats counts the row once
 			return next.UpdatedAt.Equal(earlier.UpdatedAt)
 		})
 	}
 	if errors.Is(err, idem.ErrConflict) { // another process has written the key
-		return b.lookUp(it)
+		return f.lookUp(it)
 	} else if err != nil {
 		return itemOutcome{}, fmt.Errorf("copy the record of %s: %w", earlier.Key, err)
 	}
-	b.inherited.Add(earlier.Key.ID)
-	if b.report.sum.sameRows++; b.report.sum.sameRows <= shownRows {
-		b.report.note(fmt.Sprintf("%s %s taken as the same row as %s", rec.Key, b.flags.tense("is", "would be"), earlier.Key))
+	f.inherited.Add(earlier.Key.ID)
+	if f.report.sum.sameRows++; f.report.sum.sameRows <= shownRows {
+		f.report.note(fmt.Sprintf("%s %s taken as the same row as %s", rec.Key, f.flags.tense("is", "would be"), earlier.Key))
 	}
-	if err := b.retain(&rec, false); err != nil {
+	if err := f.retain(&rec, false); err != nil {
 		return itemOutcome{}, err
 	}
-	return b.compare(it, rec)
+	return f.compare(it, rec)
 }

@@ -19,7 +19,7 @@ const (
 
 // rest counts the items that a call did not get to. It only reads the store.
 type rest struct {
-	probe *batch // a dry run of the batch
+	probe *finder // of a dry run
 
 	seen                   int
 	recorded               []itemDigest // the scope's keys, sorted; nil until a scan is cheaper than a read per item
@@ -31,7 +31,7 @@ func (b *batch) countRest(signalled context.Context) {
 	q, sum := b.queue, &b.report.sum
 	defer func() { sum.ListItems = q.size.Load() }()
 	if q.size.Load() == nil {
-		b.keeper.hurry()
+		b.ledger.hurry()
 	}
 	ctx, cancel := context.WithCancel(signalled)
 	if cause := context.Cause(b.starting); signalled.Err() != nil || !q.isFile || cause != nil && !isPlanned(cause) {
@@ -39,9 +39,8 @@ func (b *batch) countRest(signalled context.Context) {
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(signalled), restTime)
 	}
 	defer cancel()
-	r := rest{probe: &batch{app: b.app, flags: b.flags, list: b.list, store: b.store, report: b.report, starting: ctx, stop: func(error) { cancel() }}}
+	r := rest{probe: newFinder(ctx, b)}
 	r.probe.flags.dryRun = true
-	r.probe.done.Store(b.done.Load())
 	defer func() {
 		if sum.NotStarted == nil {
 			sum.notStartedSoFar = int64(len(distinct(r.notStarted)))
@@ -75,16 +74,16 @@ func (b *batch) countRest(signalled context.Context) {
 }
 
 func (r *rest) add(ctx context.Context, it item) error {
-	b, digest := r.probe, digestOf(it)
-	if _, done := b.indexed(it); done {
+	f, digest := r.probe, digestOf(it)
+	if _, done := f.ledger.completed(it, f.store.Secret); done {
 		return nil
 	}
-	if r.seen++; r.seen == indexAfter && b.store != nil {
+	if r.seen++; r.seen == indexAfter && f.store != nil {
 		r.scan(ctx)
 	}
 	rec, err := idem.Record{}, idem.ErrNotFound
-	if _, found := slices.BinarySearchFunc(r.recorded, digest, compareDigests); b.store != nil && (found || r.recorded == nil) {
-		rec, err = b.store.Get(ctx, b.key(it))
+	if _, found := slices.BinarySearchFunc(r.recorded, digest, compareDigests); f.store != nil && (found || r.recorded == nil) {
+		rec, err = f.store.Get(ctx, f.flags.key(it))
 	}
 	o := itemOutcome{status: itemFailed}
 	switch {
@@ -93,8 +92,8 @@ func (r *rest) add(ctx context.Context, it item) error {
 		return nil
 	case errors.Is(err, idem.ErrCorrupt):
 		err = nil
-	case err == nil && holdsBack(b.store, &rec):
-		o, err = b.compare(it, rec)
+	case err == nil && holdsBack(f.store, &rec):
+		o, err = f.compare(it, rec)
 	}
 	if o.status != itemSkipped {
 		r.unfinished = append(r.unfinished, digest)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"math"
 	"slices"
 	"sync"
@@ -14,7 +13,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/internal/housekeeping"
-	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
 )
 
@@ -26,42 +24,6 @@ const (
 	// commandMargin is how much longer than its items such a record is kept at least, to outlive the items of a long batch.
 	commandMargin = 30 * 24 * time.Hour
 )
-
-// scanScope returns the records of a scope's items, without their values.
-func scanScope(ctx context.Context, store idem.Store, scope string) iter.Seq2[idem.Record, error] {
-	return store.Scan(ctx, idem.Query{Prefix: scope + "/", OmitValues: true})
-}
-
-// holdsBack reports whether a record keeps its item from running.
-func holdsBack(store idem.Store, rec *idem.Record) bool {
-	return job.AnswersCommands(rec) && !job.ActionOn(store, rec).Retries()
-}
-
-// holder returns the record of an id if it keeps its item from running. Like scanHolders, it leaves a corrupt record to fail its item.
-func (b *batch) holder(ctx context.Context, id string) (*idem.Record, error) {
-	rec, err := b.store.Get(ctx, idem.Key{Scope: b.flags.Scope, ID: id})
-	switch {
-	case err == nil && holdsBack(b.store, &rec):
-		return &rec, nil
-	case errors.Is(err, idem.ErrNotFound), errors.Is(err, idem.ErrCorrupt):
-		return nil, nil
-	}
-	return nil, err
-}
-
-// scanHolders visits the records of the scope that keep their items from running. visit must not retain its argument.
-func (b *batch) scanHolders(ctx context.Context, visit func(*idem.Record) error) (err error) {
-	var rec idem.Record
-	for rec, err = range scanScope(ctx, b.store, b.flags.Scope) {
-		if err == nil && holdsBack(b.store, &rec) {
-			err = visit(&rec)
-		}
-		if err != nil && !errors.Is(err, idem.ErrCorrupt) {
-			return err
-		}
-	}
-	return nil
-}
 
 // admitCommand is checkCommand before any item. If remembering the command would convert the file, that waits for the first claim.
 func (b *batch) admitCommand(ctx context.Context) error {
@@ -105,7 +67,7 @@ func (b *batch) checkCommand(ctx context.Context) error {
 		}
 		same := old.Fingerprint.Equal(fp) && old.Note == note
 		now := idem.StoreNow(b.store)
-		needed := b.commandNeededUntil(now)
+		needed := b.ledger.commandNeededUntil(now)
 		if b.flags.dryRun || same && old.ExpiresAt.After(needed) {
 			return nil
 		}
@@ -125,30 +87,6 @@ func (b *batch) checkCommand(ctx context.Context) error {
 			return nil
 		}
 	}
-	return err
-}
-
-// commandNeededUntil returns how long the record of the scope's command must last to outlive the items of this call.
-func (b *batch) commandNeededUntil(now time.Time) time.Time {
-	lastItem := now.Add(b.flags.Retention)
-	if b.flags.mayKeep() {
-		lastItem, _ = rules.Renewal(now, now, b.flags.Retention)
-	}
-	return lastItem.Add(commandMargin)
-}
-
-// keepCommand renews the record of the scope's command without changing the command.
-func (b *batch) keepCommand(ctx context.Context) error {
-	rec, err := b.store.Get(ctx, idem.Key{Scope: commandKind, ID: b.flags.Scope})
-	if err != nil {
-		return err
-	}
-	needed := b.commandNeededUntil(idem.StoreNow(b.store))
-	_, err = private.Amend(ctx, b.store, rec, func(next *idem.Record) bool {
-		short := next.ExpiresAt.Before(needed)
-		next.ExpiresAt = needed.Add(commandMargin)
-		return short
-	})
 	return err
 }
 
@@ -207,9 +145,7 @@ func (b *batch) admitChange(ctx context.Context, rejection error) error {
 	if used, err := b.scopeIsUsed(ctx, math.MaxInt); err != nil || !used {
 		return err
 	}
-	if b.flags.keepsListed() { // once its items had expired, the scope would accept the command and run them all
-		b.keeper.keepScope()
-	}
+	b.ledger.keepScope() // once its items had expired, the scope would accept the command and run them all
 	return rejection
 }
 

@@ -1,0 +1,72 @@
+package each
+
+import (
+	"context"
+	"errors"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/internal/private"
+)
+
+// itemClaim is what the guard needs to know about an item.
+type itemClaim struct {
+	input idem.Parts
+	rules private.Rules
+	rerun bool // if the input has changed
+}
+
+// claimOf returns the claim of an item. An error makes the item fail.
+func (b *batch) claimOf(it item) (itemClaim, error) {
+	c, err := b.finder.contentOf(it)
+	if err != nil {
+		return itemClaim{}, err
+	}
+	claim := itemClaim{input: c.parts, rerun: b.flags.OnChange == job.RerunChange && b.finder.hasContent(it), rules: private.Rules{
+		// checkCommand has accepted the command, so it may continue what another one left unfinished.
+		Supersedes:   func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) },
+		Uncompared:   c.uncompared,
+		Admit:        b.admitItem,
+		SilentReplay: true,
+	}}
+	if c.vanished != nil {
+		// The item cannot run. But an attempt may have removed the input, and then its record decides.
+		if rec, err := b.store.Get(b.starting, b.key(it)); err != nil || rec.Resume {
+			return itemClaim{}, c.vanished
+		}
+		claim.rules.Admit = func(context.Context) error { return c.vanished }
+	}
+	return claim, nil
+}
+
+// refused is the outcome of an item whose claim the guard refused with err and the given record.
+func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
+	var mismatch *idem.MismatchError
+	var missing *missingInputError
+	switch {
+	case errors.Is(err, idem.ErrInProgress):
+		return itemOutcome{status: itemElsewhere}
+	case errors.As(err, &missing):
+		return itemOutcome{status: itemFailed, reason: missing.Error()}
+	case !job.AnswersCommands(rec) || rec.Resume:
+		b.stop(err)
+		return itemOutcome{}
+	case errors.As(err, &mismatch) && job.Finished(rec) && b.flags.OnChange == acceptChange:
+		o, err := b.finder.compareContent(it, *rec)
+		if err != nil {
+			b.stop(err)
+		}
+		return o
+	case errors.As(err, &mismatch) && job.Finished(rec):
+		return changed(rec, mismatch.Parts)
+	}
+	if err := b.finder.retain(rec, false); err != nil {
+		b.stop(err)
+		return itemOutcome{}
+	}
+	o := b.finder.found(rec)
+	if o.status == itemPending { // another process has just released the key
+		o.status = itemElsewhere
+	}
+	return o
+}

@@ -1,0 +1,222 @@
+package each
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+const (
+	// keepWindow is how many records are written together.
+	keepWindow = 1 << 16
+	// keepDelay is how long a write waits for further items.
+	keepDelay = 100 * time.Millisecond
+)
+
+// expiryWrites is a ledger's queue of records whose expiries must move.
+type expiryWrites struct {
+	renews    bool
+	pending   []string    // ids to write within keepDelay
+	timer     *time.Timer // flushes them; nil before the first
+	postpones bool
+	postponed []string    // ids to renew at the end of the call, if at all
+	overflow  items.IDSet // more of those, which a scan finds again
+
+	written
+}
+
+// written is the result of a ledger's writes.
+type written struct {
+	firstExpiry time.Time // of the renewed records
+	notRenewed  error     // the first reason why a listed item may not have been renewed
+}
+
+func (w *written) fail(err error) { w.notRenewed = cmp.Or(w.notRenewed, err) }
+
+// isDue reports whether the call may have to renew a record.
+func (s *ledgerSettings) isDue(expires, now time.Time) bool {
+	if s.renewal == renewNever {
+		return false
+	}
+	_, due := rules.Renewal(expires, now, s.Retention)
+	return due
+}
+
+// keep renews the record that keeps a listed item from running. It reports whether other items may need that now.
+func (l *ledger) keep(it item) (more bool) {
+	if l.renewal == renewNever {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ctx.Err() != nil {
+		return false
+	}
+	ids, err := l.findDue(it)
+	w := &l.writes
+	w.fail(err)
+	for _, id := range ids {
+		switch {
+		case !w.postpones:
+			l.submit(id)
+		case len(w.postponed) < indexAfter:
+			w.postponed = append(w.postponed, id)
+		default:
+			w.overflow.Add(id)
+		}
+	}
+	x := l.trusted()
+	return x == nil || x.anyDue
+}
+
+// keepScope renews all records of the scope under renewAlways, for a call that cannot tell which of them are listed.
+func (l *ledger) keepScope() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.renewal != renewAlways || l.ctx.Err() != nil {
+		return
+	}
+	if err := l.keepCommand(); err != nil {
+		l.writes.fail(err)
+		return
+	}
+	l.submitScope(func(string) bool { return true })
+}
+
+// commandNeededUntil returns how long the record of the scope's command must last to outlive the items of this call.
+func (l *ledger) commandNeededUntil(now time.Time) time.Time {
+	lastItem := now.Add(l.Retention)
+	if l.renewal != renewNever {
+		lastItem, _ = rules.Renewal(now, now, l.Retention)
+	}
+	return lastItem.Add(commandMargin)
+}
+
+// keepCommand renews the record of the scope's command, if there is one, without changing the command.
+func (l *ledger) keepCommand() error {
+	rec, err := l.store.Get(l.ctx, idem.Key{Scope: commandKind, ID: l.Scope})
+	if errors.Is(err, idem.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	needed := l.commandNeededUntil(idem.StoreNow(l.store))
+	_, err = private.Amend(l.ctx, l.store, rec, func(next *idem.Record) bool {
+		short := next.ExpiresAt.Before(needed)
+		next.ExpiresAt = needed.Add(commandMargin)
+		return short
+	})
+	return err
+}
+
+// hurry keeps the store from delaying further items, because a stopped call has little time to read the rest of a pipe.
+func (l *ledger) hurry() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writePending()
+	l.writes.postpones = true
+	if l.renewal != renewNever && l.index.Load() != nil {
+		_, err := l.scan(l.ctx)
+		l.writes.fail(err)
+	}
+}
+
+// flush makes the pending writes now.
+func (l *ledger) flush() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writePending()
+}
+
+// submit has a record written soon. The caller holds mu.
+func (l *ledger) submit(id string) {
+	w := &l.writes
+	w.pending = append(w.pending, id)
+	switch len(w.pending) {
+	case 1:
+		w.timer = time.AfterFunc(keepDelay, l.flush)
+	case keepWindow:
+		l.writePending()
+	}
+}
+
+// submitScope submits the wanted records of the scope that are due. The caller holds mu.
+func (l *ledger) submitScope(wanted func(id string) bool) {
+	now := idem.StoreNow(l.store)
+	err := l.scanHolders(l.ctx, func(rec *idem.Record) error {
+		if l.isDue(rec.ExpiresAt, now) && wanted(rec.Key.ID) {
+			l.submit(rec.Key.ID)
+		}
+		return nil
+	})
+	l.writes.fail(err)
+}
+
+// writePending writes the submitted records in the order of the store, and many with one sync. The caller holds mu.
+func (l *ledger) writePending() {
+	w := &l.writes
+	if len(w.pending) == 0 {
+		return
+	}
+	w.timer.Stop()
+	slices.Sort(w.pending)
+	ids := slices.Compact(w.pending)
+	err := l.store.Turns(l.ctx, func(s app.Store) (more bool, err error) {
+		n := min(len(ids), app.WritesAtOnce)
+		expiries, err := app.AtOnce(l.ctx, ids[:n], func(id string) (time.Time, error) { return l.write(s, id) })
+		for _, at := range expiries {
+			w.firstExpiry = earlierOf(w.firstExpiry, at)
+		}
+		ids = ids[n:]
+		return len(ids) > 0, err
+	})
+	l.readsLeft.Add(-int64(len(w.pending))) // single reads would contend with further writes
+	w.pending = w.pending[:0]
+	w.fail(err)
+}
+
+// write moves the expiry of a record if that still keeps its item from running. After a renewal, it returns the expiry.
+func (l *ledger) write(s idem.Store, id string) (expires time.Time, err error) {
+	rec, err := s.Get(l.ctx, idem.Key{Scope: l.Scope, ID: id})
+	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrCorrupt) { // a corrupt record fails its item
+		return expires, nil
+	} else if err != nil {
+		return expires, err
+	}
+	rec, err = private.Amend(l.ctx, s, rec, func(next *idem.Record) (due bool) {
+		next.ExpiresAt, due = rules.Renewal(next.ExpiresAt, idem.StoreNow(s), l.Retention)
+		return due && holdsBack(s, next)
+	})
+	if l.writes.renews && rec.Version != 0 && holdsBack(s, &rec) {
+		expires = rec.ExpiresAt
+	}
+	return expires, err
+}
+
+// finish completes the writes, including the postponed ones if the call renews its items. The ledger then ignores further items.
+func (l *ledger) finish(renews bool) written {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	defer l.watcher.Wait()
+	defer l.cancel()
+	l.index.Swap(nil).close()
+	w := &l.writes
+	w.renews = renews
+	if renews {
+		for _, id := range w.postponed {
+			l.submit(id)
+		}
+		if !w.overflow.IsEmpty() {
+			l.submitScope(w.overflow.Has)
+		}
+	}
+	l.writePending()
+	return w.written
+}
