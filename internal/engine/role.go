@@ -108,7 +108,14 @@ func (s *service) beginLog() bool {
 	return err == nil
 }
 
+// segmentFull also ends a segment that only mirrors commits to the file. That one gets a batch without items first: after a crash
+// before its flush, a generation without a batch would look like a gap in the journal.
 func (s *service) segmentFull() error {
+	if s.log.IsEmpty() {
+		if err := s.newBatch().Append(s.log); err != nil {
+			return s.w.Health.Poison(err)
+		}
+	}
 	s.switchSegments()
 	return nil
 }

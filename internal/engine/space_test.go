@@ -47,6 +47,38 @@ func TestWriteUsesSpaceThatTheCompactorReleased(t *testing.T) {
 	})
 }
 
+func TestKillBeforeTheFlushOfASegmentWithoutBatches(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "idem.db")
+		var full atomic.Bool
+		db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Hooks: Hooks{LogAfter: -1, Commit: func(next func() error) error {
+			if full.Load() {
+				return boltfile.ErrNoSpace
+			}
+			return next()
+		}}})
+		require.NoError(t, err)
+		defer func() { require.NoError(t, db.Close()) }()
+		putNew(t, db, "before")
+		for _, flushFails := range []bool{false, true} {
+			full.Store(flushFails)
+			_, err := db.pipeline.rotate()
+			require.NoError(t, err)
+			synctest.Wait()
+		}
+		putNew(t, db, "after")
+
+		reopened := openJournaled(t, asKilled(t, path), nil)
+		for _, key := range []string{"before", "after"} {
+			require.NoError(t, reopened.Get(t.Context(), []byte(key), func(value, _ []byte) error {
+				require.NotNil(t, value, key)
+				return nil
+			}))
+		}
+	})
+}
+
 func spaceRound(t *testing.T, random *rand.Rand) {
 	path := filepath.Join(t.TempDir(), "idem.db")
 	var commits, failing atomic.Uint64 // failing has a bit for each commit, cyclically

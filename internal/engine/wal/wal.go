@@ -99,6 +99,9 @@ func (l *Log) CheckIdentity() error {
 	return nil
 }
 
+// IsEmpty reports whether the segment that is written has no batch yet.
+func (l *Log) IsEmpty() bool { return l.offset == 0 }
+
 // Room returns how many bytes are left in the segment that is written.
 func (l *Log) Room() int64 { return l.config.SegmentBytes - l.offset }
 
