@@ -27,6 +27,8 @@ type StoredList struct {
 	List
 	// Process is the procid.ID of a call that has not ended. It shows that a batch is running between two items.
 	Process string `json:"process,omitempty"`
+	// WarnedEmpty reports that a call has warned of the scope's expiry since a list last had items.
+	WarnedEmpty bool `json:"warned_empty,omitempty"`
 }
 
 // Remaining is the number of items that are known or estimated not to have started. l may be nil.
@@ -49,11 +51,18 @@ func listOf(rec *idem.Record) *StoredList {
 	return &list
 }
 
-// ReadList sets the List of a batch whose keys have been counted. The counts stand without it, so an unreadable record leaves it nil.
-func (b *Batch) ReadList(ctx context.Context, store idem.Store) {
-	if rec, err := store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: b.Scope}); err == nil {
-		b.setList(listOf(&rec))
+// ReadList returns the stored list of a scope, or nil if it has no readable one.
+func ReadList(ctx context.Context, store idem.Store, scope string) *StoredList {
+	rec, err := store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: scope})
+	if err != nil {
+		return nil
 	}
+	return listOf(&rec)
+}
+
+// ReadList sets the List of a batch whose keys have been counted. The counts stand without it.
+func (b *Batch) ReadList(ctx context.Context, store idem.Store) {
+	b.setList(ReadList(ctx, store, b.Scope))
 }
 
 func (b *Batch) setList(stored *StoredList) {

@@ -112,7 +112,7 @@ func (a *App) newHandle(ctx context.Context, access Access, adjust ...func(*idem
 		}
 	}
 	switch {
-	case access.has(Job):
+	case access.has(Create) && access.has(Job):
 		h.Path, err = a.WritePath(ExitRunFailure)
 	case access.has(Create):
 		h.Path, err = a.WritePath(ExitFailure)

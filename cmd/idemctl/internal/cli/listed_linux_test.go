@@ -233,3 +233,61 @@ func TestEachWarnsOfAFailedRenewal(t *testing.T) {
 	require.Zero(t, p.code, p.err)
 	require.Regexp(t, "not all listed items were renewed.*space", p.err)
 }
+
+func TestEachKeepsItemsWhileTheListIsBroken(t *testing.T) {
+	const csv = "--format csv --key {id} --keep-listed "
+	for _, c := range []struct{ name, list, flags, kept string }{
+		{"empty key", "id,v ,c 1,a", "", "1 2"},
+		{"other header", "number,v 1,a", "", "1 2"},
+		{"bad flag", "id,v ,c", "--null", ""},
+		{"dry run", "id,v ,c", "--dry-run", ""},
+		{"limit 0", "id,v ,c", "--limit 0", ""},
+		{"empty", "id,v", "", ""},
+	} {
+		forFileAndPipe(t, c.name, func(t *testing.T, m mailer) {
+			m.each("id,v 1,a 2,b", csv)
+			m.now = m.now.Add(20 * fullDay)
+			p := m.each(c.list, csv+c.flags)
+			require.True(t, c.kept == "" || p.code == 2, p.err)
+			m.now = m.now.Add(29 * fullDay)
+			require.Equal(t, c.kept, strings.Join(m.remembered(), " "))
+		})
+	}
+	m := newMailer(t)
+	missing := func() printed {
+		return m.call("", "each", "--scope", "s", "--keep-listed", "--file", m.log+".gone", "true")
+	}
+	first := missing()
+	require.NoFileExists(t, m.path)
+	m.each("a", "--keep-listed")
+	for range 6 {
+		m.now = m.now.Add(25 * fullDay)
+		require.Equal(t, first, missing())
+	}
+	require.Zero(t, m.each("a", "--keep-listed").code)
+	require.Equal(t, []string{"a"}, m.sent())
+}
+
+func TestEachWarnsOnceOfAnEmptyList(t *testing.T) {
+	m := newMailer(t)
+	after := func(days time.Duration, list string) string {
+		m.now = m.now.Add(days * fullDay)
+		return m.each(list, "--keep-listed --quiet").err
+	}
+	require.Empty(t, after(0, ""))
+	for range 2 {
+		require.Empty(t, after(0, "a"))
+		require.Empty(t, after(14, ""))
+		require.Contains(t, after(10, ""), "the list is empty")
+		require.Empty(t, after(1, ""))
+		require.Empty(t, after(1, ""))
+	}
+}
+
+func TestFailFastStopsAtAnItemThatWasGivenUp(t *testing.T) {
+	m := newMailer(t)
+	for range 4 {
+		require.Equal(t, 1, m.each("a bad b", "--on-failure retry --give-up-after 2 --fail-fast").code)
+	}
+	require.Equal(t, []string{"a", "bad", "bad"}, m.sent())
+}

@@ -257,7 +257,7 @@ func (b *batch) finish(ctx context.Context, j task, o itemOutcome) {
 // failsFast reports whether an outcome triggers --fail-fast. Resolving an item as failed lets a batch pass it, unless failures are
 // replayed: the record then stands for the failure that stopped the earlier call.
 func (b *batch) failsFast(o itemOutcome) bool {
-	return o.status == itemInterrupted || o.status == itemFailed && (!o.recorded || b.flags.OnFailure == job.ReplayFailure)
+	return o.status == itemInterrupted || o.status == itemFailed && (!o.recorded || b.flags.ReplaysFailures())
 }
 
 // awaitOthers follows the items that other processes were running, so that success means that the whole list is done. A call that

@@ -58,7 +58,7 @@ func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
 		}
 		return o
 	case errors.As(err, &mismatch) && job.Finished(rec):
-		return changed(rec, mismatch.Parts)
+		return b.finder.changed(rec, mismatch.Parts)
 	}
 	if err := b.finder.retain(rec, false); err != nil {
 		b.stop(err)

@@ -130,11 +130,15 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 		return err
 	}
 	if f.keepsListed() { // a renewal reaches further than the extension to a longer --retention, and holds up no item
-		f.RetentionSet = false
+		f.RetentionSet, f.Sliding = false, true
 	}
 	b := &batch{app: a, flags: f, files: flush.NewGroup(f.Sync), report: newEachReport(a, f.Scope, pr.IsJSON())}
 	defer b.files.Close()
-	if b.list, err = openList(a, &f, argv, b.report.warn); err != nil {
+	b.list, err = openList(a, &f, argv, b.report.warn)
+	if f.keepsListed() && errors.As(err, new(brokenListError)) {
+		b.report.warnNotRenewed(keepUnlisted(ctx, a, &f))
+	}
+	if err != nil {
 		return err
 	}
 	defer b.list.close()
@@ -172,12 +176,12 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if b.queue != nil {
 		b.account(signals.Context())
 	}
-	b.closeLedger()
+	unwritten := b.closeLedger()
 	owner.Tidy()
 	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
 		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught))))
 	}
-	return b.conclude(pr, cmp.Or(b.files.Err(), context.Cause(b.starting)))
+	return b.conclude(pr, cmp.Or(b.files.Err(), unwritten, context.Cause(b.starting)))
 }
 
 // isFirstRun reports whether no command has done work in the scope yet. That decides only a note, so it reads few records.
@@ -247,7 +251,7 @@ func (b *batch) conclude(pr app.Printer, cause error) error {
 	b.reportRespelled()
 	b.warnNoProgress()
 	b.warnExpiring(pr)
-	s.keepListed = b.flags.keepListed
+	s.keepListed, s.retention = b.flags.keepListed, b.flags.Retention
 	if s.FirstExpiry != nil {
 		s.showsExpiry = s.firstRun && !b.report.isSignalled() || s.FirstExpiry.Sub(idem.StoreNow(b.store)) < min(soon, b.flags.Retention/4)
 		walltime.Measure(b.store).Convert(s.FirstExpiry)

@@ -2,12 +2,14 @@ package each
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
 const (
@@ -58,7 +60,10 @@ func keepFile(ctx context.Context, from *list, l *ledger) {
 	}
 	defer l.flush()
 	for it, err := range from.itemsOf(file) {
-		if err != nil || ctx.Err() != nil { // the batch reports the error when it gets there
+		if err != nil { // the batch reports it when it gets there
+			l.keepScope()
+		}
+		if err != nil || ctx.Err() != nil {
 			return
 		}
 		if more := l.keep(it); !more {
@@ -67,8 +72,8 @@ func keepFile(ctx context.Context, from *list, l *ledger) {
 	}
 }
 
-// closeLedger completes the ledger's writes, and reports them.
-func (b *batch) closeLedger() {
+// closeLedger completes the ledger's writes, and reports them. Unlike a failed renewal, a failed extension fails the call.
+func (b *batch) closeLedger() error {
 	sum := &b.report.sum
 	// Daily portions of a long list would otherwise return to its start before they reach its end.
 	midway := sum.Completed > 0 && b.portion.full() && !sum.reachedAll && (sum.Remaining == nil || *sum.Remaining > 0)
@@ -78,9 +83,42 @@ func (b *batch) closeLedger() {
 	if w.firstExpiry.IsZero() || w.notRenewed != nil {
 		sum.addExpiry(sum.firstDue)
 	}
-	if sum.kept && w.notRenewed != nil {
-		b.report.warn(fmt.Sprintf("not all listed items were renewed, so they may expire and run again: %v", w.notRenewed))
+	if sum.kept {
+		b.report.warnNotRenewed(w.notRenewed)
 	}
+	if w.notExtended != nil {
+		return fmt.Errorf("update the record of an item: %w", w.notExtended)
+	}
+	return nil
+}
+
+func (r *eachReport) warnNotRenewed(cause error) {
+	if cause != nil {
+		r.warn(fmt.Sprintf("not all listed items were renewed, so they may expire and run again: %v", cause))
+	}
+}
+
+// keepUnlisted renews an existing scope for a call whose list was rejected before the store was opened.
+func keepUnlisted(ctx context.Context, a *app.App, f *eachFlags) error {
+	store, err := a.Open(ctx, app.Write|app.Shared|app.Job)
+	if errors.Is(err, app.ErrNoStore) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	l := newLedger(ctx, store, f.ledgerSettings(nil))
+	l.keepScope()
+	return l.finish(true).notRenewed
+}
+
+// warnForgetting warns if empty lists have let the whole scope come near its expiry, and reports whether it did.
+func (b *batch) warnForgetting() bool {
+	left, fading := b.ledger.fading()
+	if fading {
+		b.report.warn(fmt.Sprintf("the list is empty, and the last record of scope %s expires in %s, so items that are listed after that run again: "+
+			"if the list should have items, repair the command that makes it", b.flags.Scope, render.Age(left)))
+	}
+	return fading
 }
 
 // warnExpiring warns that skipped items will soon run again, unless the user has chosen how long they are remembered.

@@ -109,9 +109,23 @@ func (l *ledger) scanHolders(ctx context.Context, visit func(*idem.Record) error
 	return nil
 }
 
-// trusted returns the index, or nil if there is no recent one.
+// fading reports whether the scope has records, all of which expire within half the retention. left is the time until the last does.
+func (l *ledger) fading() (left time.Duration, fading bool) {
+	now, errLasts := idem.StoreNow(l.store), errors.New("a record lasts longer")
+	err := l.scanHolders(l.ctx, func(rec *idem.Record) error {
+		left = max(left, rec.ExpiresAt.Sub(now))
+		if left >= l.Retention/2 {
+			return errLasts
+		}
+		return nil
+	})
+	return left, err == nil && left > 0
+}
+
+// trusted returns the index, or nil if there is no recent one. A record that the scan did not find due, or that was written after
+// it, stays safe for at least a sixteenth of the retention.
 func (l *ledger) trusted() *scopeIndex {
-	if x := l.index.Load(); x != nil && time.Since(x.ended) <= indexLife {
+	if x := l.index.Load(); x != nil && time.Since(x.ended) <= min(indexLife, l.Retention/32) {
 		return x
 	}
 	return nil

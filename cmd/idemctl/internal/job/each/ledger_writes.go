@@ -8,6 +8,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
@@ -18,11 +19,14 @@ const (
 	keepWindow = 1 << 16
 	// keepDelay is how long a write waits for further items.
 	keepDelay = 100 * time.Millisecond
+	// safeToQueue is how long a record must have left for its extension to wait in the queue.
+	safeToQueue = 10 * time.Minute
 )
 
 // expiryWrites is a ledger's queue of records whose expiries must move.
 type expiryWrites struct {
 	renews    bool
+	extends   bool        // a longer retention is among the pending writes
 	pending   []string    // ids to write within keepDelay
 	timer     *time.Timer // flushes them; nil before the first
 	postpones bool
@@ -36,6 +40,7 @@ type expiryWrites struct {
 type written struct {
 	firstExpiry time.Time // of the renewed records
 	notRenewed  error     // the first reason why a listed item may not have been renewed
+	notExtended error     // the same for a longer retention
 }
 
 func (w *written) fail(err error) { w.notRenewed = cmp.Or(w.notRenewed, err) }
@@ -74,6 +79,24 @@ func (l *ledger) keep(it item) (more bool) {
 	}
 	x := l.trusted()
 	return x == nil || x.anyDue
+}
+
+// extendSoon queues the write that a longer retention requires of rec, and reports whether it did. A record that could expire
+// meanwhile is left to the caller.
+func (l *ledger) extendSoon(rec idem.Record) bool {
+	expires := rec.ExpiresAt
+	longer := l.Extend(&rec)
+	if !longer || !job.Finished(&rec) {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.writes.notExtended != nil || expires.Sub(idem.StoreNow(l.store)) < safeToQueue {
+		return false
+	}
+	l.writes.extends = true
+	l.submit(rec.Key.ID)
+	return true
 }
 
 // keepScope renews all records of the scope under renewAlways, for a call that cannot tell which of them are listed.
@@ -178,7 +201,10 @@ func (l *ledger) writePending() {
 		return len(ids) > 0, err
 	})
 	l.readsLeft.Add(-int64(len(w.pending))) // single reads would contend with further writes
-	w.pending = w.pending[:0]
+	if w.extends {
+		w.notExtended = cmp.Or(w.notExtended, err)
+	}
+	w.pending, w.extends = w.pending[:0], false
 	w.fail(err)
 }
 
@@ -191,7 +217,11 @@ func (l *ledger) write(s idem.Store, id string) (expires time.Time, err error) {
 		return expires, err
 	}
 	rec, err = private.Amend(l.ctx, s, rec, func(next *idem.Record) (due bool) {
-		next.ExpiresAt, due = rules.Renewal(next.ExpiresAt, idem.StoreNow(s), l.Retention)
+		if l.writes.renews { // that reaches further than a longer retention
+			next.ExpiresAt, due = rules.Renewal(next.ExpiresAt, idem.StoreNow(s), l.Retention)
+		} else {
+			due = l.Extend(next)
+		}
 		return due && holdsBack(s, next)
 	})
 	if l.writes.renews && rec.Version != 0 && holdsBack(s, &rec) {

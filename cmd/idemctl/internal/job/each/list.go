@@ -127,6 +127,11 @@ type list struct {
 	warned bool // of a decorated key
 }
 
+// brokenListError marks the error of a list that is unreadable or malformed, as opposed to a mistake in the call.
+type brokenListError struct{ error }
+
+func (e brokenListError) Unwrap() error { return e.error }
+
 func openList(a *app.App, f *eachFlags, argv []string, warn func(string)) (*list, error) {
 	l := &list{null: f.null, warn: warn}
 	if err := f.validateList(); err != nil {
@@ -135,9 +140,12 @@ func openList(a *app.App, f *eachFlags, argv []string, warn func(string)) (*list
 	if err := l.parseTemplates(a, f, argv); err != nil {
 		return nil, err
 	}
+	if (len(f.files) == 0 || slices.Contains(f.files, "-")) && render.IsTTY(a.In) {
+		return nil, app.Usage("no list is given: pipe the items into idemctl each, or pass --file")
+	}
 	if err := l.openFiles(a, f.files); err != nil {
 		l.close()
-		return nil, err
+		return nil, brokenListError{err}
 	}
 	if f.onRespelled == sameRespelled && l.file == nil {
 		l.close()
@@ -177,9 +185,6 @@ func (l *list) openFiles(a *app.App, names []string) (err error) {
 
 func (l *list) open(a *app.App, name string) (io.Reader, error) {
 	if name == "-" {
-		if render.IsTTY(a.In) {
-			return nil, app.Usage("no list is given: pipe the items into idemctl each, or pass --file")
-		}
 		return a.In, nil
 	}
 	file, err := os.Open(name)

@@ -114,7 +114,7 @@ func matchesAnything(f *job.Flags, rec *idem.Record) bool {
 func (f *finder) compareContent(it item, rec idem.Record) (itemOutcome, error) {
 	c, err := f.contentOf(it)
 	if err != nil {
-		return itemOutcome{status: itemFailed, reason: err.Error(), expires: rec.ExpiresAt}, nil //nolint:nilerr // only this item is affected
+		return itemOutcome{status: itemFailed, reason: err.Error(), expires: f.expiry(rec)}, nil //nolint:nilerr // only this item is affected
 	}
 	fp, err := idem.NewFingerprint(f.store.Secret(), c.parts)
 	if err != nil {
@@ -125,7 +125,7 @@ func (f *finder) compareContent(it item, rec idem.Record) (itemOutcome, error) {
 	case len(changes) > 0 && f.flags.OnChange == job.RerunChange:
 		return itemOutcome{}, nil
 	case len(changes) > 0 && f.flags.OnChange != acceptChange:
-		return changed(&rec, changes), nil
+		return f.changed(&rec, changes), nil
 	case len(changes) > 0 && job.Failed(&rec): // it stays a failure of the old content, so that rerun still runs the new one
 	case len(changes) > 0:
 		f.report.note(fmt.Sprintf("%s: %s changed; %s without running", rec.Key, strings.Join(changes, ", "), f.flags.tense("accepted", "would accept it")))
@@ -138,18 +138,21 @@ func (f *finder) compareContent(it item, rec idem.Record) (itemOutcome, error) {
 }
 
 // changed is the outcome of an item that differs from its finished record in the given parts.
-func changed(rec *idem.Record, parts []string) itemOutcome {
+func (f *finder) changed(rec *idem.Record, parts []string) itemOutcome {
 	reason := strings.Join(parts, ", ") + " changed since it ran: pass --on-change rerun to run it again"
 	if !job.Failed(rec) {
 		reason += ", or --on-change accept to keep it done"
 	}
-	return itemOutcome{status: itemFailed, expires: rec.ExpiresAt, reason: reason}
+	return itemOutcome{status: itemFailed, expires: f.expiry(*rec), reason: reason}
 }
 
 // retain stores a record that keeps its item from running, if the caller has edited its fingerprint or a longer --retention applies. It leaves
-// the current record in rec, with version 0 if that has expired or was removed meanwhile.
+// the current record in rec, with version 0 if that has expired or was removed meanwhile. The ledger may extend it later instead.
 func (f *finder) retain(rec *idem.Record, edited bool) (err error) {
 	if f.flags.dryRun {
+		return nil
+	}
+	if queued := !edited && f.ledger.extendSoon(*rec); queued {
 		return nil
 	}
 	read := *rec
@@ -164,6 +167,14 @@ func (f *finder) retain(rec *idem.Record, edited bool) (err error) {
 		return fmt.Errorf("update the record of an item: %w", err)
 	}
 	return nil
+}
+
+// expiry returns when a finished record expires once retain has taken effect.
+func (f *finder) expiry(rec idem.Record) time.Time {
+	if !f.flags.dryRun {
+		f.flags.Extend(&rec)
+	}
+	return rec.ExpiresAt
 }
 
 // permanentFailure describes a failed record.
@@ -182,9 +193,9 @@ func (f *finder) found(rec *idem.Record) itemOutcome {
 	}
 	switch job.ActionOn(f.store, rec) {
 	case verdict.Replay:
-		return itemOutcome{status: itemSkipped, expires: rec.ExpiresAt}
+		return itemOutcome{status: itemSkipped, expires: f.expiry(*rec)}
 	case verdict.Fail:
-		return itemOutcome{status: itemFailed, reason: f.permanentFailure(rec), expires: rec.ExpiresAt, recorded: true}
+		return itemOutcome{status: itemFailed, reason: f.permanentFailure(rec), expires: f.expiry(*rec), recorded: true}
 	case verdict.Wait:
 		return itemOutcome{status: itemElsewhere}
 	case verdict.Reject:

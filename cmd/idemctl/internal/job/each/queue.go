@@ -39,6 +39,7 @@ func (b *batch) readAhead(signalled context.Context) *itemQueue {
 		var n int64
 		for it, err := range l.itemsOf(l.from) {
 			if q.err = err; err != nil {
+				b.ledger.keepScope()
 				q.size.Store(nil)
 				return
 			}

@@ -48,6 +48,7 @@ type eachSummary struct {
 	stoppedBy             string // the flag that ended a portion
 	firstRun, showsExpiry bool
 	keepListed            bool
+	retention             time.Duration
 	kept                  bool       // the call has renewed its items
 	firstSkipped          time.Time  // the first expiry of a skipped item, before any renewal
 	firstDue              time.Time  // the same for the items whose expiry the ledger reports
@@ -256,6 +257,9 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 	}
 	if s.showsExpiry && s.keepListed {
 		a.Note("The first record expires %s, unless a later call lists its item.", pr.Moment(*s.FirstExpiry, time.Now()))
+		if s.firstRun {
+			a.Note("The longest safe gap between two calls is the retention, %s.", render.Age(s.retention))
+		}
 	} else if s.showsExpiry {
 		a.Note("The first record expires %s; its item can then run again.", pr.Moment(*s.FirstExpiry, time.Now()))
 		if s.firstRun {

@@ -2,6 +2,7 @@ package each
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -58,17 +59,21 @@ func (b *batch) rememberSize() {
 		return
 	}
 	sum, cause := &b.report.sum, context.Cause(b.starting)
-	list := summary.List{Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(cause, errLimit)}
-	if b.flags.limit == 0 { // the call has only counted
-		last := summary.Batch{Scope: b.flags.Scope}
-		last.ReadList(context.Background(), b.store)
-		list.AtLimit = list.AtLimit && (last.List.Remaining() == 0 || last.List.AtLimit)
+	list := summary.StoredList{List: summary.List{Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(cause, errLimit)}}
+	if sum.Items == 0 {
+		last := cmp.Or(summary.ReadList(context.Background(), b.store, b.flags.Scope), &summary.StoredList{})
+		// --limit 0 only counts, so a batch that was stopped in another way stays unfinished.
+		list.AtLimit = list.AtLimit && (last.AtLimit || last.Remaining() == 0 && last.Process == "")
+		list.WarnedEmpty = last.WarnedEmpty
+	}
+	if sum.listIsEmpty() && b.flags.keepsListed() && !list.WarnedEmpty {
+		list.WarnedEmpty = b.warnForgetting()
 	}
 	if sum.NotStarted != nil {
 		withoutRecord := *sum.NotStarted + sum.unstarted
 		list.NotStarted = &withoutRecord
 	}
-	err := b.storeSize(summary.StoredList{List: list})
+	err := b.storeSize(list)
 	if err != nil && (cause == nil || isPlanned(cause)) {
 		b.report.note("the size of the list was not stored, so stats may show an earlier one: " + err.Error())
 	}
