@@ -32,9 +32,13 @@ it is another row: decide with --on-respelled.
 An item is remembered for --retention after it ran, and can then run again. A
 longer --retention extends existing records. For a recurring list, --keep-listed
 counts from the last call that listed the item instead, so the retention must
-exceed the longest gap between the starts of two calls. A record that has less
-than the retention left is renewed to the retention plus a quarter. A dry run
-and --limit 0 renew nothing.
+exceed the longest gap between the starts of two calls. An unreadable or
+malformed list renews the whole scope. An empty list, a dry run and --limit 0
+renew nothing.
+
+--give-up-after N stores an item's Nth failed call as --on-failure replay would.
+Pair it with --retry-codes or --max-failures, or a long outage gives up on every
+item. The retention must exceed the gap between calls.
 
 --limit and --max-failures stop a batch early, and its summary states what
 remains. The same command continues it. A call that completes an item and stops
