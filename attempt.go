@@ -28,6 +28,9 @@ type Attempt struct {
 
 func newAttempt(g *Guard, c *call, rec Record, sent time.Time) *Attempt {
 	rec.fence = rec.Version // for what is written from now on
+	if c.rules.Claimed != nil {
+		c.rules.Claimed(c.lifetime())
+	}
 	return &Attempt{guard: g, call: *c, rec: rec, sent: sent}
 }
 
@@ -52,7 +55,7 @@ func (a *Attempt) ChildKey(name string) string { return a.rec.Key.ChildKey(name)
 // start begins to renew the lease and returns the function's context.
 func (a *Attempt) start(ctx context.Context) context.Context {
 	ctx = a.contextOf(a.trace(ctx), a)
-	a.lease = startLease(ctx, a.guard, a.call.policy, a.rec, a.sent, a.ending.end, a.call.rules.Losing)
+	a.lease = startLease(ctx, a.guard, a.call.leaseTerms(), a.rec, a.sent, a.ending.end, a.call.rules.Losing)
 	a.guard.began(a)
 	return ctx
 }
@@ -83,7 +86,7 @@ type attemptEnd struct {
 // The outcome is what the error means; nil has none.
 func (a *Attempt) endOf(rec Record, value []byte, fnErr error, outcome Outcome) attemptEnd {
 	end := attemptEnd{kind: EventExecuted, rec: rec, err: fnErr}
-	now, retention := a.guard.now(), a.call.policy.Retention
+	now, retention := a.guard.now(), a.call.lifetime()
 	if fnErr == nil {
 		end.rec.finish(Completed, now, retention)
 		end.rec.setValue(value)
@@ -184,7 +187,7 @@ func (a *Attempt) stop() (Record, error) {
 // lost its lease, or nil.
 func (a *Attempt) conclude(end *attemptEnd, lost error) (Record, error) {
 	stored, storeErr := a.settle(end.rec, end.kind == EventReleased && !end.rec.Resume)
-	if a.call.inherited && storeErr == nil {
+	if a.call.inherited > 0 && storeErr == nil {
 		a.keepParts(&stored)
 	}
 	return a.report(end, stored, storeErr, lost)

@@ -216,7 +216,7 @@ func (g *Guard) claim(ctx context.Context, c *call, prev *Record) (Record, *Atte
 	}
 	acknowledged := err == nil
 	if acknowledged { // again: writing it may have taken long
-		rec, sent = g.renewLateClaim(ctx, &c.policy, rec, sent)
+		rec, sent = g.renewLateClaim(ctx, c.leaseTerms(), rec, sent)
 		if err = g.admit(ctx, c); err != nil && !errors.Is(err, ErrElsewhere) && !isAnswer(err) {
 			err = fmt.Errorf("%v", err) // the claim may stand: it must not match ErrUnavailable and the like, after which nothing was written
 		}
@@ -271,7 +271,7 @@ func (g *Guard) attemptRecord(c *call, prev *Record) Record {
 		OnInterrupted: c.policy.OnInterrupted.Kind(),
 		Owner:         fmt.Sprintf("%s#%016x", g.owner(), rand.Uint64()),
 		CreatedAt:     now, StartedAt: now, UpdatedAt: now,
-		LeaseUntil: now.Add(c.policy.Lease), ExpiresAt: now.Add(c.policy.Lease + c.policy.Retention),
+		LeaseUntil: now.Add(c.policy.Lease), ExpiresAt: now.Add(c.policy.Lease + c.lifetime()),
 	}
 	if c.transactional() {
 		rec.OnInterrupted = RecoveryRerun
@@ -354,7 +354,7 @@ func (g *Guard) reconcile(ctx context.Context, c *call, rec *Record) (Record, *A
 		return *rec, nil, err
 	}
 	settled := *rec
-	verdict.apply(&settled, g.now(), c.policy.Retention, g.settings.errors)
+	verdict.apply(&settled, g.now(), c.lifetime(), g.settings.errors)
 	settled.Note = "reconciled"
 	stored, err := g.store.Swap(ctx, rec.Version, settled)
 	if errors.Is(err, ErrConflict) {

@@ -285,7 +285,7 @@ func runMarked[T any](ctx context.Context, a *Attempt, m *markedCall, fn func(co
 	pending := a.endOf(a.rec, nil, nil, 0).rec
 	pending.ValueOmitted = 1
 	err = a.call.rules.Decider.Decide(a.start(ctx), &rules.Marked[Record]{
-		Retention: a.call.policy.Retention, Pending: m.portable(pending),
+		Retention: a.call.lifetime(), Pending: m.portable(pending),
 		Run: func(ctx context.Context) (Record, error) {
 			value, fnErr := fn(ctx, a)
 			result := storeResult(value)

@@ -29,10 +29,10 @@ func ExampleWithSlidingRetention() {
 		}
 		fmt.Printf("replayed: %t, days left: %d\n", res.Replayed, time.Until(res.Record.ExpiresAt).Round(day)/day)
 	}
-	post(idem.WithRetention(2 * day)) // stands in for an entry that was posted 26 days ago
+	post(idem.WithRetention(4 * day)) // stands in for an entry that was posted 30 days ago
 	post()                            // renews it to the retention plus a quarter
 	// Output:
-	// replayed: false, days left: 2
+	// replayed: false, days left: 5
 	// replayed: true, days left: 35
 }
 

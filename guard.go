@@ -284,7 +284,7 @@ type call struct {
 	waited  time.Duration
 	reread  uint64 // version of the claim that was read again after its owner had gone
 
-	inherited bool // the retention is that of the replaced record
+	inherited time.Duration // what remained of the replaced record, if that exceeds the lifetime of a new one
 }
 
 // transactional reports whether the work of a call of Do is a transaction, which is undone unless it commits.

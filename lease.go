@@ -21,7 +21,7 @@ import (
 // the store first. Whoever takes over, resolves, purges or expires a key changes its record, which makes that renewal a conflict.
 type lease struct {
 	guard  *Guard
-	policy Policy
+	terms  leaseTerms
 	cancel context.CancelCauseFunc  // of the function's context
 	losing func(takeover time.Time) // may be nil, see rules.Call.Losing
 
@@ -44,11 +44,18 @@ type lease struct {
 	forgetOwner func() bool // ends the watch over the owner, see OwnerContext
 }
 
+// leaseTerms are the length of a lease, and how long the claim is kept after it ends.
+type leaseTerms struct{ length, lifetime time.Duration }
+
+func (c *call) leaseTerms() leaseTerms {
+	return leaseTerms{length: c.policy.Lease, lifetime: c.lifetime()}
+}
+
 // startLease begins to renew rec, which was sent to the store at the given
 // time. It cancels the function's context with ErrLeaseLost when the key is
 // taken over or cannot be renewed in time.
-func startLease(ctx context.Context, g *Guard, p Policy, rec Record, sent time.Time, cancel context.CancelCauseFunc, losing func(time.Time)) *lease {
-	l := &lease{guard: g, policy: p, cancel: cancel, losing: losing, values: ctx, rec: rec, began: sent}
+func startLease(ctx context.Context, g *Guard, terms leaseTerms, rec Record, sent time.Time, cancel context.CancelCauseFunc, losing func(time.Time)) *lease {
+	l := &lease{guard: g, terms: terms, cancel: cancel, losing: losing, values: ctx, rec: rec, began: sent}
 	l.forgetOwner = func() bool { return true }
 	if o, ok := g.store.(OwnerContext); ok {
 		owner := o.OwnerContext(procid.OfOwner(rec.Owner))
@@ -56,7 +63,7 @@ func startLease(ctx context.Context, g *Guard, p Policy, rec Record, sent time.T
 	}
 	l.mu.Lock() // the timer may fire before it is stored
 	defer l.mu.Unlock()
-	l.timer = time.AfterFunc(p.Lease/3, l.renew)
+	l.timer = time.AfterFunc(terms.length/3, l.renew)
 	if l.lost == nil {
 		l.renewed(sent)
 	}
@@ -65,11 +72,11 @@ func startLease(ctx context.Context, g *Guard, p Policy, rec Record, sent time.T
 
 // renewed notes that the store has accepted a lease that began at sent.
 func (l *lease) renewed(sent time.Time) {
-	l.until = giveUpAt(sent, l.policy.Lease)
+	l.until = giveUpAt(sent, l.terms.length)
 	l.late = l.late && !time.Now().Before(l.until)
 	l.trusted.Store(int64(l.until.Sub(l.began)))
-	l.expires.Store(int64(sent.Sub(l.began) + l.policy.Lease))
-	l.renewAt(sent.Add(l.policy.Lease / 3))
+	l.expires.Store(int64(sent.Sub(l.began) + l.terms.length))
+	l.renewAt(sent.Add(l.terms.length / 3))
 }
 
 // expiry is when the last confirmed lease ends, by this process's clock.
@@ -96,8 +103,8 @@ func (l *lease) awake() {
 // always answers late would keep the work running without a lease.
 func (l *lease) allowForStall() bool {
 	now := time.Now()
-	until := now.Add(confirmTime(l.policy.Lease))
-	if l.late || now.Sub(l.due) < l.policy.Lease/12 || !until.After(l.until) {
+	until := now.Add(confirmTime(l.terms.length))
+	if l.late || now.Sub(l.due) < l.terms.length/12 || !until.After(l.until) {
 		return false
 	}
 	l.until, l.late = until, true
@@ -118,19 +125,19 @@ func (l *lease) awaitConfirmation(ctx context.Context) {
 
 // renewLateClaim renews a claim that was acknowledged too late to use. It returns the claim that now stands and when that was sent,
 // which are its arguments if the store does not confirm it.
-func (g *Guard) renewLateClaim(ctx context.Context, p *Policy, rec Record, sent time.Time) (Record, time.Time) {
+func (g *Guard) renewLateClaim(ctx context.Context, terms leaseTerms, rec Record, sent time.Time) (Record, time.Time) {
 	again := time.Now()
-	if again.Before(giveUpAt(sent, p.Lease)) {
+	if again.Before(giveUpAt(sent, terms.length)) {
 		return rec, sent
 	}
 	if o, ok := g.store.(OwnerContext); ok && o.OwnerContext(procid.OfOwner(rec.Owner)).Err() != nil {
 		return rec, sent
 	}
-	ctx, cancel := context.WithTimeout(ctx, confirmTime(p.Lease))
+	ctx, cancel := context.WithTimeout(ctx, confirmTime(terms.length))
 	defer cancel()
-	renewed, err := g.store.Swap(ctx, rec.Version, g.leased(rec, p))
+	renewed, err := g.store.Swap(ctx, rec.Version, g.leased(rec, terms))
 	if errors.Is(err, ErrConflict) && renewed.Owner == rec.Owner && renewed.State == Processing { // see leaveToPerson
-		renewed, err = g.store.Swap(ctx, renewed.Version, g.leased(rec, p))
+		renewed, err = g.store.Swap(ctx, renewed.Version, g.leased(rec, terms))
 	}
 	if err != nil {
 		return rec, sent
@@ -139,9 +146,9 @@ func (g *Guard) renewLateClaim(ctx context.Context, p *Policy, rec Record, sent 
 }
 
 // leased returns rec with a lease that begins now.
-func (g *Guard) leased(rec Record, p *Policy) Record {
+func (g *Guard) leased(rec Record, terms leaseTerms) Record {
 	now := g.now()
-	rec.UpdatedAt, rec.LeaseUntil, rec.ExpiresAt = now, now.Add(p.Lease), now.Add(p.Lease).Add(p.Retention)
+	rec.UpdatedAt, rec.LeaseUntil, rec.ExpiresAt = now, now.Add(terms.length), now.Add(terms.length).Add(terms.lifetime)
 	return rec
 }
 
@@ -182,7 +189,7 @@ func (l *lease) renew() {
 	case !time.Now().Before(l.until):
 		l.lose(fmt.Errorf("%w: it could not be renewed in time: %w", ErrLeaseLost, err), l.expiry())
 	default: // the store may come back before the lease is over
-		l.renewAt(time.Now().Add(min(l.policy.Lease/12, time.Until(l.until))))
+		l.renewAt(time.Now().Add(min(l.terms.length/12, time.Until(l.until))))
 	}
 }
 
@@ -224,7 +231,7 @@ func (l *lease) stopWork(err error, takeover time.Time) {
 // That can take longer than a short lease leaves. A timer that fires after the lease means a stall, which allowForStall handles.
 func (l *lease) watchRenewal() (stop func()) {
 	expiry, stopped := l.expiry(), make(chan bool, 1)
-	timer := time.AfterFunc(time.Until(l.until)+l.policy.Lease/48, func() {
+	timer := time.AfterFunc(time.Until(l.until)+l.terms.length/48, func() {
 		inTime := time.Now().Before(expiry)
 		if inTime {
 			l.stopWork(errRenewalOverdue, expiry)
@@ -296,7 +303,7 @@ func (l *lease) swap(next Record) (Record, error) {
 	if l.guard.onServer {
 		defer l.watchRenewal()()
 	}
-	rec, err := l.guard.store.Swap(l.writing.context(ctx), l.rec.Version, l.guard.leased(next, &l.policy))
+	rec, err := l.guard.store.Swap(l.writing.context(ctx), l.rec.Version, l.guard.leased(next, l.terms))
 	if err != nil {
 		l.awake()
 		if l.allowForStall() { // during the write

@@ -14,9 +14,9 @@ import (
 // from now, even if the call's input is a mismatch. A key is then remembered for as long as calls keep naming it, provided
 // that the retention exceeds the longest gap between two of them.
 //
-// When less than the retention remains, the call renews the record, and the chunks of a large result, to the retention plus
-// a quarter. Most replays therefore write nothing. A renewal never shortens a record and does not change its UpdatedAt. If it
-// fails, the call is still answered and the guard emits an EventStoreError: see WithLogger.
+// A new or renewed record, with the chunks of a large result, is kept for the retention plus a quarter. A call renews it when
+// less than the retention plus a sixteenth remains, so most replays write nothing. A renewal never shortens a record and does
+// not change its UpdatedAt. If it fails, the call is still answered and the guard emits an EventStoreError: see WithLogger.
 //
 // As a guard's default, the option also applies to adapters such as idemhttp. idemsql.DoTx rejects it, because its marker
 // would expire first.
@@ -77,19 +77,23 @@ func (c *call) adopts(rec *Record) bool {
 	return c.rerunOnChange && rec.Imported() && rec.Fingerprint.IsZero() && !c.fp.IsZero()
 }
 
-// inherit lengthens the call's retention if the record that it replaces was kept for longer, as by idemctl extend.
+// lifetime is how long the call's record is kept after its attempt or its lease ends. An inherited lifetime gets no
+// slack, or every retry would compound it. Neither does a lock, which no call renews.
+func (c *call) lifetime() time.Duration {
+	return max(c.inherited, rules.Lifetime(c.policy.Retention, c.sliding && !c.isLock()))
+}
+
+// inherit lengthens the call's lifetime if the record that it replaces was kept for longer, as by idemctl extend.
 // Only WithForce starts afresh.
 func (c *call) inherit(prev *Record, now time.Time) {
 	from := now
 	if prev.LeaseUntil.After(now) { // a claim's expiry counts from the end of its lease
 		from = prev.LeaseUntil
 	}
-	if c.force || prev.ExpiresAt.Sub(from) <= c.policy.Retention {
+	if c.force || prev.ExpiresAt.Sub(from) <= c.lifetime() {
 		return
 	}
-	own := *c.callSettings
-	own.policy.Retention = min(prev.ExpiresAt.Sub(now), MaxRetention)
-	c.callSettings, c.inherited = &own, true
+	c.inherited = min(prev.ExpiresAt.Sub(now), MaxRetention)
 }
 
 // keepParts extends the chunks that the attempt's function has written for a shorter retention than the call has inherited.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // Verdict is what somebody has found out about an interrupted attempt: the answer of a
@@ -94,7 +95,7 @@ const maxReasonBytes = 900
 // A key that was settled before can be settled again, should the first answer have been
 // wrong. After NotDone the key is free, and the record is zero; if steps of the work have
 // finished the next call goes on after them. The reason, 1 to 900 bytes, is kept in the
-// record. Of the options WithRetention counts; being settled never makes a record end
+// record. Of the options WithRetention and WithSlidingRetention count; being settled never makes a record end
 // sooner. A failure undoes none of the finished steps. idemctl resolve does the same for a file that no service holds.
 //
 // Errors: ErrNotInterrupted for a key that is in progress or that its attempt has
@@ -118,7 +119,7 @@ func (g *Guard) Settle(ctx context.Context, key Key, v Verdict, reason string, o
 		err = v.refuse(ctx, g.store, &rec, reason)
 	}
 	if err == nil {
-		rec, err = g.settle(ctx, rec, v, reason, c.policy.Retention)
+		rec, err = g.settle(ctx, rec, v, reason, rules.Lifetime(c.policy.Retention, c.sliding))
 	}
 	if err != nil {
 		return Record{}, fmt.Errorf("settle %q: %w", key.String(), err)

@@ -42,7 +42,7 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 	if x.proxied.CompareAll {
 		parts = append(parts, idem.Part{Name: allFieldsPart})
 	}
-	in := private.Rules{Uncompared: x.uncompared}
+	in := private.Rules{Uncompared: x.uncompared, Claimed: x.claimed}
 	in.Matches = func(rec idem.Record, same func(idem.Parts) bool) bool {
 		if x.m.webhook && !trusted && rec.Kind == kind && rec.State != idem.Completed && rec.State != idem.Failed {
 			return true

@@ -154,7 +154,6 @@ func New(g *idem.Guard, scope ScopeFunc, opts ...Option) (func(http.Handler) htt
 		policy = *c.policy
 	}
 	g.Sweep(ChunkKind, func(ctx context.Context) error { return sweepUnasked(ctx, g.Store()) })
-	m.retention = policy.Retention
 	m.failsClosed = policy.OnInterrupted.FailsClosed()
 	m.call = []idem.CallOption{idem.WithKind(kind), idem.WithClassifier(idem.Classify), idem.WithPolicy(policy)}
 	if c.webhook {
@@ -172,8 +171,6 @@ type middleware struct {
 	kept  map[string]bool
 	call  []idem.CallOption
 	pace  *refusal.Pace
-	// retention is that of the policy.
-	retention time.Duration
 	// failsClosed: a 5xx of the handler is stored like any other response.
 	failsClosed bool
 	tallies     routeTallies

@@ -3,6 +3,7 @@ package idemhttp
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/chunks"
@@ -40,11 +41,11 @@ func sweepUnasked(ctx context.Context, store idem.Store) error {
 // newChunks returns where the response of an attempt goes if it is large, or nil. They
 // are kept for longer than the record that refers to them, unless the handler outlasts
 // its context: then repeats are told that the response was not kept.
-func (m *middleware) newChunks(a *idem.Attempt) *chunks.Writer {
+func (m *middleware) newChunks(a *idem.Attempt, lifetime time.Duration) *chunks.Writer {
 	if m.keep == Never || m.maxStored <= int64(m.maxResponse) {
 		return nil
 	}
-	return chunks.NewWriter(m.guard.Store(), bodyOf(a.Key(), a.Version()), m.maxStored, m.handlerTimeout+m.retention)
+	return chunks.NewWriter(m.guard.Store(), bodyOf(a.Key(), a.Version()), m.maxStored, m.handlerTimeout+lifetime)
 }
 
 // bodyOf names the chunks of the body that an attempt has sent.

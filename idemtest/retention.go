@@ -22,7 +22,7 @@ func retentionSlides(c caller) {
 	sliding := idem.WithSlidingRetention()
 	c.runs("a", "1", nil, idem.WithRetention(day), sliding)
 	c.answers("a", "1", nil, idem.WithRetention(4*day))
-	first := c.remains(day)
+	first := c.remains(day + day/4)
 
 	c.answers("a", "1", nil, idem.WithRetention(4*day), sliding)
 	renewed := c.remains(5 * day)

@@ -10,11 +10,19 @@ type Amender[Store, Record any] interface {
 	Amend(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error)
 }
 
-// Renewal is the rule of a sliding retention. A renewal is due when less than the retention remains of a record, which then
-// expires after the retention plus a quarter.
+// Lifetime is how long a new or renewed record is kept. A sliding retention adds a quarter, so that most replays write nothing.
+func Lifetime(retention time.Duration, sliding bool) time.Duration {
+	if sliding {
+		return retention + retention/4
+	}
+	return retention
+}
+
+// Renewal is the rule of a sliding retention. A renewal is due when less than the retention plus a sixteenth remains of a
+// record, so that a retention of 30 days covers a month of 31. The record then gets a full Lifetime.
 func Renewal(expires, now time.Time, retention time.Duration) (_ time.Time, due bool) {
-	if expires.Sub(now) >= retention {
+	if expires.Sub(now) >= retention+retention/16 {
 		return expires, false
 	}
-	return now.Add(retention).Add(retention / 4).Truncate(time.Microsecond), true
+	return now.Add(Lifetime(retention, true)).Truncate(time.Microsecond), true
 }

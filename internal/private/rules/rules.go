@@ -29,6 +29,8 @@ type Call[Parts, Record any] struct {
 	// other's claim at least one finds it. An error withdraws the claim and ends the call. It counts as a failure of the
 	// store, unless it is a *Refusal or reports another attempt.
 	Admit func(context.Context) error
+	// Claimed is called before the function runs, with how long the record will be kept after the attempt ends.
+	Claimed func(lifetime time.Duration)
 	// SilentReplay means that a completed record answers the call without an event, so that no replay is counted.
 	SilentReplay bool
 	// Losing is called when the attempt loses its lease or its session, with the earliest time at which another attempt can

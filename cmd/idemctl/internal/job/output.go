@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // HeldTime is how long storing an output waits for a file that others hold, as the end of an attempt does.
@@ -34,7 +35,7 @@ func (r *Call) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *runn
 	err := r.announce(at, func(mark idem.Record) (idem.Record, error) { return chunks.Create(ctx, store.ForGuard(), mark) })
 	var stored *runvalue.Stored
 	if err == nil {
-		stored, err = runlog.StoreOutput(ctx, store.ForGuard(), runlog.OutputOf(at.Key(), at.Version()), r.Flags.Retention, res.Large)
+		stored, err = runlog.StoreOutput(ctx, store.ForGuard(), runlog.OutputOf(at.Key(), at.Version()), r.lifetime(), res.Large)
 	}
 	if err != nil {
 		res.NotKept += res.Large.Bytes() - res.OutputBytes()
@@ -43,6 +44,9 @@ func (r *Call) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *runn
 	}
 	res.Chunks, res.Stored = nil, stored
 }
+
+// lifetime is how long the guard keeps a new record of the call, and so how long its output is needed.
+func (r *Call) lifetime() time.Duration { return rules.Lifetime(r.Flags.Retention, r.Flags.Sliding) }
 
 // storingMark is the scope and the beginning of the id of records that say of a key that
 // an attempt of it stores its output. No service watches over a file that only runs use,
@@ -59,7 +63,7 @@ func (r *Call) announce(at *idem.Attempt, create func(idem.Record) (idem.Record,
 	now := r.Store.Now()
 	_, err = create(idem.Record{
 		Key: key, State: idem.Completed, Kind: runlog.OutputKind, Attempt: 1, Note: at.Key().String(),
-		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(r.Flags.Retention + runlog.StoringTime),
+		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(r.lifetime() + runlog.StoringTime),
 	})
 	if errors.Is(err, idem.ErrConflict) { // an attempt before this one was killed
 		return nil
