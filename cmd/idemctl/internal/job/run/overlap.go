@@ -3,24 +3,16 @@ package run
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/onceper"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/convention/period"
 )
-
-// overlapPoll is the longest pause between two checks of another period's run.
-const overlapPoll = 500 * time.Millisecond
-
-// errPeriodEnded ends a call whose period is over before its turn has come.
-var errPeriodEnded = errors.New("the period ended while the call waited for the run of another period")
 
 // callInTurn is call, but waits for the run of another period: until this period ends, or for --wait if that is given and shorter.
 func (r *onceRun) callInTurn(ctx context.Context, g *idem.Guard, parts idem.Parts) (idem.Result[runner.Result], error) {
@@ -38,7 +30,7 @@ func (r *onceRun) callInTurn(ctx context.Context, g *idem.Guard, parts idem.Part
 		for ctx.Err() != nil || errors.Is(r.excludeOtherPeriods(ctx), idem.ErrInProgress) {
 			if !r.pause(ctx, other.Record.Key, limit) {
 				if res.Record = other.Record; r.outwaitedPeriod() {
-					err = errPeriodEnded
+					err = onceper.ErrEnded
 				}
 				return res, err
 			}
@@ -56,7 +48,7 @@ func (r *onceRun) pause(ctx context.Context, other idem.Key, limit time.Time) bo
 		r.waited = true
 		r.App.Note("idemctl: %s is in progress: waiting up to %s for it to finish", render.Printable(other.String()), render.Age(left))
 	}
-	return app.Sleep(ctx, min(left, rand.N(overlapPoll)))
+	return onceper.Pause(ctx, left)
 }
 
 // outwaitedPeriod reports whether the period ended while the call waited. A call that did not wait keeps the period in which it
@@ -67,7 +59,7 @@ func (r *onceRun) outwaitedPeriod() bool { return r.waited && !time.Now().Before
 func (r *onceRun) admit(ctx context.Context) error {
 	err := r.excludeOtherPeriods(ctx)
 	if r.outwaitedPeriod() {
-		return errPeriodEnded
+		return onceper.ErrEnded
 	}
 	if err != nil {
 		return err
@@ -77,32 +69,20 @@ func (r *onceRun) admit(ctx context.Context) error {
 
 // excludeOtherPeriods returns an *idem.InProgressError if the job is running under the key of another period.
 func (r *onceRun) excludeOtherPeriods(ctx context.Context) error {
-	if r.flags.oncePer == "" || r.flags.oncePer == perBoot {
+	if r.flags.periodEnd.IsZero() {
 		return nil
 	}
-	periods := idem.Key{Scope: r.Key.Scope, ID: r.flags.key + "@"}
+	periods := idem.Key{Scope: r.Key.Scope, ID: period.ID(r.flags.key, "")}
 	for rec, err := range r.Store.Scan(ctx, idem.Query{Prefix: periods.String(), OmitValues: true}) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return err
 		}
-		if err != nil || rec.State != idem.Processing || rec.Kind != runlog.Kind || rec.Key == r.Key || schedule(rec.Key) != schedule(r.Key) {
+		if err != nil || rec.Kind != runlog.Kind || rec.Key == r.Key || !period.SameSchedule(rec.Key.ID, r.Key.ID) {
 			continue
 		}
-		owner, _ := procid.Parse(procid.OfOwner(rec.Owner))                 // the liveness of the zero ID is unknown
-		if idem.Running(r.Store, rec) || owner.Liveness() == procid.Alive { // a suspended run outlives its lease
+		if onceper.Active(r.Store, rec) {
 			return &idem.InProgressError{Record: rec}
 		}
 	}
 	return nil
-}
-
-// schedule masks the date and offset in a key, which leaves the kind of period and the zone. A daily and a weekly job
-// may share a --key and start at the same time.
-func schedule(key idem.Key) string {
-	return strings.Map(func(c rune) rune {
-		if strings.ContainsRune("0123456789+-", c) {
-			return '0'
-		}
-		return c
-	}, key.ID)
 }

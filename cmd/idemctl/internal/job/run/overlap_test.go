@@ -51,7 +51,7 @@ func newOverlap(t *testing.T, held string, stderr io.Writer) *overlap {
 			App: a, Key: idem.Key{Scope: "run", ID: "job@2001-01-02@UTC"}, Argv: []string{"mkdir", filepath.Join(dir, "ran")},
 			Flags: job.Flags{Retention: time.Hour, Lease: time.Hour},
 		},
-		flags:   runFlags{key: "job", oncePer: "day", periodEnd: time.Now().Add(time.Hour)},
+		flags:   runFlags{key: "job", periodEnd: time.Now().Add(time.Hour)},
 		signals: runner.Catch(context.Background()),
 	}
 	t.Cleanup(func() { a.Close(); r.signals.Finish() })

@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/onceper"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
@@ -95,8 +96,8 @@ func (r *onceRun) judge(res idem.Result[runner.Result], err error) runOutcome {
 		return r.inProgress(&res.Record)
 	case r.signals.Caught() != nil:
 		return r.refuse(outcomeError, r.signals.Caught().ExitCode(), r.signals.Caught(), "")
-	case errors.Is(err, errPeriodEnded):
-		return r.refuse(outcomeInProgress, app.ExitRunInProgress, fmt.Errorf("%s did not run: %w", r.Key, errPeriodEnded), "again, to run it for the current period")
+	case errors.Is(err, onceper.ErrEnded):
+		return r.refuse(outcomeInProgress, app.ExitRunInProgress, fmt.Errorf("%s did not run: %w", r.Key, onceper.ErrEnded), "again, to run it for the current period")
 	case errors.As(err, &interrupted):
 		return r.interrupted(&interrupted.Record)
 	case errors.Is(err, idem.ErrMismatch):

@@ -12,9 +12,11 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/onceper"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/period"
 )
 
 // Commands returns the commands of the package.
@@ -26,7 +28,7 @@ func Commands(a *app.App) []*cobra.Command {
 type runFlags struct {
 	job.Flags
 	key          string
-	oncePer, tz  string
+	oncePer      onceper.Flags
 	force        bool
 	markDone     bool
 	silentReplay bool
@@ -40,11 +42,6 @@ const (
 	// runLockTimeout replaces the default of --lock-timeout: a disk may take seconds for
 	// one sync, and nobody is there to call a nightly job again.
 	runLockTimeout = 5 * time.Second
-	// afterPeriod is how much longer than the period of --once-per a record is
-	// kept.
-	afterPeriod = 24 * time.Hour
-	// perBoot is the value of --once-per that is not a calendar period.
-	perBoot = "boot"
 )
 
 func newRunCommand(a *app.App) *cobra.Command {
@@ -77,9 +74,7 @@ func (f *runFlags) register(a *app.App, cmd *cobra.Command) {
 	flags.SetInterspersed(false) // what follows the command's name is the command's
 	flags.StringVar(&f.key, "key", "", "`ID` of the key (required)")
 	flags.StringVar(&f.Scope, "scope", defaultRunScope, "`SCOPE` of the key")
-	app.AddChoice(cmd, "once-per", &f.oncePer, "", "add the current `PERIOD` to the key: hour, day, week, month or boot",
-		string(perHour), string(perDay), string(perWeek), string(perMonth), perBoot)
-	flags.StringVar(&f.tz, "tz", "", "time `ZONE` of --once-per (default $TZ, else the system's)")
+	f.oncePer.Register(cmd, "key")
 	flags.StringArrayVar(&f.envs, "env", nil, "`NAME` of a variable whose value must be the same in duplicates; may be repeated")
 	flags.Var(app.NewDurationFlag(&f.Wait, 0), "wait", "wait this long for a run in progress elsewhere, and replay its result; for the run of another period, defaults to the end of this period")
 	f.RegisterShared(cmd, job.FlagVariant{
@@ -98,13 +93,11 @@ func (f *runFlags) register(a *app.App, cmd *cobra.Command) {
 
 // validate checks what the flags' own syntax does not.
 func (f *runFlags) validate() error {
-	switch {
-	case f.key == "":
+	if f.key == "" {
 		return app.Usage("--key is required, and not empty")
-	case f.tz != "" && f.oncePer == "":
-		return app.Usage("--tz requires --once-per")
-	case f.tz != "" && f.oncePer == perBoot:
-		return app.Usage("--tz does not apply to --once-per boot")
+	}
+	if err := f.oncePer.Validate(); err != nil {
+		return err
 	}
 	return f.Validate()
 }
@@ -113,48 +106,20 @@ func (f *runFlags) validate() error {
 // the key is remembered until that is over.
 func idemKey(a *app.App, f *runFlags, now time.Time) (idem.Key, error) {
 	key := idem.Key{Scope: f.Scope, ID: f.key}
-	if !f.RetentionSet && (f.oncePer == perBoot || f.OnChange == job.RerunChange) {
+	if !f.RetentionSet && f.OnChange == job.RerunChange {
 		f.Retention = idem.MaxRetention
 	}
-	if f.oncePer == perBoot {
-		id, err := bootID()
-		if err != nil {
-			return key, app.Fail(app.ExitRunFailure, "", "--once-per boot: read the boot ID: %w", err)
-		}
-		key.ID += "@boot-" + id
-	} else if f.oncePer != "" {
-		p := period(f.oncePer)
-		z, err := zoneOf(a, f.tz)
-		if err != nil {
-			return key, err
-		}
-		key.ID += "@" + p.key(now, z)
-		f.periodEnd = p.end(now, z)
-		if err := f.cover(p, f.periodEnd.Sub(now)); err != nil {
-			return key, err
-		}
-		if f.tz == "" && a.OnServer() {
-			a.Warn("--once-per without --tz uses this host's time zone, so a host in another zone runs the command again: " +
-				"pass the same zone on every host, such as --tz UTC")
-		}
+	p, err := f.oncePer.Begin(a, &f.Flags, now)
+	if err != nil {
+		return key, err
+	}
+	if p.Name != "" {
+		key.ID, f.periodEnd = period.ID(f.key, p.Name), p.End
 	}
 	if strings.HasPrefix(f.key, f.Scope+"/") {
 		a.Note("idemctl: the key is %s: --key takes the id alone", render.Printable(key.String()))
 	}
 	return key, key.Validate()
-}
-
-// cover makes the retention reach to the end of the period, so that the key is
-// not used twice in it.
-func (f *runFlags) cover(p period, left time.Duration) error {
-	switch {
-	case !f.RetentionSet:
-		f.Retention = left + afterPeriod
-	case f.Retention < left:
-		return app.Usage("--retention %s ends before the %s does, which has %s to go, so the command would run twice in it",
-			f.Retention, p, left.Round(time.Second))
-	}
-	return nil
 }
 
 // run is the command: it checks the call, runs, and says what happened.

@@ -1,17 +1,19 @@
-package run
+package onceper
 
 import (
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/idembolt/idem/internal/convention/period"
 )
 
 // posixZone returns the zone for a value of TZ that is not a name: a rule such as
 // "CET-1CEST,M3.5.0,M10.5.0/3", or the path of a zone file.
-func posixZone(tz string) (zone, bool) {
+func posixZone(tz string) (period.Zone, bool) {
 	if tz == "UTC0" {
-		return zone{"UTC", time.UTC}, true
+		return period.Zone{Name: "UTC", Location: time.UTC}, true
 	}
 	// Package time evaluates a rule only as the footer of a zone file (RFC 8536). This one
 	// has no transitions and one type, named "?", which applies if the rule is invalid.
@@ -22,8 +24,8 @@ func posixZone(tz string) (zone, bool) {
 	}
 	loc, err := time.LoadLocationFromTZData(tz, data)
 	if err != nil {
-		return zone{}, false
+		return period.Zone{}, false
 	}
 	abbreviation, _ := time.Now().In(loc).Zone()
-	return zone{"", loc}, !strings.ContainsAny(abbreviation, "?/") // a slash is from a misspelled name such as Etc/GTM+1
+	return period.Zone{Name: "", Location: loc}, !strings.ContainsAny(abbreviation, "?/") // a slash is from a misspelled name such as Etc/GTM+1
 }

@@ -1,4 +1,4 @@
-package run
+package onceper
 
 import "syscall"
 
