@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 )
 
@@ -49,7 +50,7 @@ func newOverlap(t *testing.T, held string, stderr io.Writer) *overlap {
 	r := &onceRun{
 		Call: job.Call{
 			App: a, Key: idem.Key{Scope: "run", ID: "job@2001-01-02@UTC"}, Argv: []string{"mkdir", filepath.Join(dir, "ran")},
-			Flags: job.Flags{Retention: time.Hour, Lease: time.Hour},
+			Flags: job.Flags{Retention: time.Hour, Lease: time.Hour}, Files: flush.NewGroup(nil),
 		},
 		flags:   runFlags{key: "job", periodEnd: time.Now().Add(time.Hour)},
 		signals: runner.Catch(context.Background()),
