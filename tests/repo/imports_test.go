@@ -43,7 +43,7 @@ var layout = map[string]string{
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
 	"patterns":         "admin app fsm idem outbox records render spelling token totals walltime",
 	"report":           "admin app capability chart format htmlreport idem inspecting outbox quantity records render selector summary traffic walltime",
-	"each":             "app flush housekeeping idem imported items job kind placeholder private procid records render resolve rules runner runvalue sheet summary verdict walltime",
+	"each":             "app flush housekeeping idem imported items job kind lock onceper period placeholder private procid records render resolve rules runner runvalue sheet summary verdict walltime",
 	"job/run":          "app flush idem job onceper outfile period private records render resolve runlog runner runvalue summary",
 	"onceper":          "app idem job period procid spelling",
 	"job":              "app chunks flush housekeeping idem private procid render rules runlog runner runvalue verdict",

@@ -72,6 +72,15 @@ func (p Unit) End(t time.Time, z Zone) time.Time {
 	return from.Add(time.Duration(seconds) * time.Second)
 }
 
+// Start is when the period of t began.
+func (p Unit) Start(t time.Time, z Zone) time.Time {
+	name, from := p.Name(t, z), t.Truncate(time.Second)
+	seconds := sort.Search(int(longestPeriod/time.Second), func(s int) bool {
+		return p.Name(from.Add(-time.Duration(s+1)*time.Second), z) != name
+	})
+	return from.Add(-time.Duration(seconds) * time.Second)
+}
+
 // Boot names the period that lasts until the machine restarts.
 func Boot(id string) string { return "boot-" + id }
 

@@ -23,3 +23,21 @@ func TestOf(t *testing.T) {
 	period, _ := Of("backup@2026-10-25")
 	require.Empty(t, period)
 }
+
+func TestNamesParse(t *testing.T) {
+	now := time.Date(2026, 10, 25, 0, 30, 0, 0, time.UTC)
+	for _, zone := range []string{"UTC", "Europe/Berlin", "Etc/GMT+2", "America/Argentina/Buenos_Aires"} {
+		loc, err := time.LoadLocation(zone)
+		require.NoError(t, err)
+		z := Zone{zone, loc}
+		for _, unit := range []Unit{Hour, Day, Week, Month} {
+			want := unit.Name(now, z)
+			require.Equal(t, unit.Start(now, z), unit.End(unit.Start(now, z).Add(-time.Second), z))
+			for scope, id := range map[string]string{"run": ID("a", want), Scope("db_1.dump", want): "a"} {
+				name, end := OfKey(scope, id)
+				require.Equal(t, want, name)
+				require.Equal(t, unit.End(now, z), end.UTC())
+			}
+		}
+	}
+}

@@ -32,7 +32,7 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	case action == verdict.Replay && e.ValueOmitted > 0:
 		does = "reports that the work was done, without its result,"
 	}
-	if name, end := period.Of(e.Key.ID); name != "" && e.BuiltinKind() == kind.Run {
+	if name, end := period.OfKey(e.Key.Scope, e.Key.ID); name != "" && e.BuiltinKind() == kind.Run {
 		return periodText(does, name, end, pr)
 	}
 	switch {
@@ -45,7 +45,7 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	return does + " until " + until + "; after that, it " + after
 }
 
-// periodText is nextCallText for a key of run --once-per, which follows the wall clock.
+// periodText is nextCallText for a key of --once-per, which follows the wall clock.
 func periodText(does, period string, end time.Time, pr app.Printer) string {
 	const after = "; after that, --once-per uses a new key"
 	switch now := time.Now(); {

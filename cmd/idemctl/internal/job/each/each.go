@@ -32,6 +32,7 @@ type eachFlags struct {
 	outputFlags
 	attemptFlags
 	skipFlags
+	periodFlags
 }
 
 // batch is one call of each.
@@ -46,6 +47,7 @@ type batch struct {
 	report *eachReport
 	ledger *ledger
 	finder *finder
+	period *periodCall
 	began  time.Time // by the clock of the store
 
 	rememberCommand func() error // nil unless admitCommand has postponed that
@@ -91,12 +93,13 @@ func (f *eachFlags) register(a *app.App, cmd *cobra.Command) {
 	flags.SortFlags = false
 	flags.SetInterspersed(false)
 	flags.StringVar(&f.Scope, "scope", "", "`SCOPE` of the keys, which names the job (required)")
+	f.oncePer.Register(cmd, "scope")
 	f.registerList(cmd)
 	f.registerSchedule(cmd)
 	f.registerAttempt(cmd)
 	f.RegisterShared(cmd, job.FlagVariant{
 		Retention:      defaultEachRetention,
-		RetentionUsage: "how long to remember an item after it ran, or with --keep-listed after it was last listed; also extends existing records",
+		RetentionUsage: "how long to remember an item after it ran, or with --keep-listed after it was last listed; also extends existing records; with --once-per, the default is that of run",
 		Changed:        "about a completed item whose --input or row has changed",
 		OnChange:       []string{job.RerunChange, acceptChange},
 	})
@@ -129,6 +132,9 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if err := f.validate(); err != nil {
 		return err
 	}
+	if err := f.beginPeriod(a, time.Now()); err != nil {
+		return err
+	}
 	if f.keepsListed() { // a renewal reaches further than the extension to a longer --retention, and holds up no item
 		f.RetentionSet, f.Sliding = false, true
 	}
@@ -155,6 +161,10 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	stopExplaining := b.explainSignal(signals)
 	owner := &job.Call{App: a, Flags: f.Flags}
 	err = b.open(b.starting, owner)
+	if err == nil {
+		b.period, err = enterPeriod(b.starting, b.store, &f, b.report.note)
+		b.waited = b.period.waited()
+	}
 	b.ledger = newLedger(signals.Rest(), b.store, f.ledgerSettings(b.list.table))
 	b.finder = newFinder(b.starting, b)
 	if err == nil && b.store != nil {
@@ -173,6 +183,7 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 		b.runner.Close()
 	}
 	stopExplaining()
+	b.period.leave()
 	if b.queue != nil {
 		b.account(signals.Context())
 	}
@@ -250,10 +261,14 @@ func (b *batch) conclude(pr app.Printer, cause error) error {
 	b.report.warnUnnamed()
 	b.reportRespelled()
 	b.warnNoProgress()
-	b.warnExpiring(pr)
+	s.periodic = b.flags.periodic()
+	if !s.periodic {
+		b.warnExpiring(pr)
+	}
 	s.keepListed, s.retention = b.flags.keepListed, b.flags.Retention
 	if s.FirstExpiry != nil {
 		s.showsExpiry = s.firstRun && !b.report.isSignalled() || s.FirstExpiry.Sub(idem.StoreNow(b.store)) < min(soon, b.flags.Retention/4)
+		s.showsExpiry = s.showsExpiry && !s.periodic
 		walltime.Measure(b.store).Convert(s.FirstExpiry)
 	}
 	defer s.describeUnrecorded(b.app)

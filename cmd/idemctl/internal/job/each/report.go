@@ -47,6 +47,7 @@ type eachSummary struct {
 	reachedAll            bool   // every item of the list has an outcome
 	stoppedBy             string // the flag that ended a portion
 	firstRun, showsExpiry bool
+	periodic              bool // the scope is that of a period
 	keepListed            bool
 	retention             time.Duration
 	kept                  bool       // the call has renewed its items
@@ -250,6 +251,9 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 		text += "; stopped at " + s.stoppedBy + s.describeRest()
 	} else if s.Stopped {
 		text += "; stopped early" + s.describeRest()
+	}
+	if s.periodic {
+		text = s.Scope + ": " + text
 	}
 	a.Note("idemctl: %s", text)
 	if s.listIsEmpty() {

@@ -26,6 +26,8 @@ type Flags struct{ unit, tz string }
 type Period struct {
 	Name string
 	End  time.Time // zero without a calendar period
+	// KeptUntil is the earliest expiry of a record that a call with the same flags has written in a calendar period.
+	KeptUntil time.Time
 }
 
 // Register adds the flags. addedTo names what the period becomes a part of.
@@ -62,6 +64,11 @@ func (f *Flags) Begin(a *app.App, call *job.Flags, now time.Time) (Period, error
 	p := Period{Name: unit.Name(now, z), End: unit.End(now, z)}
 	if err := cover(call, unit, p.End.Sub(now)); err != nil {
 		return Period{}, err
+	}
+	p.KeptUntil = p.End.Add(afterPeriod)
+	if call.RetentionSet {
+		start := unit.Start(now, z)
+		p.KeptUntil = start.Add(max(call.Retention, p.End.Sub(start)))
 	}
 	if f.tz == "" && a.OnServer() {
 		a.Warn("--once-per without --tz uses this host's time zone, so a host in another zone runs the command again: " +

@@ -1,0 +1,151 @@
+package each
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/onceper"
+	"github.com/idembolt/idem/internal/convention/period"
+)
+
+const (
+	// longestOvertime bounds one renewal of the records of a call that outlasts its period.
+	longestOvertime = 24 * time.Hour
+	// overtimePoll is the longest sleep before such a renewal. Timers stop while the machine sleeps, but records expire.
+	overtimePoll = time.Minute
+	// currentPeriodAdvice follows an error that leaves a period unfinished.
+	currentPeriodAdvice = "the same command again, to run the items for the current period"
+)
+
+// periodFlags make a scope of each period.
+type periodFlags struct {
+	oncePer onceper.Flags
+	period  onceper.Period
+	jobName string // --scope without the period
+}
+
+func (f *periodFlags) periodic() bool { return f.period.Name != "" }
+
+// beginPeriod applies --once-per to the scope and the retention.
+func (f *eachFlags) beginPeriod(a *app.App, now time.Time) (err error) {
+	if err := f.oncePer.Validate(); err != nil {
+		return err
+	}
+	f.period, err = f.oncePer.Begin(a, &f.Flags, now)
+	if err != nil || !f.periodic() {
+		return err
+	}
+	if f.keepListed {
+		return app.Usage("--keep-listed cannot be combined with --once-per, which runs every item again in each period: remove one of them")
+	}
+	f.jobName, f.Scope = f.Scope, period.Scope(f.Scope, f.period.Name)
+	if excess := len(f.Scope) - idem.MaxScopeBytes; excess > 0 {
+		return app.Usage("the scope %s is too long with its period: shorten --scope by %s", f.Scope, app.Plural(excess, "byte"))
+	}
+	return nil
+}
+
+// periodCall protects a call in a calendar period from the calls of other periods, and from the expiry of its records. It is nil for
+// any other call, and for one that runs nothing.
+type periodCall struct {
+	turn     *turn
+	overtime *overtime
+}
+
+// enterPeriod waits until no call of another period is in progress. Unless it fails, the caller must call leave.
+func enterPeriod(ctx context.Context, store *app.Handle, f *eachFlags, note func(string)) (*periodCall, error) {
+	if f.period.End.IsZero() || f.dryRun || f.limit == 0 {
+		return nil, nil
+	}
+	t, err := newTurn(store.ForGuard(), f)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.await(ctx, note); err != nil {
+		return nil, err
+	}
+	return &periodCall{turn: t, overtime: startOvertime(ctx, store, f)}, nil
+}
+
+// waited is how much of --wait the call has used.
+func (c *periodCall) waited() time.Duration {
+	if c == nil {
+		return 0
+	}
+	return c.turn.waited
+}
+
+// admit returns why no item may start now, or nil.
+func (c *periodCall) admit(ctx context.Context) error {
+	if c == nil {
+		return nil
+	}
+	if err := c.turn.confirm(ctx); err != nil {
+		return err
+	}
+	return c.overtime.confirm()
+}
+
+func (c *periodCall) leave() {
+	if c != nil {
+		c.overtime.stop()
+		c.turn.release()
+	}
+}
+
+// overtime renews the records of a period while its call outlasts them.
+type overtime struct {
+	store     ledgerStore
+	scope     string
+	span      time.Duration             // that a renewal leaves of every record
+	keptUntil atomic.Pointer[time.Time] // by the wall clock; no record expires earlier
+
+	cancel context.CancelFunc
+	done   sync.WaitGroup
+}
+
+func startOvertime(ctx context.Context, store ledgerStore, f *eachFlags) *overtime {
+	o := &overtime{store: store, scope: f.Scope, span: min(f.Retention, longestOvertime)}
+	o.keptUntil.Store(&f.period.KeptUntil)
+	ctx, o.cancel = context.WithCancel(ctx)
+	o.done.Go(func() {
+		for more := true; more; more = app.Sleep(ctx, min(overtimePoll, o.span/16)) {
+			if left := o.left(); left > 0 && left < o.span/4 {
+				o.renew(ctx)
+			}
+		}
+	})
+	return o
+}
+
+func (o *overtime) left() time.Duration { return time.Until(*o.keptUntil.Load()) }
+
+// renew moves keptUntil if it has renewed every record in time. After a failure, the next poll tries again.
+func (o *overtime) renew(ctx context.Context) {
+	until := time.Now().Round(0).Add(o.span)
+	l := newLedger(ctx, o.store, ledgerSettings{Flags: job.Flags{Scope: o.scope, Retention: o.span}, renewal: renewAlways})
+	l.keepScope()
+	result := l.finish(true)
+	if result.notRenewed == nil && ctx.Err() == nil && o.left() > 0 {
+		o.keptUntil.Store(&until)
+	}
+}
+
+// confirm returns an error if an item without a record may nevertheless have run, as after a long suspension.
+func (o *overtime) confirm() error {
+	if o.left() > 0 {
+		return nil
+	}
+	return app.Fail(app.ExitRunFailure, currentPeriodAdvice,
+		"the period of %s has ended and its records were not renewed in time, so completed items could run again", o.scope)
+}
+
+func (o *overtime) stop() {
+	o.cancel()
+	o.done.Wait()
+}

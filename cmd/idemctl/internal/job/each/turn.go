@@ -1,0 +1,181 @@
+package each
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/onceper"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/period"
+	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/lock"
+)
+
+const (
+	// turnScope holds a lock named SCOPE/RANDOM for each call of a calendar period that is in progress. This is a stored format.
+	turnScope = "each.call"
+	// renewalPoll is how often a call that was suspended checks whether its lock has been renewed.
+	renewalPoll = 20 * time.Millisecond
+)
+
+// turn keeps the calls of different periods of a job apart, while those of one period share the work. A call announces itself with
+// a lock and then looks for the others, so that of two calls that start together at least one yields.
+type turn struct {
+	store  idem.Store
+	flags  *eachFlags
+	locks  *lock.Locks
+	key    idem.Key
+	held   *lock.Held
+	waited time.Duration
+}
+
+// rival is a call of another period that is in progress. It is zero if there is none.
+type rival struct {
+	scope     string
+	survivors string // describes a command that has outlived the call
+}
+
+func newTurn(store idem.Store, f *eachFlags) (*turn, error) {
+	guard, err := idem.New(store) // the guard of the items would keep a released lock, as it keeps failures
+	if err != nil {
+		return nil, err
+	}
+	var opts []lock.Option
+	if f.LeaseSet {
+		opts = append(opts, lock.WithTTL(f.Lease))
+	}
+	locks, err := lock.New(guard, turnScope, opts...)
+	return &turn{store: store, flags: f, locks: locks}, err
+}
+
+// await takes the turn. It waits until the period ends, or for --wait if that is given and shorter. A call that has not waited keeps
+// its period, so that one at the last moment is not lost.
+func (t *turn) await(ctx context.Context, note func(string)) error {
+	f, began := t.flags, time.Now()
+	limit := f.period.End
+	if deadline := began.Add(f.waitOthers); f.WaitSet && deadline.Before(limit) {
+		limit = deadline
+	}
+	for first := true; ; first = false {
+		other, err := t.take(ctx)
+		if err != nil || other.scope == "" {
+			return err
+		}
+		left := time.Until(limit)
+		if left <= 0 {
+			return app.Fail(app.ExitRunInProgress, "the same command again when that has finished",
+				"%s did not run: %s is in progress elsewhere%s", f.Scope, other.scope, other.survivors)
+		}
+		if first {
+			note(fmt.Sprintf("%s is in progress: waiting up to %s for it to finish%s", other.scope, render.Age(left), other.survivors))
+		}
+		if !onceper.Pause(ctx, left) {
+			return context.Cause(ctx)
+		}
+		t.waited = time.Since(began)
+		if !time.Now().Before(f.period.End) {
+			return app.Fail(app.ExitRunInProgress, currentPeriodAdvice, "%s did not run: %w, %s%s", f.Scope, onceper.ErrEnded, other.scope, other.survivors)
+		}
+	}
+}
+
+// take takes the turn unless there is a rival. It looks again after it has yielded: of two calls that yield to each other, the last
+// to withdraw must run even with --wait 0.
+func (t *turn) take(ctx context.Context) (rival, error) {
+	for {
+		other, err := t.findRival(ctx)
+		if err != nil || other.scope != "" {
+			return other, err
+		}
+		t.key = idem.Key{Scope: turnScope, ID: t.flags.Scope + "/" + rand.Text()}
+		t.held, err = t.locks.TryLock(ctx, t.key.ID)
+		if err != nil {
+			return rival{}, err
+		}
+		other, err = t.findRival(ctx)
+		if err == nil && other.scope == "" {
+			return rival{}, nil
+		}
+		t.release()
+		if err != nil {
+			return rival{}, err
+		}
+		if !onceper.Pause(ctx, time.Second) {
+			return rival{}, context.Cause(ctx)
+		}
+	}
+}
+
+// findRival reads the locks of the job, and removes those that killed calls have left.
+func (t *turn) findRival(ctx context.Context) (rival, error) {
+	calls := idem.Key{Scope: turnScope, ID: period.Scope(t.flags.jobName, "")}
+	for rec, err := range t.store.Scan(ctx, idem.Query{Prefix: calls.String()}) {
+		if err != nil && rec.Key == (idem.Key{}) {
+			return rival{}, err
+		}
+		scope, _, _ := strings.Cut(rec.Key.ID, "/")
+		if err != nil || rec.BuiltinKind() != kind.Lock || !period.SameSchedule(scope, t.flags.Scope) {
+			continue
+		}
+		other := rival{scope: scope}
+		if !onceper.Active(t.store, rec) {
+			other, err = t.removeAbandoned(ctx, rec, scope)
+		}
+		if err != nil || other.scope != "" && scope != t.flags.Scope {
+			return other, err
+		}
+	}
+	return rival{}, nil
+}
+
+// removeAbandoned removes the lock of a call that is gone, unless an item of its scope is still running.
+func (t *turn) removeAbandoned(ctx context.Context, abandoned idem.Record, scope string) (rival, error) {
+	for rec, err := range scanScope(ctx, t.store, scope) {
+		if err != nil && rec.Key == (idem.Key{}) {
+			return rival{}, err
+		} else if err != nil {
+			continue
+		}
+		if survivors := resolve.StillRunning(&rec); survivors != "" || onceper.Active(t.store, rec) {
+			return rival{scope: scope, survivors: survivors}, nil
+		}
+	}
+	err := t.store.Delete(ctx, abandoned.Key, abandoned.Version)
+	switch {
+	case errors.Is(err, idem.ErrConflict): // the call has resumed
+		return rival{scope: scope}, nil
+	case errors.Is(err, idem.ErrNotFound):
+		return rival{}, nil
+	}
+	return rival{}, err
+}
+
+// confirm returns an error if the call has lost its turn. It asks the store, because a call on another host cannot tell a suspended
+// call from a dead one.
+func (t *turn) confirm(ctx context.Context) error {
+	for t.held.Err() == nil {
+		rec, err := t.store.Get(ctx, t.key)
+		if errors.Is(err, idem.ErrNotFound) {
+			break
+		}
+		if err != nil || idem.Running(t.store, rec) {
+			return err
+		}
+		if !app.Sleep(ctx, renewalPoll) {
+			return context.Cause(ctx)
+		}
+	}
+	return app.Fail(app.ExitRunFailure, "the same command again",
+		"the lock of %s was removed or could not be renewed, so a call of another period may be running", t.flags.Scope)
+}
+
+func (t *turn) release() {
+	_ = t.held.Unlock(context.Background()) // the next call removes a lock that remains
+}

@@ -1,0 +1,33 @@
+package period
+
+import (
+	"strings"
+	"time"
+)
+
+// Scope returns the scope that each uses in the named period. A scope cannot hold "/" or "+", which become "." and "_".
+func Scope(scope, name string) string {
+	return ID(scope, strings.NewReplacer("/", ".", "+", "_").Replace(name))
+}
+
+// InKey reports whether run or each has added a period to a key.
+func InKey(scope, id string) bool { return In(id) || In(unescape(scope)) }
+
+// OfKey is Of for a key of run or each.
+func OfKey(scope, id string) (period string, end time.Time) {
+	if period, end := Of(unescape(scope)); period != "" {
+		return period, end
+	}
+	return Of(id)
+}
+
+// unescape restores the name of the period in a scope. In the name of a zone, a digit follows every "+" and no "_".
+func unescape(scope string) string {
+	text := []byte(strings.ReplaceAll(scope, ".", "/"))
+	for i := 1; i < len(text); i++ {
+		if text[i-1] == '_' && '0' <= text[i] && text[i] <= '9' {
+			text[i-1] = '+'
+		}
+	}
+	return string(text)
+}
