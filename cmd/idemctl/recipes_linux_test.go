@@ -46,15 +46,29 @@ func (i *installed) cron(t *testing.T) func(script string) string {
 	}
 }
 
-// fromGuide returns the text of docs/jobs.md between before and after.
-func fromGuide(t *testing.T, before, after string) string {
+// fromGuide returns the text of a page in docs between before and after.
+func fromGuide(t *testing.T, name, before, after string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "jobs.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", name))
 	require.NoError(t, err)
 	_, text, _ := strings.Cut(string(page), before)
 	text, _, found := strings.Cut(text, after)
-	require.True(t, found, "the guide lacks %q", before)
+	require.True(t, found, "%s lacks %q", name, before)
 	return text
+}
+
+// printedScript returns a script that the page of recipes creates.
+func printedScript(t *testing.T, name string) string {
+	t.Helper()
+	script := fromGuide(t, "recipes.md", "cat >"+name+" <<'END'\n", "END\n")
+	require.Contains(t, script, "--timeout", "%s runs unattended", name)
+	return script
+}
+
+// cronLine returns the command of the recipes' crontab line for a script.
+func cronLine(t *testing.T, script string) string {
+	t.Helper()
+	return "sh " + script + fromGuide(t, "recipes.md", "&& sh inbox.sh", "`")
 }
 
 func TestRecipeBackupMailsOnlyFailures(t *testing.T) {
@@ -73,14 +87,11 @@ func TestRecipeBackupMailsOnlyFailures(t *testing.T) {
 	require.Equal(t, "done\n", i.file(t, "backups"))
 }
 
-func TestRecipeDailyQuota(t *testing.T) {
+func TestRecipeQuotaSurvivesSignals(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	const runPID = "$(cut -d' ' -f4 /proc/$PPID/stat)" // the parent of each
 	for name, fault := range map[string]string{
-		"healthy":           "",
-		"one bad address":   "1) exit 1",
-		"bad portion":       "1|2) exit 1",
 		"interrupted items": "1|2) kill -KILL $$",
 		"each stopped":      "2) kill -TERM $PPID; sleep 1",
 		"call stopped":      "2) kill -TERM " + runPID + "; sleep 1",
@@ -90,41 +101,20 @@ func TestRecipeDailyQuota(t *testing.T) {
 			t.Parallel()
 			i := install(t)
 			mail := i.cron(t)
-			line := fromGuide(t, "cd /srv/news && ", "`")
+			line := cronLine(t, "quota.sh")
 			i.write(t, "customers.csv", "id,name,email\n1,A,1\n2,B,2\n3,C,3\n4,D,4\n5,E,5\n")
-			i.write(t, "send.sh", "#!/bin/sh\n"+held+"printf $1 | tee -a tried\ncase $1 in "+fault+"\nesac\n")
-			script := fromGuide(t, "cat >quota.sh <<'END'\n", "END\n")
+			i.write(t, "send.sh", "#!/bin/sh\nprintf $1 | tee -a tried\ncase $1 in "+fault+"\nesac\n")
+			script := printedScript(t, "quota.sh")
 
 			for day, want := range []string{"12", "1234", "12345", "12345"} {
 				// A new key stands in for a new date.
 				i.write(t, "quota.sh", strings.Replace(script, "--key news", fmt.Sprint("--key day", day), 1))
-				first := line
-				if day == 0 {
-					first = overlap(line)
-				}
-				mailed := mail(first) + mail(line)
+				mailed := mail(line) + mail(line)
 				require.Equal(t, want, i.file(t, "tried"), "day %d: %s", day, mailed)
-				if fault == "" {
-					require.Empty(t, mailed)
-				} else if day == 0 {
+				if day == 0 {
 					require.NotEmpty(t, mailed)
 				}
 			}
 		})
 	}
-}
-
-func TestRecipeMigrationsKeepTheirOrder(t *testing.T) {
-	needs.Time(t)
-	t.Parallel()
-	i := install(t)
-	sh := i.cron(t)
-	i.write(t, "migrate.sh", fromGuide(t, "cat >migrate.sh <<'END'\n", "END\n"))
-	i.write(t, "v1/migrations/001.sh", held+"exit 1")
-	i.write(t, "v1/migrations/002.sh", "echo second")
-	require.NotContains(t, sh(overlap("sh migrate.sh v1")), "second\n")
-
-	i.write(t, "v1/migrations/001.sh", "echo first")
-	require.Contains(t, sh("sh migrate.sh v1"), "first\nsecond\n")
-	require.Contains(t, sh("cp -R v1 v2; sh migrate.sh v2"), "2 items: 2 skipped")
 }

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package manual_test executes the first six pages of the manual. Each page is one bash session in a new directory, without a
+// Package manual_test executes the "Start here" pages of the manual. Each page is one bash session in a new directory, without a
 // terminal, and each of its fenced blocks is one of these:
 //
 //   - sh: commands. Each must exit with 0, unless its last line ends with the comment "# exit status N".
@@ -39,7 +39,7 @@ func TestPages(t *testing.T) {
 	built := t.TempDir()
 	goCommand(t, root, "build", "-o", built, "./cmd/idemctl")
 
-	for _, name := range []string{"quickstart", "library", "jobs", "inspecting", "concepts", "recovery"} {
+	for _, name := range []string{"quickstart", "library", "jobs", "recipes", "inspecting", "concepts", "recovery"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := "docs/" + name + ".md"

@@ -18,6 +18,7 @@ var translations = map[string]string{
 	"docs/quickstart.md": "docs/zh/quickstart.md",
 	"docs/library.md":    "docs/zh/library.md",
 	"docs/jobs.md":       "docs/zh/jobs.md",
+	"docs/recipes.md":    "docs/zh/recipes.md",
 	"docs/inspecting.md": "docs/zh/inspecting.md",
 	"docs/concepts.md":   "docs/zh/concepts.md",
 	"docs/recovery.md":   "docs/zh/recovery.md",
