@@ -143,8 +143,8 @@ func (g *Guard) emit(e Event) {
 		g.reportUnresolved()
 	}
 	g.counters.add(e)
-	rerouted := e.Kind == EventReleased && errors.Is(e.Err, rules.ErrRerouted)
-	if g.recorder != nil && !rerouted && !e.expiredUnresolved() { // the store has counted the latter itself
+	planned := e.Kind == EventReleased && (errors.Is(e.Err, rules.ErrRerouted) || errors.Is(e.Err, rules.ErrUnlocked))
+	if g.recorder != nil && !planned && !e.expiredUnresolved() { // the store has counted the latter itself
 		g.recorder.RecordEvent(e)
 	}
 	if g.settings.logger != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 var (
@@ -19,7 +20,7 @@ var (
 	// the scope is used by that too. It is left as it is.
 	ErrForeign = errors.New("the key holds no lock")
 	// ErrReleased is returned by Held.Err after Unlock.
-	ErrReleased = errors.New("lock was released")
+	ErrReleased = rules.ErrUnlocked
 )
 
 // HeldError says who holds a lock. It matches ErrHeld, the *idem.InProgressError,

@@ -91,7 +91,7 @@ var layout = map[string]string{
 	"idemtest":  "idem imported probe",
 	"probe":     "sleep",
 	"inbox":     "idem outbox position sleep",
-	"lock":      "idem",
+	"lock":      "idem rules",
 	"outbox":    "idem sealed",
 	"migrate":   "capability idem moving passthrough retry sleep",
 	"saga":      "idem",

@@ -123,7 +123,7 @@ func (s *Summary) addToLists(e *Entry, builtinKind string) {
 	if e.Replays > 0 {
 		s.Replayed.Add(e)
 		late := work && e.LeftAtReplay() < e.Retention()/5
-		if late && (builtinKind != kind.Run || !period.In(e.ID)) { // no call uses the key of a period after its end
+		if late && (builtinKind != kind.Run || !period.InKey(e.Scope, e.ID)) { // no call uses the key of a period after its end
 			s.LateReplays.Add(e)
 		}
 	}

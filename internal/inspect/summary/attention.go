@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/period"
 )
 
 // failingCalls is how many calls of a scope must fail in a day, without any success, for the scope to be failing.
@@ -58,8 +59,10 @@ func (s *Summary) attend(b Batch) {
 		delete(s.Attention.Failing, b.Scope)
 	}
 	b.setList(list)
+	_, periodEnd := period.OfKey(b.Scope, "")
 	switch {
 	case b.List.Remaining() == 0, b.List.Estimated && !s.countsWholeScopes():
+	case !periodEnd.IsZero() && periodEnd.Before(time.Now()) && b.Running == 0 && !list.isRunning(): // no call can resume it
 	case b.Running > 0 || list.AtLimit || list.isRunning():
 		s.Attention.Progressing.Add(&b)
 	default:

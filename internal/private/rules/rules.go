@@ -45,6 +45,9 @@ type Call[Parts, Record any] struct {
 // ErrRerouted is matched by an error that releases a key because the work continues at another key or URL. The history does not count it.
 var ErrRerouted = errors.New("the request is rerouted")
 
+// ErrUnlocked ends the attempt that holds a lock. It is no failure, so the history does not count it.
+var ErrUnlocked = errors.New("lock was released")
+
 // Refusal is an error of Admit that has nothing to do with the store. The guard returns it without an event.
 type Refusal struct{ Err error }
 

@@ -43,6 +43,10 @@ func (b *batch) admitItem(context.Context) error {
 	if err := b.starting.Err(); err != nil {
 		return &rules.Refusal{Err: err}
 	}
+	if err := b.period.admit(b.starting); err != nil {
+		b.stop(err)
+		return &rules.Refusal{Err: err}
+	}
 	if err := job.OpenFiles(b.files); err != nil || b.rememberCommand == nil {
 		return err
 	}
