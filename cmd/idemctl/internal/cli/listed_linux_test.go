@@ -228,6 +228,7 @@ func TestEachWarnsOfAFailedRenewal(t *testing.T) {
 	m := newMailer(t)
 	args := []string{"each", "--scope", "s", "--keep-listed", "--quiet", "true"}
 	require.Zero(t, m.call("a\n", args...).code)
+	m.now = m.now.Add(10 * fullDay)
 	m.commit = func(func() error) error { return syscall.ENOSPC }
 	p := m.call("a\n", args...)
 	require.Zero(t, p.code, p.err)
@@ -290,4 +291,17 @@ func TestFailFastStopsAtAnItemThatWasGivenUp(t *testing.T) {
 		require.Equal(t, 1, m.each("a bad b", "--on-failure retry --give-up-after 2 --fail-fast").code)
 	}
 	require.Equal(t, []string{"a", "bad", "bad"}, m.sent())
+}
+
+func TestEachRemembersItemsForAMonthAfterAnyCall(t *testing.T) {
+	for _, gaps := range [][]time.Duration{{0, 31}, {0, 7, 31}, {0, 5, 31, 31}} {
+		m := newMailer(t)
+		for _, gap := range gaps {
+			m.now = m.now.Add(gap * fullDay)
+			p := m.call("a\n", "each", "--scope", "s", "--keep-listed", "--replay-output", "--", "sh", "-c", `echo $1 >>"$0"; printf %100000s`, m.log)
+			require.Equal(t, []int{0, 100_000}, []int{p.code, len(p.out)}, p.err)
+			require.Equal(t, gap == 0, strings.Contains(p.err, "longest safe gap between two calls is the retention, 30d"), p.err)
+		}
+		require.Equal(t, []string{"a"}, m.sent())
+	}
 }
