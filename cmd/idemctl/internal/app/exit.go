@@ -82,7 +82,7 @@ func EachExitCodes() []ExitCode {
 		{ExitUsage, "usage, or an invalid list"},
 		{ExitLocked, "the file is locked by another process"},
 		{ExitRunUnwritten, "output could not be written"},
-		{ExitRunInProgress, "the remaining items are still in progress elsewhere after --wait"},
+		{ExitRunInProgress, "items or another period are still in progress elsewhere after --wait"},
 		{ExitRunInterrupted, "some items are interrupted: idemctl resolve"},
 		{ExitRunIncomplete, "every item is completed, but --replay-output lacks some output"},
 		{ExitRunFailure, "idemctl itself failed, or the command has changed"},

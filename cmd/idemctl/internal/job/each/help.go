@@ -36,6 +36,11 @@ exceed the longest gap between the starts of two calls. An unreadable or
 malformed list renews the whole scope. An empty list, a dry run and --limit 0
 renew nothing.
 
+--once-per runs every item once per period. Each period is a scope, such as
+dump@2026-12-28@UTC, which a second call resumes. --limit, --give-up-after and
+interrupted items start afresh in each period. As with run, a call waits for
+that of another period until its own ends or for --wait, then exits with 75.
+
 --give-up-after N stores an item's Nth failed call as --on-failure replay would.
 Pair it with --retry-codes or --max-failures, or a long outage gives up on every
 item. The retention must exceed the gap between calls.
