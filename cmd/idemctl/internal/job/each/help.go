@@ -40,10 +40,11 @@ renew nothing.
 dump@2026-12-28@UTC, which a second call resumes. --limit, --give-up-after and
 interrupted items start afresh in each period. As with run, a call waits for
 that of another period until its own ends or for --wait, then exits with 75.
+In other commands, --scope 'dump@*' selects all periods.
 
 --give-up-after N stores an item's Nth failed call as --on-failure replay would.
-Pair it with --retry-codes or --max-failures, or a long outage gives up on every
-item. The retention must exceed the gap between calls.
+Pair it with --retry-codes, or a long outage gives up on every item;
+--max-failures only slows that. The retention must exceed the gap between calls.
 
 --limit and --max-failures stop a batch early, and its summary states what
 remains. The same command continues it. A call that completes an item and stops
