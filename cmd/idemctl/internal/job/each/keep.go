@@ -58,18 +58,19 @@ func keepFile(ctx context.Context, from *list, l *ledger) {
 	if file == nil || l.renewal == renewNever {
 		return
 	}
-	defer l.flush()
-	for it, err := range from.itemsOf(file) {
-		if err != nil { // the batch reports it when it gets there
-			l.keepScope()
+	l.inKeyOrder(ctx, func() {
+		for it, err := range from.itemsOf(file) {
+			if err != nil { // the batch reports it when it gets there
+				l.keepScope()
+			}
+			if err != nil || ctx.Err() != nil {
+				return
+			}
+			if more := l.keep(it); !more {
+				return
+			}
 		}
-		if err != nil || ctx.Err() != nil {
-			return
-		}
-		if more := l.keep(it); !more {
-			return
-		}
-	}
+	})
 }
 
 // closeLedger completes the ledger's writes, and reports them. Unlike a failed renewal, a failed extension fails the call.

@@ -2,6 +2,7 @@ package each
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -30,7 +31,7 @@ type expiryWrites struct {
 	pending   []string    // ids to write within keepDelay
 	timer     *time.Timer // flushes them; nil before the first
 	postpones bool
-	postponed []string    // ids to renew at the end of the call, if at all
+	postponed []string    // ids to renew later, if at all
 	overflow  items.IDSet // more of those, which a scan finds again
 
 	written
@@ -79,6 +80,22 @@ func (l *ledger) keep(it item) (more bool) {
 	}
 	x := l.trusted()
 	return x == nil || x.anyDue
+}
+
+// inKeyOrder makes the renewals that list asks for when it has returned, unless ctx ends. In the order of a long list, every window
+// would rewrite pages all over the file.
+func (l *ledger) inKeyOrder(ctx context.Context, list func()) {
+	l.mu.Lock()
+	l.writes.postpones = true
+	l.mu.Unlock()
+	list()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.writes.renews {
+		l.writes.postpones = false
+		l.submitPostponed(ctx)
+	}
+	l.writePending()
 }
 
 // extendSoon queues the write that a longer retention requires of rec, and reports whether it did. A record that could expire
@@ -170,6 +187,19 @@ func (l *ledger) submit(id string) {
 	}
 }
 
+// submitPostponed submits the postponed records until ctx ends. The caller holds mu.
+func (l *ledger) submitPostponed(ctx context.Context) {
+	w := &l.writes
+	for _, id := range w.postponed {
+		l.submit(id)
+	}
+	if !w.overflow.IsEmpty() {
+		l.index.Swap(nil).close() // its memory is needed for the writes
+		l.submitScope(func(id string) bool { return w.overflow.Has(id) && ctx.Err() == nil })
+	}
+	w.postponed, w.overflow = nil, items.IDSet{}
+}
+
 // submitScope submits the wanted records of the scope that are due. The caller holds mu.
 func (l *ledger) submitScope(wanted func(id string) bool) {
 	now := idem.StoreNow(l.store)
@@ -240,12 +270,7 @@ func (l *ledger) finish(renews bool) written {
 	w := &l.writes
 	w.renews = renews
 	if renews {
-		for _, id := range w.postponed {
-			l.submit(id)
-		}
-		if !w.overflow.IsEmpty() {
-			l.submitScope(w.overflow.Has)
-		}
+		l.submitPostponed(l.ctx)
 	}
 	l.writePending()
 	return w.written
