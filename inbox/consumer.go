@@ -133,7 +133,7 @@ func (c *Consumer) attempt(m Message, reason *error) Verdict {
 	if !c.IsPoison(m.Failures) && !c.isDeadly(m) {
 		err := c.call(m, "inbox: a message could not be handled", c.counted(m))
 		switch {
-		case err == nil, errors.Is(err, idem.ErrValueNotKept): // which says that the work was done
+		case isDone(err):
 			return Verdict{}
 		case isOutage(err), c.handling.Err() != nil: // the run has to stop
 			return Verdict{Again: true, Err: err, Failures: m.Failures}
@@ -155,7 +155,7 @@ func (c *Consumer) attempt(m Message, reason *error) Verdict {
 func (c *Consumer) call(m Message, what string, fn func(context.Context) error) error {
 	for outages := 0; ; outages++ {
 		err := c.recovered(position.With(c.handling, m.ID), fn)
-		if err != nil && c.handling.Err() == nil && !matches(err, ErrBusy, idem.ErrInProgress, idem.ErrValueNotKept) {
+		if !isDone(err) && c.handling.Err() == nil && !matches(err, ErrBusy, idem.ErrInProgress) {
 			c.Warn(c.handling, what, m.ID, ReasonText(err))
 		}
 		if matches(err, idem.ErrClosed, idem.ErrPoisoned) {
@@ -189,6 +189,12 @@ func (c *Consumer) recovered(ctx context.Context, fn func(context.Context) error
 	err = fn(ctx)
 	returned = true
 	return err
+}
+
+// isDone reports whether a handler has finished its work, with or without a stored result. If it is a step whose result was not
+// kept, the work has stopped there, and the error also matches one of the others.
+func isDone(err error) bool {
+	return err == nil || errors.Is(err, idem.ErrValueNotKept) && !matches(err, idem.ErrNotRecorded, idem.ErrInterrupted, idem.ErrFailed)
 }
 
 // isOutage reports whether an error says nothing about the message.
