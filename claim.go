@@ -484,7 +484,11 @@ func (g *Guard) retryAfter(rec *Record) time.Duration {
 
 // WithRerunOnChange makes a call whose input differs replace a completed or failed record by a new run, instead of
 // returning a *MismatchError. Only the latest input is remembered: changing it back runs the function again. A call that
-// finds other input follows the rules of WithForce, except that the new record expires no earlier than the old one.
+// finds other input follows the rules of WithForce, except that the new record expires no earlier than the old one, unless a
+// plain error or a release by an operator deletes the record in between.
+//
+// The new run has the same Attempt.ChildKey, so a provider that deduplicates drops it. Put the revision into the name, as in
+// a.ChildKey("mail-" + revision).
 //
 // An imported record has no input. The first call with this option replays it and stores its own input for later comparisons.
 //
@@ -501,6 +505,9 @@ func WithRerunOnChange() CallOption {
 // policy. Finished steps are resumed only with the input that they ran for: other input is a *MismatchError. A record of
 // another kind (see WithKind) is never replaced.
 //
+// The new run has the same Attempt.ChildKey, so a provider that deduplicates drops it. Put the revision into the name, as in
+// a.ChildKey("mail-" + revision).
+//
 // The new result gets the call's retention, even if the old one was kept for longer.
 // The old result is gone once the new run begins, even if that run fails. The exception is this package's DoTx, if it
 // commits nothing. The marker of idemsql.DoTx is never replaced: use idemsql.Forget.
@@ -516,9 +523,12 @@ func WithKeepFailure() CallOption {
 	return callOption(func(c *callSettings) { c.keepFailure = true })
 }
 
+// sharesKind reports whether rec has the call's kind. An imported record stands for any kind.
+func (c *call) sharesKind(rec *Record) bool { return rec.Kind == c.kind || rec.Imported() }
+
 // supersedes reports whether the call ignores the input of rec, and replaces rec once it has ended.
 func (c *call) supersedes(rec *Record, changed bool) bool {
-	if rec.Kind != c.kind && !rec.Imported() {
+	if !c.sharesKind(rec) {
 		return false
 	}
 	return c.force || c.rerunOnChange && changed || c.keepFailure && rec.released() ||

@@ -41,13 +41,15 @@ var (
 	// took the key over or the lease could not be renewed in time.
 	ErrLeaseLost = errors.New("lease lost")
 	// ErrValueNotKept is returned when the work was done but its value was too
-	// large, or could not be encoded, and was not stored.
+	// large, or could not be encoded, and was not stored. From Step, it means
+	// that only that step was done.
 	ErrValueNotKept = errors.New("done, but its result was not kept")
 	// ErrNoRoom is returned by Step when the steps of the attempt leave no room for
 	// another one, see MaxSteps, MaxStepBytes and Attempt.KeepRoom. It did not run.
 	ErrNoRoom = errors.New("there is no room for another step")
 	// ErrUndecodable is returned on a repeat when the stored value does not fit
-	// the type asked for. The work does not run again.
+	// the type asked for. The work does not run again. From Step, it means that
+	// the work is unfinished.
 	ErrUndecodable = errors.New("stored result cannot be decoded")
 	// ErrInvalidKey is returned for a key that breaks a rule. The error is a
 	// *KeyError.

@@ -71,7 +71,7 @@ type Part struct {
 // A field that is added to the type of an input changes the content of every request: a
 // retry that is on its way over the deployment of such a change is a mismatch. Give the
 // field the option omitempty or omitzero and leave it empty for old requests, or pass
-// Parts that name what identifies a request.
+// Parts that name what identifies a request. See also WithIgnoreFields.
 //
 // It returns an error that matches ErrInvalidInput if the input cannot be encoded, is
 // not valid I-JSON, has bad part names, or holds a struct that shows none of its fields,
@@ -142,8 +142,11 @@ func (c *call) fingerprintFor(secret []byte, rec *Record) Fingerprint {
 	if current.Equal(rec.Fingerprint) {
 		return current
 	}
-	if c.whole != nil && c.formFor(secret, c.whole, rec).Equal(rec.Fingerprint) { // it was written before fields were chosen
-		return rec.Fingerprint
+	if c.whole != nil {
+		current = c.byChosenFields(current, c.formFor(secret, c.whole, rec), rec)
+		if current.Equal(rec.Fingerprint) {
+			return current
+		}
 	}
 	if c.rules.Matches == nil {
 		return current
@@ -159,6 +162,29 @@ func (c *call) fingerprintFor(secret []byte, rec *Record) Fingerprint {
 	return last
 }
 
+// byChosenFields is fingerprintFor for a call that chooses fields. A field is hashed in one way if its call chose any and in
+// another if it did not, and a record does not show which. The result is the closer of these two forms of the input.
+func (c *call) byChosenFields(chosen, whole Fingerprint, rec *Record) Fingerprint {
+	if whole.Equal(rec.Fingerprint) {
+		return whole
+	}
+	_, byHand := c.whole.(Parts)
+	hasFields := !byHand && slices.ContainsFunc(whole.Names(), isFieldName) // the parts of an array's record are its elements
+	compared := func(part string) bool { return isFieldName(part) && !c.choice.Excludes(part) }
+	if !hasFields || !c.sharesKind(rec) || !slices.ContainsFunc(rec.Fingerprint.Names(), compared) {
+		return chosen
+	}
+	leftOut := func(part string) bool { return isFieldName(part) && c.choice.Excludes(part) }
+	chosen, whole = chosen.withPartsOf(rec.Fingerprint, leftOut), whole.withPartsOf(rec.Fingerprint, leftOut)
+	if len(whole.Diff(rec.Fingerprint)) < len(chosen.Diff(rec.Fingerprint)) {
+		return whole
+	}
+	return chosen
+}
+
+// isFieldName reports whether the name of a part can only be that of one top-level field.
+func isFieldName(part string) bool { return part != wholeInput && partName(part) == part }
+
 // formFor returns the fingerprint by which another form of the input is compared with rec.
 func (c *call) formFor(secret []byte, form any, rec *Record) Fingerprint {
 	fp, err := NewFingerprint(secret, form)
@@ -170,17 +196,22 @@ func (c *call) formFor(secret []byte, form any, rec *Record) Fingerprint {
 
 // aligned returns fp with the record's parts in place of those that the call does not compare.
 func (c *call) aligned(fp Fingerprint, rec *Record) Fingerprint {
-	if c.rules.Uncompared == nil || rec.Kind != c.kind && !rec.Imported() || fp.Equal(rec.Fingerprint) {
+	if c.rules.Uncompared == nil || !c.sharesKind(rec) || fp.Equal(rec.Fingerprint) {
 		return fp
 	}
-	fp.parts = slices.DeleteFunc(slices.Clone(fp.parts), func(p partSum) bool { return c.rules.Uncompared(*rec, p.name) })
-	for _, p := range rec.Fingerprint.parts {
-		if c.rules.Uncompared(*rec, p.name) {
-			fp.parts = append(fp.parts, p)
+	return fp.withPartsOf(rec.Fingerprint, func(part string) bool { return c.rules.Uncompared(*rec, part) })
+}
+
+// withPartsOf returns f with the selected parts of other in place of its own.
+func (f Fingerprint) withPartsOf(other Fingerprint, selected func(part string) bool) Fingerprint {
+	f.parts = slices.DeleteFunc(slices.Clone(f.parts), func(p partSum) bool { return selected(p.name) })
+	for _, p := range other.parts {
+		if selected(p.name) {
+			f.parts = append(f.parts, p)
 		}
 	}
-	slices.SortFunc(fp.parts, func(a, b partSum) int { return strings.Compare(a.name, b.name) })
-	return fp
+	slices.SortFunc(f.parts, func(a, b partSum) int { return strings.Compare(a.name, b.name) })
+	return f
 }
 
 func splitInput(input any) (Parts, error) {

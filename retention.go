@@ -18,7 +18,8 @@ import (
 // less than the retention plus a sixteenth remains, so most replays write nothing. A renewal never shortens a record and does
 // not change its UpdatedAt. If it fails, the call is still answered and the guard emits an EventStoreError: see WithLogger.
 //
-// As a guard's default, the option also applies to adapters such as idemhttp. idemsql.DoTx rejects it, because its marker
+// As a guard's default, the option applies to every call, including adapters such as idemhttp and calls with their own
+// WithPolicy or WithRetention. No call can opt out, so prefer passing it to Do. idemsql.DoTx rejects it, because its marker
 // would expire first.
 func WithSlidingRetention() CallOption {
 	return slidingOption{func(c *callSettings) { c.sliding = true }}

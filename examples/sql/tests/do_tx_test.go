@@ -50,9 +50,12 @@ func TestMismatchOnAnotherHost(t *testing.T) {
 			require.Equal(t, receipt, res.Value)
 		}
 		require.Equal(t, d.place(host(t), "whole", false), d.place(host(t), "whole", true, idem.WithIgnoreFields("try")))
+		later, err := idemsql.DoTx(t.Context(), host(t), d.DB, keyOf("whole"), order{Amount: 5, Try: 9}, insert("whole"), idem.WithIgnoreFields("try"))
+		require.NoError(t, err)
+		require.True(t, later.Replayed, "an ignored field is left out of the marker too")
 
 		changing := &order{Amount: 5}
-		_, err := idemsql.DoTx(t.Context(), host(t), d.DB, keyOf("changed"), changing, insertThen("changed", func(*sql.Tx) error {
+		_, err = idemsql.DoTx(t.Context(), host(t), d.DB, keyOf("changed"), changing, insertThen("changed", func(*sql.Tx) error {
 			changing.Try++
 			return nil
 		}))

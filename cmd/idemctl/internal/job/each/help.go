@@ -27,7 +27,8 @@ A completed item whose --input or row has changed is reported as failed. It
 runs again with --on-change rerun, and stays done with --on-change accept. A new
 row does not run if its key looks like a spreadsheet's respelling of a key that
 has left the file, such as 123 for 00123, unless its other text cells show that
-it is another row: decide with --on-respelled.
+it is another row: decide with --on-respelled. A rerun has the same
+IDEM_CHILD_KEY, so send a provider "$IDEM_CHILD_KEY-$REVISION" instead.
 
 An item is remembered for --retention after it ran, and can then run again. A
 longer --retention extends existing records. For a recurring list, --keep-listed

@@ -15,7 +15,9 @@ key with different ones is rejected. Standard input is not compared.
 
 --on-change rerun runs the command whenever its fingerprint differs from the
 last run's, and --force runs it regardless. --mark-done records success without
-running it. None of them overrides a running or interrupted attempt.
+running it. None of them overrides a running or interrupted attempt. A rerun has
+the same IDEM_CHILD_KEY, so a provider that deduplicates drops it: send a key
+such as "$IDEM_CHILD_KEY-$REVISION" instead.
 
 --once-per adds the current hour, day, week or month and its time zone to the
 key: backup becomes run/backup@2026-11-30@UTC, or with hours, weeks and months
