@@ -121,7 +121,8 @@ func WithCommit(commit func(ctx context.Context, end Record) (Record, error)) Ca
 // Pass it to Func or Do; a guard rejects it as a default.
 //
 // A top-level field that the call does not compare is also left out of an earlier record, if a compared field remains in that.
-// This does not apply to nested fields, an input with more than 64 fields, a field named "input", or a name of more than 64 bytes.
+// This does not apply to nested fields, the elements of a slice, an input with more than 64 fields,
+// a field named "input", or a name of more than 64 bytes.
 func WithCompareFields(names ...string) CallOption {
 	names = slices.Clone(names)
 	return callOption(func(c *callSettings) { c.choice.Limited, c.choice.Only = true, names })
