@@ -36,4 +36,8 @@ jobs:
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version: "1.26"
-      - run: go test -short -timeout 30m ./...
+      - if: runner.os == 'macOS'
+        run: go test -short -timeout 30m ./...
+      - if: runner.os == 'Windows'
+        shell: bash
+        run: .ci/windows
