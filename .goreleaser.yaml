@@ -11,7 +11,7 @@ before:
     - sh -c 'gzip -9n .package/usr/share/man/man1/*.1'
     - >-
       sh -c 'printf "idemctl (%s) unstable; urgency=medium\n\n  * See %s\n\n -- idem <idem@users.noreply.github.com>  %s\n"
-      "{{ .Version }}" https://github.com/idembolt/idem/blob/main/CHANGELOG.md "$(date --utc -Rd @{{ .CommitTimestamp }})" | gzip -9n >.package/changelog.gz'
+      "{{ replace .Version "-" "~" }}" https://github.com/idembolt/idem/blob/main/CHANGELOG.md "$(date --utc -Rd @{{ .CommitTimestamp }})" | gzip -9n >.package/changelog.gz'
 
 builds:
   - &build
@@ -89,5 +89,7 @@ checksum:
 snapshot:
   version_template: "{{ incpatch .Version }}~{{ .ShortCommit }}"
 
+# The release workflow passes the output of .ci/release-notes. Setting changelog.disable would discard it.
 release:
   github: {owner: idembolt, name: idem}
+  prerelease: auto # for a tag such as v1.2.3-rc.1

@@ -29,6 +29,8 @@ jobs:
         with:
           fetch-depth: 0 # goreleaser reads the previous tag
           persist-credentials: false
+      - name: Take the release notes from CHANGELOG.md
+        run: .ci/release-notes "$GITHUB_REF_NAME" >"$RUNNER_TEMP/notes.md" # goreleaser requires a clean checkout
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version: "1.26"
@@ -41,7 +43,7 @@ jobs:
         run: |
           micromamba create -qy -p "$RUNNER_TEMP/release" -c conda-forge goreleaser syft
           echo "$RUNNER_TEMP/release/bin" >>"$GITHUB_PATH"
-      - run: goreleaser release --clean
+      - run: goreleaser release --clean --release-notes "$RUNNER_TEMP/notes.md"
         env:
           GITHUB_TOKEN: ${{ github.token }}
           GORELEASER_CURRENT_TAG: ${{ github.ref_name }} # the nested modules have tags on the same commit
