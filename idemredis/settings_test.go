@@ -113,6 +113,7 @@ func TestReplicaWarnings(t *testing.T) {
 // TestDiskOfServerFull: new keys are refused, and what is there is answered.
 func TestDiskOfServerFull(t *testing.T) {
 	needs.Root(t) // to mount a small disk that only the server sees
+	needs.Mounts(t)
 	t.Parallel()
 	server := newServer(t)
 	disk := filepath.Join(server.Dir, "disk")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -51,13 +50,10 @@ func TestRestoreUnderRunningJob(t *testing.T) {
 
 // Commands that replace a file say why they cannot, and leave nothing in the container.
 func TestReplaceMountedFile(t *testing.T) {
-	needs.Programs(t, "unshare", "mount")
+	needs.Mounts(t)
 	flags := "-m"
 	if os.Geteuid() != 0 {
 		flags = "-rm"
-	}
-	if out, err := exec.Command("unshare", flags, "mount", "--bind", os.TempDir(), os.TempDir()).CombinedOutput(); err != nil {
-		needs.Missing(t, "this test needs a mount namespace: %v: %s", err, out)
 	}
 	t.Parallel()
 	s := shopWithBackup(t)

@@ -144,13 +144,11 @@ func TestDiskFullWithJournal(t *testing.T) {
 
 func runDiskFull(t *testing.T) {
 	t.Helper()
+	needs.Mounts(t)
 	cmd := faultChild(t, "IDEM_FAULT_PATH="+t.TempDir())
 	inMountNamespace(cmd)
 	out, err := cmd.CombinedOutput()
-	if errors.Is(err, unix.EPERM) {
-		needs.Missing(t, "this test needs a mount namespace: %v", err)
-	}
-	require.NoError(t, err, "a private mount of a tmpfs is needed: %s", out)
+	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), faultInjected)
 }
 

@@ -81,6 +81,7 @@ func (p postgres) must(t *testing.T, sql string) {
 // fullPostgres fills the disk of the table of records. The WAL is elsewhere: without room for that, the server stops.
 func fullPostgres(t *testing.T, seed func(string)) string {
 	needs.Root(t) // to mount a small disk that only the server sees
+	needs.Mounts(t)
 	p := newPostgres(t)
 	disk := filepath.Join(p.Dir, "disk")
 	require.NoError(t, os.Mkdir(disk, 0o700))

@@ -42,6 +42,21 @@ func Root(t testing.TB) {
 	}
 }
 
+// Mounts is Programs for a test that mounts file systems in a namespace of its own. It tries a mount, because some systems, such as
+// Ubuntu 24.04, allow the namespace and deny the mount.
+func Mounts(t testing.TB) {
+	t.Helper()
+	args := []string{"--mount"}
+	if os.Geteuid() != 0 {
+		args = append(args, "--map-root-user")
+	}
+	args = append(args, "mount", "-t", "tmpfs", "tmpfs", t.TempDir())
+	out, err := exec.CommandContext(t.Context(), "unshare", args...).CombinedOutput()
+	if err != nil {
+		Missing(t, "this test needs unshare, mount and permission to mount in a namespace: %v: %s", err, out)
+	}
+}
+
 // Time skips a test that takes seconds even at its smallest size, under -short and without IDEM_NEEDS_ALL.
 func Time(t testing.TB) {
 	t.Helper()
