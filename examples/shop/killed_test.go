@@ -48,6 +48,7 @@ func TestKilled(t *testing.T) {
 			l.moveTo(s.listening(t))
 			l.wait(t, random, ended)
 		}
+		l.moveTo("") // another server may get the port
 		s.kill(t)
 	}
 	t.Logf("%d kills in %s", rounds, time.Since(began).Round(time.Millisecond))

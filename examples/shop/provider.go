@@ -1,11 +1,12 @@
 package main
 
 import (
-	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"sync"
 	"time"
@@ -42,18 +43,28 @@ func openProvider(path string, delay time.Duration) (*provider, error) {
 		return nil, err
 	}
 	p := &provider{delay: delay, file: file, made: make(map[string]movement)}
-	lines := bufio.NewScanner(file)
-	for lines.Scan() {
+	if err := p.load(); err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), file.Close())
+	}
+	return p, nil
+}
+
+// load reads the movements. It removes a last line that a kill left incomplete:
+// that movement was never confirmed.
+func (p *provider) load() error {
+	data, err := io.ReadAll(p.file)
+	if err != nil {
+		return err
+	}
+	complete := bytes.LastIndexByte(data, '\n') + 1
+	for line := range bytes.Lines(data[:complete]) {
 		var m movement
-		if err := json.Unmarshal(lines.Bytes(), &m); err != nil {
-			return nil, errors.Join(fmt.Errorf("%s: %w", path, err), file.Close())
+		if err := json.Unmarshal(line, &m); err != nil {
+			return err
 		}
 		p.made[m.Key] = m
 	}
-	if err := lines.Err(); err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return p, nil
+	return os.Truncate(p.file.Name(), int64(complete)) // Windows cannot truncate through a handle that appends
 }
 
 // do makes a movement and returns its ID. That the context ends does not say that
