@@ -58,6 +58,7 @@
 //
 // [WithRerunOnChange] and [WithForce] replace a finished record by a new run, and
 // [Guard.Forget] removes it. None of them overrides a running or unresolved attempt.
+// [Guard.Predict] returns what Do would do, and runs and writes nothing.
 //
 // # How a run ends
 //
@@ -85,7 +86,9 @@
 // The lease is how long a running attempt is trusted without a sign of life;
 // it is renewed while the function runs. The retention is how long a finished
 // record is replayed, 24 hours by default. They are separate settings of a
-// [Policy]; see [WithPolicy] and [WithRetention].
+// [Policy]; see [WithPolicy] and [WithRetention]. With [WithSlidingRetention], the
+// retention counts from the last call that named the key instead of from the end
+// of its attempt, which suits a list that is processed repeatedly.
 //
 // # Monitoring
 //
