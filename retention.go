@@ -22,17 +22,7 @@ import (
 // WithPolicy or WithRetention. No call can opt out, so prefer passing it to Do. idemsql.DoTx rejects it, because its marker
 // would expire first.
 func WithSlidingRetention() CallOption {
-	return slidingOption{func(c *callSettings) { c.sliding = true }}
-}
-
-// slidingOption also gives package private, which cannot call unexported functions, access to amend.
-type slidingOption struct{ callOption }
-
-var _ rules.Amender[Store, Record] = slidingOption{}
-
-// Amend implements rules.Amender.
-func (slidingOption) Amend(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error) {
-	return amend(ctx, s, rec, change)
+	return callOption(func(c *callSettings) { c.sliding = true })
 }
 
 // refresh renews the record that a call has found, and stores the call's input in an imported record that needs one. It
@@ -105,6 +95,8 @@ func (a *Attempt) keepParts(end *Record) {
 		a.guard.emit(a.call.event(EventStoreError, end, err))
 	}
 }
+
+func init() { rules.RegisterAmend(amend) }
 
 // amend is described at private.Amend.
 func amend(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error) {

@@ -13,5 +13,5 @@ import (
 //
 // Amend returns the record as it is now, with version 0 if it has expired or was removed.
 func Amend(ctx context.Context, s idem.Store, rec idem.Record, change func(*idem.Record) bool) (idem.Record, error) {
-	return idem.WithSlidingRetention().(rules.Amender[idem.Store, idem.Record]).Amend(ctx, s, rec, change)
+	return rules.RegisteredAmend[idem.Store, idem.Record]()(ctx, s, rec, change)
 }

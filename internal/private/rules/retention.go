@@ -1,14 +1,6 @@
 package rules
 
-import (
-	"context"
-	"time"
-)
-
-// Amender is a call option that also edits stored records as the guard does. The type parameters are always idem.Store and idem.Record.
-type Amender[Store, Record any] interface {
-	Amend(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error)
-}
+import "time"
 
 // Lifetime is how long a new or renewed record is kept. A sliding retention adds a quarter, so that most replays write nothing.
 func Lifetime(retention time.Duration, sliding bool) time.Duration {
