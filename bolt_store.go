@@ -438,7 +438,7 @@ func openingError(ctx context.Context, path string, err error) error {
 		return locked
 	}
 	if errors.Is(err, ErrCorrupt) {
-		return fmt.Errorf("%w; see idemctl salvage", err)
+		return storage.Advised(fmt.Errorf("%w; see idemctl salvage", err))
 	}
 	if errors.Is(err, live.ErrBusy) {
 		return busyError(path)
@@ -593,7 +593,7 @@ func (p *scannedPage) copy(b []byte) []byte {
 // decodeScanned leaves only the key in r if it fails.
 func (r *Record) decodeScanned(key, value []byte, withValue bool) (err error) {
 	if *r, err = decodeRecord(key, value, withValue); len(value) == 0 {
-		err = damaged(key, "it is in a range of lost records; see idemctl check")
+		err = damaged(key, "it is in a range of lost records")
 	}
 	if err != nil {
 		r.Key, err = storedKey(key), storage.Advise(err, storage.RunCheck)

@@ -3,7 +3,6 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // Next steps after corruption.
@@ -12,10 +11,17 @@ const (
 	RunSalvage = "it cannot be repaired in place: stop the service and run idemctl salvage"
 )
 
-// Advise adds the next step to an ErrCorrupt that names no command yet. It returns other errors unchanged.
+type advisedError struct{ error }
+
+func (e advisedError) Unwrap() error { return e.error }
+
+// Advised marks an error whose text names the next step.
+func Advised(err error) error { return advisedError{err} }
+
+// Advise adds the next step to an ErrCorrupt that names none yet. It returns other errors unchanged.
 func Advise(err error, step string) error {
-	if !errors.Is(err, ErrCorrupt) || strings.Contains(err.Error(), "idemctl ") {
+	if !errors.Is(err, ErrCorrupt) || errors.As(err, new(advisedError)) {
 		return err
 	}
-	return fmt.Errorf("%w; %s", err, step)
+	return Advised(fmt.Errorf("%w; %s", err, step))
 }

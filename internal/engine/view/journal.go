@@ -83,7 +83,7 @@ func JournalError(err error) error {
 	case errors.Is(err, wal.ErrCorrupt):
 		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
 	case errors.Is(err, wal.ErrFormat): // no checksum covers the number
-		return fmt.Errorf("%w, or %w: %w: if no newer release has used the store, run idemctl salvage", storage.ErrFormat, storage.ErrCorrupt, err)
+		return storage.Advised(fmt.Errorf("%w, or %w: %w: if no newer release has used the store, run idemctl salvage", storage.ErrFormat, storage.ErrCorrupt, err))
 	case errors.Is(err, wal.ErrForeign):
 		cause := strings.Replace(err.Error(), ": "+wal.ErrForeign.Error(), "", 1) // ErrJournal says the same
 		return fmt.Errorf("%w: %s: restore the matching store file, or move the -wal file aside and run idemctl reset-journal to abandon its records", storage.ErrJournal, cause)
