@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/position"
 	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/retry"
@@ -355,7 +356,7 @@ func (g *Guard) reconcile(ctx context.Context, c *call, rec *Record) (Record, *A
 	}
 	settled := *rec
 	verdict.apply(&settled, g.now(), c.lifetime(), g.settings.errors)
-	settled.Note = "reconciled"
+	settled.Note = note.Reconciled
 	stored, err := g.store.Swap(ctx, rec.Version, settled)
 	if errors.Is(err, ErrConflict) {
 		err = nil

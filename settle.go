@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/private/rules"
 )
 
@@ -71,17 +71,10 @@ func (v *Verdict) apply(rec *Record, now time.Time, retention time.Duration, nam
 	}
 }
 
-// settledNote begins the note of a record that Settle has written.
-const settledNote = "resolved: "
-
 // Settled reports whether the record was written by Guard.Settle, and not by an attempt, with
 // the reason that was given, who gave it and when.
 func (r *Record) Settled() (reason string, settled bool) {
-	reason, settled = strings.CutPrefix(r.Note, settledNote)
-	if !settled {
-		reason = ""
-	}
-	return reason, settled
+	return note.Reason(r.Note)
 }
 
 // maxReasonBytes leaves room in a record's note for who settled it and when.
@@ -169,7 +162,7 @@ func (g *Guard) settle(ctx context.Context, rec Record, v Verdict, reason string
 	default: // the steps did happen, and the next call goes on from them
 		rec.State, rec.Resume, rec.LeaseUntil, rec.UpdatedAt = Interrupted, true, time.Time{}, now
 	}
-	rec.Note = fmt.Sprintf(settledNote+"%s (uid %d, at %s)", reason, os.Getuid(), time.Now().UTC().Format(time.RFC3339))
+	rec.Note = note.Resolved(reason)
 	stored, err := g.store.Swap(ctx, version, rec)
 	if errors.Is(err, ErrConflict) && stored.Version == 0 {
 		err = ErrNotFound

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/convention/note"
 )
 
 // importedResponse returns the stored form of an imported key's response, or nil if neither status nor body is known.
@@ -14,7 +14,7 @@ func importedResponse(rec *idem.Record) []byte {
 	if new(Response).UnmarshalBinary(rec.Value) == nil { // resolved or reconciled since
 		return rec.Value
 	}
-	status := imported.Status(rec.Note)
+	status := note.Status(rec.Note)
 	if status == 0 && len(rec.Value) == 0 {
 		return nil
 	}

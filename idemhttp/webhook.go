@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/convention/note"
 )
 
 // Webhook records only success. Any other response releases the key, so a redelivery reaches the handler and a request
@@ -51,8 +51,8 @@ func (x *exchange) webhookMeaning() idem.Outcome {
 
 // importedFailure reports whether the previous system rejected an event. Replaying that would lose the event.
 func (m *middleware) importedFailure(rec idem.Record) bool {
-	switch status := imported.Status(rec.Note); {
-	case rec.Note != imported.Note(status): // resolved or reconciled since
+	switch status := note.Status(rec.Note); {
+	case rec.Note != note.Imported(status): // resolved or reconciled since
 		return false
 	case status == http.StatusRequestTimeout, status == http.StatusGatewayTimeout: // the outcome is unknown
 		return false

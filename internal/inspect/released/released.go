@@ -7,11 +7,11 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
 )
 
 const retention = 30 * 24 * time.Hour
@@ -28,7 +28,7 @@ func Keep(ctx context.Context, s idem.Store, key idem.Key, reason string) error 
 	rec := idem.Record{
 		Key: keyOf(key), State: idem.Completed, Kind: kind.Released, Attempt: 1,
 		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(retention),
-		Note: fmt.Sprintf("%s (uid %d, at %s)", reason, os.Getuid(), time.Now().UTC().Format(time.RFC3339)),
+		Note: note.Signed(reason),
 	}
 	earlier, err := s.Create(ctx, rec)
 	if errors.Is(err, idem.ErrConflict) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
@@ -42,7 +43,7 @@ func (b *Batch) Add(r *idem.Record, name string, ownerAlive *bool) {
 	}
 	switch state.Outcome(r) {
 	case shown.Completed:
-		if !kind.IsRespelled(r.Note) { // otherwise its copy counts
+		if !note.IsRespelled(r.Note) { // otherwise its copy counts
 			b.Done++
 		}
 	case shown.Processing:

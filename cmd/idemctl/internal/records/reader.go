@@ -87,7 +87,7 @@ func readInfo(ctx context.Context, a *app.App, s app.Store) (idem.BoltInfo, erro
 		info.Notes = append(info.Notes, capability.MovedAway)
 	}
 	for _, note := range info.Notes {
-		if note == capability.Copying || note == capability.MovedAway {
+		if Classify(note) == RemarkMigration {
 			a.Note("%s.", note)
 		}
 	}

@@ -11,14 +11,12 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/remote/inspecting"
 )
 
 // diagnoseServer passes on what a store that is no file says of the server that has the records.
 func diagnoseServer(f *findings, s *statistics) {
 	for _, note := range s.info.Notes {
-		if note == capability.Copying || note == capability.MovedAway {
+		if records.Classify(note) == records.RemarkMigration {
 			f.add(severityNote, "migration", note, advice{why: "The new store is authoritative.", fix: "See docs/moving.md for the remaining steps."})
 			continue
 		}
@@ -31,7 +29,7 @@ func diagnoseServer(f *findings, s *statistics) {
 	}
 	for _, warning := range s.info.Warnings {
 		level := severityWarning
-		if warning == inspecting.Unfit {
+		if records.Classify(warning) == records.RemarkUnfit {
 			level = severityProblem
 		}
 		f.add(level, "server", render.Printable(warning), advice{

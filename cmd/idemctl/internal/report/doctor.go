@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/remote/inspecting"
 )
 
 func newDoctorCommand(a *app.App) *cobra.Command {
@@ -123,7 +123,8 @@ func doctor(ctx context.Context, a *app.App, strict bool) error {
 		p.Line("%s", verdict(found))
 		err = p.Err
 	}
-	if err == nil && slices.Contains(s.info.Warnings, inspecting.Unfit) { // as for any store that cannot be opened for work
+	unfit := func(warning string) bool { return records.Classify(warning) == records.RemarkUnfit }
+	if err == nil && slices.ContainsFunc(s.info.Warnings, unfit) { // as for any store that cannot be opened for work
 		return app.Silent(app.ExitFailure)
 	}
 	if err == nil && !healthy {

@@ -18,7 +18,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/keylist"
-	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -86,7 +86,7 @@ func (k *keyFlags) check() (err error) {
 	if !k.Extend {
 		k.Retention = 30 * 24 * time.Hour
 	}
-	if k.set.Changed("status") && !imported.ValidStatus(k.HTTPStatus) {
+	if k.set.Changed("status") && !note.ValidStatus(k.HTTPStatus) {
 		return app.Usage("--status must be from 200 to 599")
 	}
 	if k.zone != "" {

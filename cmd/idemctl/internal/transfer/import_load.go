@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/private"
@@ -348,7 +349,7 @@ func expired(s idem.Store, rec idem.Record) bool {
 // sameRecord reports whether two records differ only in their versions, which are the stores' own, and in how long they are kept.
 func sameRecord(a, b idem.Record) bool {
 	a.Version, a.ExpiresAt = b.Version, b.ExpiresAt
-	a.Note, b.Note = kind.UnmarkRespelled(a.Note), kind.UnmarkRespelled(b.Note)
+	a.Note, b.Note = note.UnmarkRespelled(a.Note), note.UnmarkRespelled(b.Note)
 	if a.Imported() { // its times may depend on when it was imported
 		a.CreatedAt, a.StartedAt, a.UpdatedAt = b.CreatedAt, b.StartedAt, b.UpdatedAt
 		if a.Fingerprint.IsZero() || b.Fingerprint.IsZero() {

@@ -9,7 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
-	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/verdict"
@@ -91,7 +91,7 @@ func (f *finder) earlierSpelling(it item) (earlier *similarRecord, err error) {
 			continue
 		}
 		cells := compareCells(it, fp, rec.Fingerprint)
-		better := earlier == nil || cells > earlier.cells || cells == earlier.cells && kind.IsRespelled(earlier.Note)
+		better := earlier == nil || cells > earlier.cells || cells == earlier.cells && note.IsRespelled(earlier.Note)
 		if better && (cells != otherRow || f.flags.onRespelled == sameRespelled) {
 			earlier = &similarRecord{*rec, cells}
 		}
@@ -164,7 +164,7 @@ func (f *finder) inherit(it item, version uint64, earlier idem.Record) (itemOutc
 		return itemOutcome{}, err
 	}
 	rec := earlier.Carried()
-	rec.Key, rec.Note = f.flags.key(it), kind.UnmarkRespelled(rec.Note)
+	rec.Key, rec.Note = f.flags.key(it), note.UnmarkRespelled(rec.Note)
 	same := !slices.ContainsFunc(c.changes(earlier, fp), func(part string) bool { return !slices.Contains(it.keyParts, part) })
 	if same && (!rec.Imported() || !rec.Fingerprint.IsZero()) { // the respelling is not a change, even if the command uses the cells of the key
 		rec.Fingerprint = fp
@@ -184,7 +184,7 @@ func (f *finder) inherit(it item, version uint64, earlier idem.Record) (itemOutc
 	}
 	if err == nil && !f.flags.dryRun {
 		_, err = private.Amend(f.ctx, f.store, earlier, func(next *idem.Record) bool {
-			next.Note = kind.MarkRespelled(next.Note) // so that stats counts the row once
+			next.Note = note.MarkRespelled(next.Note) // so that stats counts the row once
 			return next.UpdatedAt.Equal(earlier.UpdatedAt)
 		})
 	}

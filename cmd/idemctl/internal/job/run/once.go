@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/private"
 )
@@ -61,7 +62,7 @@ func (r *onceRun) execute(ctx context.Context, at *idem.Attempt) (runner.Result,
 func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wait time.Duration) (idem.Result[runner.Result], error) {
 	rules := private.Rules{Admit: r.admit}
 	if r.flags.markDone {
-		rules.Admit, rules.Note = nil, "marked as done without running"
+		rules.Admit, rules.Note = nil, note.MarkedDone
 		rules.Supersedes = func(rec idem.Record, changed bool) bool { return !changed && job.Failed(&rec) }
 	}
 	opts := []idem.CallOption{idem.WithWait(wait)}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/imported"
 )
 
@@ -98,11 +99,11 @@ func (p *parser) setKey(rec *idem.Record, v *values) error {
 
 func (p *parser) setOutcome(rec *idem.Record, v *values) error {
 	status, codeText := v[fieldStatus], v[fieldCode]
-	if n, _ := strconv.Atoi(status); imported.ValidStatus(n) && codeText == "" {
+	if n, _ := strconv.Atoi(status); note.ValidStatus(n) && codeText == "" {
 		status, codeText = "", status
 	}
 	code, _ := strconv.Atoi(codeText)
-	if codeText != "" && codeText != "0" && !imported.ValidStatus(code) {
+	if codeText != "" && codeText != "0" && !note.ValidStatus(code) {
 		return fmt.Errorf("%.40q is not an HTTP status from 200 to 599: %s", codeText, exitCodeHint)
 	}
 	if status == "" {
@@ -122,11 +123,11 @@ func (p *parser) setOutcome(rec *idem.Record, v *values) error {
 	switch stateOf(status) {
 	case idem.Completed:
 		p.doubtCompleted(v)
-		rec.State, rec.Note = idem.Completed, imported.Note(cmp.Or(code, p.HTTPStatus))
+		rec.State, rec.Note = idem.Completed, note.Imported(cmp.Or(code, p.HTTPStatus))
 	case idem.Failed:
-		rec.State, rec.Note, rec.Error = idem.Failed, imported.Note(code), "it failed before it was imported"
+		rec.State, rec.Note, rec.Error = idem.Failed, note.Imported(code), "it failed before it was imported"
 	case idem.Interrupted:
-		rec.State, rec.Note, rec.Error = idem.Interrupted, imported.Note(0), "it was unfinished when it was imported"
+		rec.State, rec.Note, rec.Error = idem.Interrupted, note.Imported(0), "it was unfinished when it was imported"
 		return nil
 	default:
 		return fmt.Errorf("unknown status %.40q: pass --map-status VALUE=completed, failed, processing or skip", status)

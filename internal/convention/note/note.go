@@ -1,0 +1,61 @@
+// Package note writes and parses the note of a key's record, which states where its outcome came from if no attempt produced it.
+// The texts are a stored format, whose grammar is in docs/format.md.
+package note
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// These origins have no details.
+const (
+	Reconciled = "reconciled"
+	MarkedDone = "marked as done without running"
+)
+
+const (
+	imported     = "imported"
+	importedWith = imported + " with HTTP status "
+	resolved     = "resolved: "
+)
+
+// Imported returns the note of an imported record. status is its HTTP status, or 0 if that is unknown. It is not part of the value,
+// so that every caller can read that.
+func Imported(status int) string {
+	if status == 0 {
+		return imported
+	}
+	return importedWith + strconv.Itoa(status)
+}
+
+// Status is the inverse of Imported. It returns 0 for any other note.
+func Status(note string) int {
+	text, found := strings.CutPrefix(UnmarkRespelled(note), importedWith)
+	if status, _ := strconv.Atoi(text); found && ValidStatus(status) {
+		return status
+	}
+	return 0
+}
+
+// ValidStatus reports whether status is that of a final HTTP response.
+func ValidStatus(status int) bool { return status >= 200 && status <= 599 }
+
+// Signed adds the user and the time to an operator's reason.
+func Signed(reason string) string {
+	return fmt.Sprintf("%s (uid %d, at %s)", reason, os.Getuid(), time.Now().UTC().Format(time.RFC3339))
+}
+
+// Resolved returns the note of a record that an operator has resolved.
+func Resolved(reason string) string { return resolved + Signed(reason) }
+
+// Reason returns what follows the prefix of Resolved, and false for any other note.
+func Reason(note string) (reason string, ok bool) {
+	reason, ok = strings.CutPrefix(note, resolved)
+	if !ok {
+		return "", false
+	}
+	return reason, true
+}
