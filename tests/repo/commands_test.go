@@ -22,7 +22,7 @@ func TestChosenTestsExist(t *testing.T) {
 		require.NoError(t, err)
 		tests.Write(source)
 	}
-	for _, file := range []string{"Makefile", filepath.Join(".ci", "wine")} {
+	for _, file := range []string{"Makefile", filepath.Join(".ci", "windows")} {
 		commands, err := os.ReadFile(file)
 		require.NoError(t, err)
 		chosen := regexp.MustCompile(`\^(Test|TestScripts\$/\^)\(([\w|]+)\)\$`).FindAllSubmatch(commands, -1)
