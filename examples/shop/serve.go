@@ -63,7 +63,9 @@ func serve(ctx context.Context, args []string, out io.Writer) (err error) {
 func (s *shop) run(ctx context.Context, listener net.Listener) error {
 	handler, err1 := s.handler()
 	broker, err2 := newBroker(s.guard)
-	relay, err3 := outbox.NewRelay(s.events, broker.publish)
+	// A crash counts as a failed attempt for the events in flight. With a limit, a
+	// shop that is killed again and again would park healthy events.
+	relay, err3 := outbox.NewRelay(s.events, broker.publish, outbox.WithMaxAttempts(0))
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return errors.Join(err, listener.Close())
 	}
