@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // countFull counts everything that there is to count of a scope, so that it takes as much room as it can.
@@ -33,6 +35,7 @@ func countFull(h hourCounts, scope string) {
 // TestHourIsBounded: whatever arrives in scopes, an hour takes at most 6 KiB, the sum has everything, and the scopes that
 // people look for stay.
 func TestHourIsBounded(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	replayed := func(h hourCounts, scope string) { h.record(&Event{Kind: EventReplayed, Key: Key{Scope: scope}}) }
 	tests := map[string]struct {

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 const largestBody = 10 << 20 // the default of MaxBody
@@ -59,6 +60,7 @@ func bodyRequest(contentType, coding string, body []byte) *http.Request {
 // TestBodyParsersBoundMemory sends the costliest bodies of each format to each use of a parser. The cap is on all that a
 // request allocates, which bounds its peak whenever the collector runs. The test is not parallel: it measures the process.
 func TestBodyParsersBoundMemory(t *testing.T) {
+	needs.Time(t)
 	if raceDetector {
 		t.Skip("the race detector changes what is allocated: sync.Pool drops items at random, and slices.Grow allocates twice")
 	}

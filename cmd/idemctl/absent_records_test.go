@@ -11,10 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/migrate"
 )
 
 func TestOldFileMentionsTheMigration(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	s := newShop(t)
 	path := filepath.Join(s.dir, "old.db")

@@ -20,6 +20,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/admin/ui"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 const (
@@ -88,6 +89,7 @@ func (s offsetStore) requireDates(commands ...string) {
 }
 
 func TestCommandsShowWallClockDates(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	forEachOffset(t, func(t *testing.T, s offsetStore, _ bool) {
 		token := strings.TrimSpace(s.run(0, "token issue --scope signup"))

@@ -28,6 +28,7 @@ func (c *child) printedLine(t *testing.T) string {
 }
 
 func TestEachPrintsAsParallelDoes(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	needs.Programs(t, "parallel")
 	const list = "1\ntwo words\n3\né;$x\n"

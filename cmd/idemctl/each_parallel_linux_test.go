@@ -14,6 +14,7 @@ import (
 )
 
 func TestEachExpandsAsParallel(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	needs.Programs(t, "parallel")
 	lists := map[string][]string{

@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // storeChunked creates the records KIND/0, KIND/1 and so on, each with one chunk. The kind is run or http.
@@ -87,6 +88,7 @@ func TestPurgeOfAKeySweepsOnlyItsChunks(t *testing.T) {
 }
 
 func TestRunsSucceedDuringAPurgeOfLargeOutputs(t *testing.T) {
+	needs.Time(t)
 	outputs := 3000
 	if testing.Short() {
 		outputs = 200

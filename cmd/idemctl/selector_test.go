@@ -18,10 +18,12 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
 	"github.com/idembolt/idem/cmd/idemctl/internal/selectortest"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestOneSelector runs on a file with records in runs and, while it is open, in the journal. idemctl-cluster runs it on the servers.
 func TestOneSelector(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	for i, how := range []string{"file", "held", "socket"} {
 		t.Run(how, func(t *testing.T) {

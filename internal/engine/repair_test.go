@@ -20,6 +20,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 const repairItems = 300
@@ -115,6 +116,7 @@ func (s *hurtStore) requireSound() {
 }
 
 func TestCorruptionStaysLocal(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	leaf := os.Getpagesize() / 200
 	for name, c := range map[string]struct {

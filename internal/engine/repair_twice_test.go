@@ -23,6 +23,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
@@ -263,6 +264,7 @@ func TestOutdatedPagesAreFreedLater(t *testing.T) {
 
 // TestTortureTwoCorruptions varies the pages that both corruptions hit, and the keys that are written between them.
 func TestTortureTwoCorruptions(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	eachWayToOutdatedPages(t, func(t *testing.T, place where, leave func(*twiceHurt, func([]uint64) uint64)) {
 		torture.Rounds(t, torture.Size(25, 4), func(t *testing.T, random *rand.Rand) {

@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // gone marks the version of a removal.
@@ -26,6 +27,7 @@ const gone = 1 << 63
 // TestCrashBetweenSteps copies file and log after every transaction of the file while segments are flushed, runs are merged and the
 // store is compacted, as a crash would leave them, and opens each copy: everything that was acknowledged must be there.
 func TestCrashBetweenSteps(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	path, copies := filepath.Join(t.TempDir(), "idem.db"), t.TempDir()
 	var mu sync.Mutex // guards the next two

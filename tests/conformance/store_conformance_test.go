@@ -19,6 +19,7 @@ import (
 var patientBolt = idem.BoltConfig{LockTimeout: time.Minute, Grace: -1}
 
 func TestMemoryStoreConforms(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	idemtest.Exercise(t, newConformingMemory)
 }

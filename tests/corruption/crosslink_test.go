@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -82,6 +83,7 @@ func alignedStore(t *testing.T, stride int) image {
 // TestCrossLinks redirects every pointer to every other live page with the same first key, and a table's root pointer to the
 // root of every bucket.
 func TestCrossLinks(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	killed, closed := usedStore(t)
 	twins := alignedStore(t, 1)

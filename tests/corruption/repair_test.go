@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/migrate"
 )
 
@@ -27,6 +28,7 @@ func repair(ctx context.Context, s *idem.BoltStore) error {
 
 // TestTortureRepair checks that a repair turns no error into a wrong answer, leaves a sound file, and loses nothing that salvage saves.
 func TestTortureRepair(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	sweep(t, checkRepair)
 }

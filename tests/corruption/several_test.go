@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -80,6 +81,7 @@ func (l layout) repairablePages() (groups [][]region) {
 
 // TestTortureSeveralPages is TestTortureRepair for damage in many places of a store whose runs have several tables.
 func TestTortureSeveralPages(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	m := tabledStore(t)
 	groups := m.layout().repairablePages()
@@ -130,6 +132,7 @@ func TestTortureSeveralPages(t *testing.T) {
 
 // TestCorruptIndexOfOrphanedTree changes a key in the expiry index, which alone names the keys below a lost branch of the tree.
 func TestCorruptIndexOfOrphanedTree(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	m, victim := tabledStore(t), key(2650)
 	for _, r := range m.layout() {

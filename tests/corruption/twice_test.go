@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -18,6 +19,7 @@ import (
 // TestTortureTwice corrupts a store, uses it, and corrupts it again. Whatever the first corruption has left in the file, no key may
 // get an outdated or deleted record back, or become new.
 func TestTortureTwice(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	killed, closed := usedStore(t)
 	torture.Rounds(t, torture.Size(300, 40), func(t *testing.T, random *rand.Rand) {

@@ -32,6 +32,7 @@ import (
 var optionalProgram = regexp.MustCompile(`(?m)(?:^ *|[|;&] |\$\(|-- )(curl|jq|python3|systemd-analyze) `)
 
 func TestPages(t *testing.T) {
+	needs.Time(t)
 	needs.Programs(t, "go", "bash")
 	t.Parallel()
 	root, err := filepath.Abs("../..")
@@ -53,9 +54,6 @@ func TestPages(t *testing.T) {
 			dir, bin, gobin := t.TempDir(), built, t.TempDir()
 			switch {
 			case name == "quickstart":
-				if !strings.Contains(os.Getenv("GOFLAGS"), "-trimpath") {
-					needs.Time(t) // the copy cannot use the working tree's compiled packages
-				}
 				dir, bin = filepath.Join(dir, "idem"), gobin
 				clone(t, root, dir)
 			case strings.Contains(page, "\n```go\n"):

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/promise"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/migrate"
@@ -26,6 +27,9 @@ func TestTorturePromise(t *testing.T) {
 		"memory": memory, "file": file, "tiered": tieredFile, "migration": migration,
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "file" {
+				needs.Time(t)
+			}
 			t.Parallel()
 			torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) {
 				synctest.Test(t, func(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
@@ -128,6 +129,7 @@ func (f *fleet) run(t *testing.T, random *rand.Rand, kills int64) {
 }
 
 func TestTortureKills(t *testing.T) {
+	needs.Time(t)
 	rounds, kills := 1, torture.Size[int64](24, 12)
 	if os.Getenv("IDEM_TORTURE") != "" {
 		rounds, kills = 10, 100

@@ -14,11 +14,13 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestDamagedBucketPages damages every pointer between the pages that lead to the
 // buckets. A circle of them would end this process, by a stack that is full.
 func TestDamagedBucketPages(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	path := faultFile(t, 3, 10)
 	inFile(t, path, func(tx *bolt.Tx) error {

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/sealed"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestFlippedByte flips each byte of each stored record in the file, one at a
@@ -22,6 +23,7 @@ import (
 // hit) for every method, never replayed, never absent, never overwritten; its
 // neighbours must be served and Check must find it.
 func TestFlippedByte(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	const records = 3
 	path := faultFile(t, records, 60)

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -20,6 +21,7 @@ import (
 // a commit must write no more than in a small file. A list of the thousand free
 // pages, which bbolt keeps by default, would add a seventh here, and grow.
 func TestSteadyLoadAfterPurge(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	const kept, commits = 150, 100
 	perCommit := func(records int) int64 {

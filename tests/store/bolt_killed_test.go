@@ -10,6 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -33,6 +34,7 @@ func killedFile(t *testing.T) (path string, image []byte) {
 // cut at each page, into the file of a killed service. Opening must succeed or
 // say that it is damaged: in bbolt it ends the process.
 func TestKilledAndDamaged(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	_, image := killedFile(t)
 	pageSize := os.Getpagesize()

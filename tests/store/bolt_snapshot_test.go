@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -34,6 +35,7 @@ func restore(t *testing.T, made *idem.Snapshot, c idem.BoltConfig) *idem.BoltSto
 // TestSnapshotWhileWriting takes snapshots of a store whose journal is merged all the time. Each has what was acknowledged
 // before, and is sound.
 func TestSnapshotWhileWriting(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	s := openFault(t, faultPath(t), hook.WithJournal(idem.BoltConfig{}))
 	var stop atomic.Bool

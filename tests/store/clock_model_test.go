@@ -14,6 +14,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine/clock"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -117,6 +118,7 @@ func (b *box) crash(s *idem.BoltStore) {
 // Store time never exceeds true elapsed time, and equals it within a boot unless the clock is set back. The sequences exclude only what
 // no store can distinguish from downtime: a clock that moves forward by a plausible amount while the machine is off.
 func TestStoreTimeAgainstTrueClock(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	seeds := uint64(30)
 	if testing.Short() {

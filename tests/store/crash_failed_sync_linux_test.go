@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -35,6 +36,7 @@ var (
 // TestCrashAfterEachFailedSync fails each sync of a script in turn. The store is then reopened, read and written, and the power is cut
 // after each of those calls and before each sync. Whatever any opening has acknowledged or returned must survive.
 func TestCrashAfterEachFailedSync(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	for _, first := range []syncRole{syncService, syncVisitor, syncSharer} {
 		for i, next := range []syncRole{syncService, syncVisitor, syncSharer, syncReader, syncRetry} {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/stored"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/tests/internal/hook"
@@ -21,6 +22,7 @@ const format2Runs = "testdata/runs-v2.db"
 
 // TestTortureMigration cuts the power while the stores of formats 1 and 2 are converted.
 func TestTortureMigration(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	for name, format := range map[string]int{
 		"../upgrade/testdata/eda1c37/killed.db": 1, "../upgrade/testdata/ad5e184/killed.db": 2, format2Runs: 2,

@@ -386,6 +386,7 @@ func TestFullDiskMaintenance(t *testing.T) {
 }
 
 func TestFullDiskWithASharedJournal(t *testing.T) {
+	needs.Time(t)
 	if !isFaultChild(t) {
 		t.Parallel()
 		runDiskFull(t)

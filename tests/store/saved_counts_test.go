@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/backup"
 	"github.com/idembolt/idem/internal/engine/view/live"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -118,6 +119,7 @@ func (r *replayedStore) written(s countingStore) countingStore {
 }
 
 func TestEveryReaderSeesAppendedCounts(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	service, reader, sharer := idem.BoltConfig{}, idem.BoltConfig{ReadOnly: true}, idem.BoltConfig{KeepOpen: true}
 	for name, open := range map[string]func(*replayedStore) countingStore{

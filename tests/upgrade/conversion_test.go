@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/stored"
 )
 
@@ -221,6 +222,7 @@ func throughService(commands ...func(oldFile)) func(oldFile) {
 }
 
 func TestOnlyWritesConvert(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	test := func(t *testing.T, program string, uses map[string]use) {
 		for _, name := range slices.Sorted(maps.Keys(uses)) {

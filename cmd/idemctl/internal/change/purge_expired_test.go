@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // expiredInRuns is more than a batch, and few enough that a service's background leaves them alone.
@@ -53,6 +54,7 @@ func previewExpired(t *testing.T, a *app.App) (*purgeCommand, *purgePlan) {
 }
 
 func TestExpiryCountsWhatItRemoves(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	for name, remove := range map[string]func(*testing.T, *app.App) int{
 		"closed file": func(t *testing.T, a *app.App) int {

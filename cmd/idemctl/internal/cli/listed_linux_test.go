@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 const fullDay = 24 * time.Hour
@@ -154,6 +156,7 @@ func TestEachKeepsRejectingAChangedCommand(t *testing.T) {
 
 // The list is long enough for the index of completed items.
 func TestEachRenewsAndComparesImportedRows(t *testing.T) {
+	needs.Time(t)
 	const csv, rows = "--format csv --key {id} ", 1200
 	var ids, table string
 	for i := range rows - 1 {
@@ -183,6 +186,7 @@ func TestEachRenewsAndComparesImportedRows(t *testing.T) {
 }
 
 func TestEachRunsAChangingListDaily(t *testing.T) {
+	needs.Time(t)
 	const retention, slack = 8, 2 // days
 	days := 400
 	if testing.Short() {

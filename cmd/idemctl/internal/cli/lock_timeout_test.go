@@ -14,10 +14,12 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestLockTimeout measures in a bubble how long commands wait for a locked file.
 func TestLockTimeout(t *testing.T) {
+	needs.Time(t)
 	path := filepath.Join(t.TempDir(), "idem.db")
 	holder, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})
 	require.NoError(t, err)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // sheetRow has the cells id, region, name, address, amount and date.
@@ -47,6 +49,7 @@ func (m mailer) eachRow(scope, key string, rows []sheetRow, flags ...string) she
 }
 
 func TestNewRowsAreNotHeldBack(t *testing.T) {
+	needs.Time(t)
 	type series struct {
 		key string
 		id  func(n int) string
@@ -78,6 +81,7 @@ func TestNewRowsAreNotHeldBack(t *testing.T) {
 }
 
 func TestRowsOfASavedSheetAreHeldBack(t *testing.T) {
+	needs.Time(t)
 	data, err := os.ReadFile("../job/items/testdata/respelled.json")
 	require.NoError(t, err)
 	var pairs [][2]string

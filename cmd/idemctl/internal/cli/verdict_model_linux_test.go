@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/internal/verdict"
 )
@@ -84,6 +85,7 @@ type verdictModel struct {
 // TestVerdictsAgainstCalls asks idemctl what the next call of a key does, and makes that call, in random histories of a file. The
 // answer must agree with the call, and with a model of retentions and grace periods that shares no code with the product.
 func TestVerdictsAgainstCalls(t *testing.T) {
+	needs.Time(t)
 	reached := make(map[string]int)
 	torture.Rounds(t, torture.Size(20, 8), func(t *testing.T, random *rand.Rand) {
 		m := newVerdictModel(t, random, reached)

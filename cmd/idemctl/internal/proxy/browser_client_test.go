@@ -12,9 +12,11 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/testkit/jsclient"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 func TestBrowserClientReadsEveryErrorFormat(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	formats := map[string][]idemhttp.Option{"idemhttp": nil}
 	for _, name := range ErrorFormats() {

@@ -7,9 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/simplifiedchinese"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 func TestEncodingGuess(t *testing.T) {
+	needs.Time(t)
 	inGB18030 := func(words string) []string {
 		encoded, err := simplifiedchinese.GB18030.NewEncoder().String(words)
 		require.NoError(t, err)
