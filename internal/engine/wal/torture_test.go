@@ -7,12 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
 // TestTorture appends batches of random sizes to random segments, flushes now and
 // then, and loses any sectors of the last batch. What was synced must be read.
 func TestTorture(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	torture.Rounds(t, 300, func(t *testing.T, random *rand.Rand) {
 		l := newTestLog(t, int64(testSegment*(1+random.IntN(4))))

@@ -22,6 +22,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine/view/live"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
@@ -142,6 +143,7 @@ func (c *churn) verify(t *testing.T, i int, before uint64, value []byte) {
 }
 
 func TestReadsSurviveEverythingAServiceDoes(t *testing.T) {
+	needs.Time(t)
 	path, c, session := newPath(t), new(churn), new(live.Session)
 	require.NoError(t, serve(t, path).Close())
 	done := make(chan struct{})
