@@ -15,8 +15,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/totals"
 	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/totals"
 )
 
 type lsCommand struct {
