@@ -20,6 +20,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 const day = 24 * time.Hour
@@ -159,6 +160,7 @@ func TestLargeResponseLivesAsLongAsItsRecord(t *testing.T) {
 
 // TestListedItemsRunOnce works through a changing list on most of 400 days. Some calls start only a portion, and some die.
 func TestListedItemsRunOnce(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const retention, listed = 20 * day, 30
