@@ -91,7 +91,7 @@ func TestProxyLargeBodiesAreNoKeys(t *testing.T) {
 	require.Equal(t, 26, records())
 	_, out, said := s.run("ls", "--limit", "2", "-o", "name")
 	require.Equal(t, "shop/a\nshop/b\n", out)
-	require.Regexp(t, `^2 (of 2 )?records in`, said) // a large file has no total
+	require.Contains(t, said, "2 of 2 records")
 	_, out, _ = s.run("ls", "--kind", "http.chunk", "-o", "name", "--limit", "0")
 	require.Equal(t, 24, bytes.Count([]byte(out), []byte("\n")))
 	_, out, _ = s.run("stats", "-o", "json")

@@ -218,6 +218,8 @@ func (c *lsCommand) footer(ctx context.Context, r *records.Reader, count int, fo
 	case found.Matched > int64(count) && !c.filter.Empty():
 		all = "of " + render.Count(found.Matched) + " matching " + all
 	case r.ShowParts || slices.Contains(c.filter.States, admin.StateExpired): // the total does not include them
+	case records.HasFile(&r.Info) && c.filter.Empty() && c.after == "" && !found.Cut: // every record was listed
+		all = "of " + render.Count(int64(count)) + " " + all
 	case !r.IsSmall():
 		if count == 1 {
 			all = "record" + strings.TrimPrefix(all, "records")
