@@ -125,6 +125,7 @@ func (c *compaction) move() error {
 				if err := rewrite(tx, &c.leaves[i], c.pageSize); err != nil {
 					return err
 				}
+				c.file.touched(tx.Size(), viewBytes)
 			}
 			return nil
 		}, func() {})
