@@ -135,7 +135,11 @@ func (c *purgeCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if !c.dryRun && plan.Matched > 0 {
+	switch {
+	case c.dryRun:
+	case plan.Matched == 0: // a stopped purge may have deleted the records, but not yet their chunks
+		err = records.SweepChunks(ctx, c.App, c.keys)
+	default:
 		if err := c.consent(ctx, plan); err != nil {
 			return err
 		}
