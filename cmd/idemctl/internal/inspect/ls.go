@@ -36,8 +36,8 @@ func newLsCommand(a *app.App) *cobra.Command {
 		Aliases: []string{"list"},
 		GroupID: app.GroupInspect,
 		Short:   "List records",
-		Long: `Lists all records, or those whose keys begin with PREFIX, in key order, and
-counts the matches. "idemctl help filters" describes the conditions.
+		Long: `Lists all records, or those whose keys begin with PREFIX, in key order.
+"idemctl help filters" describes the conditions.
 
 On a terminal, the error takes the place of less useful columns, and -o wide
 shows as many as fit; --full shows all. "idemctl help records" describes the
