@@ -26,10 +26,10 @@ uninstall: ## remove what install has installed
 	rm -f "$(DESTDIR)$(PREFIX)/bin/idemctl" "$(man)"/idemctl.1 "$(man)"/idemctl-*.1 \
 		"$(bash)/idemctl" "$(zsh)/_idemctl" "$(fish)/idemctl.fish"
 
-test: ## run all tests
+test: ## test the root module
 	go test ./...
 
-race: ## run all tests under the race detector, crash rounds shortened
+race: ## test the root module under the race detector, crash rounds shortened
 	IDEM_NEEDS_ALL=1 go test -race -short ./...
 
 bench: ## run idem beside other stores, about ten minutes: see bench/README.md
