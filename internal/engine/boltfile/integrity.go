@@ -32,7 +32,8 @@ func (i *integrity) observe(err error) {
 // outdated page by it, and without it bbolt walks the file after a failed commit.
 func (f *File) needsFreelist(tx *bolt.Tx) bool {
 	i := &f.integrity
-	i.branches.Do(func() { i.observe(f.Unmapped(tx).VerifyBranches()) }) // the kernel would map the neighbours of every branch
+	// Through the memory map, the neighbours of every branch would become resident too.
+	i.branches.Do(func() { i.observe(f.Unmapped(tx).VerifyBranches()) })
 	if f.exhausted { // more commits are likely to fail
 		i.allPages.Do(func() {
 			if _, err := f.CheckPages(tx, i.observe); err != nil {
