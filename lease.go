@@ -41,7 +41,14 @@ type lease struct {
 	trusted atomic.Int64 // for how long after began the work may start a step without waiting for a renewal
 	expires atomic.Int64 // how long after began others may take the key over
 
-	forgetOwner func() bool // ends the watch over the owner, see OwnerContext
+	forgetOwner func() bool               // ends the watch over the owner, see OwnerContext
+	ownerLoss   atomic.Pointer[ownerLoss] // set before the work is cancelled, which may then reach stop first
+}
+
+// ownerLoss is why the owner's session has ended, and when others may take its key over.
+type ownerLoss struct {
+	err      error
+	takeover time.Time
 }
 
 // leaseTerms are the length of a lease, and how long the claim is kept after it ends.
@@ -164,6 +171,9 @@ func (l *lease) stop() (Record, error) {
 	l.forgetOwner()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if loss := l.ownerLoss.Load(); loss != nil && !l.ended {
+		l.lose(loss.err, loss.takeover)
+	}
 	l.ended = true
 	l.trusted.Store(math.MaxInt64)
 	l.timer.Stop()
@@ -212,6 +222,7 @@ func (l *lease) loseOwner(cause error) {
 		takeover = expiry
 	}
 	err := fmt.Errorf("%w: others may consider this process dead: %w", ErrLeaseLost, cause)
+	l.ownerLoss.Store(&ownerLoss{err, takeover})
 	l.stopWork(err, takeover) // before waiting for a renewal under way, which may hang for the same reason
 	l.mu.Lock()
 	defer l.mu.Unlock()
