@@ -8,7 +8,6 @@ import (
 	"os"
 	"strings"
 
-	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
@@ -43,13 +42,13 @@ func (c *purgeCommand) backupExists() error {
 
 // writeBackup exports the records that the plan would delete, and limits the plan to the versions that the file holds.
 func (c *purgeCommand) writeBackup(ctx context.Context, plan *purgePlan) error {
-	saved := make(map[idem.Key]uint64)
+	saved := &records.NameSet{}
 	export := exporter.Exporter{App: c.App, Filter: c.filter, Backup: &exporter.Backup{
 		Entries: func(r *records.Reader) records.EntrySeq {
 			r.ShowParts = c.filter.ListsParts()
 			return c.selected(ctx, r, plan, func(e *records.Entry) bool { return c.previewed(e, plan) })
 		},
-		Written: func(f *admin.Found) { saved[f.Key] = f.Version },
+		Written: func(f *admin.Found) { saved.Add(versionName(&f.Record)) },
 	}}
 	err := outfile.Create(c.backup, func(w io.Writer) error {
 		_, err := export.WriteBuffered(ctx, w)

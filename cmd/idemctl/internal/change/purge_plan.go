@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/selector"
 )
@@ -32,7 +33,7 @@ type purgePlan struct {
 	survivors []string          // names each of them that is an interrupted command, and its processes
 
 	scopes scopeRecords
-	saved  map[idem.Key]uint64 // the versions in the backup; nil without one
+	saved  *records.NameSet // the versionName of each record in the backup; nil without one
 
 	deletedInterrupted atomic.Int64 // unknown for --expired, where the store deletes
 
@@ -53,8 +54,10 @@ type purgePlan struct {
 
 // mayLose reports whether the backup, if there is one, holds this version of a record.
 func (p *purgePlan) mayLose(rec *idem.Record) bool {
-	return p.saved == nil || p.saved[rec.Key] == rec.Version
+	return p.saved == nil || p.saved.Has(versionName(rec))
 }
+
+func versionName(rec *idem.Record) string { return fmt.Sprintf("%d %s", rec.Version, rec.Key.String()) }
 
 // kindCounts is the number of records of each kind.
 type kindCounts map[string]int

@@ -227,11 +227,11 @@ func TestPurgeDeletesOnlyWhatTheBackupHolds(t *testing.T) {
 	c.backup = filepath.Join(t.TempDir(), "backup.jsonl")
 	plan, err := c.preview(t.Context(), app.Printer{})
 	require.NoError(t, err)
+	plan.running[idem.Key{Scope: "charge", ID: "0001"}] = true // keeps it out of the backup
 	require.NoError(t, c.writeBackup(t.Context(), plan))
-	require.Len(t, plan.saved, 3)
 	require.ErrorContains(t, c.writeBackup(t.Context(), plan), "never overwritten", "it appeared during the prompt")
 
-	delete(plan.saved, idem.Key{Scope: "charge", ID: "0001"})
+	clear(plan.running)
 	require.NoError(t, c.delete(t.Context(), plan))
 	require.Equal(t, 1, plan.Changed)
 	require.EqualValues(t, 1, countRecords(t, a))

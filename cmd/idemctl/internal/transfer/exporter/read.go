@@ -44,7 +44,7 @@ func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive
 }
 
 // selectUnits returns the names of the units that a partial export holds: the selected ones, and the records of their scopes.
-func (c *Exporter) selectUnits(ctx context.Context, r *records.Reader) (map[string]bool, error) {
+func (c *Exporter) selectUnits(ctx context.Context, r *records.Reader) (*records.NameSet, error) {
 	var entries records.EntrySeq
 	switch {
 	case c.Backup != nil:
@@ -60,15 +60,16 @@ func (c *Exporter) selectUnits(ctx context.Context, r *records.Reader) (map[stri
 	default:
 		return nil, nil
 	}
-	selected, scope := make(map[string]bool), ""
+	selected, scope := &records.NameSet{}, ""
 	for e, err := range entries {
 		if err != nil {
 			return nil, err
 		}
-		if selected[records.UnitOf(&e.Record)] = true; e.Key.Scope != scope {
+		selected.Add(records.UnitOf(&e.Record))
+		if e.Key.Scope != scope {
 			scope = e.Key.Scope
 			for _, name := range kind.PerScope() {
-				selected[records.UnitOf(&idem.Record{Key: idem.Key{Scope: name, ID: scope}})] = true
+				selected.Add(records.UnitOf(&idem.Record{Key: idem.Key{Scope: name, ID: scope}}))
 			}
 		}
 	}
@@ -96,7 +97,7 @@ func (c *Exporter) readRecords(ctx context.Context, r *records.Reader, record fu
 		if e.Damage != nil {
 			return c.Backup == nil // a purge does not delete it
 		}
-		return !partial || selected[records.UnitOf(&e.Record)]
+		return !partial || selected.Has(records.UnitOf(&e.Record))
 	}
 	for e, err := range r.Entries(ctx, idem.Query{Expired: expired}, keep) {
 		if err != nil {
