@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261228181455-0f75512ea474
+	github.com/idembolt/idem v0.0.0-20261228210033-624e2dbeba08
 	github.com/idembolt/idem/idempg v0.0.0-20261228181456-ecc25baaf9c6
 	github.com/idembolt/idem/idemredis v0.0.0-20261228181456-be71fc04ebc1
 	github.com/jackc/pgx/v5 v5.12.0
