@@ -93,6 +93,11 @@ func tryOpen(path string, c Config, givesWay bool) (*File, error) {
 		return nil, err
 	}
 	if openingGrows && !c.ReadOnly {
+		end, err := beginOpening(path)
+		if err != nil {
+			return nil, err
+		}
+		defer end()
 		if err := tryRead(path, c, givesWay); err != nil {
 			return nil, err
 		}

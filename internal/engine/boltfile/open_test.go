@@ -181,3 +181,19 @@ func TestLockTimeout(t *testing.T) {
 		require.GreaterOrEqual(t, time.Since(began), c.LockTimeout+10*time.Second)
 	})
 }
+
+// On Windows an attempt takes the lock several times. A second writer that got it in between could make the first one fail.
+func TestWritersOpenOneAtATime(t *testing.T) {
+	t.Parallel()
+	path := newPath(t)
+	require.NoError(t, open(t, path, config()).Close())
+
+	first, second := config(), config()
+	second.Accept = func(*bolt.Tx) error { return errors.New("the second writer holds a lock") }
+	first.Accept = func(*bolt.Tx) error {
+		_, err := boltfile.Open(t.Context(), path, second)
+		require.ErrorIs(t, err, boltfile.ErrLocked)
+		return nil
+	}
+	open(t, path, first)
+}

@@ -35,6 +35,9 @@ func underLock(f *os.File, fn func() error) error {
 	return fn()
 }
 
+// beginOpening does nothing, because an attempt to open the file takes the lock only once.
+func beginOpening(string) (end func(), err error) { return func() {}, nil }
+
 // abandon closes the file of a database that cannot be closed. Its memory map
 // stays, and would keep the lock with it.
 func abandon(f *os.File) error {

@@ -16,20 +16,50 @@ var ioErrnos = []error{windows.ERROR_IO_DEVICE, windows.ERROR_CRC}
 
 const openNoFollow = 0
 
+// The offsets of the bytes that are locked. No file is that large.
+const (
+	boltByte    = math.MaxUint64 // bbolt's lock
+	openingByte = boltByte - 1
+)
+
+// lockByte locks one byte exclusively, or returns bbolt's error for a file that is locked.
+func lockByte(f *os.File, offset uint64) (release func() error, err error) {
+	lock := &windows.Overlapped{Offset: uint32(offset), OffsetHigh: uint32(offset >> 32)}
+	handle := windows.Handle(f.Fd())
+	err = windows.LockFileEx(handle, windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0, lock)
+	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
+		return nil, berrors.ErrTimeout
+	}
+	if err != nil {
+		return nil, err
+	}
+	return func() error { return windows.UnlockFileEx(handle, 0, 1, 0, lock) }, nil
+}
+
 // underLock calls fn while nobody else can write to the file, or returns bbolt's
 // error for a file that is locked. Windows refuses a second lock on one handle, so
 // bbolt's, on the same byte, is given back before bbolt takes it.
 func underLock(f *os.File, fn func() error) error {
-	lock := &windows.Overlapped{Offset: math.MaxUint32, OffsetHigh: math.MaxUint32}
-	handle := windows.Handle(f.Fd())
-	err := windows.LockFileEx(handle, windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0, lock)
-	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
-		return berrors.ErrTimeout
-	}
+	release, err := lockByte(f, boltByte)
 	if err != nil {
 		return err
 	}
-	return errors.Join(fn(), windows.UnlockFileEx(handle, 0, 1, 0, lock))
+	return errors.Join(fn(), release())
+}
+
+// beginOpening excludes the attempts of other writers until end is called, or returns bbolt's error for a file that is locked. An
+// attempt takes bbolt's lock three times, in tryRead, in underLock and in bbolt, so concurrent ones could make each other fail forever.
+func beginOpening(path string) (end func(), err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	release, err := lockByte(f, openingByte)
+	if err != nil {
+		_ = f.Close() // nothing was written
+		return nil, err
+	}
+	return func() { _, _ = release(), f.Close() }, nil // closing also releases the lock, but Windows may delay that
 }
 
 // abandon closes the file of a database that cannot be closed.
