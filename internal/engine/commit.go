@@ -24,6 +24,10 @@ const (
 	// maxBatchOps and maxBatchBytes bound one batch.
 	maxBatchOps   = 1024
 	maxBatchBytes = 8 << 20
+	// minBatchOps is how many operations may always share a sync.
+	minBatchOps = 64
+	// scatteredPages is how many pages a change is assumed to rewrite until a batch has shown it: one each in the tree and its index.
+	scatteredPages = 2
 	// writeOverhead is what an operation takes in the log at most beside its key and value, and
 	// batchOverhead what the batch does.
 	writeOverhead = 64
@@ -72,9 +76,15 @@ func newPipeline(w *writer.Writer, m *merge.Merger, limits batch.Limits, newest 
 		Write:  p.writeGroup,
 		Joins:  func(first, w *write) bool { return first.direct == w.direct || !p.logging.Load() },
 		Size:   func(w *write) int { return w.size + writeOverhead },
-		MaxOps: maxBatchOps, MaxBytes: int(p.batchBytes()),
+		MaxOps: p.opsWithinBudget(1, scatteredPages), MaxBytes: int(p.batchBytes()),
 	}
 	return p
+}
+
+// opsWithinBudget returns the size of a group that keeps to the file's PageBudget, if so many changes rewrite so many pages.
+func (p *pipeline) opsWithinBudget(changes int, pages int64) int {
+	ops := int64(changes) * p.w.File.PageBudget() / max(pages, 1)
+	return int(min(max(ops, minBatchOps), maxBatchOps))
 }
 
 func (p *pipeline) batchBytes() int64 { return min(maxBatchBytes, p.w.Config.Log.SegmentBytes/4) }
@@ -118,6 +128,9 @@ func (p *pipeline) writeGroup(ops group) (busy <-chan struct{}) {
 		return nil
 	}
 	p.commit(b)
+	if b.Len() >= minBatchOps { // in a smaller batch, the upper levels of the tree would dominate
+		p.queue.MaxOps = p.opsWithinBudget(b.Len(), b.Pages)
+	}
 	return nil
 }
 

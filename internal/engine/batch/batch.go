@@ -25,6 +25,8 @@ type Batch struct {
 	State  format.State
 	Logged bool // it goes to the log, not to the file
 	User   BucketWrites
+	// Pages is how many pages of the tree Commit has rewritten.
+	Pages int64
 
 	w      *writer.Writer
 	limits Limits

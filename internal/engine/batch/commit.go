@@ -19,6 +19,9 @@ const denseChanges = 64
 // IsEmpty reports whether the batch changes no item.
 func (b *Batch) IsEmpty() bool { return len(b.order) == 0 }
 
+// Len returns how many items the batch changes.
+func (b *Batch) Len() int { return len(b.order) }
+
 // Append makes the batch durable in the log, and then visible.
 func (b *Batch) Append(log *wal.Log) error {
 	if err := log.CheckIdentity(); err != nil {
@@ -87,6 +90,7 @@ func (b *Batch) apply(tx *format.Tx, changes []format.Change) error {
 			return err
 		}
 	}
+	b.Pages = tx.Pages()
 	if err := b.User.apply(tx.Raw); err != nil {
 		return err
 	}

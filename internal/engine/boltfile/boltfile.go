@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"runtime"
 	"sync"
@@ -35,12 +36,18 @@ var ErrRollback = errors.New("nothing to commit")
 // Visitors and read-only openers release the mapped pages after reading touchedBytes; a service needs them again. A call of View counts
 // as viewBytes, because the kernel also maps the neighbours of each page.
 const (
-	touchedBytes = 4 << 20
+	touchedBytes = 1 << 20
 	viewBytes    = touchedBytes / 8
 )
 
 // streamedBytes is the size from which a visitor releases each value at once, so that it streams large output in constant memory.
 const streamedBytes = 64 << 10
+
+// A visitor's transaction rewrites about visitorPages of the tree if the file has more than largeFile bytes. See PageBudget.
+const (
+	largeFile    = 64 << 20
+	visitorPages = 160
+)
 
 // longFreelist is the number of free pages whose list does not fit into one page.
 const longFreelist = 500
@@ -130,6 +137,15 @@ func (f *File) touched(size int64, bytes int) {
 func (f *File) Release(root pagewalk.Bucket) { f.release(root.Commit().Size()) }
 
 func (f *File) release(size int64) { release(f.db.Info().Data, uintptr(size)) }
+
+// PageBudget returns how many pages of the tree a transaction should rewrite if its work can be divided. Each of them stays mapped,
+// with its neighbours, until the commit has ended, so only a smaller transaction bounds the memory of a command.
+func (f *File) PageBudget() int64 {
+	if f.config.Visitor && f.opened.Size > largeFile {
+		return visitorPages
+	}
+	return math.MaxInt32
+}
 
 // KeepSize keeps the file from becoming shorter until release is called: for who reads pages beside a transaction. It must be called before
 // that begins.

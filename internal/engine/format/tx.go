@@ -40,3 +40,9 @@ func putOrDelete(b *checked.Bucket, key, value []byte) error {
 	}
 	return b.Put(key, value)
 }
+
+// Pages returns how many stored pages the transaction has changed so far.
+func (tx *Tx) Pages() int64 {
+	stats := tx.Raw.Stats()
+	return stats.GetNodeCount()
+}

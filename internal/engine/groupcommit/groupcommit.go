@@ -22,6 +22,7 @@ type Queue[T any] struct {
 	// Size is what an operation counts towards MaxBytes.
 	Size func(T) int
 
+	// MaxOps and MaxBytes bound a group. Write may change them for the next one.
 	MaxOps, MaxBytes int
 
 	mu    sync.Mutex

@@ -20,6 +20,9 @@ import (
 // indexPage is how many entries of the expiry index are copied at a time.
 const indexPage = 256
 
+// lookupBytes is what the lookup of an expired item reads at least: items that expire together can be anywhere in the tree.
+const lookupBytes = 4 * pageBytes
+
 // Effort is how much one call of Reclaim may merge.
 type Effort struct {
 	Steps int // each writes about one table
@@ -72,6 +75,7 @@ func (m *Merger) Due(limit int) (fromTree, fromLog [][]byte, err error) {
 						return nil // to look at more would take memory: they may be large
 					}
 					value, err := items.Get(d.Key)
+					m.w.File.Touched(root, max(len(value), lookupBytes))
 					switch {
 					case err != nil:
 						bad = err
@@ -130,20 +134,29 @@ func (m *Merger) dueInLog(l *view.View, interval clock.Span) []format.Due {
 	return entries
 }
 
-// RemoveFromTree removes those of the items that have expired and that nothing in the log replaces, in a transaction beside the
-// log's commits, and returns how many. Nobody waits for its sync: an expired item that a crash brings back is as absent as one that
+// RemoveFromTree removes those of the items that have expired and that nothing in the log replaces, in transactions beside the
+// log's commits, and returns how many. Nobody waits for their syncs: an expired item that a crash brings back is as absent as one that
 // is gone.
 func (m *Merger) RemoveFromTree(keys [][]byte) (removed int, err error) {
-	if len(keys) == 0 {
-		return 0, nil
+	for len(keys) > 0 && err == nil {
+		var n int
+		n, keys, err = m.removeSome(keys)
+		removed += n
 	}
+	return removed, err
+}
+
+// removeSome makes one transaction of RemoveFromTree, and returns the keys that exceed the file's PageBudget.
+func (m *Merger) removeSome(keys [][]byte) (removed int, left [][]byte, err error) {
 	var gone format.Census
 	m.w.Observe(keys, nil, func() {
 		err = m.w.Update(writer.Bulk, func(tx *format.Tx) error {
 			removed, gone = 0, make(format.Census)
 			l, touched := m.w.Current(), false
-			for _, key := range keys {
+			for left = keys; len(left) > 0 && (!touched || tx.Pages() < m.w.File.PageBudget()); left = left[1:] {
+				key := left[0]
 				value := tx.Tree.Items.Get(key)
+				m.w.File.Touched(tx.Root, max(len(value), lookupBytes))
 				if l.InLog(key) || !item.IsWhole(key, value) || !item.IsRemoval(value) && !m.w.Expired(value, tx.Now) {
 					continue // it has changed since it was looked up
 				}
@@ -167,7 +180,7 @@ func (m *Merger) RemoveFromTree(keys [][]byte) (removed int, err error) {
 		}, func() { m.w.AddToCensus(gone) })
 	})
 	if err != nil {
-		return 0, boltfile.AsFull(m.w.Health.ReadError(err))
+		return 0, nil, boltfile.AsFull(m.w.Health.ReadError(err))
 	}
-	return removed, nil
+	return removed, left, nil
 }

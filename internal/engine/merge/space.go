@@ -33,9 +33,9 @@ func (m *Merger) freeTree() error {
 			part := parts[0]
 			parts = parts[1:]
 			n, err := m.RemoveFromTree(part)
+			m.dropped.Add(int64(n))
 			switch {
 			case err == nil:
-				m.dropped.Add(int64(n))
 				removed = true
 			case !boltfile.NoSpace(err):
 				return err

@@ -103,7 +103,7 @@ type check struct {
 
 // goOn returns an error when the check is to end. read is how many bytes it has read since the last call.
 func (k *check) goOn(read int) error {
-	if k.read += read; k.read > 8<<20 {
+	if k.read += read; k.read > 2<<20 {
 		k.file.Release(checked.Root(k.tx))
 		k.read = 0
 	}
