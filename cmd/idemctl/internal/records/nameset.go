@@ -7,22 +7,27 @@ import (
 	"slices"
 )
 
-// NameSet is a set that may hold a name for every record of a store. It keeps only a 128-bit digest of each, as the keys of chunks do.
-// The zero value is empty.
+// NameSet is a set that may hold a name for every record of a store. It keeps 108 bits of the SHA-256 of each, of which 12
+// select a list, so a collision is not a practical concern. The zero value is empty.
 type NameSet struct {
-	sorted [1 << 12][]nameDigest // many short lists keep an insertion cheap, in half the memory of a map
+	sorted [1 << 12][]nameDigest // many short lists keep an insertion cheap
 }
 
-type nameDigest [16]byte
+type nameDigest [12]byte
 
 func (d nameDigest) compare(other nameDigest) int { return bytes.Compare(d[:], other[:]) }
 
 // Add puts a name into the set.
 func (s *NameSet) Add(name string) {
 	list, digest := s.listOf(name)
-	if at, found := slices.BinarySearchFunc(*list, digest, nameDigest.compare); !found {
-		*list = slices.Insert(*list, at, digest)
+	at, found := slices.BinarySearchFunc(*list, digest, nameDigest.compare)
+	if found {
+		return
 	}
+	if n := len(*list); n == cap(*list) { // Insert would double it
+		*list = append(make([]nameDigest, 0, n+n/8+4), *list...)
+	}
+	*list = slices.Insert(*list, at, digest)
 }
 
 // Has reports whether a name was added. Calls of Has may run concurrently.
