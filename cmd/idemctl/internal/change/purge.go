@@ -135,11 +135,7 @@ func (c *purgeCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	switch {
-	case c.dryRun:
-	case plan.Matched == 0: // a stopped purge may have deleted the records, but not yet their chunks
-		err = records.SweepChunks(ctx, c.App, c.keys)
-	default:
+	if !c.dryRun && plan.Matched > 0 {
 		if err := c.consent(ctx, plan); err != nil {
 			return err
 		}
@@ -149,6 +145,9 @@ func (c *purgeCommand) run(ctx context.Context, args []string) error {
 			}
 		}
 		err = plan.stopped(ctx, c.delete(ctx, plan))
+		if err == nil {
+			err = c.sweep(ctx, c.keys, plan.Deleted)
+		}
 	}
 	switch {
 	case pr.IsJSON():

@@ -8,41 +8,36 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
 )
 
-// A purge that is stopped after its last record leaves chunks without an owner.
-func TestRerunOfAPurgeRemovesChunks(t *testing.T) {
+// TestPurgeStoppedBeforeItsChunks stops a purge at each point in turn, and follows its advice.
+func TestPurgeStoppedBeforeItsChunks(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		args []string
-		code int
-		left int64
-	}{
-		"key":         {args: []string{"charge/1"}, code: app.ExitNotFound},
-		"condition":   {args: []string{"--scope", "charge"}},
-		"expired":     {args: []string{"--expired"}},
-		"another key": {args: []string{"charge/2"}, code: app.ExitNotFound, left: 2},
-		"dry run":     {args: []string{"--scope", "charge", "--dry-run"}, left: 2},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			a, _ := newTestApp(t, 0)
-			for _, chunkKind := range []string{kind.RunChunk, kind.HTTPChunk} {
-				require.NoError(t, a.Use(t.Context(), app.Write, func(s app.Store) error {
-					w := chunks.NewWriter(s, chunks.Value{Kind: chunkKind, Key: idem.Key{Scope: "charge", ID: "1"}, Version: 1}, 1<<20, time.Hour)
-					w.Add([]byte("output"))
-					w.Finish()
-					return w.Err()
-				}))
-			}
+	advised := 0
+	for asks, code := int64(0), app.ExitInterrupt; code != 0; asks++ {
+		a, errOut := newTestApp(t, 1)
+		require.NoError(t, a.Use(t.Context(), app.Write, func(s app.Store) error {
+			w := chunks.NewWriter(s, chunks.Value{Kind: kind.RunChunk, Key: idem.Key{Scope: "charge", ID: "0000"}, Version: 1}, 1<<20, time.Hour)
+			w.Add([]byte("output"))
+			w.Finish()
+			return w.Err()
+		}))
+		ctx := newFuse(t.Context(), asks)
+		code = a.Report(ctx, newTestPurge(a).run(ctx, nil))
+		if countRecords(t, a) != 1 { // only the chunk would be left
+			continue
+		}
+		advised++
+		require.Equal(t, app.ExitInterrupt, code)
+		require.Regexp(t, `deleted 1 record, but large results may remain .*\nTry: idemctl .*compact\n$`, errOut.String())
 
-			cmd := newPurgeCommand(a)
-			require.NoError(t, cmd.ParseFlags(append([]string{"--yes"}, c.args...)))
-			cmd.SetContext(t.Context())
-			require.Equal(t, c.code, a.Report(t.Context(), cmd.RunE(cmd, cmd.Flags().Args())))
-			require.Equal(t, c.left, countRecords(t, a))
-		})
+		require.NoError(t, newTestPurge(a).run(t.Context(), nil))
+		require.EqualValues(t, 1, countRecords(t, a), "a purge that matches nothing must not read every chunk")
+		require.NoError(t, records.SweepChunks(t.Context(), a, nil), "the first step of compact")
+		require.Zero(t, countRecords(t, a))
 	}
+	require.Positive(t, advised)
 }

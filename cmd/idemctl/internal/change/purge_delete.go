@@ -3,6 +3,7 @@ package change
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
@@ -28,7 +29,7 @@ func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 		if err := c.expire(ctx, plan, func() { shown.Step(int64(plan.Deleted)) }); err != nil {
 			return err
 		}
-		return c.deleteCompanions(ctx, plan)
+		return c.deleteScopeRecords(ctx, plan)
 	}
 	r, err := c.reader(ctx)
 	if err != nil {
@@ -53,7 +54,7 @@ func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 	}, func() { shown.Step(int64(plan.Deleted)) }); err != nil {
 		return err
 	}
-	return c.deleteCompanions(ctx, plan)
+	return c.deleteScopeRecords(ctx, plan)
 }
 
 // previewed reports whether a record is to be deleted and is still what the preview showed.
@@ -76,15 +77,25 @@ func (c *purgeCommand) choose(e *records.Entry, plan *purgePlan) bool {
 	return false
 }
 
-// deleteCompanions deletes the records of scopes that have lost their last item, and the chunks of deleted records.
-func (c *purgeCommand) deleteCompanions(ctx context.Context, plan *purgePlan) error {
-	if err := c.changeSome(ctx, plan.scopes.met, func(s app.Store, own *records.Entry) (*int, error) {
+// deleteScopeRecords deletes the records of scopes that have lost their last item.
+func (c *purgeCommand) deleteScopeRecords(ctx context.Context, plan *purgePlan) error {
+	return c.changeSome(ctx, plan.scopes.met, func(s app.Store, own *records.Entry) (*int, error) {
 		if !plan.mayLose(&own.Record) {
 			return nil, nil
 		}
 		return nil, deleteIfUnused(ctx, s, own)
-	}, func() {}); err != nil {
-		return err
+	}, func() {})
+}
+
+// sweep removes the chunks of deleted records: see records.SweepChunks. If it stops, another purge would match nothing and leave them.
+func (c *purgeCommand) sweep(ctx context.Context, owners []idem.Key, deleted int) error {
+	err := records.SweepChunks(ctx, c.App, owners)
+	if err == nil {
+		return nil
 	}
-	return records.SweepChunks(ctx, c.App, c.keys)
+	done := "deleted " + app.Plural(deleted, "record") + ", but large results may remain until they expire"
+	if by := app.Interrupted(ctx); by != nil {
+		return app.Fail(by.Code(), c.Hint("compact"), "%s: %w", done, by)
+	}
+	return fmt.Errorf("%s or idemctl compact removes them: %w", done, err)
 }
