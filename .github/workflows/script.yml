@@ -23,8 +23,9 @@ jobs:
     # The scripts run as root and install Debian 12's packages.
     container:
       image: golang:1.26-bookworm
-      # Tests wait for orphaned processes to be reaped, one mounts a small file system, and Chromium needs shared memory.
-      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+      # Tests wait for orphaned processes to be reaped, and mount file systems, also on loop devices that appear after the start.
+      # The host's /dev also gives Chromium enough shared memory.
+      options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
