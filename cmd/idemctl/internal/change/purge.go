@@ -146,7 +146,7 @@ func (c *purgeCommand) run(ctx context.Context, args []string) error {
 		}
 		err = plan.stopped(ctx, c.delete(ctx, plan))
 		if err == nil {
-			err = c.sweep(ctx, c.keys, plan.Deleted)
+			err = c.stoppedLate(ctx, c.deleteCompanions(ctx, plan), plan.Deleted)
 		}
 	}
 	switch {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
@@ -38,8 +39,8 @@ func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 		if slices.Contains(result.Deleted, info.Loss) {
 			owners = nil // the lost keys are unknown
 		}
-		if err := c.sweep(ctx, owners, len(result.Deleted)); err != nil {
-			return err
+		if err := records.SweepChunks(ctx, c.App, owners); err != nil {
+			return c.stoppedLate(ctx, err, len(result.Deleted))
 		}
 	}
 	if pr.IsJSON() {

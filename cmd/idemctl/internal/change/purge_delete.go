@@ -21,15 +21,12 @@ func (c *purgeCommand) selected(ctx context.Context, r *records.Reader, plan *pu
 	})
 }
 
-// delete carries the plan out. It counts what it did, whatever ends it.
+// delete deletes the plan's records. It counts what it did, whatever ends it.
 func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 	shown := app.NewProgress(c.App, "deleted", int64(plan.Matched), render.Count)
 	defer shown.End()
 	if c.expired {
-		if err := c.expire(ctx, plan, func() { shown.Step(int64(plan.Deleted)) }); err != nil {
-			return err
-		}
-		return c.deleteScopeRecords(ctx, plan)
+		return c.expire(ctx, plan, func() { shown.Step(int64(plan.Deleted)) })
 	}
 	r, err := c.reader(ctx)
 	if err != nil {
@@ -37,7 +34,7 @@ func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 	}
 	r.Most = changeWindow
 	chosen := c.selected(ctx, r, plan, func(e *records.Entry) bool { return c.choose(e, plan) })
-	if err := c.changeAll(ctx, chosen, func(s app.Store, e *records.Entry) (*int, error) {
+	return c.changeAll(ctx, chosen, func(s app.Store, e *records.Entry) (*int, error) {
 		err := s.Delete(ctx, e.Key, e.Version)
 		switch {
 		case err == nil:
@@ -51,10 +48,7 @@ func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 			return nil, nil
 		}
 		return nil, err
-	}, func() { shown.Step(int64(plan.Deleted)) }); err != nil {
-		return err
-	}
-	return c.deleteScopeRecords(ctx, plan)
+	}, func() { shown.Step(int64(plan.Deleted)) })
 }
 
 // previewed reports whether a record is to be deleted and is still what the preview showed.
@@ -77,19 +71,21 @@ func (c *purgeCommand) choose(e *records.Entry, plan *purgePlan) bool {
 	return false
 }
 
-// deleteScopeRecords deletes the records of scopes that have lost their last item.
-func (c *purgeCommand) deleteScopeRecords(ctx context.Context, plan *purgePlan) error {
-	return c.changeSome(ctx, plan.scopes.met, func(s app.Store, own *records.Entry) (*int, error) {
+// deleteCompanions deletes the records of scopes that have lost their last item, and the chunks of deleted records.
+func (c *purgeCommand) deleteCompanions(ctx context.Context, plan *purgePlan) error {
+	if err := c.changeSome(ctx, plan.scopes.met, func(s app.Store, own *records.Entry) (*int, error) {
 		if !plan.mayLose(&own.Record) {
 			return nil, nil
 		}
 		return nil, deleteIfUnused(ctx, s, own)
-	}, func() {})
+	}, func() {}); err != nil {
+		return err
+	}
+	return records.SweepChunks(ctx, c.App, c.keys)
 }
 
-// sweep removes the chunks of deleted records: see records.SweepChunks. If it stops, another purge would match nothing and leave them.
-func (c *purgeCommand) sweep(ctx context.Context, owners []idem.Key, deleted int) error {
-	err := records.SweepChunks(ctx, c.App, owners)
+// stoppedLate explains an error between the last record and the last chunk. A rerun would match nothing, and leave the chunks.
+func (c *purgeCommand) stoppedLate(ctx context.Context, err error, deleted int) error {
 	if err == nil {
 		return nil
 	}
