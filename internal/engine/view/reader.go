@@ -196,8 +196,9 @@ func (r *Reader) LearnTree(most int) error {
 	n := 0
 	err := r.file.Read(func(root pagewalk.Bucket) error {
 		c := format.ReadTree(root, r.Current().Runs).Source(nil)
-		for key, _ := c.Next(); key != nil && n <= most; key, _ = c.Next() {
+		for key, value := c.Next(); key != nil && n <= most; key, value = c.Next() {
 			r.inTree.Add(key)
+			r.file.Touched(root, len(value))
 			n++
 		}
 		return c.Err()

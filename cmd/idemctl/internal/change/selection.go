@@ -16,8 +16,8 @@ import (
 const (
 	// changeWindow is how many records are read before they are changed.
 	changeWindow = 8 * app.WritesAtOnce
-	// changeBytes bounds the records that are changed concurrently, because a change may read their values.
-	changeBytes = 32 << 20
+	// changeBytes bounds the records that are changed concurrently, because a change may copy their values several times.
+	changeBytes = 8 << 20
 )
 
 // selection is what purge, resolve and extend have in common: the records that the user names or selects, and how they consent.

@@ -86,3 +86,29 @@ func TestLedgerExtendsRecordsTogether(t *testing.T) {
 		})
 	}
 }
+
+func TestLedgerExtendsFewLargeRecordsAtATime(t *testing.T) {
+	for name, value := range map[string][]byte{"chunks": []byte(`{"stored":{}}`), "inline": make([]byte, largeValue+1)} {
+		synctest.Test(t, func(t *testing.T) {
+			store := &memoryTurns{MemoryStore: idem.NewMemoryStore(idem.MemoryConfig{})}
+			l := newLedger(t.Context(), store, ledgerSettings{Flags: job.Flags{Scope: "s", Retention: 9 * time.Hour, RetentionSet: true}})
+			for id := range 6 * largeAtOnce {
+				rec := store.complete(t, fmt.Sprint(id), time.Hour)
+				if id%2 == 0 {
+					rec.Value = value
+				}
+				rec, err := store.Swap(t.Context(), rec.Version, rec)
+				require.NoError(t, err)
+				require.True(t, l.extendSoon(rec))
+			}
+			require.NoError(t, l.finish(false).notExtended)
+			require.Equal(t, 1+3, store.turns, "one group of the small records, and three of those with %s", name)
+
+			time.Sleep(8 * time.Hour)
+			for id := range 6 * largeAtOnce {
+				_, err := store.Get(t.Context(), idem.Key{Scope: "s", ID: fmt.Sprint(id)})
+				require.NoError(t, err, name)
+			}
+		})
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
 )
@@ -22,6 +23,9 @@ const (
 	keepDelay = 100 * time.Millisecond
 	// safeToQueue is how long a record must have left for its extension to wait in the queue.
 	safeToQueue = 10 * time.Minute
+	// largeAtOnce is how many records with chunks, or with more than largeValue bytes, are written concurrently.
+	largeAtOnce = 16
+	largeValue  = 32 << 10
 )
 
 // expiryWrites is a ledger's queue of records whose expiries must move.
@@ -220,16 +224,10 @@ func (l *ledger) writePending() {
 	}
 	w.timer.Stop()
 	slices.Sort(w.pending)
-	ids := slices.Compact(w.pending)
-	err := l.store.Turns(l.ctx, func(s app.Store) (more bool, err error) {
-		n := min(len(ids), app.WritesAtOnce)
-		expiries, err := app.AtOnce(l.ctx, ids[:n], func(id string) (time.Time, error) { return l.write(s, id) })
-		for _, at := range expiries {
-			w.firstExpiry = earlierOf(w.firstExpiry, at)
-		}
-		ids = ids[n:]
-		return len(ids) > 0, err
-	})
+	large, err := l.writeAll(slices.Compact(w.pending), app.WritesAtOnce, isLarge)
+	if err == nil && len(large) > 0 {
+		_, err = l.writeAll(large, largeAtOnce, func(idem.Record) bool { return false })
+	}
 	l.readsLeft.Add(-int64(len(w.pending))) // single reads would contend with further writes
 	if w.extends {
 		w.notExtended = cmp.Or(w.notExtended, err)
@@ -238,14 +236,47 @@ func (l *ledger) writePending() {
 	w.fail(err)
 }
 
-// write moves the expiry of a record if that still keeps its item from running. After a renewal, it returns the expiry.
-func (l *ledger) write(s idem.Store, id string) (expires time.Time, err error) {
-	rec, err := s.Get(l.ctx, idem.Key{Scope: l.Scope, ID: id})
-	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrCorrupt) { // a corrupt record fails its item
-		return expires, nil
-	} else if err != nil {
-		return expires, err
+// isLarge reports whether a write of the record copies so much that a full group would take too much memory, and too long a turn.
+func isLarge(rec idem.Record) bool {
+	_, chunked := runvalue.RefersToOutput(rec)
+	return chunked || len(rec.Value) > largeValue
+}
+
+// writeAll writes the records in groups, and returns the ids of those that it has left because of skip.
+func (l *ledger) writeAll(ids []string, atOnce int, skip func(idem.Record) bool) (skipped []string, err error) {
+	type outcome struct {
+		expires time.Time
+		skipped bool
 	}
+	err = l.store.Turns(l.ctx, func(s app.Store) (more bool, err error) {
+		group := ids[:min(len(ids), atOnce)]
+		outcomes, err := app.AtOnce(l.ctx, group, func(id string) (outcome, error) {
+			rec, err := s.Get(l.ctx, idem.Key{Scope: l.Scope, ID: id})
+			switch {
+			case errors.Is(err, idem.ErrNotFound), errors.Is(err, idem.ErrCorrupt): // a corrupt record fails its item
+				return outcome{}, nil
+			case err != nil:
+				return outcome{}, err
+			case skip(rec):
+				return outcome{skipped: true}, nil
+			}
+			expires, err := l.write(s, rec)
+			return outcome{expires: expires}, err
+		})
+		for i, o := range outcomes {
+			l.writes.firstExpiry = earlierOf(l.writes.firstExpiry, o.expires)
+			if o.skipped {
+				skipped = append(skipped, group[i])
+			}
+		}
+		ids = ids[len(group):]
+		return len(ids) > 0, err
+	})
+	return skipped, err
+}
+
+// write moves the expiry of a record if that still keeps its item from running. After a renewal, it returns the expiry.
+func (l *ledger) write(s idem.Store, rec idem.Record) (expires time.Time, err error) {
 	rec, err = private.Amend(l.ctx, s, rec, func(next *idem.Record) (due bool) {
 		if l.writes.renews { // that reaches further than a longer retention
 			next.ExpiresAt, due = rules.Renewal(next.ExpiresAt, idem.StoreNow(s), l.Retention)
