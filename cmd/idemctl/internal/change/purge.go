@@ -54,7 +54,8 @@ Records written after the summary are skipped; changed ones give exit code 5.
 Running attempts are skipped unless you pass --include-processing and confirm
 the file's name. So are interrupted commands that still have a running process.
 If only some of the given keys exist, those are deleted, with exit code 5. A
-purge can be stopped and rerun at any time, with a new file for --backup.
+purge can be stopped and rerun at any time, with a new file for --backup. If a
+rerun matches nothing, idemctl compact removes any chunks that were left.
 
 A corrupt record blocks its key until you delete it with --damaged. Passing the
 key idem.lost/… that idemctl check prints accepts a whole loss.
