@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261228210033-624e2dbeba08
+	github.com/idembolt/idem v0.0.0-20261229013350-543ee947de72
 	github.com/idembolt/idem/idempg v0.0.0-20261228210033-47e9728bc7ae
 	github.com/idembolt/idem/idemredis v0.0.0-20261228210033-4c1acd50cb81
 	github.com/jackc/pgx/v5 v5.13.0
