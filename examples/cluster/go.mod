@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261229013350-543ee947de72
-	github.com/idembolt/idem/idempg v0.0.0-20261228210033-47e9728bc7ae
+	github.com/idembolt/idem/idempg v0.0.0-20261229013351-170379c3490a
 	github.com/idembolt/idem/idemredis v0.0.0-20261229013351-3b450bc044cb
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
