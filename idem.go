@@ -70,6 +70,10 @@
 // timeout from a payment provider does not mean "not charged". [Retryable] and
 // [WithClassifier] change how an error is classified.
 //
+// A lost connection is a plain error, although the server may have done the work.
+// Pass [Attempt.ChildKey] to a server that deduplicates, and otherwise use
+// idemhttp.Send or [Unknown]; see docs/library.md#calling-a-server.
+//
 // # Interrupted attempts
 //
 // When the process dies in the middle of an attempt, nobody knows whether the
