@@ -74,7 +74,7 @@ func ExampleInbox_Handle() {
 			return b.Put([]byte("account"), strconv.AppendInt(nil, int64(balance), 10))
 		})
 		fmt.Println(d.MessageID, "redelivered:", d.Redelivered, "->", outcome, err)
-		return err == nil || errors.Is(err, idem.ErrFailed) // else nack
+		return err == nil || !errors.Is(err, idem.ErrInterrupted) && errors.Is(err, idem.ErrFailed) // else nack
 	}
 	rabbit := &broker{queue: []delivery{
 		{MessageID: "m-1", Body: "100"}, {MessageID: "m-2", Body: "20"}, {MessageID: "m-1", Body: "100", Redelivered: true},

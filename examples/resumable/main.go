@@ -29,10 +29,11 @@ func main() {
 }
 
 // send stands in for a mail server. It takes no context, so Ctrl-C lets it finish.
+// A real one connects first and returns that error unmarked, so that the next run retries the address.
 func send(address string) error {
 	time.Sleep(200 * time.Millisecond)
 	_, err := fmt.Println("invited", address)
-	return err
+	return idem.Unknown(err) // the server may have accepted the mail
 }
 
 func invite(ctx context.Context, path string, addresses io.Reader, send func(string) error) error {
@@ -47,9 +48,13 @@ func invite(ctx context.Context, path string, addresses io.Reader, send func(str
 		if address == "" {
 			continue
 		}
-		_, err := idem.Do(ctx, guard, idem.Key{Scope: "invite", ID: address}, nil,
+		key := idem.Key{Scope: "invite", ID: address}
+		_, err := idem.Do(ctx, guard, key, nil,
 			func(context.Context, *idem.Attempt) (struct{}, error) { return struct{}{}, send(address) })
-		if err != nil && !errors.Is(err, idem.ErrInProgress) { // in progress: another copy has this address
+		var busy *idem.InProgressError
+		switch {
+		case errors.As(err, &busy) && busy.Record.Key == key: // another copy has this address
+		case err != nil:
 			failures = append(failures, fmt.Errorf("%s: %w", address, err))
 		}
 	}

@@ -158,7 +158,7 @@ func refuse(w http.ResponseWriter, err error) {
 	var failed *idem.FailedError
 	var illegal *fsm.IllegalError
 	switch {
-	case errors.As(err, &failed): // the same text as the first time
+	case !errors.Is(err, idem.ErrInterrupted) && errors.As(err, &failed): // the same text as the first time
 		status, text = http.StatusConflict, failed.Record.Error
 	case idem.Classify(err) == idem.OutcomePermanent:
 		status, text = http.StatusConflict, err.Error()

@@ -20,6 +20,7 @@ import (
 	_ "modernc.org/sqlite"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/idemhttp"
 )
 
 // Order is charged for in a job.
@@ -41,8 +42,10 @@ type worker struct {
 // Work goes by the order, not by the job: one that was enqueued twice is charged once, too.
 func (w *worker) Work(ctx context.Context, job *river.Job[Order]) error {
 	key := idem.Key{Scope: "charge", ID: job.Args.ID}
-	res, err := idem.Do(ctx, w.guard, key, job.Args, func(context.Context, *idem.Attempt) (string, error) { return w.charge(job.Args) })
-	if errors.Is(err, idem.ErrFailed) {
+	res, err := idem.Do(ctx, w.guard, key, job.Args, func(ctx context.Context, _ *idem.Attempt) (string, error) {
+		return idemhttp.Send(ctx, func(ctx context.Context) (string, error) { return w.charge(ctx, job.Args) })
+	})
+	if !errors.Is(err, idem.ErrInterrupted) && errors.Is(err, idem.ErrFailed) { // an interruption may wrap another key's failure
 		return river.JobCancel(err) // it would fail each time
 	}
 	if err != nil {
@@ -51,7 +54,8 @@ func (w *worker) Work(ctx context.Context, job *river.Job[Order]) error {
 	return w.mail(res.Value)
 }
 
-func (w *worker) charge(o Order) (receipt string, err error) {
+// charge stands in for an HTTP request, made with the context, to a provider that does not deduplicate.
+func (w *worker) charge(_ context.Context, o Order) (receipt string, err error) {
 	w.charges++
 	return fmt.Sprintf("receipt %d: %d for %s", w.charges, o.Amount, o.ID), nil
 }
