@@ -38,8 +38,11 @@ func (c idemctl) sinceThirdRelease() stored.Cases {
 
 // observe runs a command and adds its exit code and output to the answers.
 func (c idemctl) observe(r *stored.Run, input, name string, args ...string) {
+	observeCommand(r, c.command(name, args...), input)
+}
+
+func observeCommand(r *stored.Run, cmd *exec.Cmd, input string) {
 	var stderr strings.Builder
-	cmd := c.command(name, args...)
 	cmd.Env, cmd.Stdin, cmd.Stderr = append(cmd.Env, "EFFECT="+r.Effect()), strings.NewReader(input), &stderr
 	out, err := cmd.Output()
 	if err != nil {

@@ -103,5 +103,5 @@ func (c idemctl) lastLine(r *stored.Run) {
 
 // purged returns the cases whose records are purged with a backup, and replayed after its import.
 func (c idemctl) purged() stored.Cases {
-	return stored.Join(c.sinceFifthRelease(), c.sinceSixthRelease(), stored.Cases{"run-large": c.cases()["run-large"]})
+	return stored.Join(c.sinceFifthRelease(), c.sinceSixthRelease(), c.sinceSeventhRelease(), stored.Cases{"run-large": c.cases()["run-large"]})
 }
