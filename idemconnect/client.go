@@ -31,6 +31,9 @@ func WithKey(ctx context.Context, key string) context.Context { return idemrpc.W
 // WrapUnary puts a key on unary calls and tries them again. A program that sends the same connect.Request once more makes
 // another call, with another key. Place it before any retry interceptor. In the other order, only the sequential retries of
 // a failed call share a key.
+//
+// If the key is random, CodeDeadlineExceeded and CodeCanceled also match the corresponding context errors. A guarded
+// function that returns one is then interrupted, because running it again would send another key.
 func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 	return func(ctx context.Context, request connect.AnyRequest) (reply connect.AnyResponse, err error) {
 		if !request.Spec().IsClient {
@@ -60,6 +63,9 @@ func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		})
 		if key := addedKeyOf(request.Header()); key != nil {
 			key.finish(request, err)
+			if !given {
+				err = withContextError(err)
+			}
 		}
 		return reply, err
 	}

@@ -1,0 +1,53 @@
+package idemconnect
+
+import (
+	"context"
+	"maps"
+
+	"connectrpc.com/connect"
+)
+
+// withContextError makes a code that reports an ended context match that context's error, which idem.Classify takes for an
+// unknown outcome. Connect's errors do not match it if the server noticed the deadline first, or if the context has a cause.
+// Every other error is returned unchanged.
+func withContextError(err error) error {
+	switch connect.CodeOf(err) {
+	case connect.CodeDeadlineExceeded:
+		return alsoMatching(err, context.DeadlineExceeded)
+	case connect.CodeCanceled:
+		return alsoMatching(err, context.Canceled)
+	default:
+		return err
+	}
+}
+
+// alsoMatching returns an error like err that also matches contextErr. A *connect.Error keeps its type, which programs assert.
+func alsoMatching(err, contextErr error) error {
+	original, ok := err.(*connect.Error) //nolint:errorlint // another interceptor's wrapper must be kept
+	if !ok {
+		return &cutOffError{err.Error(), err, contextErr}
+	}
+	newError := connect.NewError
+	if connect.IsWireError(original) {
+		newError = connect.NewWireError
+	}
+	matching := newError(original.Code(), &cutOffError{original.Message(), original, contextErr})
+	maps.Copy(matching.Meta(), original.Meta())
+	for _, detail := range original.Details() {
+		matching.AddDetail(detail)
+	}
+	return matching
+}
+
+// cutOffError wraps err and also matches contextErr. It is a net.Error, so that a guard disregards the mark of a context's cause
+// within it.
+type cutOffError struct {
+	message         string
+	err, contextErr error
+}
+
+func (e *cutOffError) Error() string        { return e.message }
+func (e *cutOffError) Unwrap() error        { return e.err }
+func (e *cutOffError) Is(target error) bool { return target == e.contextErr }
+func (e *cutOffError) Timeout() bool        { return e.Is(context.DeadlineExceeded) }
+func (e *cutOffError) Temporary() bool      { return e.Timeout() }
