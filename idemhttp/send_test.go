@@ -1,0 +1,117 @@
+package idemhttp_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/idemhttp"
+)
+
+func ExampleSend() {
+	provider := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		fmt.Println("charged")
+		panic(http.ErrAbortHandler) // the answer is lost
+	}))
+	defer provider.Close()
+	charge := func(ctx context.Context) ([]byte, error) {
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, provider.URL, nil)
+		if err != nil {
+			return nil, idem.Retryable(err)
+		}
+		resp, err := provider.Client().Do(req)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = resp.Body.Close() }()
+		switch resp.StatusCode {
+		case http.StatusOK:
+			return io.ReadAll(resp.Body)
+		case http.StatusPaymentRequired:
+			return nil, idem.Permanent(errors.New("card declined"))
+		}
+		return nil, errors.New(resp.Status)
+	}
+
+	g, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
+	if err != nil {
+		panic(err)
+	}
+	for range 2 {
+		_, err := idem.Do(context.Background(), g, idem.Key{Scope: "charge", ID: "order-1"}, nil,
+			func(ctx context.Context, _ *idem.Attempt) ([]byte, error) { return idemhttp.Send(ctx, charge) })
+		fmt.Println("interrupted:", errors.Is(err, idem.ErrInterrupted))
+	}
+	// Output:
+	// charged
+	// interrupted: true
+	// interrupted: true
+}
+
+func TestSendMarks(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(server.Close)
+	online := server.Client()
+	offline := &http.Client{Transport: &http.Transport{
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, os.ErrDeadlineExceeded },
+	}}
+	const nothing, permanent, unknown = idem.OutcomeNothing, idem.OutcomePermanent, idem.OutcomeUnknown
+	type clients = []*http.Client
+	declined, throttled := idem.Permanent(io.EOF), idem.Retryable(io.EOF)
+	for name, c := range map[string]struct {
+		requests clients
+		err      error
+		ended    bool
+		want     idem.Outcome
+	}{
+		"no traced request":         {err: io.EOF, want: unknown},
+		"no connection":             {requests: clients{offline}, err: os.ErrDeadlineExceeded, want: nothing},
+		"no connection, ended":      {requests: clients{offline}, err: declined, ended: true, want: nothing},
+		"no connection, Unknown":    {requests: clients{offline}, err: idem.Unknown(io.EOF), want: unknown},
+		"connection":                {requests: clients{online}, err: io.EOF, want: unknown},
+		"no second connection":      {requests: clients{online, offline}, err: io.EOF, want: unknown},
+		"decline":                   {requests: clients{online}, err: declined, want: permanent},
+		"wrapped 429":               {requests: clients{online}, err: fmt.Errorf("charge: %w", throttled), want: nothing},
+		"mark after the end":        {requests: clients{online}, err: throttled, ended: true, want: unknown},
+		"mark in a join":            {requests: clients{online}, err: errors.Join(throttled, io.EOF), want: unknown},
+		"mark in a network error":   {requests: clients{online}, err: &url.Error{Err: throttled}, want: unknown},
+		"another key's failure":     {requests: clients{online}, err: &idem.FailedError{}, want: unknown},
+		"mark around a whole chain": {requests: clients{online}, err: idem.Retryable(&url.Error{Err: declined}), want: nothing},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			value, err := idemhttp.Send(ctx, func(ctx context.Context) (int, error) {
+				for _, client := range c.requests {
+					req, err := http.NewRequestWithContext(ctx, http.MethodPost, server.URL, nil)
+					require.NoError(t, err)
+					resp, err := client.Do(req)
+					require.Equal(t, client == online, err == nil, err)
+					if err == nil {
+						require.NoError(t, resp.Body.Close())
+					}
+				}
+				if c.ended {
+					cancel()
+				}
+				return 7, c.err
+			})
+			require.Equal(t, 7, value)
+			require.ErrorIs(t, err, c.err)
+			require.Equal(t, c.want, idem.Classify(err))
+		})
+	}
+	_, err := idemhttp.Send[int](t.Context(), nil)
+	require.ErrorIs(t, err, idem.ErrInvalidInput)
+}
