@@ -42,7 +42,8 @@ var (
 	ErrLeaseLost = errors.New("lease lost")
 	// ErrValueNotKept is returned when the work was done but its value was too
 	// large, or could not be encoded, and was not stored. From Step, it means
-	// that only that step was done.
+	// that only that step was done. A function can also pass it on from an inner
+	// call, so a key's work is done only if its Record.State is Completed.
 	ErrValueNotKept = errors.New("done, but its result was not kept")
 	// ErrNoRoom is returned by Step when the steps of the attempt leave no room for
 	// another one, see MaxSteps, MaxStepBytes and Attempt.KeepRoom. It did not run.

@@ -8,7 +8,13 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/inbox"
+	"github.com/idembolt/idem/internal/testkit/brokertest"
 )
+
+func TestInnerOutcomes(t *testing.T) {
+	t.Parallel()
+	brokertest.InnerOutcomes(t, brokertest.Outers(t))
+}
 
 // The consumers for NATS, Kafka and Watermill acknowledge a message if its verdict has no error.
 func TestWorkThatStoppedAtAStepIsNotAcknowledged(t *testing.T) {

@@ -57,7 +57,7 @@ func Exercise(t *testing.T, a Adapter) {
 	}{
 		{"killed", testKilled}, {"deadly message", testDeadly}, {"poison", testPoison}, {"redelivery while the handler runs", testRedelivery},
 		{"handler slower than the broker's patience", testSlowHandler}, {"lost answer", testLostAnswer}, {"stop", testStop},
-		{"handler cut off by a stop", testCutOff},
+		{"handler cut off by a stop", testCutOff}, {"unfinished work", testUnfinished},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
