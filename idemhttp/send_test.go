@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,10 +26,11 @@ func ExampleSend() {
 	}))
 	defer provider.Close()
 	charge := func(ctx context.Context) ([]byte, error) {
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, provider.URL, nil)
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, provider.URL, strings.NewReader("amount=120"))
 		if err != nil {
 			return nil, idem.Retryable(err)
 		}
+		req.GetBody = nil // turns off the retries of net/http
 		resp, err := provider.Client().Do(req)
 		if err != nil {
 			return nil, err
