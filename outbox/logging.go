@@ -10,7 +10,7 @@ import (
 )
 
 // WithLogger logs to h, as warnings, why events or messages wait or are given up: at most one line a second of each kind, with how many were left
-// out. Ids are hashed, as by idem.WithLogger. The default, and nil, logs nothing.
+// out. Ids are hashed, as by idem.WithLogger. The default, and nil, logs nothing. A publish that has not returned for a minute is logged once.
 func WithLogger(h slog.Handler) RelayOption {
 	var l *failureLog
 	if h != nil {

@@ -83,6 +83,12 @@ func (s Settings) Attempt(ctx context.Context, publish func(context.Context, Eve
 		}
 		ended(failure)
 	}()
+	if s.log != nil {
+		stalled := time.AfterFunc(time.Minute, func() {
+			s.Warn(ctx, "outbox: a publish has not returned", e.ID, "no answer for a minute: check the broker and the connection to it")
+		})
+		defer stalled.Stop()
+	}
 	err := publish(ctx, e)
 	if err == nil {
 		failure = nil
