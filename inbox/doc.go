@@ -3,16 +3,24 @@
 // Brokers deliver at least once. The handler's effect is written by a transaction
 // of the store's file, and the mark that the message was handled commits with it:
 //
-//	payments, err := inbox.New(guard, "payments-queue")
+//	billing, err := inbox.New(guard, "billing")
 //	...
-//	outcome, err := payments.Handle(ctx, msg.ID, func(ctx context.Context, tx *idem.Tx) error {
+//	outcome, err := billing.Handle(ctx, msg.ID, func(ctx context.Context, tx *idem.Tx) error {
 //		return tx.Bucket("balances").Put(account, balance)
 //	})
 //
 // Use it where the effect is in buckets of the store's file. A handler that works
 // elsewhere, by calling another service, can take part in no transaction: use
 // idem.Do, which knows of outcomes that nobody knows. To hand on events that follow
-// from the message, append them to an outbox in the same transaction.
+// from the message, append them to an outbox in the same transaction: if a publish
+// fails after the commit, the redelivery is a duplicate and the event is lost.
+//
+// # Sources
+//
+// A source names one handler, not a topic. If billing and shipping share a source,
+// whichever comes second takes the message for a duplicate and skips it. Replicas of
+// one handler must share its source. An existing handler must keep its name, because
+// under a new one it forgets its messages and handles their redeliveries again.
 //
 // # What to tell the broker
 //
@@ -30,6 +38,9 @@
 //   - any other error is the handler's or the store's. Nothing was kept, so a
 //     redelivery runs the handler again.
 //
+// An error can also match those of a guarded call within the handler. [IsFinal] tells
+// them apart, and reports which messages belong among the dead letters.
+//
 // Modules idemnats and idemkafka do so for NATS JetStream and Kafka, idemwatermill
 // for what Watermill speaks to. [Consumer] is for adapters of other brokers.
 //
@@ -44,6 +55,10 @@
 // The retention is the window: a message that comes again after it is handled
 // again. It must be longer than the broker may redeliver, dead letters that a
 // person puts back included.
+//
+// The same holds for a handler that uses idem.Do, whose default retention is 24 hours.
+// A dead letter that is replayed after that retention, or after a purge of its key, runs
+// its finished steps again. Choose a retention that covers the replay.
 //
 // # Costs
 //

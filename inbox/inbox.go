@@ -59,8 +59,9 @@ type Option func(*Inbox)
 // default is DefaultRetention.
 func WithRetention(d time.Duration) Option { return func(in *Inbox) { in.retention = d } }
 
-// New returns the inbox of a source: the queue, topic or sender within which
-// message ids are unique. Sources do not know each other's messages. A source has
+// New returns the inbox of a source, which names one handler of one queue, topic or
+// sender. Of two handlers that share a source, only one gets each message, so only
+// replicas may share it. Keep the name: a new one forgets the messages. A source has
 // 1 to 122 bytes of ASCII letters, digits and "._:@-".
 //
 // Of the guard's options its policy's answer to interrupted attempts, its waiting

@@ -91,7 +91,7 @@ var layout = map[string]string{
 	"idemsql":   "idem private rules sleep",
 	"idemtest":  "idem imported probe",
 	"probe":     "sleep",
-	"inbox":     "idem outbox position sleep verdict",
+	"inbox":     "idem outbox position rules sleep verdict",
 	"lock":      "idem rules",
 	"outbox":    "idem sealed",
 	"migrate":   "capability idem moving passthrough retry sleep",

@@ -68,10 +68,12 @@ var errCharge = errors.New("the charge failed")
 // inner is a state in which the work for a message finds the key of its inner call.
 type inner struct {
 	name    string
-	input   int           // of the earlier call; the work passes 0
-	err     error         // what the inner function returns
-	verdict *idem.Verdict // an operator's, if any
-	want    error         // what the inner call then returns
+	input   int               // of the earlier call; the work passes 0
+	err     error             // what the inner function returns
+	verdict *idem.Verdict     // an operator's, if any
+	want    error             // what the inner call then returns
+	mark    func(error) error // that the work puts around it, if any
+	final   bool              // the first delivery makes a dead letter
 }
 
 func inners() []inner {
@@ -79,11 +81,15 @@ func inners() []inner {
 	return []inner{
 		{name: "completed"},
 		{name: "released", err: errCharge, want: errCharge},
-		{name: "failed", err: idem.Permanent(errCharge), want: idem.ErrFailed},
+		{name: "failed", err: idem.Permanent(errCharge), want: idem.ErrFailed, final: true},
+		{name: "failed-Retryable", err: idem.Permanent(errCharge), want: idem.ErrFailed, mark: idem.Retryable},
+		{name: "released-Permanent", err: errCharge, want: errCharge, mark: idem.Permanent, final: true},
 		{name: "interrupted", err: idem.Unknown(errCharge), want: idem.ErrInterrupted},
 		{name: "not-kept", err: idem.Unknown(errCharge), verdict: &notKept, want: idem.ErrValueNotKept},
 		{name: "undecodable", err: idem.Unknown(errCharge), verdict: &otherType, want: idem.ErrUndecodable},
-		{name: "mismatch", input: 1, want: idem.ErrMismatch},
+		{name: "mismatch", input: 1, want: idem.ErrMismatch, final: true},
+		{name: "mismatch-Retryable", input: 1, want: idem.ErrMismatch, mark: idem.Retryable},
+		{name: "not-kept-Permanent", err: idem.Unknown(errCharge), verdict: &notKept, want: idem.ErrValueNotKept, mark: idem.Permanent, final: true},
 	}
 }
 
@@ -99,10 +105,14 @@ func (in inner) prepare(t *testing.T) Work {
 		must(t, err)
 	}
 	return func(ctx context.Context) error {
-		if _, err := idem.Do(ctx, g, key, 0, charge); err != nil {
-			return fmt.Errorf("charge: %w", err)
+		_, err := idem.Do(ctx, g, key, 0, charge)
+		if err == nil {
+			return nil
 		}
-		return nil
+		if in.mark != nil {
+			err = in.mark(err)
+		}
+		return fmt.Errorf("charge: %w", err)
 	}
 }
 
@@ -115,10 +125,19 @@ func InnerOutcomes(t *testing.T, outers map[string]Outer) {
 			t.Run(id, func(t *testing.T) {
 				charge := in.prepare(t)
 				deliveries, dead := deliver(t, func(ctx context.Context) error { return outer(ctx, id, charge) })
-				if !errors.Is(deliveries[0], in.want) {
-					t.Errorf("the handler returned %v, want %v", deliveries[0], in.want)
+				var failed *idem.FailedError // matches nothing within it
+				first := deliveries[0]
+				if errors.As(first, &failed) && failed.Cause != nil {
+					first = failed.Cause
 				}
-				if dead != (in.want != nil) {
+				if !errors.Is(first, in.want) {
+					t.Errorf("the handler returned %v, want %v", first, in.want)
+				}
+				wantDeliveries := allowedDeliveries
+				if in.want == nil || in.final {
+					wantDeliveries = 1
+				}
+				if dead != (in.want != nil) || len(deliveries) != wantDeliveries {
 					t.Errorf("dead letter: %t, after %v", dead, deliveries)
 				}
 			})
