@@ -86,6 +86,7 @@ func TestSendMarks(t *testing.T) {
 		"decline":                   {requests: clients{online}, err: declined, want: permanent},
 		"wrapped 429":               {requests: clients{online}, err: fmt.Errorf("charge: %w", throttled), want: nothing},
 		"mark after the end":        {requests: clients{online}, err: throttled, ended: true, want: unknown},
+		"mark joined with nil":      {requests: clients{online}, err: errors.Join(declined, nil), want: permanent},
 		"mark in a join":            {requests: clients{online}, err: errors.Join(throttled, io.EOF), want: unknown},
 		"mark in a network error":   {requests: clients{online}, err: &url.Error{Err: throttled}, want: unknown},
 		"another key's failure":     {requests: clients{online}, err: &idem.FailedError{}, want: unknown},
