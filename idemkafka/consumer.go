@@ -28,6 +28,7 @@ type Handler func(ctx context.Context, id string, record *kgo.Record) error
 // The client's options say where the brokers are, which group and which topics: kgo.SeedBrokers, kgo.ConsumerGroup, kgo.ConsumeTopics. Commits
 // and what happens in a rebalance are Consume's own. The other options are those of a relay; at most as many records are handled at a time as
 // there are partitions, or workers. Records of aborted transactions are skipped unless kgo.FetchIsolationLevel specifies otherwise.
+// The default of kgo.FetchMaxWait is 500 ms here, because a longer wait slows a partition that has a backlog.
 //
 // The records of a partition are handled one after the other. One that fails is tried again after a pause, and those behind it wait; see
 // inbox.Consumer.Handle for which errors count. Other partitions go on. When a partition moves to another member of the group, that waits
@@ -40,9 +41,10 @@ func Consume(ctx context.Context, client []kgo.Opt, handle Handler, dead DeadLet
 	if err != nil {
 		return err
 	}
+	defaults := []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(fetchMaxWait)}
 	for {
 		c := &consumption{Consumer: run, handle: handle, dead: dead, partitions: make(map[place]*partition), attempts: make(map[place]attempts)}
-		c.client, err = kgo.NewClient(slices.Concat([]kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}, client, []kgo.Opt{
+		c.client, err = kgo.NewClient(slices.Concat(defaults, client, []kgo.Opt{
 			kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.KeepRetryableFetchErrors(), kgo.WithHooks(c),
 			kgo.OnOffsetsFetched(c.fetched), kgo.OnPartitionsRevoked(c.revoked), kgo.OnPartitionsLost(c.lost),
 		})...)

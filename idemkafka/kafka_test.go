@@ -56,13 +56,12 @@ func group(address string) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.SeedBrokers(address), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
 		kgo.SessionTimeout(sessionTimeout), kgo.RebalanceTimeout(5 * time.Second), kgo.HeartbeatInterval(heartbeat),
-		kgo.FetchMaxWait(100 * time.Millisecond),
 	}
 }
 
 func connect(address string, network *brokertest.Network) (broker brokertest.Broker, err error) {
 	dialer := kgo.Dialer(network.DialContext)
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), dialer, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(address), dialer)
 	if err != nil {
 		return broker, err
 	}

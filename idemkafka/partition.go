@@ -2,6 +2,7 @@ package idemkafka
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -11,6 +12,10 @@ import (
 const (
 	maxBatch   = 500 // records between two commits
 	maxWaiting = 4   // batches of a partition that has fallen behind
+
+	// fetchMaxWait replaces the client's default of 5 seconds. While a partition is paused, the broker holds the fetch for its idle
+	// partitions this long, and resuming does not interrupt that fetch. A backlog therefore advances by only a few batches per wait.
+	fetchMaxWait = 500 * time.Millisecond
 )
 
 // partition handles the records of a partition in their order, in a goroutine that ends when it is stopped.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,13 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// pingAfter is how long a record waits before the producer checks that a broker is reachable.
+// pingAfter is how long a record waits before the producer checks that a broker is reachable and the topic still exists.
 const pingAfter = 2 * time.Second
 
 // producer writes records and reports the outages that the client would wait out silently.
 type producer struct {
 	client *kgo.Client
 	down   atomic.Bool // the last ping failed
+	found  sync.Map    // the set of topics that have accepted a record, and need no check before the next
 }
 
 // produce returns nil only if the topic has the record. After an error, the record may still arrive.
@@ -34,7 +36,7 @@ func (p *producer) produce(ctx context.Context, record *kgo.Record) error {
 	last := to.lastPurge()
 	ends, err := last.endOffsets(ctx, to)
 	if err == nil {
-		err = p.write(ctx, record)
+		err = p.write(ctx, to, record)
 	}
 	switch {
 	case errors.Is(err, kerr.UnknownTopicID):
@@ -48,8 +50,23 @@ func (p *producer) produce(ctx context.Context, record *kgo.Record) error {
 	return nil
 }
 
-// write waits no longer than ctx allows. The client itself never gives up a record that the brokers may have.
-func (p *producer) write(ctx context.Context, record *kgo.Record) error {
+// write sends a record unless its topic is missing.
+func (p *producer) write(ctx context.Context, to destination, record *kgo.Record) error {
+	if _, found := p.found.Load(to.topic); !found {
+		if err := to.checkTopic(ctx); err != nil {
+			return err
+		}
+	}
+	if err := p.send(ctx, to, record); err != nil {
+		p.found.Clear() // otherwise each of several deleted topics would occupy the workers in turn
+		return err
+	}
+	p.found.Store(to.topic, struct{}{})
+	return nil
+}
+
+// send waits no longer than ctx allows. The client itself never gives up a record that the brokers may have.
+func (p *producer) send(ctx context.Context, to destination, record *kgo.Record) error {
 	written := make(chan error, 1)
 	p.client.Produce(ctx, record, func(_ *kgo.Record, err error) { written <- err })
 	for {
@@ -59,7 +76,11 @@ func (p *producer) write(ctx context.Context, record *kgo.Record) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(pingAfter):
-			if err := p.ping(ctx); err != nil && len(written) == 0 {
+			err := p.ping(ctx)
+			if err == nil {
+				err = to.checkTopic(ctx)
+			}
+			if err != nil && len(written) == 0 {
 				return err
 			}
 		}

@@ -17,6 +17,7 @@ import (
 // by "id" receivers drop what is published twice, after a crash.
 //
 // An event that Kafka refuses is tried again and then parked. If the brokers or the topic are away events wait, in order, without being parked.
+// A missing topic fails the attempt immediately, so that events for other topics do not wait for it.
 func Publisher(client *kgo.Client, topic func(outbox.Event) string) func(context.Context, outbox.Event) error {
 	p := &producer{client: client}
 	return func(ctx context.Context, e outbox.Event) error {

@@ -28,7 +28,7 @@ func TestPublisher(t *testing.T) {
 func TestPublisherErrors(t *testing.T) {
 	t.Parallel()
 	address, stopBroker := startBroker(t, 0, t.TempDir())
-	client := newClient(t, address, kgo.ProducerBatchMaxBytes(2000), kgo.UnknownTopicRetries(0))
+	client := newClient(t, address, kgo.ProducerBatchMaxBytes(2000))
 	unavailable := func(topic string, payload int, limit time.Duration) bool {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()

@@ -66,9 +66,7 @@ func (p *purge) endOffsets(ctx context.Context, d destination) (ends map[int32]i
 }
 
 func (d destination) listEnds(ctx context.Context) (map[int32]int64, error) {
-	describe := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &d.topic}}}
-	describe.AllowAutoTopicCreation, _ = d.client.OptValue(kgo.AllowAutoTopicCreation).(bool)
-	metadata, err := describe.RequestWith(ctx, d.client)
+	metadata, err := d.metadata(ctx)
 	if err != nil {
 		return nil, err
 	}
