@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/inspect/requeue"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -95,7 +96,7 @@ func (h *Handler) retryAllForm(r *http.Request) (answer, error) {
 	l := eventLink{Bucket: r.FormValue("bucket")}
 	return answer{page: "confirm", title: "Publish all parked events?", body: confirmation{
 		About: "All parked events", Back: l.List(true), Action: "retry-all", Button: "Publish them", Fields: [][2]string{{"bucket", l.Bucket}},
-		Says: []string{"They move to the end of the outbox and are published with the same ids."},
+		Says: []string{"They move to the end of the outbox, in commit order, and are published with the same ids."},
 	}}, nil
 }
 
@@ -111,27 +112,42 @@ func (h *Handler) retryAll(r *http.Request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	ctx, began, now := r.Context(), time.Now(), idem.StoreNow(h.guard.Store())
-	q := admin.OutboxQuery{Bucket: r.PostFormValue("bucket"), Parked: true}
-	for more := true; more; more = q.After != "" && time.Since(began) < retryAllTime {
-		p, err := o.OutboxEvents(ctx, q)
+	bucket := r.PostFormValue("bucket")
+	ids, err := h.parkedIDs(r.Context(), o, bucket)
+	if err != nil {
+		return answer{}, err
+	}
+	began := time.Now()
+	for _, id := range ids {
+		if time.Since(began) > retryAllTime {
+			break
+		}
+		err := o.RetryEvent(r.Context(), bucket, id)
+		if errors.Is(err, outbox.ErrNotParked) || errors.Is(err, outbox.ErrInvalidEvent) {
+			continue
+		}
+		h.tell(r, "retry", idem.Key{Scope: cmp.Or(bucket, outbox.DefaultBucket), ID: id}, err)
 		if err != nil {
 			return answer{}, err
 		}
+	}
+	return answer{goTo: eventLink{Bucket: bucket}.List(true) + "&done=retry-all"}, nil
+}
+
+// parkedIDs returns the ids of the events that are parked now, in commit order.
+func (h *Handler) parkedIDs(ctx context.Context, o admin.Outboxes, bucket string) ([]string, error) {
+	var plan requeue.Plan
+	began := idem.StoreNow(h.guard.Store())
+	q := admin.OutboxQuery{Bucket: bucket, Parked: true}
+	for more := true; more; more = q.After != "" {
+		p, err := o.OutboxEvents(ctx, q)
+		if err != nil {
+			return nil, err
+		}
 		for _, e := range p.Events {
-			if e.ID == nil || e.ParkedAt == nil || e.ParkedAt.After(now) || time.Since(began) > retryAllTime {
-				continue
-			}
-			err := o.RetryEvent(ctx, q.Bucket, *e.ID)
-			if errors.Is(err, outbox.ErrNotParked) || errors.Is(err, outbox.ErrInvalidEvent) {
-				continue
-			}
-			h.tell(r, "retry", idem.Key{Scope: cmp.Or(q.Bucket, outbox.DefaultBucket), ID: *e.ID}, err)
-			if err != nil {
-				return answer{}, err
-			}
+			plan.Add(e)
 		}
 		q.After = p.Next
 	}
-	return answer{goTo: eventLink{Bucket: q.Bucket}.List(true) + "&done=retry-all"}, nil
+	return plan.IDs(began, idem.StoreNow(h.guard.Store())), nil
 }

@@ -127,6 +127,25 @@ func TestRetryAndDropEvents(t *testing.T) {
 	require.Equal(t, []string{"e-3", "e-4"}, s.relay(t, nil))
 }
 
+func TestRetryAllKeepsCommitOrder(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, ui.Config{AllowWrites: true})
+	var ids []string
+	for i := 1010; i > 0; i-- { // more than one page, against the order of the ids
+		ids = append(ids, fmt.Sprintf("e-%04d", i))
+	}
+	s.add(t, ids...)
+	s.relay(t, errors.New("no route"))
+	_, form := s.get(t, "retry-all?bucket=mails")
+	s.fill(t, form, "retry-all")
+	waiting, err := s.outbox.List(t.Context(), 0, len(ids))
+	require.NoError(t, err)
+	require.Greater(t, len(waiting), 1) // on a slow disk, the request's time limit leaves the last ones parked
+	for i, e := range waiting {
+		require.Equal(t, ids[i], e.Event.ID)
+	}
+}
+
 // TestEventChangedMeanwhile: what was put back and has failed again is not the event that the person has looked at.
 func TestEventChangedMeanwhile(t *testing.T) {
 	t.Parallel()

@@ -32,7 +32,7 @@ func newOutboxCommand(a *app.App) *cobra.Command {
 (dead-lettered) after repeated failures. The relay runs in the service.`,
 		Example: `  idemctl outbox stats
   idemctl outbox ls --parked
-  idemctl outbox ls --parked --limit 0 -o name | xargs -r -d '\n' idemctl outbox retry --`,
+  idemctl outbox retry --all`,
 	}, newOutboxLsCommand(a), newOutboxStatsCommand(a), newOutboxRetryCommand(a), newOutboxDropCommand(a))
 }
 

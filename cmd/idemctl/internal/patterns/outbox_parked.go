@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/requeue"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -35,8 +37,13 @@ func (c *outboxCommand) completeParked(cmd *cobra.Command, args []string, prefix
 	})
 }
 
+type outboxRetryCommand struct {
+	outboxCommand
+	all bool
+}
+
 func newOutboxRetryCommand(a *app.App) *cobra.Command {
-	c := &outboxCommand{App: a}
+	c := &outboxRetryCommand{outboxCommand: outboxCommand{App: a}}
 	cmd := &cobra.Command{
 		Use:   "retry ID…",
 		Short: "Requeue parked events",
@@ -46,13 +53,56 @@ The relay publishes them with the same ids.
 Exit code 3 means that none of the ids is parked, 5 that some are not parked or
 are invalid; the rest are requeued.`,
 		Example: `  idemctl outbox retry 0199f0a2-7c1e-7b3a-9d52-2f6a1c0e4b11
-  idemctl outbox ls --parked --limit 0 -o name | xargs -r -d '\n' idemctl outbox retry --`,
-		Args:              cobra.MinimumNArgs(1),
+  idemctl outbox retry --all`,
+		Args:              c.checkArgs,
 		ValidArgsFunction: c.completeParked,
 		RunE:              func(cmd *cobra.Command, args []string) error { return c.retry(cmd.Context(), args) },
 	}
 	c.addFlags(cmd)
+	cmd.Flags().BoolVar(&c.all, "all", false, "requeue all currently parked events, in commit order")
 	return cmd
+}
+
+func (c *outboxRetryCommand) checkArgs(cmd *cobra.Command, ids []string) error {
+	if !c.all {
+		return cobra.MinimumNArgs(1)(cmd, ids)
+	}
+	if len(ids) > 0 {
+		return app.Usage("--all cannot be combined with ids")
+	}
+	return nil
+}
+
+// selected returns the ids to requeue, in order.
+func (c *outboxRetryCommand) selected(ctx context.Context, args []string) ([]string, error) {
+	if !c.all {
+		return unique(args), nil
+	}
+	began, err := c.storeTime(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var plan requeue.Plan
+	listing := outboxLsCommand{outboxCommand: c.outboxCommand, parked: true}
+	for e, err := range listing.events(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		plan.Add(e)
+	}
+	ended, err := c.storeTime(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return plan.IDs(began, ended), nil
+}
+
+func (c *outboxRetryCommand) storeTime(ctx context.Context) (now time.Time, err error) {
+	err = c.read(ctx, func(s app.Store, _ admin.Outboxes) error {
+		now = s.Now()
+		return nil
+	})
+	return now, err
 }
 
 // retriedJSON is what has become of the ids of a retry.
@@ -63,13 +113,17 @@ type retriedJSON struct {
 	Refused []string `json:"refused"` // no events, see outbox.Outbox.ListParked
 }
 
-func (c *outboxCommand) retry(ctx context.Context, ids []string) error {
+func (c *outboxRetryCommand) retry(ctx context.Context, args []string) error {
 	pr, err := c.NewPrinter("outbox retry")
 	if err != nil {
 		return err
 	}
+	ids, err := c.selected(ctx, args)
+	if err != nil {
+		return err
+	}
 	r := retriedJSON{Bucket: c.bucket, Retried: []string{}, Missing: []string{}, Refused: []string{}}
-	err = c.write(ctx, unique(ids), func(o admin.Outboxes, id string) error {
+	err = c.write(ctx, ids, func(o admin.Outboxes, id string) error {
 		err := o.RetryEvent(ctx, c.bucket, id)
 		switch {
 		case err == nil:
@@ -83,9 +137,12 @@ func (c *outboxCommand) retry(ctx context.Context, ids []string) error {
 		}
 		return nil
 	})
-	if pr.IsJSON() {
+	switch {
+	case pr.IsJSON():
 		err = errors.Join(err, pr.WriteJSON(c.Out, r))
-	} else if len(r.Retried) > 0 {
+	case len(ids) == 0:
+		c.Note("No events are parked in %s.", render.Escape(c.bucket))
+	case len(r.Retried) > 0:
 		c.Note("Requeued %s at the end of %s.", app.Plural(len(r.Retried), "event"), render.Escape(c.bucket))
 	}
 	if err != nil {
