@@ -42,7 +42,7 @@ func Consume(ctx context.Context, consumer jetstream.Consumer, handle Handler, d
 	case ctx.Err() != nil:
 		return nil
 	case err != nil:
-		return fmt.Errorf("ask for the consumer: %w", err)
+		return fmt.Errorf("ask for the consumer: %w", explainClosed(err))
 	}
 	switch config := info.Config; {
 	case config.AckPolicy != jetstream.AckExplicitPolicy:
@@ -134,7 +134,7 @@ func (c *consumption) check(err error) {
 	}
 	for _, target := range []error{nats.ErrConnectionClosed, jetstream.ErrConsumerNotFound, jetstream.ErrStreamNotFound} {
 		if errors.Is(err, target) {
-			c.Stop(err)
+			c.Stop(explainClosed(err))
 		}
 	}
 }
@@ -151,7 +151,7 @@ func (c *consumption) settle(msg jetstream.Msg, settled func()) {
 	case verdict.Again:
 		_ = msg.NakWithDelay(verdict.Pause)
 	case verdict.Err != nil:
-		_ = msg.TermWithReason("it is among the dead letters")
+		_ = msg.Term() // servers before 2.10.4 ignore TermWithReason
 	default:
 		_ = msg.DoubleAck(context.WithoutCancel(c.Context())) // waits for the server: after a clean stop nothing comes again
 	}

@@ -41,7 +41,7 @@ func DeadLetters(js jetstream.JetStream, subject string) DeadLetter {
 			}
 			// By its place the letter is kept once, but again if the message was put back and has failed there, too.
 			id := fmt.Sprintf("dead/%s/%s+%d", deliveryOf(meta), l.Headers[deadletter.HeaderOffset], len(l.Payload))
-			if _, err := js.PublishMsg(ctx, letter, jetstream.WithMsgID(id)); err != nil {
+			if err := publishOnce(ctx, js, letter, id); err != nil {
 				return fmt.Errorf("publish to %q: %w", subject, err)
 			}
 			return nil

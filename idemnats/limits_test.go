@@ -46,7 +46,7 @@ func TestFullAccount(t *testing.T) {
 	s.Start()
 	defer s.Shutdown()
 	require.True(t, s.ReadyForConnections(time.Minute))
-	conn, err := nats.Connect("", nats.InProcessServer(s), nats.NoReconnect())
+	conn, err := nats.Connect("", nats.InProcessServer(s), nats.MaxReconnects(-1))
 	require.NoError(t, err)
 	defer conn.Close()
 	js, err := jetstream.New(conn)

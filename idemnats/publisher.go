@@ -20,7 +20,7 @@ import (
 // and has been published. The headers are those of outbox.Event.MessageHeaders; the server obeys those that begin with "Nats-".
 //
 // An event that the server refuses is tried again and then parked. If the server or the stream is unavailable, or the account is full, events wait, in order, without
-// being parked.
+// being parked. Connect with nats.MaxReconnects(-1): by default, an outage of two minutes closes the connection permanently.
 func Publisher(js jetstream.JetStream, subject func(outbox.Event) string) func(context.Context, outbox.Event) error {
 	return func(ctx context.Context, e outbox.Event) error {
 		msg := nats.NewMsg(subject(e))
@@ -32,8 +32,7 @@ func Publisher(js jetstream.JetStream, subject func(outbox.Event) string) func(c
 			}
 			msg.Header.Set(name, value)
 		}
-		msg.Header.Set(jetstream.MsgIDHeader, e.ID)
-		_, err := js.PublishMsg(ctx, msg)
+		err := publishOnce(ctx, js, msg, e.ID)
 		if err != nil && !refused(err) {
 			return outbox.Unavailable(fmt.Errorf("publish to %q: %w", msg.Subject, err))
 		}

@@ -15,7 +15,7 @@ import (
 func newStream(t *testing.T) (jetstream.JetStream, jetstream.Stream) {
 	t.Helper()
 	address, _ := startServer(t, 0, t.TempDir())
-	conn, err := nats.Connect(address)
+	conn, err := nats.Connect(address, nats.MaxReconnects(-1))
 	require.NoError(t, err)
 	t.Cleanup(conn.Close)
 	js, err := jetstream.New(conn)

@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"strconv"
 	"sync"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/idembolt/idem"
@@ -29,11 +31,30 @@ func main() {
 func run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	js, consumer, stopServer, err := startServer(ctx) // in server.go; a service connects to one that is there
+	url, stopServer, err := startServer() // in server.go; a service uses the URL of its own server
 	if err != nil {
 		return err
 	}
 	defer stopServer()
+	conn, err := nats.Connect(url, nats.MaxReconnects(-1)) // by default, the client gives up after two minutes
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return err
+	}
+	for name, subjects := range map[string]string{"ORDERS": "orders.>", "DEAD": "dead.>"} {
+		if _, err := js.CreateOrUpdateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{subjects}}); err != nil {
+			return err
+		}
+	}
+	consumer, err := js.CreateOrUpdateConsumer(ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "billing", AckPolicy: jetstream.AckExplicitPolicy})
+	if err != nil {
+		return err
+	}
+
 	guard, err := idem.Open("orders.db")
 	if err != nil {
 		return err
@@ -47,7 +68,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	billing, err := inbox.New(guard, "billing")
+	billing, err := inbox.New(guard, "billing") // names this handler, not the subject
 	if err != nil {
 		return err
 	}
@@ -78,6 +99,9 @@ func run(ctx context.Context) error {
 	// The bill and the mark that the message was handled commit together.
 	return idemnats.Consume(ctx, consumer, func(ctx context.Context, id string, msg jetstream.Msg) error {
 		outcome, err := billing.Handle(ctx, id, func(_ context.Context, tx *idem.Tx) error {
+			if _, err := strconv.Atoi(string(msg.Data())); err != nil {
+				return idem.Permanent(err) // a malformed amount becomes a dead letter
+			}
 			return tx.Bucket("bills").Put([]byte(id), msg.Data())
 		})
 		fmt.Println(id, outcome, err)
