@@ -42,12 +42,13 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	billing, err := inbox.New(guard, "billing")
+	billing, err := inbox.New(guard, "billing") // names the handler, not the topic
 	if err != nil {
 		return err
 	}
 
-	// Any broker of Watermill may stand here. This one keeps nothing, so an event has arrived when it was handled.
+	// Publish must not return while the broker can still lose the message. This broker stores nothing, so it waits for the handler.
+	// It discards dead letters, because nothing subscribes to them. See "Broker requirements" in the README.
 	broker := gochannel.NewGoChannel(gochannel.Config{BlockPublishUntilSubscriberAck: true}, watermill.NopLogger{})
 	router, err := message.NewRouter(message.RouterConfig{}, watermill.NewStdLogger(false, false))
 	if err != nil {
