@@ -51,7 +51,7 @@ func TestRetryAllKeepsCommitOrder(t *testing.T) {
 			t.Parallel()
 			s := newShop(t)
 			g := s.serve()
-			defer g.Close()
+			defer func() { require.NoError(t, g.Close()) }()
 			ids := parkDescending(t, g, 300) // more than the first page
 			if access == "file" {
 				require.NoError(t, g.Close())
@@ -88,7 +88,7 @@ func TestRetryAllDisturbed(t *testing.T) {
 			s := newShop(t)
 			g, err := idem.Open(filepath.Join(s.dir, "idem.db"))
 			require.NoError(t, err)
-			defer g.Close()
+			defer func() { require.NoError(t, g.Close()) }()
 			store, err := g.BoltStore()
 			require.NoError(t, err)
 			parkDescending(t, g, 3)
