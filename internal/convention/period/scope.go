@@ -31,3 +31,9 @@ func unescape(scope string) string {
 	}
 	return string(text)
 }
+
+// Ended reports whether the period of a key has a known end that has passed, so that no later call uses the key.
+func Ended(scope, id string) bool {
+	_, end := OfKey(scope, id)
+	return !end.IsZero() && !time.Now().Before(end)
+}
