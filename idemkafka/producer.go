@@ -30,7 +30,8 @@ func (p *producer) produce(ctx context.Context, record *kgo.Record) error {
 		}
 	}
 	to := destination{p.client, record.Topic}
-	if to.topic == "" {
+	alwaysDefault, _ := p.client.OptValue(kgo.DefaultProduceTopicAlways).(bool)
+	if to.topic == "" || alwaysDefault {
 		to.topic, _ = p.client.OptValue(kgo.DefaultProduceTopic).(string)
 	}
 	last := to.lastPurge()

@@ -138,3 +138,11 @@ func TestAutomaticTopicCreation(t *testing.T) {
 	require.NoError(t, idemkafka.DeadLetters(client, "dead")(t.Context(), &kgo.Record{Topic: "audit"}, errHandler))
 	require.Len(t, readIDs(t, address, "dead", 1), 1)
 }
+
+func TestClientMayOverrideTheTopic(t *testing.T) {
+	t.Parallel()
+	address := newCluster(t).ListenAddrs()[0]
+	client := newClient(t, address, kgo.DefaultProduceTopic("orders"), kgo.DefaultProduceTopicAlways())
+	require.NoError(t, idemkafka.Publisher(client, byAggregateType)(bounded(t), eventFor("missing", "1")))
+	require.Equal(t, []string{"1"}, readIDs(t, address, "orders", 1))
+}
