@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/resolve"
 )
 
@@ -31,6 +32,8 @@ type preview struct {
 	Unknown int            // targets whose outcome is unknown
 	Skipped map[string]int // the other records, by reason
 	Next    string         // where the search stopped, or ""
+
+	Periodic bool // some target has a period
 
 	resolution *resolve.Resolution // nil for a removal
 	size       int
@@ -95,6 +98,7 @@ func (p *preview) add(ctx context.Context, s idem.Store, f *admin.Found) {
 	if p.States[shownState(f)]++; f.Unresolved() {
 		p.Unknown++
 	}
+	p.Periodic = p.Periodic || shown.Periodic(&f.Record)
 	if len(p.First) < pageRecords {
 		p.First = append(p.First, *f)
 	}

@@ -1,6 +1,10 @@
 package ui
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/idembolt/idem/internal/inspect/shown"
+)
 
 // confirmation asks whether a person is sure.
 type confirmation struct {
@@ -29,7 +33,10 @@ func (f *finding) confirm() answer {
 		c.Says = []string{"The next call continues after step " + visible(f.Steps[len(f.Steps)-1].Name) + "."}
 	case f.Verdict == verdictRetry:
 		c.Button = "Allow retry"
-		c.Says = []string{"Nothing happened. The record is removed and the next call does the work."}
+		c.Says = []string{"Nothing happened. The record is removed and the next call " + nextCall(f.Found, "does the work") + "."}
+		if shown.PeriodEnded(&f.Record) {
+			c.Button = "Release key"
+		}
 	case f.Value == "" && f.Status == "" && !f.Inbox() && !f.Run():
 		c.Says = []string{"The work was done.", "Duplicates get an error reporting that the work completed without a stored result."}
 		if f.HTTP() || f.Imported() {

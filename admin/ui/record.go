@@ -15,10 +15,12 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -66,7 +68,11 @@ func (h *Handler) find(r *http.Request) (admin.Found, error) {
 	rec, err := h.guard.Store().Get(r.Context(), key)
 	switch {
 	case errors.Is(err, idem.ErrNotFound):
-		text = "There is no record for " + visible(text) + ". The next call with this key runs."
+		next := "The next call with this key runs."
+		if period.Ended(key.Scope, key.ID) {
+			next = "Its period has ended, so --once-per does not use this key again."
+		}
+		text = "There is no record for " + visible(text) + ". " + next
 		if reason := released.Reason(r.Context(), h.guard.Store(), key); reason != "" {
 			text += " Last released by an operator: " + visible(reason)
 		}
@@ -120,6 +126,12 @@ func (d detail) ValidUntil() time.Time { return cmp.Or(d.GraceUntil, d.ExpiresAt
 
 // IsCommand reports whether idemctl run or each wrote the record.
 func (d detail) IsCommand() bool { return d.BuiltinKind() == kind.Run }
+
+// PeriodEnded reports whether --once-per no longer uses the key.
+func (d detail) PeriodEnded() bool { return shown.PeriodEnded(&d.Record) }
+
+// nextCall is shown.NextCall for a page.
+func nextCall(f *admin.Found, does string) string { return visible(shown.NextCall(&f.Record, does)) }
 
 func canSettle(f *admin.Found) bool {
 	_, settled := f.Settled()

@@ -34,7 +34,7 @@ func (h *Handler) removeForm(r *http.Request) (answer, error) {
 	c := confirmation{
 		About: found.Key.String(), Back: recordLink(found.Key.String()), Action: "remove", Danger: true, Button: "Remove it",
 		Fields: [][2]string{{"key", found.Key.String()}, {"version", strconv.FormatUint(found.Version, 10)}},
-		Says:   []string{"The record is deleted permanently. A retry will run the work again."},
+		Says:   []string{"The record is deleted permanently. A retry " + nextCall(&found, "will run the work again") + "."},
 	}
 	if !kind.IsKey(found.BuiltinKind()) {
 		c.Says = []string{"This record is data of kind " + visible(found.Kind) + ", not an idempotency key. Removing it is permanent."}

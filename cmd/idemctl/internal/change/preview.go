@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // A preview names this many scopes, and this many keys of each.
@@ -26,6 +27,8 @@ type preview struct {
 	Matched int            `json:"matched"`
 	Kinds   kindCounts     `json:"matched_kinds"`
 	Scopes  []scopePreview `json:"matched_scopes"` // the first ones
+
+	ended int // records whose period has ended
 }
 
 type scopePreview struct {
@@ -48,6 +51,9 @@ func newPreview() preview { return preview{Kinds: kindCounts{}, Scopes: []scopeP
 func (p *preview) add(rec *idem.Record) {
 	p.Matched++
 	p.Kinds[rec.Kind]++
+	if shown.PeriodEnded(rec) {
+		p.ended++
+	}
 	i := slices.IndexFunc(p.Scopes, func(s scopePreview) bool { return s.Scope == rec.Key.Scope })
 	if i < 0 && len(p.Scopes) == previewScopes {
 		return
@@ -79,6 +85,9 @@ func (p *preview) details() string {
 	}
 	if elsewhere > 0 {
 		fmt.Fprintf(&text, "\n  and %s in other scopes", app.Plural(elsewhere, "record"))
+	}
+	if p.ended > 0 {
+		fmt.Fprintf(&text, "\nThe period of %s has ended, so --once-per does not run that work again.", app.Plural(p.ended, "record"))
 	}
 	if unnamed > 0 {
 		text.WriteString("\n--dry-run -o name lists every key.")
@@ -121,11 +130,11 @@ func (s *selection) survey(pr app.Printer, entries records.EntrySeq) error {
 }
 
 // ask shows a preview and prompts, unless the user passed --yes. nothing is the error after a refusal.
-func (s *selection) ask(ctx context.Context, shown, question, nothing string) error {
+func (s *selection) ask(ctx context.Context, summary, question, nothing string) error {
 	if s.yes {
 		return nil
 	}
-	_, _ = fmt.Fprintln(s.Err, shown)
+	_, _ = fmt.Fprintln(s.Err, summary)
 	agreed, err := render.Confirm(ctx, s.In, s.Err, question)
 	return app.Agreement(ctx, agreed, err, nothing)
 }

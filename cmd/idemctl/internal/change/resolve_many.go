@@ -12,24 +12,27 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/resolve"
 )
 
 // resolvePlan is the keys to resolve, in the versions that the preview showed.
 type resolvePlan struct {
 	preview
-	targets []resolve.Target
+	targets  []resolve.Target
+	periodic bool // some key has a period
 }
 
 func (p *resolvePlan) add(rec *idem.Record) {
 	p.preview.add(rec)
+	p.periodic = p.periodic || shown.Periodic(rec)
 	p.targets = append(p.targets, resolve.Target{Key: rec.Key, Version: rec.Version})
 }
 
 func (c *resolveCommand) validateFilter() error {
 	for _, state := range c.filter.States {
 		if state != idem.Interrupted.String() && state != admin.StateRetryable {
-			return app.Fail(app.ExitUsage, "--state retryable for failures that the next call runs again",
+			return app.Fail(app.ExitUsage, "--state retryable for failures that are not permanent",
 				"--state %q: conditions select only interrupted and retryable keys", state)
 		}
 	}
@@ -99,6 +102,10 @@ func (c *resolveCommand) showPlan(plan *resolvePlan) error {
 func (c *resolveCommand) describe(plan *resolvePlan) string {
 	effect := "recorded as failed: the work will not run again."
 	switch {
+	case c.retry && plan.ended == plan.Matched:
+		effect = "released."
+	case c.retry && plan.periodic:
+		effect = "released: the next call runs the work again, unless its period has ended."
 	case c.retry:
 		effect = "released: the next call runs the work again."
 	case c.completed:

@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/spelling"
@@ -37,6 +38,8 @@ func (c *resolveCommand) refuseSettled(ctx context.Context, s app.Store, rec *id
 		}
 		return app.Fail(app.ExitFailure, "again after its lease expires or, on a server, after session_timeout", "%q is not interrupted: it is processing, leased until %s",
 			key, walltime.OfStore(ctx, s).Format(rec.LeaseUntil))
+	case records.GivenUp(rec):
+		return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q is not interrupted: it is failed; get shows how to retry it or mark it as done", key)
 	}
 	return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q is not interrupted: it is %s", key, rec.State)
 }
@@ -112,7 +115,7 @@ func (c *resolveCommand) settle(ctx context.Context, s app.Store, rec *idem.Reco
 	case err != nil:
 		return err
 	case settled.Version == 0:
-		c.Note("released %s: the next call runs", name)
+		c.Note("released %s: the next call %s", name, render.Printable(shown.NextCall(rec, "runs")))
 	case settled.Resume:
 		c.Note("released %s: the next call continues after step %s", name, render.Printable(settled.Steps[len(settled.Steps)-1].Name))
 	case settled.ValueOmitted > 0 && (rec.BuiltinKind() == kind.HTTP || rec.Imported()):

@@ -19,6 +19,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 type getCommand struct {
@@ -189,14 +190,26 @@ func (c *getCommand) print(e *records.Entry, pr app.Printer, now time.Time) erro
 			return err
 		}
 	}
+	c.advise(e, now)
+	return nil
+}
+
+// advise states what an operator can do about the record, if anything.
+func (c *getCommand) advise(e *records.Entry, now time.Time) {
 	switch {
+	case records.GivenUp(&e.Record):
+		records.GivenUpHelp(c.App, e, now)
 	case !e.LeftOpen():
 	case e.State == admin.StateRetryable:
 		c.Note("There is nothing to resolve: the next call %s. To abandon the work without undoing it: %s",
-			e.NextCall(), c.KeyHint("resolve", e.Key, "--failed MESSAGE --reason TEXT"))
+			render.Printable(shown.NextCall(&e.Record, e.NextCall())), c.KeyHint("resolve", e.Key, "--failed MESSAGE --reason TEXT"))
 	default:
-		c.Note("The outcome of attempt %d is unknown. Resolve the key by %s: after that, a call runs it again.",
-			e.Attempt, e.Offset.Format(e.ValidUntil()))
+		after := "a call " + shown.NextCall(&e.Record, "runs it again")
+		if shown.PeriodEnded(&e.Record) {
+			after = "its record expires"
+		}
+		c.Note("The outcome of attempt %d is unknown. Resolve the key by %s: after that, %s.",
+			e.Attempt, e.Offset.Format(e.ValidUntil()), render.Printable(after))
 		switch {
 		case c.Flags.Quiet:
 		case runvalue.Unflushed(&e.Record):
@@ -205,5 +218,4 @@ func (c *getCommand) print(e *records.Entry, pr app.Printer, now time.Time) erro
 			records.SettleHelp(c.App, e.Key, e.BuiltinKind())
 		}
 	}
-	return nil
 }

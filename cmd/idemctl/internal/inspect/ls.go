@@ -128,6 +128,9 @@ func (c *lsCommand) run(ctx context.Context) error {
 	}
 	r.WarnKinds(c.filter.Kinds)
 	c.footer(ctx, r, out.Count(), found)
+	if out.Count() == 0 && c.after == "" {
+		r.HintPeriodic(ctx, &c.filter)
+	}
 	return errors.Join(r.HintRetryable(ctx, &c.filter), r.HintReleased(ctx, &c.filter, out.Count()), c.Unreadable(found.Damaged))
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -97,7 +98,10 @@ func contentText(content []byte) string {
 func stateLine(e *Entry, now time.Time) render.Cell {
 	cell := StateStyle(e.State).Text(stateText(e, now))
 	if summary.RetryableFailure(&e.Record, e.State) {
-		cell.Text, cell.Piped = cell.Text+": it failed, and the next call retries it", cell.Text
+		cell.Text, cell.Piped = cell.Text+": it failed", cell.Text
+		if !shown.Periodic(&e.Record) { // otherwise the line "Next call" explains
+			cell.Text += ", and the next call retries it"
+		}
 	}
 	return cell
 }

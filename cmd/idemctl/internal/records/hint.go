@@ -7,13 +7,14 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 func (f *Filter) names(state shown.State) bool { return slices.Contains(f.States, string(state)) }
 
-// HintRetryable points to the failures that --state failed omits, because the next call retries them.
+// HintRetryable points to the failures that --state failed omits, because they are not permanent.
 func (r *Reader) HintRetryable(ctx context.Context, f *Filter) error {
 	if r.app.Flags.Quiet || !f.names(shown.Failed) || f.names(shown.Retryable) {
 		return nil
@@ -21,7 +22,7 @@ func (r *Reader) HintRetryable(ctx context.Context, f *Filter) error {
 	sum, err := r.retryableFailures(ctx, *f)
 	if both := *f; sum > 0 {
 		both.States = append(slices.Clone(f.States), string(shown.Retryable))
-		r.app.Note("The state retryable has %s, which the next call retries. To list all failures: %s",
+		r.app.Note("The state retryable has %s. To list all failures: %s",
 			app.Plural(sum, "more failure"), r.app.Hint("ls "+both.String()))
 	}
 	return err
@@ -43,6 +44,26 @@ func (r *Reader) retryableFailures(ctx context.Context, f Filter) (failures int,
 		return 0, err
 	}
 	return failures, nil
+}
+
+// HintPeriodic points to the scopes of each --once-per, if they have records that f, which has found none, would select there. It reads
+// only those scopes, up to the first match. An error only costs the hint.
+func (r *Reader) HintPeriodic(ctx context.Context, f *Filter) {
+	if r.app.Flags.Quiet || !f.OneScope() {
+		return
+	}
+	own, periodic := *r, *f
+	own.Page, own.Unsized, own.Details = 1, true, false
+	periodic.Scope = period.Scope(f.Scope, "*")
+	own.Select(&periodic)
+	scopes := idem.Query{Prefix: period.Scope(f.Scope, ""), OmitValues: true}
+	for _, err := range own.Entries(ctx, scopes, func(e *Entry) bool { return e.Damage == nil }) {
+		if err == nil {
+			r.app.Note("%s matches nothing, but %s does: each --once-per adds the period to the scope.",
+				app.FlagHint("--scope", f.Scope), app.FlagHint("--scope", periodic.Scope))
+		}
+		return
+	}
 }
 
 // HintReleased points to the released calls, if f asks for failures and has found none. Only the history of a file counts them.

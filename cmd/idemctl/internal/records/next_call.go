@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/period"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/verdict"
 )
@@ -28,12 +29,12 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	case action == verdict.Wait:
 		return does + ", until the attempt ends or its lease expires"
 	case action == verdict.Run, action == verdict.Rerun:
-		return does + resolve.StillRunning(&e.Record)
+		return shown.NextCall(&e.Record, does) + resolve.StillRunning(&e.Record)
 	case action == verdict.Replay && e.ValueOmitted > 0:
 		does = "reports that the work was done, without its result,"
 	}
-	if name, end := period.OfKey(e.Key.Scope, e.Key.ID); name != "" && e.BuiltinKind() == kind.Run {
-		return periodText(does, name, end, pr)
+	if shown.Periodic(&e.Record) {
+		return periodText(e, does, pr)
 	}
 	switch {
 	case e.PendingGrace.IsZero():
@@ -46,16 +47,26 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 }
 
 // periodText is nextCallText for a key of --once-per, which follows the wall clock.
-func periodText(does, period string, end time.Time, pr app.Printer) string {
+func periodText(e *Entry, does string, pr app.Printer) string {
 	const after = "; after that, --once-per uses a new key"
+	name, end := period.OfKey(e.Key.Scope, e.Key.ID)
 	switch now := time.Now(); {
 	case end.IsZero():
-		return does + " until the period " + period + " ends" + after
+		return does + " until the period " + name + " ends" + after
 	case end.After(now):
 		pr.Offset = 0
 		return does + " until " + pr.Moment(end, now) + ", the end of the period" + after
 	}
-	return "has another key under --once-per, because the period " + period + " has ended"
+	return shown.NextCall(&e.Record, does)
+}
+
+// nextCallCell is the column of a list. A pipe gets the verdict on the key itself, whatever its period.
+func nextCallCell(e Entry) render.Cell {
+	does := e.NextCall()
+	if does == "" {
+		return render.NoCell()
+	}
+	return render.Cell{Text: shown.NextCall(&e.Record, does), Piped: does}
 }
 
 func graceText(e *Entry) string {

@@ -54,7 +54,7 @@ func ListView(pr app.Printer, now time.Time, sorted string) render.View[Entry] {
 			{Column: flex("owner"), Cell: text(func(e Entry) string { return e.Owner }), Wide: true},
 			{Column: flex("trace"), Cell: text(func(e Entry) string { return e.TraceID }), Wide: true},
 			{Column: flex("error"), Cell: errorCell, Wide: true, Notable: true},
-			{Column: flex("next call"), Cell: text(func(e Entry) string { return e.NextCall() }), Wide: true, CSVName: "-"},
+			{Column: flex("next call"), Cell: nextCallCell, Wide: true, CSVName: "-"},
 			{Column: flex("detail"), Cell: func(e Entry) render.Cell {
 				if e.Detail == nil {
 					return render.NoCell()

@@ -61,6 +61,10 @@ func collect(ctx context.Context, a *app.App, of *subject, top int) (*statistics
 	for {
 		if err = r.With(ctx, step); err != nil || s.Done {
 			s.narrowHistory()
+			if err == nil && s.Records == 0 {
+				shown.Clear()
+				r.HintPeriodic(ctx, &of.filter)
+			}
 			return s, err
 		}
 		if shown.Step(s.Records); !app.Sleep(ctx, app.YieldTime) {

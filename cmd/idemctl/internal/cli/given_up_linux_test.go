@@ -1,0 +1,65 @@
+package cli_test
+
+import (
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// advisedArgs returns the arguments of the advised call of a command, as a shell reads them.
+func advisedArgs(t *testing.T, advice, command string) []string {
+	t.Helper()
+	line := regexp.MustCompile(`idemctl --db \S+ (` + command + ` .*)`).FindStringSubmatch(advice)
+	require.NotNil(t, line, advice)
+	words, err := exec.CommandContext(t.Context(), "sh", "-c", `printf '%s\n' `+line[1]).Output()
+	require.NoError(t, err)
+	return strings.Split(strings.TrimSpace(string(words)), "\n")
+}
+
+func TestGetPrintsBothWaysOutOfGivingUp(t *testing.T) {
+	const id = "-it's $1"
+	for _, job := range []struct {
+		name, list, item string
+		args             []string
+	}{
+		{"line", id + "\n", "{}", []string{"each"}},
+		{"row", "id,v\n" + id + ",a\n", "{v}", []string{"each", "--format", "csv", "--key", "{id}"}},
+		{"run", "", "a", []string{"run", "--key=" + id, "--retention", "30d"}},
+	} {
+		for way, runs := range map[string]int{"purge": 2, "run": 1} {
+			t.Run(job.name+"/"+way, func(t *testing.T) {
+				m := newMailer(t)
+				failsOnce := []string{"sh", "-c", `echo ran >>"$0"; [ $(wc -l <"$0") -gt 1 ]`, m.log, job.item}
+				call := slices.Concat(job.args, []string{"--scope", "s", "--give-up-after", "1", "--"}, failsOnce)
+				for range 2 {
+					p := m.call(job.list, call...)
+					require.Equal(t, 1, p.code, p.err)
+				}
+				refusal := m.call("", "resolve", "s/"+id, "--retry", "--reason", "repaired")
+				require.Contains(t, refusal.err, "get shows how")
+				args := advisedArgs(t, m.call("", advisedArgs(t, refusal.err, "get")...).err, way)
+				switch {
+				case way == "purge":
+					args = append(args, "--yes") // there is no terminal
+				case job.name == "run":
+					args = append(args[:len(args)-1], failsOnce...)
+				}
+				p := m.call("", args...)
+				require.Zero(t, p.code, p.err)
+				require.Len(t, m.sent(), 1)
+
+				gaveUp := m.now
+				for _, days := range []int{2, 29} {
+					m.now = gaveUp.AddDate(0, 0, days)
+					p = m.call(job.list, call...)
+					require.Zero(t, p.code, p.err)
+					require.Len(t, m.sent(), runs)
+				}
+			})
+		}
+	}
+}

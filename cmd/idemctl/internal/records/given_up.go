@@ -1,0 +1,44 @@
+package records
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/shown"
+)
+
+// GivenUp reports whether a command's failure is replayed until an operator acts. A key with a period does not count: purging it
+// would exceed a quota, and marking it would skip the period's run.
+func GivenUp(rec *idem.Record) bool {
+	_, resolved := rec.Settled()
+	return rec.State == idem.Failed && rec.BuiltinKind() == kind.Run && !resolved && !shown.Periodic(rec)
+}
+
+// GivenUpHelp prints the two ways out for a key that was given up.
+func GivenUpHelp(a *app.App, e *Entry, now time.Time) {
+	mark := fmt.Sprintf("run %s %s --mark-done --force --retention %s -- COMMAND",
+		app.FlagHint("--scope", e.Key.Scope), app.FlagHint("--key", e.Key.ID), retentionCovering(e.ValidUntil().Sub(now)))
+	a.Note(`Later calls replay this failure. To let the next call retry the command:
+  %s
+If the work was done by hand, record that instead:
+  %s
+For a key of run, pass the job's exact COMMAND, and its --input and --env flags.
+For an item of each, any COMMAND will do. It is not run.`, a.KeyHint("purge", e.Key, ""), a.Hint(mark))
+}
+
+// retentionCovering rounds a record's remaining life up to a value of --retention.
+func retentionCovering(life time.Duration) string {
+	const day = 24 * time.Hour
+	unit, symbol := time.Minute, "m"
+	switch {
+	case life > 2*day:
+		unit, symbol = day, "d"
+	case life > 2*time.Hour:
+		unit, symbol = time.Hour, "h"
+	}
+	life = min(max(life, unit), idem.MaxRetention)
+	return fmt.Sprintf("%d%s", (life+unit-1)/unit, symbol)
+}

@@ -1,0 +1,32 @@
+package shown
+
+import (
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/period"
+)
+
+// Periodic reports whether a record is that of a command with --once-per.
+func Periodic(rec *idem.Record) bool {
+	return rec.BuiltinKind() == kind.Run && period.InKey(rec.Key.Scope, rec.Key.ID)
+}
+
+// PeriodEnded reports whether a record is that of a command whose period is known to have ended.
+func PeriodEnded(rec *idem.Record) bool {
+	return rec.BuiltinKind() == kind.Run && period.Ended(rec.Key.Scope, rec.Key.ID)
+}
+
+// NextCall returns the words that follow "the next call", where does is what a call with the record's key does. Every promise of a
+// retry passes through it, because a periodic job uses a key only until its period ends.
+func NextCall(rec *idem.Record, does string) string {
+	if !Periodic(rec) {
+		return does
+	}
+	switch name, end := period.OfKey(rec.Key.Scope, rec.Key.ID); {
+	case end.IsZero():
+		return does + ", unless the period " + name + " has ended"
+	case PeriodEnded(rec):
+		return "has another key under --once-per, because the period " + name + " has ended"
+	}
+	return does
+}
