@@ -77,14 +77,14 @@ func RunExitCodes() []ExitCode {
 // EachExitCodes is the table for each.
 func EachExitCodes() []ExitCode {
 	return []ExitCode{
-		{ExitOK, "every item is completed"},
+		{ExitOK, "every item is completed, or the call stopped at --limit without a failure"},
 		{ExitFailure, "some items failed, and none is interrupted"},
 		{ExitUsage, "usage, or an invalid list"},
 		{ExitLocked, "the file is locked by another process"},
 		{ExitRunUnwritten, "output could not be written"},
 		{ExitRunInProgress, "items or another period are still in progress elsewhere after --wait"},
 		{ExitRunInterrupted, "some items are interrupted: idemctl resolve"},
-		{ExitRunIncomplete, "every item is completed, but --replay-output lacks some output"},
+		{ExitRunIncomplete, "as for 0, but --replay-output lacks some output"},
 		{ExitRunFailure, "idemctl itself failed, or the command has changed"},
 		{exitRunNotExecutable, "the command was found but cannot be executed"},
 		{exitRunNotFound, "the command was not found"},

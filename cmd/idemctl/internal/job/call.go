@@ -152,8 +152,8 @@ func (r *Call) Tidy() {
 	}
 }
 
-// Attempt is the guarded call of both run and each. It removes the large output of a record that it replaces.
-func (r *Call) Attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, rules private.Rules,
+// attempt calls the guard once. It removes the large output of a record that it replaces.
+func (r *Call) attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, rules private.Rules,
 	work func(context.Context, *idem.Attempt) (runner.Result, error), opts ...idem.CallOption,
 ) (idem.Result[runner.Result], error) {
 	staleOutput := false

@@ -44,6 +44,7 @@ type task struct {
 	out *itemOutput // nil until the item is taken
 	// started, unless nil, receives true when the command starts, or false when the item has finished without that.
 	started chan bool
+	awaited bool // the call has found the item in progress elsewhere
 }
 
 // process works through the list. The end of ctx stops the running items.
@@ -191,7 +192,7 @@ func (b *batch) work(ctx context.Context, j task, slot int) {
 		b.report.running.add(slot, j.item)
 		announce(true)
 	}
-	o := b.runItem(ctx, j.item, slot, j.out)
+	o := b.runItem(ctx, j, slot)
 	b.report.running.remove(slot)
 	j.out.endAttempts(o.status)
 	if o.ran {
@@ -239,6 +240,7 @@ func (b *batch) finish(ctx context.Context, j task, o itemOutcome) {
 	}
 	b.mu.Lock()
 	if o.status == itemElsewhere {
+		j.awaited = true
 		b.elsewhere = append(b.elsewhere, j)
 		b.mu.Unlock()
 		return

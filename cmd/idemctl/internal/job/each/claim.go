@@ -46,6 +46,8 @@ func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
 	switch {
 	case errors.Is(err, idem.ErrInProgress):
 		return itemOutcome{status: itemElsewhere}
+	case errors.Is(err, job.ErrOutwaited):
+		return itemOutcome{status: itemFailed, reason: err.Error(), notStarted: rec.Version == 0}
 	case errors.As(err, &missing):
 		return itemOutcome{status: itemFailed, reason: missing.Error()}
 	case !job.AnswersCommands(rec) || rec.Resume:

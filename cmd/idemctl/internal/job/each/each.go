@@ -135,6 +135,11 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	if err := f.beginPeriod(a, time.Now()); err != nil {
 		return err
 	}
+	return runBatch(ctx, a, pr, f, argv)
+}
+
+// runBatch is a call whose flags are valid and whose period is fixed.
+func runBatch(ctx context.Context, a *app.App, pr app.Printer, f eachFlags, argv []string) (err error) {
 	if f.keepsListed() { // a renewal reaches further than the extension to a longer --retention, and holds up no item
 		f.RetentionSet, f.Sliding = false, true
 	}
@@ -190,7 +195,7 @@ func each(ctx context.Context, a *app.App, f eachFlags, argv []string) error {
 	unwritten := b.closeLedger()
 	owner.Tidy()
 	if caught := new(runner.CaughtError); errors.As(context.Cause(signals.Context()), &caught) {
-		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), "the same command again to resume", "%w", caught))))
+		return app.Silent(a.Report(ctx, b.conclude(pr, app.Fail(caught.ExitCode(), f.resumeAdvice(), "%w", caught))))
 	}
 	return b.conclude(pr, cmp.Or(b.files.Err(), unwritten, context.Cause(b.starting)))
 }
@@ -261,7 +266,7 @@ func (b *batch) conclude(pr app.Printer, cause error) error {
 	b.report.warnUnnamed()
 	b.reportRespelled()
 	b.warnNoProgress()
-	s.periodic = b.flags.periodic()
+	s.periodic, s.periodEnded = b.flags.periodic(), b.flags.periodEnded()
 	if !s.periodic {
 		b.warnExpiring(pr)
 	}

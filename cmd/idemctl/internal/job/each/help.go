@@ -38,9 +38,12 @@ malformed list renews the whole scope. An empty list, a dry run and --limit 0
 renew nothing.
 
 --once-per runs every item once per period. Each period is a scope, such as
-dump@2026-12-28@UTC, which a second call resumes. --limit, --give-up-after and
-interrupted items start afresh in each period. As with run, a call waits for
-that of another period until its own ends or for --wait, then exits with 75.
+dump@2026-12-28@UTC, which a second call in that period resumes. --give-up-after
+and interrupted items start afresh in each period. --limit counts per call, so
+one daily call with --once-per day --limit 2 runs the same two items every day.
+As with run, a call waits for that of another period until its own ends or for
+--wait, then exits with 75. Once its period has ended, a call does not start an
+item that it has waited for, but reports its outcome.
 In other commands, --scope 'dump@*' selects all periods.
 
 --give-up-after N stores an item's Nth failed call as --on-failure replay would.
@@ -48,8 +51,9 @@ Pair it with --retry-codes, or a long outage gives up on every item;
 --max-failures only slows that. The retention must exceed the gap between calls.
 
 --limit and --max-failures stop a batch early, and its summary states what
-remains. The same command continues it. A call that completes an item and stops
-at --limit with items left renews the listed items as --keep-listed does.
+remains. The same command continues it, unless its period has ended. A call that
+completes an item and stops at --limit with items left renews the listed items
+as --keep-listed does.
 
 An item's output is printed when the item ends, and stored for idemctl get.
 Standard output carries only its last attempt. --replay-output also prints the

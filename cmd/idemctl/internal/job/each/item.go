@@ -61,15 +61,16 @@ type itemOutcome struct {
 }
 
 // runItem attempts an item, up to --retries more times.
-func (b *batch) runItem(ctx context.Context, it item, slot int, out *itemOutput) (o itemOutcome) {
+func (b *batch) runItem(ctx context.Context, j task, slot int) (o itemOutcome) {
 	delay := b.flags.retryDelay
 	for retry := 1; b.starting.Err() == nil; retry++ {
-		o = b.attempt(ctx, it, slot, out, retry > b.flags.retries)
+		o = b.attempt(ctx, j, slot, retry > b.flags.retries)
+		j.awaited = false // an item that has started keeps its retries
 		retryable := o.status == itemFailed || o.status == itemInterrupted && b.flags.OnInterrupted == job.RerunInterrupted
 		if !o.ran || !retryable || retry > b.flags.retries || b.starting.Err() != nil {
 			break
 		}
-		b.report.note(fmt.Sprintf("%s: %s; retry %d of %d in %s", b.key(it), o.reason, retry, b.flags.retries, delay))
+		b.report.note(fmt.Sprintf("%s: %s; retry %d of %d in %s", b.key(j.item), o.reason, retry, b.flags.retries, delay))
 		app.Sleep(b.starting, delay+rand.N(delay/4+1))
 		delay = max(delay, min(2*delay, maxRetryDelay))
 	}
@@ -77,10 +78,14 @@ func (b *batch) runItem(ctx context.Context, it item, slot int, out *itemOutput)
 }
 
 // attempt runs an item as run does. Only the last attempt can fail permanently. An error that would affect every item stops the batch.
-func (b *batch) attempt(ctx context.Context, it item, slot int, out *itemOutput, last bool) itemOutcome {
+func (b *batch) attempt(ctx context.Context, j task, slot int, last bool) itemOutcome {
+	it, out := j.item, j.out
 	claim, err := b.claimOf(it)
 	if err != nil {
 		return itemOutcome{status: itemFailed, reason: err.Error()}
+	}
+	if j.awaited {
+		claim.rules.Admit = b.flags.withinPeriod(claim.rules.Admit)
 	}
 	r := &job.Call{App: b.app, Flags: b.flags.Flags, Key: b.key(it), Argv: b.list.command.expand(it, slot), Store: b.store, Files: b.files}
 	r.WillRetry = !last
@@ -143,14 +148,21 @@ func (b *batch) ended(r *job.Call, rec *idem.Record, err error) itemOutcome {
 
 // describeLostClaim names the command that marks the item as done. each does not compare the arguments of an item's record.
 func (b *batch) describeLostClaim(r *job.Call, succeeded bool) string {
+	ended, lost := b.flags.periodEnded(), "the store no longer has its claim"
+	if !ended {
+		lost += ", so the next call runs it again"
+	}
 	if r.Ran.Unflushed {
-		return "the command's files may be lost, and the store no longer has its claim, so the next call runs it again"
+		return "the command's files may be lost, and " + lost
 	}
 	ran, when := fmt.Sprintf("ran (exit %d)", r.Ran.ExitCode), "If it did its work"
 	if succeeded {
 		ran, when = "succeeded", "To prevent that"
 	}
+	if ended {
+		return fmt.Sprintf("the command %s, but %s", ran, lost)
+	}
 	mark := b.app.Hint(fmt.Sprintf("run %s %s --retention %s --mark-done -- true",
 		app.FlagHint("--scope", r.Key.Scope), app.FlagHint("--key", r.Key.ID), b.flags.Retention))
-	return fmt.Sprintf("the command %s, but the store no longer has its claim, so the next call runs it again. %s: %s", ran, when, mark)
+	return fmt.Sprintf("the command %s, but %s. %s: %s", ran, lost, when, mark)
 }

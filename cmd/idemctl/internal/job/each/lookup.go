@@ -183,6 +183,9 @@ func (f *finder) permanentFailure(rec *idem.Record) string {
 	if rec.State == idem.Completed {
 		reason = imported.Failure(rec.Note)
 	}
+	if f.flags.periodic() {
+		return reason + " (recorded as permanent for its period)"
+	}
 	return reason + " (recorded as permanent); to retry it: " + f.app.KeyHint("purge", rec.Key, "")
 }
 

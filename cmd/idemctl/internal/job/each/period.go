@@ -31,6 +31,29 @@ type periodFlags struct {
 
 func (f *periodFlags) periodic() bool { return f.period.Name != "" }
 
+func (f *periodFlags) periodEnded() bool { return onceper.Ended(f.period.End) }
+
+// resumeAdvice follows a signal. It may be read after the period has ended.
+func (f *periodFlags) resumeAdvice() string {
+	switch {
+	case f.periodEnded():
+		return currentPeriodAdvice
+	case f.periodic():
+		return "the same command again to resume, before the period ends"
+	}
+	return "the same command again to resume"
+}
+
+// withinPeriod adds to the rule that admits an item that the period has not ended.
+func (f *periodFlags) withinPeriod(admit func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if f.periodEnded() {
+			return job.ErrOutwaited
+		}
+		return admit(ctx)
+	}
+}
+
 // beginPeriod applies --once-per to the scope and the retention.
 func (f *eachFlags) beginPeriod(a *app.App, now time.Time) (err error) {
 	if err := f.oncePer.Validate(); err != nil {

@@ -63,6 +63,9 @@ func (p *portion) exhausts(o itemOutcome) bool {
 
 // warnNoProgress explains why repeating the call may never get further down the list.
 func (b *batch) warnNoProgress() {
+	if b.flags.periodEnded() {
+		return
+	}
 	s := &b.report.sum
 	retried := s.Failed > 0 && !b.flags.ReplaysFailures() || s.Interrupted > 0 && b.flags.OnInterrupted == job.RerunInterrupted
 	if s.stoppedBy != "" && s.Completed == 0 && b.portion.failures.Load() > 0 && retried && (s.Remaining == nil || *s.Remaining > 0) {

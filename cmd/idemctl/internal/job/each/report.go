@@ -48,6 +48,7 @@ type eachSummary struct {
 	stoppedBy             string // the flag that ended a portion
 	firstRun, showsExpiry bool
 	periodic              bool // the scope is that of a period
+	periodEnded           bool
 	keepListed            bool
 	retention             time.Duration
 	kept                  bool       // the call has renewed its items
@@ -258,6 +259,9 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 	a.Note("idemctl: %s", text)
 	if s.listIsEmpty() {
 		a.Note("The list is empty, so nothing ran.")
+	}
+	if s.periodEnded && (s.Stopped || s.Failed+s.Interrupted > 0) {
+		a.Note("The period has ended, so no later call runs its unfinished items.")
 	}
 	if s.showsExpiry && s.keepListed {
 		a.Note("The first record expires %s, unless a later call lists its item.", pr.Moment(*s.FirstExpiry, time.Now()))

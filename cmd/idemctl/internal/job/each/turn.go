@@ -80,7 +80,7 @@ func (t *turn) await(ctx context.Context, note func(string)) error {
 			return context.Cause(ctx)
 		}
 		t.waited = time.Since(began)
-		if !time.Now().Before(f.period.End) {
+		if f.periodEnded() {
 			return app.Fail(app.ExitRunInProgress, currentPeriodAdvice, "%s did not run: %w, %s%s", f.Scope, onceper.ErrEnded, other.scope, other.survivors)
 		}
 	}

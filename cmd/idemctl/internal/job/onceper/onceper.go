@@ -30,6 +30,9 @@ type Period struct {
 	KeptUntil time.Time
 }
 
+// Ended reports whether a period with the given end is over. The zero time stands for no calendar period.
+func Ended(end time.Time) bool { return !end.IsZero() && !time.Now().Before(end) }
+
 // Register adds the flags. addedTo names what the period becomes a part of.
 func (f *Flags) Register(cmd *cobra.Command, addedTo string) {
 	app.AddChoice(cmd, "once-per", &f.unit, "", "add the current `PERIOD` to the "+addedTo+": hour, day, week, month or boot",

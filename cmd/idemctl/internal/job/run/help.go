@@ -26,6 +26,9 @@ run/backup@2026-11@UTC. The result is replayed until 24 hours after the period
 ends; a --retention that ends before the period does is rejected. While the run
 of another period is in progress, the call waits for it, at most until its own
 period ends or for --wait, and then exits with 75; --wait 0 does not wait.
+Once its period has ended, a call that has waited for its own key does not run
+the command: it replays the result, or exits with 76 after an interruption and
+with 75 after a retryable failure.
 --once-per boot adds the boot ID instead (Linux and macOS).
 
 A non-zero exit code releases the key, so a retry runs the command again, unless

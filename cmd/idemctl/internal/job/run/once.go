@@ -22,6 +22,7 @@ type onceRun struct {
 	flags   runFlags
 	signals *runner.Signals
 	waited  bool // for the run of another period
+	awaited bool // another attempt at its own key
 }
 
 // do runs or replays, prints what there is to print, and returns the outcome.

@@ -20,6 +20,7 @@ func (r *onceRun) callInTurn(ctx context.Context, g *idem.Guard, parts idem.Part
 	if r.flags.WaitSet && deadline.Before(limit) {
 		limit = deadline
 	}
+	r.awaited = r.flags.Wait > 0 && !r.flags.periodEnd.IsZero() && r.runsElsewhere(ctx)
 	for {
 		res, err := r.call(ctx, g, parts, max(0, time.Until(deadline)))
 		var other *idem.InProgressError
@@ -38,6 +39,17 @@ func (r *onceRun) callInTurn(ctx context.Context, g *idem.Guard, parts idem.Part
 	}
 }
 
+// runsElsewhere reports whether another attempt holds the key. The guard's read, which follows, reports an error of the store.
+func (r *onceRun) runsElsewhere(ctx context.Context) bool {
+	rec, err := r.Store.Get(ctx, r.Key)
+	return err == nil && idem.Running(r.Store, rec)
+}
+
+// periodic reports whether --once-per has added a period to the key.
+func (r *onceRun) periodic() bool { return period.InKey(r.Key.Scope, r.Key.ID) }
+
+func (r *onceRun) periodEnded() bool { return onceper.Ended(r.flags.periodEnd) }
+
 // pause sleeps until the next check of the other run. It reports false if the limit has passed or ctx ends.
 func (r *onceRun) pause(ctx context.Context, other idem.Key, limit time.Time) bool {
 	left := time.Until(limit)
@@ -53,10 +65,13 @@ func (r *onceRun) pause(ctx context.Context, other idem.Key, limit time.Time) bo
 
 // outwaitedPeriod reports whether the period ended while the call waited. A call that did not wait keeps the period in which it
 // started, so that one at the last moment is not lost.
-func (r *onceRun) outwaitedPeriod() bool { return r.waited && !time.Now().Before(r.flags.periodEnd) }
+func (r *onceRun) outwaitedPeriod() bool { return r.waited && r.periodEnded() }
 
 // admit returns an error if the command may not start now.
 func (r *onceRun) admit(ctx context.Context) error {
+	if r.awaited && r.periodEnded() {
+		return job.ErrOutwaited
+	}
 	err := r.excludeOtherPeriods(ctx)
 	if r.outwaitedPeriod() {
 		return onceper.ErrEnded

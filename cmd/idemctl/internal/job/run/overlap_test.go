@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -38,9 +39,10 @@ func (w *waitNotice) Write(p []byte) (int, error) {
 type overlap struct {
 	*onceRun
 	finishEarlier, cancel func()
+	outcome               error // of the earlier call
 }
 
-func newOverlap(t *testing.T, held string, stderr io.Writer) *overlap {
+func newOverlap(t *testing.T, held string, stderr io.Writer, signals *runner.Signals) *overlap {
 	t.Helper()
 	dir := t.TempDir()
 	a := &app.App{
@@ -53,24 +55,75 @@ func newOverlap(t *testing.T, held string, stderr io.Writer) *overlap {
 			Flags: job.Flags{Retention: time.Hour, Lease: time.Hour}, Files: flush.NewGroup(nil),
 		},
 		flags:   runFlags{key: "job", periodEnd: time.Now().Add(time.Hour)},
-		signals: runner.Catch(context.Background()),
+		signals: signals,
 	}
-	t.Cleanup(func() { a.Close(); r.signals.Finish() })
+	t.Cleanup(func() { a.Close() })
 	g, err := r.Open(t.Context())
 	require.NoError(t, err)
+	o := &overlap{onceRun: r}
 	started, finish, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	go func() {
-		_, err := idem.Do(context.Background(), g, idem.Key{Scope: "run", ID: held}, idem.Parts{}, func(context.Context, *idem.Attempt) (int, error) {
+		_, err := idem.Do(context.Background(), g, idem.Key{Scope: "run", ID: held}, idem.Parts{}, func(context.Context, *idem.Attempt) (runner.Result, error) {
 			close(started)
 			<-finish
-			return 0, nil
+			return runner.Result{}, o.outcome
 		})
 		ended <- err
 	}()
 	<-started
-	o := &overlap{onceRun: r, finishEarlier: sync.OnceFunc(func() { close(finish); require.NoError(t, <-ended) })}
+	o.finishEarlier = sync.OnceFunc(func() { close(finish); require.ErrorIs(t, <-ended, o.outcome) })
 	t.Cleanup(o.finishEarlier)
 	return o
+}
+
+func catchSignals(t *testing.T) *runner.Signals {
+	t.Helper()
+	signals := runner.Catch(context.Background())
+	t.Cleanup(signals.Finish)
+	return signals
+}
+
+func TestAwaitedKeyAfterItsPeriod(t *testing.T) {
+	const ended, open = time.Second, time.Hour
+	hung := &runner.CutShortError{Why: "timed out"}
+	for _, tt := range []struct {
+		name    string
+		left    time.Duration // of the period
+		outcome error
+		code    int
+		says    string
+	}{
+		{"healthy", ended, nil, 0, "replayed"},
+		{"hung", ended, hung, 76, "no later call"},
+		{"failed", ended, &job.CommandError{Code: 3}, 75, "exit code 3"},
+		{"hung within the period", open, hung, 127, "missing"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			signals := catchSignals(t)
+			synctest.Test(t, func(t *testing.T) {
+				var said strings.Builder
+				o := newOverlap(t, "job@2001-01-02@UTC", &said, signals)
+				o.outcome, o.Flags.OnInterrupted = tt.outcome, job.RerunInterrupted
+				o.flags.Wait, o.flags.periodEnd = time.Hour, time.Now().Add(tt.left)
+				o.Argv = []string{filepath.Join(t.TempDir(), "missing")} // starting it gives exit code 127
+				time.AfterFunc(2*ended, o.finishEarlier)
+				outcome := o.report(o.once(t.Context(), idem.Parts{}))
+				require.Equal(t, tt.code, outcome.ExitCode, said.String())
+				require.Contains(t, said.String(), tt.says)
+			})
+		})
+	}
+}
+
+func TestAdviceMarksNoLaterPeriod(t *testing.T) {
+	var said strings.Builder
+	r := &onceRun{Call: job.Call{App: &app.App{Err: &said}, Key: idem.Key{Scope: "run", ID: "job@2001-01-02@UTC"}}}
+	r.flags.Retention, r.flags.periodEnd = time.Hour, time.Now().Add(time.Hour)
+	r.mismatch(&idem.MismatchError{})
+	require.NotContains(t, said.String(), "--mark-done")
+	require.Contains(t, r.lostClaimAdvice(), "--key job@2001-01-02@UTC --retention 1h0m0s, and without --once-per")
+	r.flags.periodEnd = time.Now()
+	require.NotRegexp(t, "--mark-done|next call", r.lostClaimAdvice())
 }
 
 func TestWaitsForAnotherPeriod(t *testing.T) {
@@ -96,7 +149,7 @@ func TestWaitsForAnotherPeriod(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			stderr := new(waitNotice)
-			o := newOverlap(t, tt.held, stderr)
+			o := newOverlap(t, tt.held, stderr, catchSignals(t))
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			o.cancel, stderr.then = cancel, func() {

@@ -33,6 +33,8 @@ const (
 	outcomeError       = "error"
 )
 
+const currentPeriodAdvice = "again, to run it for the current period"
+
 // runOutcome is what is written to --result-file.
 type runOutcome struct {
 	Outcome  string `json:"outcome"`
@@ -97,7 +99,9 @@ func (r *onceRun) judge(res idem.Result[runner.Result], err error) runOutcome {
 	case r.signals.Caught() != nil:
 		return r.refuse(outcomeError, r.signals.Caught().ExitCode(), r.signals.Caught(), "")
 	case errors.Is(err, onceper.ErrEnded):
-		return r.refuse(outcomeInProgress, app.ExitRunInProgress, fmt.Errorf("%s did not run: %w", r.Key, onceper.ErrEnded), "again, to run it for the current period")
+		return r.refuse(outcomeInProgress, app.ExitRunInProgress, fmt.Errorf("%s did not run: %w", r.Key, onceper.ErrEnded), currentPeriodAdvice)
+	case errors.Is(err, job.ErrOutwaited):
+		return r.refuse(outcomeInProgress, app.ExitRunInProgress, fmt.Errorf("%s did not run: %w", r.Key, err), currentPeriodAdvice)
 	case errors.As(err, &interrupted):
 		return r.interrupted(&interrupted.Record)
 	case errors.Is(err, idem.ErrMismatch):
@@ -242,9 +246,13 @@ func (r *onceRun) inProgress(rec *idem.Record) runOutcome {
 func (r *onceRun) mismatch(err error) runOutcome {
 	var m *idem.MismatchError
 	errors.As(err, &m)
+	otherwise := "--mark-done --force to record it as done without running"
+	if r.periodic() {
+		otherwise = "again in the next period"
+	}
 	return r.refuse(outcomeMismatch, app.ExitRunFailure,
 		fmt.Errorf("%s was used before with different input: %s", r.Key, strings.Join(m.Parts, ", ")),
-		"a different --key for a different operation, or --on-change rerun, or --mark-done --force to record it as done without running")
+		"a different --key for a different operation, or --on-change rerun, or "+otherwise)
 }
 
 func (r *onceRun) locked(err error) runOutcome {
@@ -314,7 +322,7 @@ func (r *onceRun) settleHelp(err error, unflushed bool) {
 		return
 	}
 	if r.LostClaim(err) {
-		_, _ = fmt.Fprintln(r.App.Err, "There is nothing to resolve: the next call runs the command.\nIf it did its work, repeat this call with --mark-done.")
+		_, _ = fmt.Fprintln(r.App.Err, r.lostClaimAdvice())
 		return
 	}
 	if errors.Is(err, idem.ErrLeaseLost) {
@@ -324,7 +332,25 @@ func (r *onceRun) settleHelp(err error, unflushed bool) {
 		}
 	}
 	records.SettleHelp(r.App, r.Key, runlog.Kind)
+	if r.periodEnded() {
+		_, _ = fmt.Fprintln(r.App.Err, "The period has ended, so no later call uses this key.")
+		return
+	}
 	fmt.Fprintln(r.App.Err, "If running twice does no harm, run it with --on-interrupted rerun.")
+}
+
+// lostClaimAdvice explains how to prevent a second run. It names a periodic key in full, because the operator may act in a later
+// period, whose run --once-per --mark-done would skip.
+func (r *onceRun) lostClaimAdvice() string {
+	const mark = "There is nothing to resolve: the next call runs the command.\nIf it did its work, repeat this call with --mark-done"
+	switch {
+	case r.periodEnded():
+		return "There is nothing to resolve: the period has ended, so no later call uses this key."
+	case r.periodic():
+		return fmt.Sprintf("%s %s --retention %s, and without --once-per and --tz.",
+			mark, app.FlagHint("--key", r.Key.ID), r.flags.Retention.Round(time.Second))
+	}
+	return mark + "."
 }
 
 // afterLoss looks at what is in the place of the record that the attempt has
