@@ -40,6 +40,7 @@ func TestPages(t *testing.T) {
 	built := t.TempDir()
 	goCommand(t, root, "build", "-o", built, "./cmd/idemctl")
 
+	t.Run("last success", func(t *testing.T) { testLastSuccess(t, root, built) })
 	for _, name := range []string{"quickstart", "library", "jobs", "recipes", "inspecting", "concepts", "recovery"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -71,6 +72,26 @@ func TestPages(t *testing.T) {
 			}
 		})
 	}
+}
+
+// testLastSuccess runs the recipes' check after a failed and a successful backup. The page itself runs no backup.
+func testLastSuccess(t *testing.T, root, bin string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, "docs/recipes.md"))
+	require.NoError(t, err)
+	check := regexp.MustCompile(`idemctl .*--since 26h[^#\n]*`).FindString(string(text))
+	require.NotEmpty(t, check)
+	const backup, fails = "idemctl run --key backup --once-per day -- ", " # exit status 1"
+	page := strings.Join([]string{
+		"```sh",
+		backup + "false" + fails,
+		check + fails,
+		backup + "true",
+		check,
+		strings.Replace(check, "26h", "1us", 1) + fails,
+		"```",
+	}, "\n")
+	require.NoError(t, execute(t, page, t.TempDir(), []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "IDEM_DB=jobs.db"}))
 }
 
 // TestFaultsAreDetected shows that a page cannot pass by accident.
