@@ -33,17 +33,19 @@ func TestBatchesOfAService(t *testing.T) {
 	require.NoError(t, err)
 	api := admin.New(g, admin.Config{ReadOnly: true})
 	t.Cleanup(func() { require.NoError(t, api.Close()); require.NoError(t, g.Close()) })
-	older := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.URL.RawQuery = strings.ReplaceAll(r.URL.RawQuery, "%2C", "-")
-		if r.URL.Path != "/v1/summary" {
-			api.ServeHTTP(w, r)
-			return
+	without := func(field string) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			r.URL.RawQuery = strings.ReplaceAll(r.URL.RawQuery, "%2C", "-")
+			if r.URL.Path != "/v1/summary" {
+				api.ServeHTTP(w, r)
+				return
+			}
+			answer := httptest.NewRecorder()
+			api.ServeHTTP(answer, r)
+			_, _ = w.Write(bytes.ReplaceAll(answer.Body.Bytes(), []byte(field), []byte(`"unknown"`)))
 		}
-		answer := httptest.NewRecorder()
-		api.ServeHTTP(answer, r)
-		_, _ = w.Write(bytes.ReplaceAll(answer.Body.Bytes(), []byte(`"attention"`), []byte(`"unknown"`)))
-	})
-	for _, handler := range []http.Handler{api, older} {
+	}
+	for _, handler := range []http.Handler{api, without(`"attention"`), without(`"failures"`)} {
 		service := httptest.NewServer(handler)
 		t.Cleanup(service.Close)
 		client, err := admin.Connect(t.Context(), service.Client(), service.URL)
@@ -54,6 +56,7 @@ func TestBatchesOfAService(t *testing.T) {
 		}
 		require.Len(t, sum.Batches.First, 1)
 		require.Len(t, sum.Attention.Scopes.First, 1)
+		require.EqualValues(t, 1, sum.Attention.Failures.Retryable.Count)
 		require.Equal(t, sum.Batches.First[0].Errors, sum.Errors)
 		require.EqualValues(t, 1, sum.Batches.First[0].Done)
 		require.Equal(t, []*summary.ErrorGroup{{State: "failed", Error: "exit 1", Count: 1, Retryable: 1, Example: "job/2"}}, sum.Batches.First[0].Errors)

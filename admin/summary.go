@@ -99,7 +99,7 @@ func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
 			query.Set("within", time.Until(sum.Deadline).String())
 		}
 		err := c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told)
-		if err == nil && told.Attention != nil && (!sum.LastLines || !mayHaveLastLines(&told)) {
+		if err == nil && told.Attention.Complete() && (!sum.LastLines || !mayHaveLastLines(&told)) {
 			told.LastLines = sum.LastLines
 			*sum = told
 			return nil

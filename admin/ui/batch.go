@@ -8,6 +8,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
@@ -19,6 +20,9 @@ type batch struct {
 	Now    time.Time
 	Partly bool // the counts are lower bounds
 }
+
+// Ended reports whether the scope is a period that has ended.
+func (b batch) Ended() bool { return b.Commands && period.Ended(b.Scope, "") }
 
 func (h *Handler) batch(r *http.Request) (answer, error) {
 	b := batch{Batch: &summary.Batch{Scope: r.FormValue("scope")}, Now: idem.StoreNow(h.guard.Store())}

@@ -165,3 +165,23 @@ func TestBatchShowsItsList(t *testing.T) {
 		require.Contains(t, s.page(t, "batch?scope=order"), want)
 	}
 }
+
+func TestBatchOfAnEndedPeriod(t *testing.T) {
+	t.Parallel()
+	const scope = "dump@2001-01-01@UTC"
+	s := newSite(t, ui.Config{})
+	s.item(t, "1", "retryable", "exit 1", nil)
+	rec, err := s.guard.Store().Get(t.Context(), key("1"))
+	require.NoError(t, err)
+	rec.Key.Scope = scope
+	_, err = s.guard.Store().Create(t.Context(), rec)
+	require.NoError(t, err)
+	rec.Key, rec.Kind, rec.Value = idem.Key{Scope: "each.command", ID: scope}, "each.command", []byte(`{"items":40,"not_started":37}`)
+	rec.State, rec.Resume, rec.Error = idem.Completed, false, ""
+	_, err = s.guard.Store().Create(t.Context(), rec)
+	require.NoError(t, err)
+
+	require.Contains(t, s.page(t, ""), ">37</td>")
+	require.Contains(t, s.page(t, "batch?scope=order"), "retries")
+	require.NotContains(t, s.page(t, "batch?scope="+scope), "retries")
+}

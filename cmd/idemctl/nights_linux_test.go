@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"os"
@@ -21,13 +22,15 @@ import (
 //
 // An expectation has one word per call. Its letters are the attempts that the command itself logged, in upper case if they did not
 // succeed. "!" means that cron mailed a message from idemctl, "?" that it mailed only an exit code, and "-" that nothing happened.
+// The second expectation has the findings of the report after each call, as in findingLetters.
 func TestRecipesThroughBadNights(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	recipes := printedRecipes(t)
+	type outcome struct{ calls, findings string }
 	for name, night := range map[string]struct {
 		play func(*cronJob)
-		want map[string]string
+		want map[string]outcome
 	}{
 		"outage": {
 			func(j *cronJob) {
@@ -36,14 +39,14 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				j.fault("")
 				j.callOn(3, 4)
 			},
-			map[string]string{
-				"backup":  "B? B? B? b b",
-				"inbox":   "ABC! ABC! ABC! abc -",
-				"dumps":   "ABC! ABC! ABC! abc abc",
-				"files":   "ABC! ABC! ABC! abc -",
-				"sheet":   "ABC! ABC! ABC! abc -",
-				"quota":   "AB! AB! AB! ab c",
-				"migrate": "A! ! ! ! !",
+			map[string]outcome{
+				"backup":  {"B? B? B? b b", "r r r - -"},
+				"inbox":   {"ABC! ABC! ABC! abc -", "r r r - -"},
+				"dumps":   {"ABC! ABC! ABC! abc abc", "r r r - -"},
+				"files":   {"ABC! ABC! ABC! abc -", "r r r - -"},
+				"sheet":   {"ABC! ABC! ABC! abc -", "r r r - -"},
+				"quota":   {"AB! AB! AB! ab c", "pr pr pr - -"},
+				"migrate": {"A! ! ! ! !", "iu iu iu iu iu"},
 			},
 		},
 		"bad item": {
@@ -51,14 +54,14 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				j.fault("b) failed; exit 1")
 				j.callOn(0, 0, 1, 2, 3)
 			},
-			map[string]string{
-				"backup":  "B? B? B? B? B?",
-				"inbox":   "aBc! B! B! ! !",
-				"dumps":   "aBc! B! aBc! aBc! aBc!",
-				"files":   "aBc! B! B! B! B!",
-				"sheet":   "aBc! B! B! B! B!",
-				"quota":   "aB! ? Bc! B! !",
-				"migrate": "aB! ! ! ! !",
+			map[string]outcome{
+				"backup":  {"B? B? B? B? B?", "r r r r r"},
+				"inbox":   {"aBc! B! B! ! !", "r r g g g"},
+				"dumps":   {"aBc! B! aBc! aBc! aBc!", "r r r r r"},
+				"files":   {"aBc! B! B! B! B!", "r r r r r"},
+				"sheet":   {"aBc! B! B! B! B!", "r r r r r"},
+				"quota":   {"aB! ? Bc! B! !", "pr pr pr gp gp"},
+				"migrate": {"aB! ! ! ! !", "iu iu iu iu iu"},
 			},
 		},
 		"overlap": {
@@ -67,14 +70,14 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				j.call(overlap(j.line))
 				j.callOn(0, 1)
 			},
-			map[string]string{
-				"backup":  "b - b",
-				"inbox":   "abc - -",
-				"dumps":   "abc - abc",
-				"files":   "abc - -",
-				"sheet":   "abc - -",
-				"quota":   "ab - c",
-				"migrate": "abc - -",
+			map[string]outcome{
+				"backup":  {"b - b", "- - -"},
+				"inbox":   {"abc - -", "- - -"},
+				"dumps":   {"abc - abc", "- - -"},
+				"files":   {"abc - -", "- - -"},
+				"sheet":   {"abc - -", "- - -"},
+				"quota":   {"ab - c", "- - -"},
+				"migrate": {"abc - -", "- - -"},
 			},
 		},
 		"kill": {
@@ -86,14 +89,14 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				j.fault("")
 				j.callOn(0, 1, 32)
 			},
-			map[string]string{
-				"backup":  "B? ! b b",
-				"inbox":   "B? c! ! !",
-				"dumps":   "B? bc bc bc",
-				"files":   "B? c! ! !",
-				"sheet":   "B? c! ! !",
-				"quota":   "B! ! c! !",
-				"migrate": "B? ! ! !",
+			map[string]outcome{
+				"backup":  {"B? ! b b", "i i i x"},
+				"inbox":   {"B? c! ! !", "i i i i"},
+				"dumps":   {"B? bc bc bc", "r - - -"},
+				"files":   {"B? c! ! !", "i i i i"},
+				"sheet":   {"B? c! ! !", "i i i i"},
+				"quota":   {"B! ! c! !", "i i ip ipx"},
+				"migrate": {"B? ! ! !", "i iu iu iu"},
 			},
 		},
 		"empty list": {
@@ -104,14 +107,14 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				j.list("a", "b", "c")
 				j.callOn(1, 2)
 			},
-			map[string]string{
-				"backup":  "b b - b",
-				"inbox":   "abc - - -",
-				"dumps":   "abc - abc abc",
-				"files":   "abc - - -",
-				"sheet":   "abc - - -",
-				"quota":   "ab - - c",
-				"migrate": "abc - - -",
+			map[string]outcome{
+				"backup":  {"b b - b", "- - - -"},
+				"inbox":   {"abc - - -", "- - - -"},
+				"dumps":   {"abc - abc abc", "- - - -"},
+				"files":   {"abc - - -", "- - - -"},
+				"sheet":   {"abc - - -", "- - - -"},
+				"quota":   {"ab - - c", "- - - -"},
+				"migrate": {"abc - - -", "- - - -"},
 			},
 		},
 		"gap": {
@@ -120,14 +123,14 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				j.list("a", "b", "c", "d")
 				j.callOn(7, 7+31, 100) // the last gap exceeds the default retention, which shows that records do age here
 			},
-			map[string]string{
-				"backup":  "b b b b",
-				"inbox":   "abc d - abcd",
-				"dumps":   "abc abcd abcd abcd",
-				"files":   "abc d - abcd",
-				"sheet":   "abc d - abcd",
-				"quota":   "ab cd - -",
-				"migrate": "abc d - -",
+			map[string]outcome{
+				"backup":  {"b b b b", "- - - -"},
+				"inbox":   {"abc d - abcd", "- - - -"},
+				"dumps":   {"abc abcd abcd abcd", "- - - -"},
+				"files":   {"abc d - abcd", "- - - -"},
+				"sheet":   {"abc d - abcd", "- - - -"},
+				"quota":   {"ab cd - -", "- - - -"},
+				"migrate": {"abc d - -", "- - - -"},
 			},
 		},
 	} {
@@ -137,9 +140,35 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				j := newCronJob(t, script)
 				j.ordered = recipe == "migrate"
 				night.play(j)
-				require.Equal(t, night.want[recipe], strings.Join(j.calls, " "))
+				require.Equal(t, night.want[recipe], outcome{strings.Join(j.calls, " "), strings.Join(j.findings, " ")})
 			})
 		}
+	}
+}
+
+// findingLetters abbreviates the findings that bad nights cause. Any other finding keeps its name.
+var findingLetters = strings.NewReplacer(
+	"note retryable", "r", "note given-up", "g", "note failed-period", "p", "note unfinished-batches", "u",
+	"problem interrupted", "i", "warning expired-unresolved", "x",
+)
+
+func TestRecipesThroughGoodNights(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	for recipe, script := range printedRecipes(t) {
+		t.Run(recipe, func(t *testing.T) {
+			t.Parallel()
+			j := newCronJob(t, script)
+			for day := range 30 {
+				j.callOn(day)
+				require.Regexp(t, `^([abc]+|-)$`, j.calls[day])
+				require.Equal(t, "-", j.findings[day], "day %d", day)
+				j.advanceTo(day + 1)
+				report := j.shell("idemctl report")
+				require.Contains(t, report, "Nothing needs attention", "after day %d", day)
+				require.LessOrEqual(t, strings.Count(report, "\n"), 12, report)
+			}
+		})
 	}
 }
 
@@ -164,13 +193,14 @@ func printedRecipes(t *testing.T) map[string]string {
 
 // A cronJob is a recipe on a machine whose date, list and faults the test controls.
 type cronJob struct {
-	t       *testing.T
-	machine *installed
-	line    string        // of the crontab
-	ordered bool          // the recipe promises the order of its items
-	toNoon  time.Duration // the zone's offset on day 0, so that no day ends during the test
-	day     int
-	calls   []string // in the notation of TestRecipesThroughBadNights
+	t        *testing.T
+	machine  *installed
+	line     string        // of the crontab
+	ordered  bool          // the recipe promises the order of its items
+	toNoon   time.Duration // the zone's offset on day 0, so that no day ends during the test
+	day      int
+	calls    []string // in the notation of TestRecipesThroughBadNights
+	findings []string // likewise
 }
 
 func newCronJob(t *testing.T, script string) *cronJob {
@@ -198,7 +228,7 @@ func (j *cronJob) list(items ...string) {
 	for _, item := range items {
 		sheet += fmt.Sprintf("%[1]s,%[1]s,%[1]s\n", item)
 		j.machine.write(j.t, "inbox/"+item, item)
-		j.machine.write(j.t, "release/migrations/"+item+".sh", `exec "$ROOT/send.sh" `+item)
+		j.machine.write(j.t, "release/migrations/"+item+".sh", "set -e\n"+`exec "$ROOT/send.sh" `+item)
 	}
 	j.machine.write(j.t, "customers.csv", sheet)
 	j.machine.write(j.t, "databases.txt", strings.Join(items, "\n"))
@@ -219,19 +249,38 @@ func (j *cronJob) fault(branch string) {
 // callOn calls the recipe once on each of the days.
 func (j *cronJob) callOn(days ...int) {
 	for _, day := range days {
-		if day > j.day {
-			j.ageRecords(time.Duration(day-j.day) * 24 * time.Hour)
-			j.day = day
-		}
+		j.advanceTo(day)
 		j.call(j.line)
 	}
 }
 
-// call runs a line as cron does, and adds its word to j.calls. The date comes from a time zone that is j.day days ahead.
+func (j *cronJob) advanceTo(day int) {
+	if day > j.day {
+		j.ageRecords(time.Duration(day-j.day) * 24 * time.Hour)
+		j.day = day
+	}
+}
+
+// shell runs a line as cron does, and returns its output. The date comes from a time zone that is j.day days ahead.
+func (j *cronJob) shell(line string) string {
+	j.machine.write(j.t, "zones/Nights", fixedZoneFile(j.toNoon+time.Duration(j.day)*24*time.Hour))
+	return j.machine.cron(j.t)(`export ZONEINFO="$ROOT/zones" TZ=Nights PATH="$ROOT/usr/local/bin:$PATH"; ` + line)
+}
+
+// report returns the word for the report's findings.
+func (j *cronJob) report() string {
+	found := findingsIn(j.t, j.shell("idemctl -q report -o json"))
+	for i, finding := range found {
+		found[i] = findingLetters.Replace(finding)
+	}
+	slices.Sort(found)
+	return cmp.Or(strings.Join(found, ""), "-")
+}
+
+// call runs a line and then the report, and adds their words to j.calls and j.findings.
 func (j *cronJob) call(line string) {
 	j.machine.write(j.t, "log", "")
-	j.machine.write(j.t, "zones/Nights", fixedZoneFile(j.toNoon+time.Duration(j.day)*24*time.Hour))
-	mail := j.machine.cron(j.t)(`export ZONEINFO="$ROOT/zones" TZ=Nights PATH="$ROOT/usr/local/bin:$PATH"; ` + line)
+	mail := j.shell(line)
 	j.t.Logf("mail on day %d: %s", j.day, mail)
 
 	attempts := strings.Fields(j.machine.file(j.t, "log"))
@@ -248,6 +297,7 @@ func (j *cronJob) call(line string) {
 		word = "-"
 	}
 	j.calls = append(j.calls, word)
+	j.findings = append(j.findings, j.report())
 }
 
 // ageRecords moves every record into the past, because a test cannot set the clock of idemctl.

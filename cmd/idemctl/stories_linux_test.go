@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -29,7 +30,7 @@ type story struct {
 	happen   func(*shop)
 	findings []string // "SEVERITY NAME"; there must be no others
 	shows    string   // a pattern in the report and its page
-	hides    string
+	hides    string   // a pattern in neither the report nor the findings
 }
 
 var stories = []story{
@@ -111,7 +112,35 @@ var stories = []story{
 	{name: "the store is full", findings: []string{"warning store-errors"}, happen: func(s *shop) {
 		s.calls(1, 3, nil, idem.WithBolt(idem.BoltConfig{MaxRecords: 2}))
 	}},
+	{name: "a weekly backup runs beside an hourly job", happen: slowBackup},
+	{name: "items are given up", findings: []string{"note given-up"}, shows: `(?s)2 commands failed permanently.*exit code 3.*get .*s/[12]`, happen: giveUp},
+	{name: "items are given up and marked as done", happen: func(s *shop) {
+		giveUp(s)
+		for _, item := range []string{"1", "2"} {
+			s.exits(0, "run", "--scope", "s", "--key", item, "--mark-done", "--force", "--", "sh", "-c", "exit 3", "sh", item)
+		}
+	}},
+	{name: "last night's batch was stopped", findings: []string{"note unfinished-batches"}, shows: `period ended: dump@\S+ \(\d+ of 500 not started`, hides: promise, happen: func(s *shop) {
+		stopLastNight(s)
+		require.Regexp(s.t, `dump@.*\s\d+\s+500\s`, s.exits(0, "stats", "--scope", "dump@*"))
+	}},
+	{name: "the next day's batch has succeeded", happen: func(s *shop) {
+		stopLastNight(s)
+		s.dump(0, "2001-01-02@UTC", 2, "true")
+	}},
+	{name: "an hourly batch has failed for 22 hours", findings: []string{"note retryable"}, shows: `(?s)1 key failed in a period that has ended.*dump@\* \(22 periods\)`, hides: promise + "|more scope", happen: func(s *shop) {
+		for hour := range 22 {
+			s.dump(1, fmt.Sprintf("2001-01-01T%02d_00:00@UTC", hour), 1, "false")
+		}
+		require.NotRegexp(s.t, promise, s.exits(0, "stats", "--scope", "dump@2001-01-01T21_00:00@UTC"))
+	}},
+	{name: "a day's failure is final", findings: []string{"note failed-period"}, shows: "exit code 1", hides: promise + "|purge|mark", happen: func(s *shop) {
+		s.exits(1, "run", "--key", "news", "--once-per", "day", "--on-failure", "replay", "false")
+	}},
 }
+
+// promise matches what no text may say about a period that has ended.
+const promise = `next call|resume|Repeat|a retry`
 
 func TestStories(t *testing.T) {
 	needs.Time(t)
@@ -138,15 +167,7 @@ func (c story) check(s *shop) {
 	code, doctor, _ := s.run("doctor", "--strict", "--json")
 	report := s.exits(0, "report")
 	for _, document := range []string{doctor, s.exits(0, "report", "-o", "json")} {
-		var parsed struct {
-			Findings []struct{ Name, Severity string }
-		}
-		require.NoError(t, json.Unmarshal([]byte(document), &parsed))
-		var found []string
-		for _, f := range parsed.Findings {
-			found = append(found, f.Severity+" "+f.Name)
-		}
-		require.ElementsMatch(t, c.findings, found, report)
+		require.ElementsMatch(t, c.findings, findingsIn(t, document), report)
 	}
 	require.Equal(t, len(c.findings) == 0 || strings.HasPrefix(c.findings[0], "note"), code == 0, "notes do not fail --strict")
 
@@ -157,11 +178,24 @@ func (c story) check(s *shop) {
 		require.Regexp(t, c.shows, text)
 	}
 	if c.hides != "" {
-		require.NotContains(t, report, c.hides)
+		require.NotRegexp(t, c.hides, report+doctor)
 	}
 	if len(c.findings) == 0 && !strings.Contains(report, "Most frequent errors") {
 		require.LessOrEqual(t, strings.Count(report, "\n"), 12, report)
 	}
+}
+
+// findingsIn returns "SEVERITY NAME" for each finding in the JSON of report or doctor.
+func findingsIn(t *testing.T, document string) (found []string) {
+	t.Helper()
+	var parsed struct {
+		Findings []struct{ Name, Severity string }
+	}
+	require.NoError(t, json.Unmarshal([]byte(document), &parsed), document)
+	for _, f := range parsed.Findings {
+		found = append(found, f.Severity+" "+f.Name)
+	}
+	return found
 }
 
 // exits runs idemctl, checks its exit code and returns its output.
@@ -207,6 +241,36 @@ func (s *shop) proxyFor(h http.HandlerFunc, flags ...string) string {
 	service := httptest.NewServer(h)
 	s.t.Cleanup(service.Close)
 	return s.proxy(service.URL, append(flags, "--scope", "web")...).url
+}
+
+// dump runs a batch in the scope of a past period.
+func (s *shop) dump(want int, period string, items int, script string) {
+	s.t.Helper()
+	_, args := s.eachOf(items, script, "--graceful")
+	args[slices.Index(args, "--scope")+1] = "dump@" + period
+	s.exits(want, args...)
+}
+
+func stopLastNight(s *shop) { s.dump(143, "2001-01-01@UTC", 500, `[ $1 != 3 ] || kill $PPID`) }
+
+func giveUp(s *shop) {
+	for range 3 {
+		s.batch(1, 2, "exit 3", "--give-up-after", "3")
+	}
+}
+
+// slowBackup leaves a weekly job that has run for ten minutes on another machine, in a scope whose other attempts were quick.
+func slowBackup(s *shop) {
+	for hour := range 20 {
+		s.exits(0, "run", "--key", fmt.Sprintf("poll@2001-01-01T%02d+00:00@UTC", hour), "true")
+	}
+	s.exits(0, "run", "--key", "backup", "--once-per", "week", "true")
+	s.rewrite(func(rec *idem.Record) {
+		if strings.HasPrefix(rec.Key.ID, "backup@") {
+			rec.State, rec.Value, rec.Owner = idem.Processing, nil, "elsewhere"
+			rec.StartedAt, rec.LeaseUntil = rec.StartedAt.Add(-10*time.Minute), rec.ExpiresAt
+		}
+	})
 }
 
 func failOnce(s *shop) {

@@ -59,23 +59,41 @@ func (s *Summary) Add(r *idem.Record, name string, ownerAlive *bool) {
 		s.entry.ExpiresAt = cmp.Or(r.GraceUntil, r.ExpiresAt)
 	}
 	s.addToLists(&s.entry, r.BuiltinKind())
+	s.judgeRecord(r, &s.entry)
 	if state == shown.Expired && r.Unresolved() {
 		s.Unresolved.Add(&s.entry)
 	}
 }
 
-func (s *Summary) beginScope(name string) {
-	if s.scope.Records > 0 {
-		s.Scopes.Add(&s.scope)
-		s.Attention.Scopes.Add(&s.scope)
+func (s *Summary) endScope() {
+	if s.scope.Records == 0 {
+		return
 	}
 	if s.batch.Commands {
 		s.batch.Finish()
 		s.attend(s.batch)
-		if s.Only == nil { // a selection may omit items
+		if s.countsWholeScopes() { // any other selection may omit items
 			s.batch.setList(s.Lists.byScope[s.batch.Scope])
 		}
 		s.Batches.Add(&s.batch)
+	}
+	s.Scopes.Add(&s.scope)
+	s.Attention.Scopes.Add(&s.scope)
+	if s.period == nil {
+		s.Attention.Jobs.Add(&s.scope)
+		return
+	}
+	if s.scope.Records > s.scope.Expired {
+		s.period.failing = s.failing[s.scope.Name]
+	}
+	s.addPeriod(s.period).addScope(&s.scope)
+}
+
+func (s *Summary) beginScope(name string) {
+	s.endScope()
+	s.period = nil
+	if place, placed := period.PlaceOf(name, ""); placed {
+		s.period = &jobPeriod{place: place, scope: name}
 	}
 	if _, called := s.calls[name]; called {
 		s.met[name] = true
@@ -131,7 +149,7 @@ func (s *Summary) addToLists(e *Entry, builtinKind string) {
 		s.Suspects.Add(e)
 	}
 	switch state := shown.State(e.State); {
-	case state == shown.Processing && work && s.At.Sub(e.StartedAt) > s.stuckAfter(e.Scope):
+	case state == shown.Processing && work && s.At.Sub(e.StartedAt) > max(s.stuckAfter(e.Scope), periodicAllowance(e, builtinKind)):
 		s.Stuck.Add(e)
 	case state == shown.Retryable && work:
 		s.Retryable.Add(e)
@@ -148,6 +166,17 @@ func (s *Summary) addToLists(e *Entry, builtinKind string) {
 func (s *Summary) stuckAfter(scope string) time.Duration {
 	if ran := s.calls[scope].Ran; ran.Count() >= 20 {
 		return max(time.Minute, 10*ran.Percentile(0.99))
+	}
+	return 24 * time.Hour
+}
+
+// periodicAllowance is how long a periodic key of run may take in any case, because it shares its scope with unrelated jobs.
+func periodicAllowance(e *Entry, builtinKind string) time.Duration {
+	if builtinKind != kind.Run || !period.In(e.ID) {
+		return 0
+	}
+	if place, _ := period.PlaceOf("", e.ID); place.Hourly() {
+		return time.Hour
 	}
 	return 24 * time.Hour
 }

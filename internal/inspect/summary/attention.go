@@ -3,6 +3,7 @@ package summary
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/period"
 )
 
-// failingCalls is how many calls of a scope must fail in a day, without any success, for the scope to be failing.
+// failingCalls is how many calls of a scope must fail in a day, since its last success, for the scope to be failing.
 const failingCalls = 10
 
 // Attention is what a report shows first, however small the scopes are.
@@ -18,13 +19,24 @@ type Attention struct {
 	Scopes      Top[Scope] `json:"scopes"`      // those with interrupted or failed records first, then the largest
 	Unfinished  Top[Batch] `json:"unfinished"`  // items never started, and none is running
 	Progressing Top[Batch] `json:"progressing"` // items remain, but a call is running or has stopped at --limit
-	// Failing counts the failed and released calls of the last 24 hours, in the scopes where nothing has succeeded.
+	// Failing counts the failed and released calls of the last 24 hours that followed a scope's last hour with a success.
 	Failing map[string]uint64 `json:"failing"`
+
+	Jobs     Top[Scope] `json:"jobs"`     // like Scopes, but with one sum for all periods of a batch
+	Ended    Top[Batch] `json:"ended"`    // like Unfinished, but in a period that has ended and is not superseded
+	Failures *Failures  `json:"failures"` // nil from a service of an earlier release
 }
 
-func newAttention(now time.Time, limit int, history []idem.HourCounts) *Attention {
+// Complete reports whether a service has sent everything that this release judges. a may be nil.
+func (a *Attention) Complete() bool { return a != nil && a.Failures != nil }
+
+func newAttention(limit int) *Attention {
 	recent := Top[Batch]{Limit: limit, Order: func(a, b *Batch) int { return b.UpdatedAt.Compare(a.UpdatedAt) }}
-	return &Attention{Scopes: Top[Scope]{Limit: limit, Order: brokenFirst}, Unfinished: recent, Progressing: recent, Failing: failingScopes(now, history)}
+	scopes := Top[Scope]{Limit: limit, Order: brokenFirst}
+	return &Attention{
+		Scopes: scopes, Jobs: scopes, Unfinished: recent, Progressing: recent, Ended: recent,
+		Failing: map[string]uint64{}, Failures: &Failures{},
+	}
 }
 
 func brokenFirst(a, b *Scope) int {
@@ -36,46 +48,72 @@ func brokenFirst(a, b *Scope) int {
 }
 
 func failingScopes(now time.Time, history []idem.HourCounts) map[string]uint64 {
-	failed, answered := make(map[string]uint64), make(map[string]uint64)
-	for _, hour := range history {
+	failed := make(map[string]uint64)
+	for _, hour := range slices.SortedFunc(slices.Values(history), func(a, b idem.HourCounts) int { return a.Hour.Compare(b.Hour) }) {
 		if HoursBetween(hour.Hour, now) >= 24 {
 			continue
 		}
 		for scope, counts := range hour.Scopes {
-			failed[scope] += counts.Events[idem.EventFailed] + counts.Events[idem.EventReleased]
-			answered[scope] += counts.Events[idem.EventExecuted] + counts.Events[idem.EventReplayed]
+			if counts.Events[idem.EventExecuted]+counts.Events[idem.EventReplayed] > 0 {
+				delete(failed, scope)
+			} else {
+				failed[scope] += counts.Events[idem.EventFailed] + counts.Events[idem.EventReleased]
+			}
 		}
 	}
-	maps.DeleteFunc(failed, func(scope string, n uint64) bool {
-		return n < failingCalls || answered[scope] > 0 || scope == idem.OtherScopes
-	})
+	maps.DeleteFunc(failed, func(scope string, n uint64) bool { return n < failingCalls || scope == idem.OtherScopes })
 	return failed
 }
 
-// attend judges a counted batch by its list.
+// attend judges a counted batch by its list. For a period, it leaves the verdict to the job.
 func (s *Summary) attend(b Batch) {
 	list, isEach := s.Lists.byScope[b.Scope]
 	if isEach && b.Done > 0 { // the history does not count skipped items
-		delete(s.Attention.Failing, b.Scope)
+		delete(s.failing, b.Scope)
 	}
 	b.setList(list)
-	_, periodEnd := period.OfKey(b.Scope, "")
+	running := b.Running > 0 || list != nil && list.isRunning()
+	if s.period != nil {
+		s.period.decisive = b.Done+b.Failed > 0 && !running
+	}
 	switch {
 	case b.List.Remaining() == 0, b.List.Estimated && !s.countsWholeScopes():
-	case !periodEnd.IsZero() && periodEnd.Before(time.Now()) && b.Running == 0 && !list.isRunning(): // no call can resume it
-	case b.Running > 0 || list.AtLimit || list.isRunning():
+	case running:
 		s.Attention.Progressing.Add(&b)
+	case s.period != nil:
+		s.period.stopped = &b
 	default:
-		s.Attention.Unfinished.Add(&b)
+		s.noteStopped(&b, false)
+	}
+}
+
+// noteStopped lists a batch that has remaining items and is not running. ended reports that its period has ended.
+func (s *Summary) noteStopped(b *Batch, ended bool) {
+	switch {
+	case ended && (b.List.AtLimit || !s.countsWholeScopes()):
+	case ended:
+		s.Attention.Ended.Add(b)
+	case b.List.AtLimit:
+		s.Attention.Progressing.Add(b)
+	default:
+		s.Attention.Unfinished.Add(b)
 	}
 }
 
 func (s *Summary) finishAttention() {
+	s.closeJobs("")
+	for scope, calls := range s.failing {
+		if _, judgedByJob := period.PlaceOf(scope, ""); !judgedByJob {
+			s.Attention.Failing[scope] = calls
+		}
+	}
 	maps.DeleteFunc(s.Attention.Failing, func(scope string, _ uint64) bool {
 		_, isEach := s.Lists.byScope[scope]
 		return !s.Selected(scope) || isEach && !s.countsWholeScopes()
 	})
 	s.Attention.Scopes.Sort()
+	s.Attention.Jobs.Sort()
+	s.Attention.Ended.Sort()
 	s.Attention.Unfinished.Sort()
 	s.Attention.Progressing.Sort()
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
+	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
@@ -17,12 +18,17 @@ type Batch struct {
 	Failed      int64     `json:"failed"`
 	Interrupted int64     `json:"interrupted"`
 	Running     int64     `json:"running"`
-	Retryable   int64     `json:"retryable"` // failed or interrupted, and the next call runs them again
+	Retryable   int64     `json:"retryable"` // failed or interrupted, and the next call runs them again, unless their period has ended
 	UpdatedAt   time.Time `json:"updated_at,omitzero"`
 	List        *List     `json:"list,omitempty"` // see ReadList
 	Causes
 
 	Commands bool `json:"-"` // it has a key of idemctl run or each
+	// Lapsed counts those of Retryable for which no retry can be promised, because their period has ended or has no known end.
+	Lapsed int64 `json:"-"`
+
+	lastPeriod string // lastEnd is cached for it, because finding an end reads a zone file
+	lastEnd    time.Time
 }
 
 // RetryableFailure reports whether a record only keeps the failure of an attempt that left its key free, as a failed command does.
@@ -55,7 +61,18 @@ func (b *Batch) Add(r *idem.Record, name string, ownerAlive *bool) {
 	}
 	if b.add(r, state, ownerAlive); state == shown.Retryable {
 		b.Retryable++
+		if builtin == kind.Run && b.hasLapsed(r.Key) {
+			b.Lapsed++
+		}
 	}
+}
+
+func (b *Batch) hasLapsed(key idem.Key) bool {
+	place, placed := period.PlaceOf(key.Scope, key.ID)
+	if placed && place.Name != b.lastPeriod {
+		b.lastPeriod, b.lastEnd = place.Name, place.End()
+	}
+	return placed && !time.Now().Before(b.lastEnd)
 }
 
 // Finish ends the counting.

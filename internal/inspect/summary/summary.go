@@ -57,6 +57,10 @@ type Summary struct {
 	scope Scope                      // being counted: key order keeps a scope's records together
 	batch Batch                      // of that scope
 	entry Entry                      // reused, so that Add does not allocate
+
+	failing map[string]uint64 // the candidates for Attention.Failing
+	period  *jobPeriod        // of the scope being counted, or nil
+	jobs    []*job            // those that may have further keys
 }
 
 // State sums the records in one state.
@@ -72,6 +76,7 @@ type Scope struct {
 	Records int64  `json:"records"`
 	Bytes   int64  `json:"bytes"`
 	Replays uint64 `json:"replays"`
+	Periods int    `json:"periods,omitempty"` // in Attention.Jobs, how many scopes of a periodic batch are summed
 
 	// These count by shown.State.Outcome.
 	Completed   int64     `json:"completed"`
@@ -89,7 +94,8 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 	s := &Summary{
 		At: now, States: map[string]*State{}, Hold: idem.Durations{}, calls: map[string]idem.CallCounts{}, met: map[string]bool{},
 		Attempts: Attempts{At: now}, Retryable: oldest, Stuck: oldest, Unresolved: oldest,
-		Attention:   newAttention(now, limit, history),
+		Attention:   newAttention(limit),
+		failing:     failingScopes(now, history),
 		Scopes:      Top[Scope]{Limit: limit, Order: func(a, b *Scope) int { return cmp.Compare(b.Records, a.Records) }},
 		Batches:     Top[Batch]{Limit: limit, Order: compareBatches},
 		Largest:     list(func(a, b *Entry) int { return cmp.Compare(b.Size, a.Size) }),

@@ -11,14 +11,19 @@ func (s *Summary) Times() []*time.Time {
 	for _, state := range s.States {
 		times = append(times, &state.Oldest)
 	}
-	for _, scope := range slices.Concat(s.Scopes.First, s.Attention.Scopes.First) {
+	for _, scope := range slices.Concat(s.Scopes.First, s.Attention.Scopes.First, s.Attention.Jobs.First) {
 		times = append(times, &scope.UpdatedAt)
 	}
-	for _, b := range slices.Concat(s.Batches.First, s.Attention.Unfinished.First, s.Attention.Progressing.First) {
+	for _, b := range slices.Concat(s.Batches.First, s.Attention.Unfinished.First, s.Attention.Progressing.First, s.Attention.Ended.First) {
 		times = append(times, &b.UpdatedAt)
 	}
+	failures := s.Attention.Failures
+	entries := []*Entry{failures.Retryable.Oldest, failures.GivenUp.Oldest, failures.Periodic.Oldest}
 	for _, list := range s.lists() {
-		for _, e := range list.First {
+		entries = append(entries, list.First...)
+	}
+	for _, e := range entries {
+		if e != nil {
 			times = append(times, &e.StartedAt, &e.UpdatedAt, &e.LeaseUntil, &e.ExpiresAt, &e.LastReplayAt)
 		}
 	}

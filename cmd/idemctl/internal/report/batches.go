@@ -55,12 +55,14 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 	}
 	switch {
 	case b.Total() > 0 || damaged > 0 || b.List != nil:
+		return a.Unreadable(damaged)
 	case len(of.filter.Conditions()) > 1:
 		a.Note("No keys match %s.", render.Printable(of.filter.String()))
 	default:
 		a.Note("The scope has no keys. %s lists the batches.", a.Hint("stats"))
 	}
-	return a.Unreadable(damaged)
+	r.HintPeriodic(ctx, &of.filter)
+	return nil
 }
 
 func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
@@ -71,8 +73,11 @@ func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 		return
 	}
 	p.Line("")
-	if b.Retryable > 0 {
-		p.Line("The next call retries %s.", app.Plural(int(b.Retryable), "key"))
+	if retried := b.Retryable - b.Lapsed; retried > 0 {
+		p.Line("The next call retries %s.", app.Plural(int(retried), "key"))
+	}
+	if b.Lapsed > 0 {
+		p.Line("%s", periodRule)
 	}
 	hint := p.App.Hint("ls --state failed,retryable,interrupted -- " + render.ShellQuote(b.Scope+"/"))
 	if len(of.filter.Conditions()) > 1 {

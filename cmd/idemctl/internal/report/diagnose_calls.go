@@ -8,34 +8,24 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/period"
 )
 
 // diagnoseAttempts looks at attempts that have not ended as they should.
 func diagnoseAttempts(a *app.App, f *findings, s *statistics) {
 	if n := s.Attempts.Count; n > 0 {
 		first := s.Interrupted.First[0]
+		why := "The outcome is unknown. Duplicates are rejected until the record expires, then run the work again."
+		if period.InKey(first.Scope, first.ID) {
+			why = "The outcome is unknown, and duplicates are rejected. " + periodRule
+		}
 		f.add(severityProblem, "interrupted",
 			fmt.Sprintf("%s interrupted; the first record expires %s: %s", app.WereAre(int64(n), "attempt"),
 				render.Relative(first.ExpiresAt, s.now()), render.ShellQuote(first.Key().String())),
 			advice{
-				why:      "The outcome is unknown. Duplicates are rejected until the record expires, then run the work again.",
+				why:      why,
 				fix:      "Determine the outcome and resolve each key before it expires; get prints the commands.",
 				commands: []string{s.listHint(a, "", "interrupted"), a.KeyHint("get", first.Key(), "")},
-			})
-	}
-	if s.Retryable.Count > 0 {
-		oldest := s.Retryable.First[0]
-		lastError := ""
-		if oldest.Error != "" {
-			lastError = " (" + render.Printable(oldest.Error) + ")"
-		}
-		f.add(severityNote, "retryable",
-			fmt.Sprintf("%s; the oldest began %s: %s%s", s.retryableText(),
-				render.Relative(oldest.StartedAt, s.now()), render.ShellQuote(oldest.Key().String()), lastError),
-			advice{
-				why:      "The next call recovers each key automatically. Until then, the work may be incomplete.",
-				fix:      "If the keys are old, check that clients are still retrying.",
-				commands: []string{s.listHint(a, "-o wide", "retryable")},
 			})
 	}
 	if stuck := s.Stuck.First; len(stuck) > 0 {
@@ -55,18 +45,6 @@ func diagnoseAttempts(a *app.App, f *findings, s *statistics) {
 			fix: "Look for the errors in the service's log, and check the file for corruption.", commands: []string{a.Hint("check")},
 		})
 	}
-}
-
-// retryableText describes the records in the state retryable.
-func (s *statistics) retryableText() string {
-	keys, were, them := app.Plural(int(s.Retryable.Count), "key"), "were", "them"
-	if s.Retryable.Count == 1 {
-		were, them = "was", "it"
-	}
-	if s.RetryableFailures < s.Retryable.Count {
-		return keys + " failed or " + were + " interrupted, and the next call retries " + them
-	}
-	return keys + " failed, and the next call retries " + them
 }
 
 // diagnoseClients looks at what clients send.

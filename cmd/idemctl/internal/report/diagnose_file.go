@@ -105,7 +105,7 @@ func diagnoseSpace(a *app.App, f *findings, s *statistics) {
 			commands: []string{a.Hint("purge --expired"), a.Hint("ls --sort size --limit 10")},
 		})
 	}
-	if n := s.Count(admin.StateExpired); n*5 > s.Records {
+	if n := s.Count(admin.StateExpired); n >= manyExpired && n*5 > s.Records {
 		f.add(severityNote, "expired-records", app.IsAre(n, "record")+" expired but not yet deleted", advice{
 			why: "Expired records only take up space. A service with a janitor removes them.", fix: "Remove them.",
 			commands: []string{a.Hint("purge --expired")},
@@ -128,3 +128,6 @@ func diagnoseDamage(a *app.App, f *findings, s *statistics) {
 		})
 	}
 }
+
+// manyExpired is the number of expired records from which deleting them is worth a note.
+const manyExpired = 1000

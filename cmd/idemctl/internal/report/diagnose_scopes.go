@@ -18,23 +18,42 @@ const namedScopes = 3
 
 // diagnoseBatches reports the batches that were stopped before the end of their lists.
 func diagnoseBatches(a *app.App, f *findings, s *statistics) {
-	unfinished := s.Attention.Unfinished
-	if unfinished.Count == 0 {
-		return
+	var seen, fixes, commands []string
+	for _, group := range []struct {
+		batches        summary.Top[summary.Batch]
+		one, many, fix string
+	}{
+		{
+			s.Attention.Unfinished,
+			"batch is unfinished, and resumes if its command is repeated", "batches are unfinished, and resume if their commands are repeated",
+			"Repeat the same idemctl each command. To abandon the remaining items instead, give it an empty list.",
+		},
+		{
+			s.Attention.Ended,
+			"batch did not finish before its period ended", "batches did not finish before their periods ended",
+			"Where a period has ended, find out what stopped the call. A later period starts afresh, and ends this note once it has run.",
+		},
+	} {
+		count, title := group.batches.Count, group.many
+		switch count {
+		case 0:
+			continue
+		case 1:
+			title = group.one
+		}
+		var named []string
+		for _, b := range group.batches.First {
+			named = append(named, batchProgress(b, s.now()))
+		}
+		seen = append(seen, render.Count(count)+" "+title+": "+firstFew(named, count))
+		fixes = append(fixes, group.fix)
+		commands = append(commands, a.Hint("stats "+app.FlagHint("--scope", group.batches.First[0].Scope)))
 	}
-	var named []string
-	for _, b := range unfinished.First {
-		named = append(named, batchProgress(b, s.now()))
+	if len(seen) > 0 {
+		f.add(severityNote, "unfinished-batches", strings.Join(seen, "; "), advice{
+			why: "Some items of the last list never started, and none is running.", fix: strings.Join(fixes, " "), commands: commands,
+		})
 	}
-	title := "1 batch is unfinished, and resumes if its command is repeated: "
-	if unfinished.Count > 1 {
-		title = render.Count(unfinished.Count) + " batches are unfinished, and resume if their commands are repeated: "
-	}
-	f.add(severityNote, "unfinished-batches", title+firstFew(named, unfinished.Count), advice{
-		why:      "Some items of the last list never started, and none is running.",
-		fix:      "Repeat the same idemctl each command. To abandon the remaining items instead, give it an empty list.",
-		commands: []string{a.Hint("stats " + app.FlagHint("--scope", unfinished.First[0].Scope))},
-	})
 }
 
 // batchProgress describes a batch with remaining items.
@@ -62,7 +81,7 @@ func diagnoseFailingScopes(a *app.App, f *findings, s *statistics) {
 	for _, scope := range scopes {
 		named = append(named, fmt.Sprintf("%s (%s failed)", render.Printable(scope), app.Plural(int(failing[scope]), "call")))
 	}
-	seen := app.Plural(len(scopes), "scope") + " had no successful call in 24 hours: " + firstFew(named, int64(len(scopes)))
+	seen := app.Plural(len(scopes), "scope") + " had no successful call in the latest hours of use: " + firstFew(named, int64(len(scopes)))
 	f.add(severityNote, "failed-calls", seen, advice{
 		why:      "The work of such a scope is not being done.",
 		fix:      "Find the errors in the scope's records, or else in the log of the program that makes the calls.",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/period"
 )
 
 // unresolvedShown is how long the finding outlasts the removal of the last such key.
@@ -17,23 +18,28 @@ func diagnoseUnresolved(f *findings, s *statistics) {
 	count := s.Unresolved.Count
 	var keys []string
 	for _, e := range s.Unresolved.First {
-		keys = append(keys, render.ShellQuote(e.Key().String()))
+		keys = append(keys, e.Key().String())
 	}
 	if removed := s.info.ExpiredUnresolved; s.now().Sub(removed.LastAt) < unresolvedShown && !s.narrowed() {
 		count += int64(removed.Count)
-		for _, key := range removed.Keys {
-			keys = append(keys, render.ShellQuote(key))
-		}
+		keys = append(keys, removed.Keys...)
 	}
 	if count == 0 {
 		return
+	}
+	why := "The outcome was never recorded. The work may be incomplete, and a retry runs it again."
+	for i, key := range keys {
+		if scope, id, _ := strings.Cut(key, "/"); period.InKey(scope, id) {
+			why = "The outcome was never recorded, so the work may be incomplete. " + periodRule + " Any other key is free for a duplicate."
+		}
+		keys[i] = render.ShellQuote(key)
 	}
 	seen := fmt.Sprintf("%s expired unresolved: %s", app.Plural(int(count), "interrupted key"), strings.Join(keys, ", "))
 	if more := count - int64(len(keys)); more > 0 {
 		seen += fmt.Sprintf(" and %d more", more)
 	}
 	f.add(severityWarning, "expired-unresolved", seen, advice{
-		why: "The outcome was never recorded. The work may be incomplete, and a retry runs it again.",
+		why: why,
 		fix: "Check each operation for a missing or duplicate effect. Resolve interrupted keys sooner, or lengthen the retention.",
 	})
 }

@@ -40,7 +40,8 @@ Warnings, of which those about calls cover the last 14 days:
   expired-unresolved   interrupted keys expired; shown for 14 days after the
                        last one was removed
   stuck                an attempt has run for ten times its scope's 99th
-                       percentile, or for a day if fewer than 20 have finished
+                       percentile, or for a day if fewer than 20 have finished;
+                       run --once-per gets at least a day, or an hour if hourly
   shared-key           one key was used with many different inputs
   short-retention      duplicates arrived shortly before their records expired
   outbox-lag           an event has been pending for more than 10 minutes
@@ -67,12 +68,16 @@ Notes:
   failover             a failover of PostgreSQL or Redis can lose work
   migration            the keys are moving, or have moved, to another store
   retryable            work failed or was interrupted; the next call retries it
+                       unless its period has ended
+  given-up             a command failed permanently and is not resolved
+  failed-period        the same, in a calendar period
   unfinished-batches   items of a list never started, and none is running;
                        a call that stopped at --limit does not count
-  failed-calls         a scope had at least 10 failed calls in 24 hours and no
-                       success or replay; a batch also has no completed item
+  failed-calls         a scope had at least 10 failed calls in 24 hours, after
+                       its last hour with a success or replay; a batch also has
+                       no completed item
   own-host             the host in a key is the server's own address
-  expired-records      expired records can be deleted
+  expired-records      1,000 or more expired records can be deleted
   free-space           compaction can reclaim space
 
 Exit code 4 means that there are problems, or with --strict, warnings. Exit

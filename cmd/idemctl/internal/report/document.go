@@ -92,17 +92,22 @@ func (v view) scopes(most int) section {
 		{Name: "scope", Flex: true}, number("completed"), number("failed"), number("interrupted"), number("running"), number("other"),
 		number("expired"), number("size"), number("replays"), {Name: "updated"},
 	}}
-	scopes, progressing := v.Attention.Scopes.First, v.Attention.Progressing.First
+	scopes, progressing := v.Attention.Scopes, v.Attention.Progressing.First
 	progressing = progressing[:min(most/2, len(progressing))]
-	if !v.app.Flags.Full { // the notes take the place of rows
-		most -= len(progressing)
-		if v.Scopes.Count > int64(most) {
+	if !v.app.Flags.Full {
+		scopes = v.Attention.Jobs
+		most -= len(progressing) // the notes take the place of rows
+		if scopes.Count > int64(most) {
 			most--
 		}
 	}
-	for _, c := range scopes[:min(most, len(scopes))] {
+	for _, c := range scopes.First[:min(most, len(scopes.First))] {
+		name := c.Name
+		if c.Periods > 1 {
+			name += " (" + app.Plural(c.Periods, "period") + ")"
+		}
 		other := c.Records - c.Completed - c.Failed - c.Interrupted - c.Running - c.Expired // such as abandoned locks
-		t.addRow(render.Text(c.Name), render.CountCell(c.Completed), render.CountCell(c.Failed), render.CountCell(c.Interrupted),
+		t.addRow(render.Text(name), render.CountCell(c.Completed), render.CountCell(c.Failed), render.CountCell(c.Interrupted),
 			render.CountCell(c.Running), render.CountCell(other), render.CountCell(c.Expired), render.BytesCell(c.Bytes),
 			render.CountCell(int64(c.Replays)), v.timeCell(c.UpdatedAt))
 	}
@@ -113,7 +118,7 @@ func (v view) scopes(most int) section {
 			return name == optional && len(t.columns) > briefColumns && !v.app.Flags.Full
 		})
 	}
-	if more := int(v.Scopes.Count) - len(t.rows); more > 0 {
+	if more := int(scopes.Count) - len(t.rows); more > 0 {
 		t.addNote("and %s", app.Plural(more, "more scope"))
 	}
 	for _, b := range progressing {

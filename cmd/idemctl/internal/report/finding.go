@@ -51,6 +51,7 @@ type advice struct {
 func diagnose(a *app.App, s *statistics) []finding {
 	f := findings{list: []finding{}}
 	diagnoseAttempts(a, &f, s)
+	diagnoseFailures(a, &f, s)
 	diagnoseBatches(a, &f, s)
 	diagnoseFailingScopes(a, &f, s)
 	diagnoseUnresolved(&f, s)

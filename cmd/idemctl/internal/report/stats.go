@@ -174,7 +174,7 @@ func (v view) activity() section {
 		}
 	}
 	if sum.Events[idem.EventReleased] > 0 && v.printer.Term.IsTTY {
-		t.addNote("released: the call failed, and the next call retries it")
+		t.addNote("released: the call failed, and left its key free")
 	}
 	t.addNote("hit rate %s", hitRate(sum))
 	if why := traffic.Why(sum, 8); why != "" {

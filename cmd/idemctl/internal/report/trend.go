@@ -29,7 +29,11 @@ func (v view) briefTrend() section {
 		line += ", " + render.Percent(int64(sum.Failed()), int64(sum.Calls())) + " failed"
 	}
 	if released := sum.Events[idem.EventReleased]; released > 0 {
-		line += " (" + render.Count(int64(released)) + " released for a retry)"
+		purpose := " for a retry"
+		if v.endedRetryable() > 0 {
+			purpose = ""
+		}
+		line += " (" + render.Count(int64(released)) + " released" + purpose + ")"
 	}
 	t := section{caption: line, sparks: []string{line}, charts: calls.Charts()}
 	values := calls.Values(func(c idem.CallCounts) float64 { return float64(c.Calls()) })

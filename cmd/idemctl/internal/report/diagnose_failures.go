@@ -1,0 +1,87 @@
+package report
+
+import (
+	"fmt"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/summary"
+)
+
+const (
+	// periodRule replaces the promise of a retry where a key has a period.
+	periodRule = "No call uses a key after its period has ended."
+	// periodFix never advises purging or marking a key: the first can exceed a quota, and the second skips the current period.
+	periodFix = "Remove the cause before the job's next period. The note ends once a later period has run."
+)
+
+// diagnoseFailures reports the failed keys that still matter.
+func diagnoseFailures(a *app.App, f *findings, s *statistics) {
+	failures := s.Attention.Failures
+	if keys := failures.Retryable; keys.Count > 0 {
+		given := advice{
+			why:      "The next call recovers each key automatically. Until then, the work may be incomplete.",
+			fix:      "If the keys are old, check that clients are still retrying.",
+			commands: []string{s.listHint(a, "-o wide", "retryable")},
+		}
+		if failures.Ended > 0 {
+			given.why = "The work may be incomplete. " + periodRule
+		}
+		if failures.Ended == keys.Count {
+			given.fix = periodFix
+		}
+		f.add(severityNote, "retryable", describeRetryable(keys.Count, failures.Interrupted, failures.Ended)+s.oldestText(keys), given)
+	}
+	if keys := failures.GivenUp; keys.Count > 0 {
+		f.add(severityNote, "given-up", app.Plural(int(keys.Count), "command")+" failed permanently"+s.oldestText(keys), advice{
+			why:      "Calls replay the failure, so the work is not being done.",
+			fix:      "Remove the cause and retry each key, or do its work by hand and mark it as done; get prints the commands.",
+			commands: []string{s.listHint(a, "-o wide", "failed"), a.KeyHint("get", keys.Oldest.Key(), "")},
+		})
+	}
+	if keys := failures.Periodic; keys.Count > 0 {
+		f.add(severityNote, "failed-period", app.Plural(int(keys.Count), "periodic command")+" failed"+s.oldestText(keys), advice{
+			why:      "The failure is final for its period, whose work may be incomplete.",
+			fix:      periodFix,
+			commands: []string{a.KeyHint("get", keys.Oldest.Key(), "")},
+		})
+	}
+}
+
+// oldestText is the end of a finding, which names a key and its error.
+func (s *statistics) oldestText(keys summary.Sample) string {
+	e := keys.Oldest
+	text := fmt.Sprintf("; the oldest began %s: %s", render.Relative(e.StartedAt, s.now()), render.ShellQuote(e.Key().String()))
+	if e.Error != "" {
+		text += " (" + render.Printable(e.Error) + ")"
+	}
+	return text
+}
+
+// retryableText describes all records in the state retryable.
+func (s *statistics) retryableText() string {
+	return describeRetryable(s.Retryable.Count, s.Retryable.Count-s.RetryableFailures, s.endedRetryable())
+}
+
+// endedRetryable is the number of retryable records whose period has ended or is superseded.
+func (s *statistics) endedRetryable() int64 {
+	noted := s.Attention.Failures
+	return s.Retryable.Count - noted.Retryable.Count + noted.Ended
+}
+
+func describeRetryable(count, interrupted, ended int64) string {
+	text, were, them := app.Plural(int(count), "key")+" failed", "were", "them"
+	if count == 1 {
+		were, them = "was", "it"
+	}
+	if interrupted > 0 {
+		text += " or " + were + " interrupted"
+	}
+	switch ended {
+	case 0:
+		return text + ", and the next call retries " + them
+	case count:
+		return text + " in a period that has ended"
+	}
+	return fmt.Sprintf("%s, %s of them in a period that has ended", text, render.Count(ended))
+}

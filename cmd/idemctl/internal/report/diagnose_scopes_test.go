@@ -1,0 +1,48 @@
+package report
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/summary"
+)
+
+// TestOutageAfterAGoodMorning is a story that needs constructed history.
+func TestOutageAfterAGoodMorning(t *testing.T) {
+	t.Parallel()
+	type hoursAgo map[int]map[idem.EventKind]uint64
+	for name, c := range map[string]struct {
+		calls hoursAgo
+		seen  string
+	}{
+		"two bad hours": {
+			hoursAgo{2: {idem.EventExecuted: 900, idem.EventFailed: 7}, 1: {idem.EventReleased: 1000}, 0: {idem.EventFailed: 1000}},
+			`shop \(2,000 calls failed\)`,
+		},
+		"ten failures":  {hoursAgo{3: {idem.EventReplayed: 1}, 2: {idem.EventFailed: 10}}, `shop \(10 calls failed\)`},
+		"nine failures": {hoursAgo{4: {idem.EventFailed: 50}, 3: {idem.EventReplayed: 1}, 2: {idem.EventFailed: 9}}, "^$"},
+		"recovered":     {hoursAgo{1: {idem.EventFailed: 50}, 0: {idem.EventExecuted: 1, idem.EventFailed: 50}}, "^$"},
+		"a day ago":     {hoursAgo{24: {idem.EventFailed: 50}}, "^$"},
+	} {
+		all := found(t, func(s *statistics) {
+			for ago, events := range c.calls {
+				hour := s.now().Truncate(time.Hour).Add(-time.Duration(ago) * time.Hour)
+				s.history = append(s.history, idem.HourCounts{Hour: hour, Scopes: map[string]idem.CallCounts{"shop": {Events: events}}})
+			}
+			s.Summary = summary.New(s.now(), reportTop, s.history)
+			s.Reached("")
+		})
+		require.Regexp(t, c.seen, all["failed-calls"].Seen, name)
+	}
+}
+
+func TestFewExpiredRecordsAreQuiet(t *testing.T) {
+	t.Parallel()
+	for count, want := range map[int64]severity{999: 0, 1000: severityNote} {
+		all := found(t, func(s *statistics) { s.Records, s.States["expired"] = count, &summary.State{Count: count} })
+		require.Equal(t, want, all["expired-records"].Severity, count)
+	}
+}

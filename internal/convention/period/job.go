@@ -1,0 +1,72 @@
+package period
+
+import (
+	"strings"
+	"time"
+)
+
+// Place locates a key among the calendar periods of its job. A job is a name, a unit and a zone.
+type Place struct {
+	Prefix string // of all keys of the job, such as "dump@" or "run/backup@"
+	Name   string // of the period
+
+	hour time.Time // when an hourly period began
+}
+
+// PlaceOf returns the place of a key of run or each. The id may be "" for each. A boot period has no place.
+func PlaceOf(scope, id string) (p Place, found bool) {
+	if strings.Contains(scope, "@") {
+		if m := suffix().FindStringSubmatch(unescape(scope)); m != nil {
+			return newPlace(scope, m)
+		}
+	}
+	if m := suffix().FindStringSubmatch(id); m != nil {
+		return newPlace(scope+"/"+id, m)
+	}
+	return Place{}, false
+}
+
+// newPlace splits a text that ends with a match of suffix.
+func newPlace(text string, match []string) (p Place, found bool) {
+	name, hour, date := match[0][1:], match[1], match[2]
+	p = Place{Prefix: text[:len(text)-len(name)], Name: name}
+	if hour == "" {
+		return p, date != ""
+	}
+	var err error
+	p.hour, err = time.Parse("2006-01-02T15-07:00", hour)
+	return p, err == nil
+}
+
+// SameJob reports whether both periods belong to one job.
+func (p Place) SameJob(other Place) bool {
+	return p.Prefix == other.Prefix && SameSchedule(p.Name, other.Name)
+}
+
+// Hourly reports whether the period is an hour.
+func (p Place) Hourly() bool { return !p.hour.IsZero() }
+
+// Before reports whether p precedes another period of its job. No period precedes the zero Place.
+func (p Place) Before(other Place) bool {
+	if p.Hourly() { // the names of a repeated hour may sort in reverse
+		return p.hour.Before(other.hour)
+	}
+	date, _, _ := strings.Cut(p.Name, "@")
+	otherDate, _, _ := strings.Cut(other.Name, "@")
+	return date < otherDate
+}
+
+// End is when the period ends, or zero if its name does not determine that.
+func (p Place) End() time.Time {
+	_, end := Of(ID("", p.Name))
+	return end
+}
+
+// Ended reports whether the period is over. Without a known end, it is over if it precedes the latest period of its job.
+func (p Place) Ended(latest Place) bool {
+	end := p.End()
+	if end.IsZero() {
+		return p.Before(latest)
+	}
+	return !time.Now().Before(end)
+}

@@ -1,0 +1,60 @@
+package summary
+
+import (
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/period"
+	"github.com/idembolt/idem/internal/inspect/shown"
+)
+
+// Failures are the keys that a report notes. They exclude the periods that a later period has superseded.
+type Failures struct {
+	Retryable   Sample `json:"retryable"`
+	Interrupted int64  `json:"retryable_interrupted"` // those of Retryable that were interrupted
+	Ended       int64  `json:"retryable_ended"`       // those of Retryable whose period has ended
+	GivenUp     Sample `json:"given_up"`              // failed commands without a period, unless an operator resolved them
+	Periodic    Sample `json:"periodic"`              // the same with a calendar period
+}
+
+// Sample counts keys, and keeps the one whose attempt began first.
+type Sample struct {
+	Count  int64  `json:"count"`
+	Oldest *Entry `json:"oldest,omitempty"`
+}
+
+func (s *Sample) add(count int64, oldest *Entry) {
+	s.Count += count
+	if count > 0 && (s.Oldest == nil || oldest.StartedAt.Before(s.Oldest.StartedAt)) {
+		kept := *oldest
+		s.Oldest = &kept
+	}
+}
+
+// add counts a record if it is a failure. placed reports that its key has a calendar period.
+func (f *Failures) add(r *idem.Record, e *Entry, placed bool) {
+	switch state := shown.State(e.State); {
+	case state == shown.Retryable && idem.StandsForWork(r.BuiltinKind()):
+		f.Retryable.add(1, e)
+		if !RetryableFailure(r, e.State) {
+			f.Interrupted++
+		}
+	case state == shown.Failed && r.BuiltinKind() == kind.Run:
+		switch _, resolved := r.Settled(); {
+		case resolved:
+		case placed:
+			f.Periodic.add(1, e)
+		case !period.InKey(e.Scope, e.ID):
+			f.GivenUp.add(1, e)
+		}
+	}
+}
+
+// addPeriod adds the failures of one period.
+func (f *Failures) addPeriod(of *Failures, ended bool) {
+	f.Retryable.add(of.Retryable.Count, of.Retryable.Oldest)
+	f.Periodic.add(of.Periodic.Count, of.Periodic.Oldest)
+	f.Interrupted += of.Interrupted
+	if ended {
+		f.Ended += of.Retryable.Count
+	}
+}
