@@ -181,21 +181,21 @@ func (s *BoltStore) RecordEvent(e Event) { s.events.record(e, s.Now()) }
 
 // Create implements Store.
 func (s *BoltStore) Create(ctx context.Context, rec Record) (Record, error) {
-	return s.put(ctx, rec, engine.Absent(), false)
+	return s.put(ctx, s.db, rec, engine.Absent(), false)
 }
 
 // Swap implements Store.
 func (s *BoltStore) Swap(ctx context.Context, version uint64, rec Record) (Record, error) {
-	return s.put(ctx, rec, engine.At(version), false)
+	return s.put(ctx, s.db, rec, engine.At(version), false)
 }
 
 // SwapRelaxed implements RelaxedStore. The change is made durable together with
 // the next one that is not relaxed, or after 2 ms.
 func (s *BoltStore) SwapRelaxed(ctx context.Context, version uint64, rec Record) (Record, error) {
-	return s.put(ctx, rec, engine.At(version), true)
+	return s.put(ctx, s.db, rec, engine.At(version), true)
 }
 
-func (s *BoltStore) put(ctx context.Context, rec Record, condition engine.Condition, relaxed bool) (Record, error) {
+func (s *BoltStore) put(ctx context.Context, to applier, rec Record, condition engine.Condition, relaxed bool) (Record, error) {
 	if err := rec.Validate(); err != nil {
 		return Record{}, err
 	}
@@ -205,7 +205,7 @@ func (s *BoltStore) put(ctx context.Context, rec Record, condition engine.Condit
 	rec.dropReadFields()
 	key, value := []byte(rec.Key.String()), encodeRecord(&rec)
 	rec.Size = len(value)
-	version, current, err := s.db.Apply(ctx, engine.Op{Key: key, Value: value, Expires: rec.ExpiresAt, If: condition, Relaxed: relaxed})
+	version, current, err := to.Apply(ctx, engine.Op{Key: key, Value: value, Expires: rec.ExpiresAt, If: condition, Relaxed: relaxed})
 	switch {
 	case errors.Is(err, ErrConflict) && current != nil:
 		found, err := decodeRecord(key, current, true)
@@ -244,13 +244,17 @@ func (s *BoltStore) held(ctx context.Context, key Key) (Record, bool, error) {
 
 // Delete implements Store.
 func (s *BoltStore) Delete(ctx context.Context, key Key, version uint64) error {
+	return s.remove(ctx, s.db, key, version)
+}
+
+func (s *BoltStore) remove(ctx context.Context, to applier, key Key, version uint64) error {
 	if err := key.Validate(); err != nil {
 		return err // its text form could be that of a valid key
 	}
 	if _, ok, err := s.held(ctx, key); ok || err != nil {
 		return errors.Join(err, conflict(ok))
 	}
-	_, current, err := s.db.Apply(ctx, engine.Op{Key: []byte(key.String()), If: engine.At(version)})
+	_, current, err := to.Apply(ctx, engine.Op{Key: []byte(key.String()), If: engine.At(version)})
 	if errors.Is(err, ErrConflict) && current == nil {
 		return ErrNotFound
 	}

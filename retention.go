@@ -131,14 +131,18 @@ func amend(ctx context.Context, s Store, rec Record, change func(*Record) bool) 
 // partMargin is how long chunks outlive their record, so that a replay that has begun can finish.
 const partMargin = 10 * time.Minute
 
-// extendParts keeps the chunks of a record's value beyond its ExpiresAt. It skips corrupt ones, which a replay reports.
+// extendParts keeps the chunks of a record's value beyond its ExpiresAt. It skips corrupt ones, which a replay reports. If it
+// continues an earlier call, it gives the record that call's ExpiresAt, which the first chunks were extended for.
 func extendParts(ctx context.Context, s Store, rec *Record) error {
 	scope, ok := kind.PartsOf(rec.Kind, rec.Value)
 	if !ok {
 		return nil
 	}
+	progress := chunkProgress(s, rec)
+	rec.ExpiresAt = progress.ExpiresAt
 	until := rec.ExpiresAt.Add(partMargin)
-	for part, err := range s.Scan(ctx, Query{Prefix: Key{Scope: scope, ID: kind.PartTag(rec.Key.String())}.String()}) {
+	prefix := Key{Scope: scope, ID: kind.PartTag(rec.Key.String())}.String()
+	for part, err := range s.Scan(ctx, Query{Prefix: prefix, After: progress.After}) {
 		if err != nil && part.Key != (Key{}) {
 			continue
 		}
@@ -152,6 +156,7 @@ func extendParts(ctx context.Context, s Store, rec *Record) error {
 		if err != nil {
 			return fmt.Errorf("extend the chunks of the result: %w", err)
 		}
+		progress.After = part.Key.String()
 	}
 	return nil
 }

@@ -67,6 +67,7 @@ type pending struct {
 	began  time.Time
 	writes []*write
 	bytes  int64 // that it takes in the log, at most
+	asRun  bool  // it becomes a run, not part of the tree
 	err    error // why it was not written
 }
 
@@ -128,10 +129,15 @@ func (p *pipeline) writeGroup(ops group) (busy <-chan struct{}) {
 		return nil
 	}
 	p.commit(b)
+	p.learnBudget(b)
+	return nil
+}
+
+// learnBudget sizes the next batch by the pages that this one has rewritten.
+func (p *pipeline) learnBudget(b *pending) {
 	if b.Len() >= minBatchOps { // in a smaller batch, the upper levels of the tree would dominate
 		p.queue.MaxOps = p.opsWithinBudget(b.Len(), b.Pages)
 	}
-	return nil
 }
 
 // useLog reports whether there is a log, and begins one when the role wants it.
@@ -317,7 +323,7 @@ func (p *pipeline) commitOnce(b *pending) error {
 		return err
 	}
 	visible := p.txs.Committing(b.User.List)
-	committed, err := b.Commit(p.log == nil) // else the counts may be about items that the file does not have yet
+	committed, err := p.transact(b)
 	switch {
 	case committed:
 		p.planned = b.State
@@ -326,6 +332,14 @@ func (p *pipeline) commitOnce(b *pending) error {
 		return p.w.Health.Poison(fmt.Errorf("commit: %w", err))
 	}
 	return err
+}
+
+func (p *pipeline) transact(b *pending) (committed bool, err error) {
+	if b.asRun {
+		err = b.CommitAsSegment(p.merger.WriteRun)
+		return err == nil, err
+	}
+	return b.Commit(p.log == nil) // else the counts may be about items that the file does not have yet
 }
 
 func wroteNothing(err error) bool {

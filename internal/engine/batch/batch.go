@@ -27,6 +27,9 @@ type Batch struct {
 	User   BucketWrites
 	// Pages is how many pages of the tree Commit has rewritten.
 	Pages int64
+	// Bytes is the size of the items that the batch has read or staged, and Replaced is how many it replaces or removes.
+	Bytes    int
+	Replaced int
 
 	w      *writer.Writer
 	limits Limits
@@ -73,6 +76,7 @@ func (b *Batch) Lookup(key []byte) (*Staged, error) {
 		return nil, err
 	}
 	b.staged[string(key)] = st
+	b.Bytes += len(key) + len(st.Value)
 	return st, nil
 }
 
@@ -90,6 +94,7 @@ func (b *Batch) Set(st *Staged, value []byte, expires time.Time, newKey bool) {
 	b.change(st)
 	item.Stamp(st.key, value, st.Version, clock.Micros(expires))
 	b.census.Enter(value, b.Now)
+	b.Bytes += len(value)
 	st.Value, st.newKey = value, st.newKey || newKey
 }
 
@@ -103,6 +108,7 @@ func (b *Batch) change(st *Staged) {
 	if st.Value != nil {
 		b.census.Leave(b.w.Clock, st.Value, b.Now)
 		b.noteLapse(st)
+		b.Replaced++
 	}
 	if !st.changed {
 		st.changed = true

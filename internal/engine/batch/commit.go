@@ -29,10 +29,7 @@ func (b *Batch) Append(log *wal.Log) error {
 	}
 	w := b.w
 	active, counts := w.Current().Active, w.TakeCounts(false)
-	record := wal.Batch{State: format.EncodeBatchState(w.Stored().Version, b.State, b.census, counts), Entries: make([]wal.Entry, len(b.order))}
-	for i, st := range b.order {
-		record.Entries[i] = wal.Entry{Key: st.key, Version: st.Version, Value: st.Value, Mark: st.newKey}
-	}
+	record := wal.Batch{State: format.EncodeBatchState(w.Stored().Version, b.State, b.census, counts), Entries: b.entries()}
 	if record.Size() >= log.Room() { // counts are best effort: these are lost in a crash
 		record.State = format.EncodeBatchState(w.Stored().Version, b.State, b.census, format.Counts{})
 	}
@@ -40,14 +37,32 @@ func (b *Batch) Append(log *wal.Log) error {
 	if err := log.Append(record); err != nil {
 		return err
 	}
-	w.Observe(b.keys(), nil, func() {
-		for _, e := range record.Entries {
-			active.Add(e)
-		}
-		active.Census.AddAll(b.census)
-		active.Last.Store(&b.State)
-	})
+	w.Observe(b.keys(), nil, func() { b.addTo(active, record.Entries) })
 	return nil
+}
+
+// CommitAsSegment passes the batch to write as a segment that no log holds. The batch must change only items.
+func (b *Batch) CommitAsSegment(write func(*view.Segment) error) (err error) {
+	segment := view.NewSegment()
+	b.addTo(segment, b.entries())
+	b.w.Observe(b.keys(), nil, func() { err = write(segment) })
+	return err
+}
+
+func (b *Batch) entries() []wal.Entry {
+	entries := make([]wal.Entry, len(b.order))
+	for i, st := range b.order {
+		entries[i] = wal.Entry{Key: st.key, Version: st.Version, Value: st.Value, Mark: st.newKey}
+	}
+	return entries
+}
+
+func (b *Batch) addTo(segment *view.Segment, entries []wal.Entry) {
+	for _, e := range entries {
+		segment.Add(e)
+	}
+	segment.Census.AddAll(b.census)
+	segment.Last.Store(&b.State)
 }
 
 // Commit makes the batch one transaction of the file, and reports whether it needed one. The pending counts join it if withCounts

@@ -27,6 +27,9 @@ func (e *PoisonedError) Error() string { return fmt.Sprintf("the store is poison
 // Unwrap returns the cause.
 func (e *PoisonedError) Unwrap() error { return e.Cause }
 
+// Is reports whether target is storage.ErrPoisoned.
+func (e *PoisonedError) Is(target error) bool { return target == storage.ErrPoisoned }
+
 // Enter begins a call, which ends with Leave: Close waits for it.
 func (s *State) Enter(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {

@@ -68,6 +68,14 @@ func (m *Merger) Flush(f *Flush) error {
 	}
 }
 
+// WriteRun makes the newest run of a segment that no log holds. It uses one transaction, because nothing could complete a part of it
+// after a crash. The store must have no log.
+func (m *Merger) WriteRun(segment *view.Segment) error {
+	items, _ := segment.Page(nil, nil, math.MaxInt)
+	f := &flusher{m: m, flush: &Flush{Segment: segment, Generation: m.w.Stored().Flushed}, items: items, unlogged: true}
+	return f.step()
+}
+
 // DropUnfinished drops the tables of a run that a crash or a full disk has kept from being finished. No flush may be in progress.
 func (m *Merger) DropUnfinished() error {
 	runs := m.w.Current().Runs
@@ -104,6 +112,7 @@ type flusher struct {
 	flush    *Flush
 	items    []memtable.Item // that are left
 	toTree   bool
+	unlogged bool     // see WriteRun
 	run      *run.Run // that is made, or nil
 	perItem  float64  // bytes by which an item of the run grows the file, on average
 	removed  int64    // sum of dropped; they are gone only when the flush has finished
@@ -124,8 +133,12 @@ type flushStep struct {
 
 // step makes the next transaction.
 func (f *flusher) step() error {
+	kind := writer.Bulk
+	if f.unlogged {
+		kind = writer.Ordinary // readers must wait for the sync
+	}
 	var s *flushStep
-	err := f.m.w.Update(writer.Bulk, func(tx *format.Tx) error {
+	err := f.m.w.Update(kind, func(tx *format.Tx) error {
 		s = &flushStep{flusher: f, levels: f.m.w.Current(), tx: tx, left: f.items, run: &run.Run{}}
 		if f.run != nil {
 			*s.run = *f.run
@@ -165,6 +178,9 @@ func (s *flushStep) make() (err error) {
 		err = s.intoTree()
 	default:
 		err = s.intoRun()
+		for s.unlogged && err == nil && len(s.left) > 0 {
+			err = s.intoRun()
+		}
 	}
 	if err != nil || len(s.left) > 0 {
 		return err
@@ -189,7 +205,8 @@ func (s *flushStep) reserve() error {
 		s.perItem = float64(s.growth()) / float64(len(s.left))
 	}
 	leave := boltfile.LeaveAll
-	if !s.flush.Background || s.perItem <= 0 { // removing the log, or the flush itself, releases space
+	removesLog := !s.flush.Background && !s.unlogged
+	if removesLog || s.perItem <= 0 { // removing the log, or the flush itself, releases space
 		leave = boltfile.LeaveNone
 	}
 	return s.m.w.File.Allocate(s.tx.Raw, int64(s.perItem*float64(len(s.left))), leave)

@@ -1,0 +1,55 @@
+package idem
+
+import (
+	"context"
+
+	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+// applier makes the writes of a BoltStore: its engine, or one batch of it.
+type applier interface {
+	Apply(context.Context, engine.Op) (version uint64, current []byte, err error)
+}
+
+// batchedStore is described at private.Batched.
+type batchedStore struct {
+	*BoltStore
+	batch  *engine.Batch
+	chunks *rules.ChunkProgress
+}
+
+func init() {
+	rules.RegisterBatched(func(s *BoltStore, batch *engine.Batch, chunks *rules.ChunkProgress) Store {
+		return &batchedStore{s, batch, chunks}
+	})
+}
+
+// Create implements Store.
+func (s *batchedStore) Create(ctx context.Context, rec Record) (Record, error) {
+	return s.put(ctx, s.batch, rec, engine.Absent(), false)
+}
+
+// Swap implements Store.
+func (s *batchedStore) Swap(ctx context.Context, version uint64, rec Record) (Record, error) {
+	return s.put(ctx, s.batch, rec, engine.At(version), false)
+}
+
+// Delete implements Store.
+func (s *batchedStore) Delete(ctx context.Context, key Key, version uint64) error {
+	return s.remove(ctx, s.batch, key, version)
+}
+
+// chunkProgress returns how far the chunks of rec have been extended. Only a batch continues where an earlier one stopped, and only
+// if the record has not changed since.
+func chunkProgress(s Store, rec *Record) *rules.ChunkProgress {
+	start := rules.ChunkProgress{Version: rec.Version, ExpiresAt: rec.ExpiresAt}
+	batched, ok := s.(*batchedStore)
+	if !ok {
+		return &start
+	}
+	if batched.chunks.Version != rec.Version {
+		*batched.chunks = start
+	}
+	return batched.chunks
+}

@@ -1,0 +1,150 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/storage"
+)
+
+const (
+	// BulkBytes bounds the items that a Batch reads and writes, and thereby its memory and the duration of its commit.
+	BulkBytes = 4 << 20
+	// leastRunBytes is the size below which a run would only be one more place to look.
+	leastRunBytes = 128 << 10
+)
+
+var (
+	// ErrBatchFull is returned by Batch.Apply for a change that belongs in the next batch.
+	ErrBatchFull = errors.New("the batch is full")
+	// ErrNotTogether is returned by Batch.Commit if it wrote nothing, as on a full disk. Some of the changes may succeed Singly.
+	ErrNotTogether = errors.New("the changes cannot be committed together")
+)
+
+// Placement is where a Batch writes its changes.
+type Placement int
+
+const (
+	// InTree suits changes in the order of their keys.
+	InTree Placement = iota
+	// InRun suits new keys in any order, which would rewrite pages all over the tree. DB.MergeRuns must follow. A small batch, and
+	// one with a large item, go to the tree nevertheless.
+	InRun
+	// Singly takes one change, and makes it immediately with DB.Apply, which releases space on a full disk.
+	Singly
+)
+
+// Batch is a set of changes that become durable in one commit. Each has its own condition, which sees the earlier ones; reads of
+// the DB do not. From NewBatch until Commit, the caller must be the only one who writes to the DB.
+type Batch struct {
+	db        *DB
+	placement Placement
+	planned   *pending // nil for Singly
+	spent     bool     // a Singly batch has had its change
+}
+
+// NewBatch returns an empty batch. Only a visitor without a journal commits changes together; any other opening makes them Singly.
+func (db *DB) NewBatch(placement Placement) *Batch {
+	if placement == Singly || db.serves || db.readOnly || db.pipeline.log != nil || db.w.KeepsFormat() {
+		return &Batch{db: db, placement: Singly}
+	}
+	if db.pipeline.leftover { // the flush of that journal would put its older items above the run
+		placement = InTree
+	}
+	return &Batch{db: db, placement: placement, planned: db.pipeline.newBatch()}
+}
+
+// IsFull reports whether the batch has reached its bound on bytes, or on the pages of the tree that it rewrites.
+func (b *Batch) IsFull() bool {
+	if b.placement == Singly {
+		return b.spent
+	}
+	return b.isFullFor(b.placement)
+}
+
+func (b *Batch) isFullFor(placement Placement) bool {
+	inTree := b.planned.Len()
+	if placement == InRun {
+		inTree = b.planned.Replaced
+	}
+	return b.planned.Bytes >= BulkBytes || inTree >= b.db.pipeline.queue.MaxOps
+}
+
+// Apply is DB.Apply, except that its outcome holds only if Commit succeeds. It accepts at least one change before it returns
+// ErrBatchFull. The Op must not be relaxed, nor have the condition Damaged.
+func (b *Batch) Apply(ctx context.Context, op Op) (version uint64, current []byte, err error) {
+	if b.placement == Singly {
+		return b.applyNow(ctx, op)
+	}
+	if err := b.db.enterWrite(ctx); err != nil {
+		return 0, nil, err
+	}
+	w := b.db.w
+	defer w.Health.Leave()
+	placement := b.placement
+	if len(op.Value) >= format.DirectBytes {
+		placement = InTree
+	}
+	if b.isFullFor(placement) && !b.planned.IsEmpty() {
+		return 0, nil, ErrBatchFull
+	}
+	b.placement = placement
+	b.planned.Now = w.Clock.Now()
+	version, current, err = op.plan(&b.planned.Batch)
+	return version, current, w.Health.ReadError(err)
+}
+
+func (b *Batch) applyNow(ctx context.Context, op Op) (version uint64, current []byte, err error) {
+	if b.spent {
+		return 0, nil, ErrBatchFull
+	}
+	version, current, err = b.db.Apply(ctx, op)
+	b.spent = !errors.Is(err, storage.ErrConflict)
+	return version, current, err
+}
+
+// Commit makes all changes of the batch durable, or none, and ends it.
+func (b *Batch) Commit() error {
+	if b.placement == Singly || b.planned.IsEmpty() {
+		return nil
+	}
+	if err := b.db.enterWrite(context.Background()); err != nil {
+		return err
+	}
+	p := b.db.pipeline
+	defer p.w.Health.Leave()
+	if err := p.role.checkIdentity(); err != nil {
+		return err
+	}
+	b.planned.asRun = b.placement == InRun && b.planned.Bytes >= leastRunBytes
+	p.commit(b.planned)
+	if !b.planned.asRun {
+		p.learnBudget(b.planned)
+	}
+	if wroteNothing(b.planned.err) && p.w.Health.Usable() == nil {
+		return fmt.Errorf("%w: %w", ErrNotTogether, b.planned.err)
+	}
+	return b.planned.err
+}
+
+// MadeRun reports whether a successful Commit has added a run.
+func (b *Batch) MadeRun() bool { return b.planned != nil && b.planned.asRun }
+
+// MergeRuns makes one step of the merging that a service does in the background, and reports whether there may be another.
+func (db *DB) MergeRuns(ctx context.Context) (more bool, err error) {
+	if err := db.enterWrite(ctx); err != nil {
+		return false, err
+	}
+	defer db.w.Health.Leave()
+	if db.serves || db.w.KeepsFormat() {
+		return false, nil
+	}
+	job := db.merger.Pick(false)
+	if job == nil {
+		return false, nil
+	}
+	_, err = db.merger.Step(job)
+	return db.w.Health.ReadError(err) == nil, db.w.Health.Usable() // a merge that meets a full disk or corruption can wait
+}
