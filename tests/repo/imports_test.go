@@ -43,7 +43,7 @@ var layout = map[string]string{
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
 	"patterns":         "admin app fsm idem outbox records render requeue spelling token totals walltime",
 	"report":           "admin app chart format htmlreport idem outbox quantity records render selector summary traffic walltime",
-	"each":             "app flush housekeeping idem imported items job kind lock note onceper period placeholder private procid records render resolve rules runner runvalue sheet summary verdict walltime",
+	"each":             "app chunks flush housekeeping idem imported items job kind lock note onceper period placeholder private procid records render resolve rules runner runvalue sheet summary verdict walltime",
 	"job/run":          "app flush idem job note onceper outfile period private records render resolve runlog runner runvalue summary",
 	"onceper":          "app idem job period procid spelling",
 	"job":              "app chunks flush housekeeping idem private procid render rules runlog runner runvalue verdict",
@@ -51,7 +51,7 @@ var layout = map[string]string{
 	"records":          "admin app capability chunks flockinfo idem inspecting kind kinds period procid released render resolve runlog runner runvalue selector shown spell summary table totals traffic verdict walltime",
 	"runner":           "runvalue",
 	"runlog":           "admin chunks idem kind kinds runner runvalue",
-	"app":              "admin archive boltfile capability engine format housekeeping idem live outfile render sleep spell spelling totals waitline wal walltime",
+	"app":              "admin archive boltfile capability engine format housekeeping idem live outfile private render rules sleep spell spelling totals waitline wal walltime",
 
 	"proxy":       "capability fields idem idemhttp payload proxied refusal reqheader routecount sleep spell spelling",
 	"exporter":    "admin app archive dump idem kind records render transfer",
@@ -101,7 +101,7 @@ var layout = map[string]string{
 	"tiered":    "idem passthrough",
 	"token":     "idem idemhttp",
 	"idemhttp":  "canonjson chunks fields housekeeping idem note payload private proxied refusal reqheader routecount rules",
-	"private":   "idem rules",
+	"private":   "engine idem rules",
 	"chunks":    "idem kind liveness procid retry",
 	"traffic":   "chart idem quantity",
 

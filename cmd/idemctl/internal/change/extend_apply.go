@@ -34,12 +34,12 @@ func (c *extendCommand) apply(ctx context.Context, plan *extendPlan) error {
 		short := !plan.lasts(&e.Record) || e.ExpiresAt.Equal(plan.until)
 		return previewed && short && e.Damage == nil && !c.spares(e) && !mayFinish(&e.Found)
 	})
-	err = c.changeAll(ctx, due, func(s app.Store, e *records.Entry) (*int, error) {
+	err = c.changeAll(ctx, due, func(s idem.Store, e *records.Entry) (*int, error) {
 		if extended, err := plan.extend(ctx, s, e.Key); !extended {
 			return nil, err
 		}
 		return &plan.Extended, nil
-	}, func() { shown.Step(int64(plan.Extended)) })
+	}, func(*records.Entry, *int) { shown.Step(int64(plan.Extended)) })
 	if err == nil {
 		plan.Changed = max(0, plan.Matched-plan.Extended)
 	}
@@ -48,11 +48,11 @@ func (c *extendCommand) apply(ctx context.Context, plan *extendPlan) error {
 
 // extendCompanions extends the records of the plan's scopes and the unique entries of its rows. They are not counted.
 func (c *extendCommand) extendCompanions(ctx context.Context, r *records.Reader, plan *extendPlan) error {
-	extend := func(s app.Store, e *records.Entry) (*int, error) {
+	extend := func(s idem.Store, e *records.Entry) (*int, error) {
 		_, err := plan.extend(ctx, s, e.Key)
 		return nil, err
 	}
-	if err := c.changeSome(ctx, plan.scopes.met, extend, func() {}); err != nil {
+	if err := c.changeSome(ctx, plan.scopes.met, extend, nil); err != nil {
 		return err
 	}
 	tables := make(map[string]bool)
@@ -64,7 +64,7 @@ func (c *extendCommand) extendCompanions(ctx context.Context, r *records.Reader,
 			row, ok := records.RowOf(&e.Record)
 			return ok && plan.rows[row]
 		})
-		if err := c.changeAll(ctx, entries, extend, func() {}); err != nil {
+		if err := c.changeAll(ctx, entries, extend, nil); err != nil {
 			return err
 		}
 	}
@@ -72,7 +72,7 @@ func (c *extendCommand) extendCompanions(ctx context.Context, r *records.Reader,
 }
 
 // extend keeps the current record of a key until the plan's time. It reports false if the record is gone or in use.
-func (p *extendPlan) extend(ctx context.Context, s app.Store, key idem.Key) (bool, error) {
+func (p *extendPlan) extend(ctx context.Context, s idem.Store, key idem.Key) (bool, error) {
 	rec, err := s.Get(ctx, key)
 	if errors.Is(err, idem.ErrNotFound) {
 		return false, nil

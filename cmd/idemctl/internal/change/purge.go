@@ -282,7 +282,7 @@ func (c *purgeCommand) consentByName(ctx context.Context, plan *purgePlan) error
 
 // describeDeleted counts the deleted records, and the interrupted keys among them.
 func (c *purgeCommand) describeDeleted(plan *purgePlan) string {
-	text, interrupted := app.Plural(plan.Deleted, "record"), int(plan.deletedInterrupted.Load())
+	text, interrupted := app.Plural(plan.Deleted, "record"), plan.deletedInterrupted
 	if c.expired {
 		interrupted = min(plan.Interrupted, plan.Deleted)
 	}

@@ -34,13 +34,10 @@ func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 	}
 	r.Most = changeWindow
 	chosen := c.selected(ctx, r, plan, func(e *records.Entry) bool { return c.choose(e, plan) })
-	return c.changeAll(ctx, chosen, func(s app.Store, e *records.Entry) (*int, error) {
+	return c.changeAll(ctx, chosen, func(s idem.Store, e *records.Entry) (*int, error) {
 		err := s.Delete(ctx, e.Key, e.Version)
 		switch {
 		case err == nil:
-			if c.interrupted(e) {
-				plan.deletedInterrupted.Add(1)
-			}
 			return &plan.Deleted, nil
 		case errors.Is(err, idem.ErrConflict):
 			return &plan.Changed, nil
@@ -48,7 +45,12 @@ func (c *purgeCommand) delete(ctx context.Context, plan *purgePlan) error {
 			return nil, nil
 		}
 		return nil, err
-	}, func() { shown.Step(int64(plan.Deleted)) })
+	}, func(e *records.Entry, counter *int) {
+		if counter == &plan.Deleted && c.interrupted(e) {
+			plan.deletedInterrupted++
+		}
+		shown.Step(int64(plan.Deleted))
+	})
 }
 
 // previewed reports whether a record is to be deleted and is still what the preview showed.
@@ -73,12 +75,12 @@ func (c *purgeCommand) choose(e *records.Entry, plan *purgePlan) bool {
 
 // deleteCompanions deletes the records of scopes that have lost their last item, and the chunks of deleted records.
 func (c *purgeCommand) deleteCompanions(ctx context.Context, plan *purgePlan) error {
-	if err := c.changeSome(ctx, plan.scopes.met, func(s app.Store, own *records.Entry) (*int, error) {
+	if err := c.changeSome(ctx, plan.scopes.met, func(s idem.Store, own *records.Entry) (*int, error) {
 		if !plan.mayLose(&own.Record) {
 			return nil, nil
 		}
 		return nil, deleteIfUnused(ctx, s, own)
-	}, func() {}); err != nil {
+	}, nil); err != nil {
 		return err
 	}
 	return records.SweepChunks(ctx, c.App, c.keys)

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -35,7 +34,7 @@ type purgePlan struct {
 	scopes scopeRecords
 	saved  *records.NameSet // the versionName of each record in the backup; nil without one
 
-	deletedInterrupted atomic.Int64 // unknown for --expired, where the store deletes
+	deletedInterrupted int // unknown for --expired, where the store deletes
 
 	DryRun bool  `json:"dry_run"`
 	Total  int64 `json:"records"`

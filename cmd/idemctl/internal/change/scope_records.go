@@ -64,7 +64,7 @@ func (s *scopeRecords) meet(item idem.Key) {
 }
 
 // deleteIfUnused deletes the record of a scope that has no item left. It keeps one that has changed, as a batch is using it.
-func deleteIfUnused(ctx context.Context, s app.Store, own *records.Entry) error {
+func deleteIfUnused(ctx context.Context, s idem.Store, own *records.Entry) error {
 	for item, err := range s.Scan(ctx, idem.Query{Prefix: own.Key.ID + "/", OmitValues: true}) {
 		if item.Key == (idem.Key{}) {
 			return err

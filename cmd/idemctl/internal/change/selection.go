@@ -13,12 +13,8 @@ import (
 	"github.com/idembolt/idem/internal/totals"
 )
 
-const (
-	// changeWindow is how many records are read before they are changed.
-	changeWindow = 8 * app.WritesAtOnce
-	// changeBytes bounds the records that are changed concurrently, because a change may copy their values several times.
-	changeBytes = 8 << 20
-)
+// changeWindow is how many records are read before they are changed.
+const changeWindow = 4096
 
 // selection is what purge, resolve and extend have in common: the records that the user names or selects, and how they consent.
 type selection struct {
@@ -130,43 +126,35 @@ func (s *selection) named(ctx context.Context, r *records.Reader, keep func(*rec
 	return found, err
 }
 
-// change writes one record, and returns the counter of its outcome or nil. Many run concurrently.
-type change func(store app.Store, e *records.Entry) (counter *int, err error)
+// change writes one record, and returns the counter of its outcome or nil. See app.Bulk.Apply.
+type change func(store idem.Store, e *records.Entry) (counter *int, err error)
 
-// changeAll applies a change to the entries, many at a time. It counts what it did, whatever ends it, and calls step after each batch.
-func (s *selection) changeAll(ctx context.Context, entries records.EntrySeq, apply change, step func()) error {
+// changeAll applies a change to the entries, many at a time. It counts what it did, whatever ends it, and reports each count to counted.
+func (s *selection) changeAll(ctx context.Context, entries records.EntrySeq, apply change, counted func(*records.Entry, *int)) error {
 	var window []records.Entry
 	for e, err := range entries {
 		if err != nil {
 			return err
 		}
 		if window = append(window, e); len(window) == changeWindow {
-			if err := s.changeSome(ctx, window, apply, step); err != nil {
+			if err := s.changeSome(ctx, window, apply, counted); err != nil {
 				return err
 			}
 			window = window[:0]
 		}
 	}
-	return s.changeSome(ctx, window, apply, step)
+	return s.changeSome(ctx, window, apply, counted)
 }
 
-func (s *selection) changeSome(ctx context.Context, window []records.Entry, apply change, step func()) error {
-	if len(window) == 0 {
-		return nil
-	}
-	return s.Turns(ctx, func(store app.Store) (more bool, err error) {
-		n := 0
-		for size := 0; n < min(len(window), app.WritesAtOnce) && size < changeBytes; n++ {
-			size += window[n].Size
-		}
-		counters, err := app.AtOnce(ctx, window[:n], func(e records.Entry) (*int, error) { return apply(store, &e) })
-		for _, counter := range counters {
+func (s *selection) changeSome(ctx context.Context, window []records.Entry, apply change, counted func(*records.Entry, *int)) error {
+	return app.Bulk[records.Entry, *int]{
+		Apply: apply,
+		Size:  func(_ idem.Store, e *records.Entry) int { return e.Size },
+		Done: func(e *records.Entry, counter *int) {
 			if counter != nil {
 				*counter++
+				counted(e, counter)
 			}
-		}
-		step()
-		window = window[n:]
-		return len(window) > 0, err
-	})
+		},
+	}.Run(ctx, s.App, window)
 }

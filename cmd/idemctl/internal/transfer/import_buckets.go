@@ -18,6 +18,9 @@ import (
 // entriesAtOnce bounds the bucket keys of one commit.
 const entriesAtOnce = 8192
 
+// importBytes bounds their size.
+const importBytes = 8 << 20
+
 // bucketImport imports the buckets of an export.
 //
 // Keys that the application chose are merged one by one. A queue, which is a bucket written by Append together with the companion

@@ -2,10 +2,8 @@ package transfer
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -22,10 +20,10 @@ import (
 )
 
 const (
-	// importBytes bounds what is written in one opening of the file.
-	importBytes = 8 << 20
-	// sharedAtOnce is the number of concurrent callers on a shared file. It serves one at a time, so more only take more memory.
-	sharedAtOnce = 64
+	// windowBytes is how much is read before it is written. A batch holds that together with the records that it replaces.
+	windowBytes = app.BatchBytes / 2
+	// recordOverhead is about what a stored record takes in addition to its id and its value.
+	recordOverhead = 256
 	// listedConflicts is how many keys of conflicts are named.
 	listedConflicts = 20
 )
@@ -39,11 +37,8 @@ type loader struct {
 	longer time.Duration      // see extension
 	has    transfer.Inventory // of the store, if the source has buckets or lost ranges
 
-	held      app.Store
-	heldSince time.Time
 	// behind converts the dates of a key list for a store that is behind the clock. Expiry is not moved back: the clock may be wrong.
 	behind walltime.Offset
-	shared *app.Handle
 }
 
 // load predicts the result, which is all of a dry run, and then writes.
@@ -142,67 +137,38 @@ func (l *loader) writeRecords(ctx context.Context) error {
 	return l.pass(ctx, "imported", &l.plan.tally, records.RoleUnique|records.RoleChunk, l.putPart)
 }
 
-// importStep handles one record. Many run concurrently.
+// importStep handles one record. See app.Bulk.Apply.
 type importStep func(ctx context.Context, s idem.Store, rec idem.Record) (fate, error)
 
-// applyTo divides records among concurrent callers and counts their fates. A caller that takes several grows its stack only once.
-func (step importStep) applyTo(ctx context.Context, s idem.Store, window []idem.Record, callers int, count *tally) error {
-	perCaller := max(1, (len(window)+callers-1)/callers)
-	shares := slices.Collect(slices.Chunk(window, perCaller))
-	decided, err := app.AtOnce(ctx, shares, func(share []idem.Record) (fates []fate, _ error) {
-		for _, rec := range share {
-			f, err := step(ctx, s, rec)
-			if err != nil {
-				return fates, err
-			}
-			fates = append(fates, f)
-		}
-		return fates, nil
-	})
-	for i, fates := range decided {
-		for j, f := range fates {
-			count.add(f, shares[i][j].Key.String)
-		}
-	}
-	return err
-}
-
 // pass takes the records of some roles through a step, many at a time, so that the store can make them durable with one sync.
-func (l *loader) pass(ctx context.Context, verb string, count *tally, roles records.Role, step importStep) (err error) {
+func (l *loader) pass(ctx context.Context, verb string, count *tally, roles records.Role, step importStep) error {
 	if roles&(l.src.units.roles|records.RoleOwner) == 0 {
 		return nil
 	}
 	shown := app.NewProgress(l.App, verb, int64(l.src.total), render.Count)
 	defer shown.End()
-	defer func() { err = cmp.Or(err, l.release()) }()
+	bulk := app.Bulk[idem.Record, fate]{
+		Apply: func(s idem.Store, rec *idem.Record) (fate, error) { return step(ctx, s, *rec) },
+		Size:  func(_ idem.Store, rec *idem.Record) int { return len(rec.Value) },
+		Done: func(rec *idem.Record, f fate) {
+			count.add(f, rec.Key.String)
+			shown.Step(int64(count.done()))
+		},
+		Scattered: l.keys.given(), // an export is sorted
+	}
 	var window []idem.Record
-	size, read, callers := 0, 0, app.WritesAtOnce
-	if l.keys.given() {
-		callers = sharedAtOnce
-	}
-	apply := func(s idem.Store) error {
-		err := step.applyTo(ctx, s, window, callers, count)
-		shown.Step(int64(count.done()))
-		window, size = window[:0], 0
-		return err
-	}
+	size := 0
 	flush := func() error {
+		full := window
+		window, size = window[:0], 0
 		if l.absent {
-			return apply(idem.NewMemoryStore(idem.MemoryConfig{}))
+			return applyToEmpty(bulk, full)
 		}
-		if l.keys.given() {
-			return l.share(ctx, apply)
-		}
-		return l.hold(ctx, func(s app.Store) error { return apply(s) })
+		return bulk.Run(ctx, l.App, full)
 	}
-	err = l.src.records(func(rec idem.Record) error {
-		if read++; read == l.src.total { // reading the rest of an export can take long
-			if err := l.release(); err != nil {
-				return err
-			}
-		}
-		if records.RoleOf(&rec)&roles == 0 {
-			return l.yield(ctx)
+	err := l.src.records(func(rec idem.Record) error {
+		if records.RoleOf(&rec)&roles == 0 || ctx.Err() != nil {
+			return context.Cause(ctx)
 		}
 		for _, t := range []*time.Time{&rec.CreatedAt, &rec.StartedAt, &rec.UpdatedAt, &rec.ExpiresAt} {
 			if at := t.Add(l.longer); !t.IsZero() && at.Year() <= 9999 {
@@ -212,8 +178,9 @@ func (l *loader) pass(ctx context.Context, verb string, count *tally, roles reco
 		for _, t := range []*time.Time{&rec.CreatedAt, &rec.StartedAt, &rec.UpdatedAt} {
 			*t = l.behind.Store(*t)
 		}
-		window, size = append(window, rec), size+len(rec.Value)
-		if len(window) < app.WritesAtOnce && size < importBytes || read == l.src.total {
+		window = append(window, rec)
+		size += recordOverhead + len(rec.Key.ID) + len(rec.Value)
+		if size < windowBytes {
 			return nil
 		}
 		return flush()
@@ -224,44 +191,17 @@ func (l *loader) pass(ctx context.Context, verb string, count *tally, roles reco
 	return flush()
 }
 
-// hold is App.Use for a series of calls, which ends with release.
-func (l *loader) hold(ctx context.Context, work func(app.Store) error) (err error) {
-	if l.held == nil {
-		if l.held, err = l.Hold(ctx, app.Write); err != nil {
+// applyToEmpty is bulk.Run for a prediction about a store that does not exist yet.
+func applyToEmpty(bulk app.Bulk[idem.Record, fate], window []idem.Record) error {
+	empty := idem.NewMemoryStore(idem.MemoryConfig{})
+	for i := range window {
+		f, err := bulk.Apply(empty, &window[i])
+		if err != nil {
 			return err
 		}
-		l.heldSince = time.Now()
+		bulk.Done(&window[i], f)
 	}
-	if err := work(l.held); err != nil {
-		return err
-	}
-	return l.yield(ctx)
-}
-
-// share is hold for keys in random order. It writes through a journal, because each commit to the tree would touch pages all over the file.
-func (l *loader) share(ctx context.Context, work func(idem.Store) error) (err error) {
-	if l.shared == nil {
-		if l.shared, err = l.Open(ctx, app.Write|app.Create|app.Shared); err != nil {
-			return err
-		}
-	}
-	return work(l.shared)
-}
-
-// yield leaves the file to others once it has been held for app.HoldTime.
-func (l *loader) yield(ctx context.Context) (err error) {
-	if l.held != nil && time.Since(l.heldSince) >= app.HoldTime {
-		err = l.release()
-		app.Sleep(ctx, app.YieldTime)
-	}
-	return cmp.Or(err, context.Cause(ctx))
-}
-
-func (l *loader) release() (err error) {
-	if l.held != nil {
-		l.held, err = nil, l.held.Close()
-	}
-	return err
+	return nil
 }
 
 // extension returns how far the destination's time is ahead of the source's, which would otherwise shorten retention. It is

@@ -140,7 +140,7 @@ func (l *loader) reserve(ctx context.Context, s idem.Store, entry idem.Record) (
 	if err == nil && f == fateSkipped {
 		f, err = fateReplaced, us.takeOver(ctx, s, entry)
 	}
-	if f != fateAdded {
+	if err == nil && f != fateAdded {
 		us.mu.Lock()
 		defer us.mu.Unlock()
 		us.reserved[entry.Key] = f
@@ -165,7 +165,7 @@ func valueTaken(entry *idem.Record) error {
 	return fmt.Errorf("the unique value of row %q changed hands during the import: check the table for a duplicate", row.String())
 }
 
-func (l *loader) putOwner(ctx context.Context, s idem.Store, rec idem.Record) (_ fate, err error) {
+func (l *loader) putOwner(ctx context.Context, s idem.Store, rec idem.Record) (fate, error) {
 	u := l.src.units.of(&rec)
 	if u == nil {
 		return put(ctx, s, rec, l.replaces())
@@ -174,9 +174,13 @@ func (l *loader) putOwner(ctx context.Context, s idem.Store, rec idem.Record) (_
 		if err := l.clearChunks(ctx, s, rec, u.values); err != nil {
 			return undecided, err
 		}
-		u.fate, err = put(ctx, s, rec, l.replaces())
+		f, err := put(ctx, s, rec, l.replaces())
+		if err != nil {
+			return undecided, err
+		}
+		u.fate = f
 	}
-	return u.fate, err
+	return u.fate, nil
 }
 
 // clearChunks deletes the chunks that an imported record would mistake for its own, because two stores issue the same versions.

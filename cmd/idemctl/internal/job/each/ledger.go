@@ -17,7 +17,7 @@ import (
 // ledgerStore is a store that can also make many writes with one sync, as app.Handle does.
 type ledgerStore interface {
 	idem.Store
-	Turns(ctx context.Context, work func(app.Store) (more bool, err error)) error
+	app.TurnTaker
 }
 
 // renewal is whether a call renews the records of its items.

@@ -88,11 +88,11 @@ func TestLedgerExtendsRecordsTogether(t *testing.T) {
 }
 
 func TestLedgerExtendsFewLargeRecordsAtATime(t *testing.T) {
-	for name, value := range map[string][]byte{"chunks": []byte(`{"stored":{}}`), "inline": make([]byte, largeValue+1)} {
+	for name, value := range map[string][]byte{"chunks": []byte(`{"stored":{}}`), "inline": make([]byte, 512<<10)} {
 		synctest.Test(t, func(t *testing.T) {
 			store := &memoryTurns{MemoryStore: idem.NewMemoryStore(idem.MemoryConfig{})}
 			l := newLedger(t.Context(), store, ledgerSettings{Flags: job.Flags{Scope: "s", Retention: 9 * time.Hour, RetentionSet: true}})
-			for id := range 6 * largeAtOnce {
+			for id := range 95 {
 				rec := store.complete(t, fmt.Sprint(id), time.Hour)
 				if id%2 == 0 {
 					rec.Value = value
@@ -102,10 +102,10 @@ func TestLedgerExtendsFewLargeRecordsAtATime(t *testing.T) {
 				require.True(t, l.extendSoon(rec))
 			}
 			require.NoError(t, l.finish(false).notExtended)
-			require.Equal(t, 1+3, store.turns, "one group of the small records, and three of those with %s", name)
+			require.Equal(t, 3, store.turns, "24 MiB of %s, 8 MiB at a time", name)
 
 			time.Sleep(8 * time.Hour)
-			for id := range 6 * largeAtOnce {
+			for id := range 95 {
 				_, err := store.Get(t.Context(), idem.Key{Scope: "s", ID: fmt.Sprint(id)})
 				require.NoError(t, err, name)
 			}

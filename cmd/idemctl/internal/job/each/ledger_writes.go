@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
@@ -23,9 +24,8 @@ const (
 	keepDelay = 100 * time.Millisecond
 	// safeToQueue is how long a record must have left for its extension to wait in the queue.
 	safeToQueue = 10 * time.Minute
-	// largeAtOnce is how many records with chunks, or with more than largeValue bytes, are written concurrently.
-	largeAtOnce = 16
-	largeValue  = 32 << 10
+	// chunkedSize is what a record with chunks counts for: they are read and written one after the other.
+	chunkedSize = 2 * chunks.Size
 )
 
 // expiryWrites is a ledger's queue of records whose expiries must move.
@@ -224,10 +224,7 @@ func (l *ledger) writePending() {
 	}
 	w.timer.Stop()
 	slices.Sort(w.pending)
-	large, err := l.writeAll(slices.Compact(w.pending), app.WritesAtOnce, isLarge)
-	if err == nil && len(large) > 0 {
-		_, err = l.writeAll(large, largeAtOnce, func(idem.Record) bool { return false })
-	}
+	err := l.writeAll(slices.Compact(w.pending))
 	l.readsLeft.Add(-int64(len(w.pending))) // single reads would contend with further writes
 	if w.extends {
 		w.notExtended = cmp.Or(w.notExtended, err)
@@ -236,47 +233,57 @@ func (l *ledger) writePending() {
 	w.fail(err)
 }
 
-// isLarge reports whether a write of the record copies so much that a full group would take too much memory, and too long a turn.
-func isLarge(rec idem.Record) bool {
-	_, chunked := runvalue.RefersToOutput(rec)
-	return chunked || len(rec.Value) > largeValue
+// dueRecord is a record whose expiry must move.
+type dueRecord struct {
+	id   string
+	read *idem.Record // if its size was needed, so that a server is not asked twice
 }
 
-// writeAll writes the records in groups, and returns the ids of those that it has left because of skip.
-func (l *ledger) writeAll(ids []string, atOnce int, skip func(idem.Record) bool) (skipped []string, err error) {
-	type outcome struct {
-		expires time.Time
-		skipped bool
+// writeAll moves the expiries of the records.
+func (l *ledger) writeAll(ids []string) error {
+	due := make([]dueRecord, len(ids))
+	for i, id := range ids {
+		due[i].id = id
 	}
-	err = l.store.Turns(l.ctx, func(s app.Store) (more bool, err error) {
-		group := ids[:min(len(ids), atOnce)]
-		outcomes, err := app.AtOnce(l.ctx, group, func(id string) (outcome, error) {
-			rec, err := s.Get(l.ctx, idem.Key{Scope: l.Scope, ID: id})
-			switch {
-			case errors.Is(err, idem.ErrNotFound), errors.Is(err, idem.ErrCorrupt): // a corrupt record fails its item
-				return outcome{}, nil
-			case err != nil:
-				return outcome{}, err
-			case skip(rec):
-				return outcome{skipped: true}, nil
-			}
-			expires, err := l.write(s, rec)
-			return outcome{expires: expires}, err
-		})
-		for i, o := range outcomes {
-			l.writes.firstExpiry = earlierOf(l.writes.firstExpiry, o.expires)
-			if o.skipped {
-				skipped = append(skipped, group[i])
-			}
-		}
-		ids = ids[len(group):]
-		return len(ids) > 0, err
-	})
-	return skipped, err
+	return app.Bulk[dueRecord, time.Time]{
+		Apply: l.write,
+		Size:  l.sizeOf,
+		Done: func(_ *dueRecord, expires time.Time) {
+			l.writes.firstExpiry = earlierOf(l.writes.firstExpiry, expires)
+		},
+	}.Run(l.ctx, l.store, due)
+}
+
+func (l *ledger) readDue(s idem.Store, d *dueRecord) (idem.Record, error) {
+	if d.read != nil {
+		return *d.read, nil
+	}
+	return s.Get(l.ctx, idem.Key{Scope: l.Scope, ID: d.id})
+}
+
+// sizeOf implements app.Bulk.Size.
+func (l *ledger) sizeOf(s idem.Store, d *dueRecord) int {
+	rec, err := l.readDue(s, d)
+	if err != nil {
+		return 0 // write reads it again, and reports the error
+	}
+	d.read = &rec
+	if _, chunked := runvalue.RefersToOutput(rec); chunked {
+		return chunkedSize
+	}
+	return len(rec.Value)
 }
 
 // write moves the expiry of a record if that still keeps its item from running. After a renewal, it returns the expiry.
-func (l *ledger) write(s idem.Store, rec idem.Record) (expires time.Time, err error) {
+func (l *ledger) write(s idem.Store, d *dueRecord) (expires time.Time, err error) {
+	rec, err := l.readDue(s, d)
+	d.read = nil
+	switch {
+	case errors.Is(err, idem.ErrNotFound), errors.Is(err, idem.ErrCorrupt): // a corrupt record fails its item
+		return time.Time{}, nil
+	case err != nil:
+		return time.Time{}, err
+	}
 	rec, err = private.Amend(l.ctx, s, rec, func(next *idem.Record) (due bool) {
 		if l.writes.renews { // that reaches further than a longer retention
 			next.ExpiresAt, due = rules.Renewal(next.ExpiresAt, idem.StoreNow(s), l.Retention)

@@ -1,0 +1,162 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+const (
+	// BatchBytes is about how much one commit of a Bulk holds.
+	BatchBytes = engine.BulkBytes
+	// sentBytes bounds the records that a service or a server gets concurrently.
+	sentBytes = 8 << 20
+)
+
+// TurnTaker is an App or a Handle.
+type TurnTaker interface {
+	Turns(ctx context.Context, work func(Store) (more bool, err error)) error
+}
+
+// Bulk is a change to many records. On a file, they share commits, and a turn can end after any commit. A service or a server gets
+// concurrent calls instead.
+type Bulk[T, R any] struct {
+	// Apply changes one item. It may be stopped at any write, whose error it must return, and is then called again. Its reads may not
+	// see its own writes, or those for other items. It may run concurrently.
+	Apply func(s idem.Store, item *T) (R, error)
+	// Size returns about how many bytes Apply holds in memory. It may run concurrently, and is not called for a file.
+	Size func(s idem.Store, item *T) int
+	// Done receives the result of each successful Apply, once and in order, when that is durable.
+	Done func(item *T, result R)
+	// Scattered means that most items add a key, and that the keys are in no order.
+	Scattered bool
+}
+
+// Run changes the items. After an error, it completes the items that were to share a commit with that one, and returns the error.
+func (b Bulk[T, R]) Run(ctx context.Context, store TurnTaker, items []T) error {
+	if len(items) == 0 {
+		return nil
+	}
+	r := &bulkRun[T, R]{Bulk: b, left: items}
+	return store.Turns(ctx, func(s Store) (more bool, err error) {
+		if err := context.Cause(ctx); err != nil {
+			return false, err
+		}
+		if err := r.step(ctx, s); err != nil {
+			return false, err
+		}
+		if r.failed != nil && r.singly == 0 {
+			return false, r.failed
+		}
+		return len(r.left) > 0 || r.merges, nil
+	})
+}
+
+// bulkRun is the state that lasts from one turn to the next.
+type bulkRun[T, R any] struct {
+	Bulk[T, R]
+	left   []T
+	chunks rules.ChunkProgress // of left[0]
+	singly int                 // how many of left could not be committed together
+	merges bool                // the last batch has added a sorted run
+	failed error               // the first error of an item
+}
+
+// applied is what Apply has returned.
+type applied[R any] struct {
+	result R
+	err    error
+}
+
+// step makes one commit of a file, or one round of concurrent calls.
+func (r *bulkRun[T, R]) step(ctx context.Context, s Store) (err error) {
+	db, isFile := engineOf(s)
+	switch {
+	case !isFile:
+		r.merges = false // a service has its own background
+		return r.send(ctx, s)
+	case r.merges:
+		r.merges, err = db.MergeRuns(ctx)
+		return err
+	}
+	return r.commit(ctx, s.(*idem.BoltStore), db.NewBatch(r.placement()))
+}
+
+func (r *bulkRun[T, R]) placement() engine.Placement {
+	switch {
+	case r.singly > 0:
+		return engine.Singly
+	case r.Scattered:
+		return engine.InRun
+	}
+	return engine.InTree
+}
+
+// commit fills a batch and commits it.
+func (r *bulkRun[T, R]) commit(ctx context.Context, file *idem.BoltStore, batch *engine.Batch) error {
+	var outcomes []applied[R]
+	chunks, began := r.chunks, time.Now()
+	store := private.Batched(file, batch, &chunks)
+	for i := range r.left {
+		result, err := r.Apply(store, &r.left[i])
+		if errors.Is(err, engine.ErrBatchFull) {
+			break
+		}
+		outcomes = append(outcomes, applied[R]{result, err})
+		if batch.IsFull() || time.Since(began) >= HoldTime || ctx.Err() != nil {
+			break
+		}
+	}
+	err := batch.Commit()
+	if errors.Is(err, engine.ErrNotTogether) {
+		r.singly = max(1, len(outcomes))
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	r.chunks, r.merges = chunks, batch.MadeRun()
+	r.finish(outcomes)
+	return nil
+}
+
+// send applies the next items concurrently, so that they share the syncs of a service or a server.
+func (r *bulkRun[T, R]) send(ctx context.Context, s Store) error {
+	group := make([]*T, min(len(r.left), WritesAtOnce))
+	for i := range group {
+		group[i] = &r.left[i]
+	}
+	sizes, err := AtOnce(ctx, group, func(item *T) (int, error) { return r.Size(s, item), nil })
+	if err != nil {
+		return err
+	}
+	n := 0
+	for bytes := 0; n < len(group) && bytes < sentBytes; n++ {
+		bytes += sizes[n]
+	}
+	// Every item needs an outcome, so Apply is left to notice the end of ctx.
+	outcomes, err := AtOnce(context.WithoutCancel(ctx), group[:n], func(item *T) (applied[R], error) {
+		result, err := r.Apply(s, item)
+		return applied[R]{result, err}, nil
+	})
+	r.finish(outcomes)
+	return err
+}
+
+// finish reports the outcomes of the first items.
+func (r *bulkRun[T, R]) finish(outcomes []applied[R]) {
+	for i, o := range outcomes {
+		if o.err == nil {
+			r.Done(&r.left[i], o.result)
+		}
+		r.failed = cmp.Or(r.failed, o.err)
+	}
+	r.left = r.left[len(outcomes):]
+	r.singly = max(0, r.singly-len(outcomes))
+}
