@@ -37,8 +37,8 @@ var layout = map[string]string{
 
 	// The families of commands share what is below them, and never each other.
 	"idemctl/probe":    "app probe render spelling",
-	"inspect":          "admin app idem procid proxy records render runlog runner runvalue spell spelling summary totals ui walltime",
-	"change":           "admin app exporter idem kind outfile private records render resolve runlog runner runvalue selector spelling summary survivors totals verdict walltime",
+	"inspect":          "admin app idem procid proxy records render runlog runner runvalue shown spell spelling summary totals ui walltime",
+	"change":           "admin app exporter idem kind outfile private records render resolve runlog runner runvalue selector shown spelling summary survivors totals verdict walltime",
 	"idemctl/transfer": "admin app archive chunks exporter format idem keylist kind note private proxy records render sheet spelling transfer walltime",
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
 	"patterns":         "admin app fsm idem outbox records render requeue spelling token totals walltime",
@@ -46,7 +46,7 @@ var layout = map[string]string{
 	"each":             "app chunks flush housekeeping idem imported items job kind lock note onceper period placeholder private procid records render resolve rules runner runvalue sheet summary verdict walltime",
 	"job/run":          "app flush idem job note onceper outfile period private records render resolve runlog runner runvalue summary",
 	"onceper":          "app idem job period procid spelling",
-	"job":              "app chunks flush housekeeping idem private procid render rules runlog runner runvalue verdict",
+	"job":              "app chunks flush housekeeping idem private procid render rules runlog runner runvalue summary verdict",
 	"serve":            "admin app idem proxy render",
 	"records":          "admin app capability chunks flockinfo idem inspecting kind kinds period procid released render resolve runlog runner runvalue selector shown spell summary table totals traffic verdict walltime",
 	"runner":           "runvalue",
@@ -83,7 +83,7 @@ var layout = map[string]string{
 	"payload":   "fields",
 	"selector":  "chunks idem idemhttp keyid kind runvalue shown spelling walltime",
 	"requeue":   "admin",
-	"shown":     "idem verdict",
+	"shown":     "idem kind period verdict",
 	"imported":  "note",
 	"summary":   "idem imported kind note period procid runvalue selector shown spelling",
 	"kinds":     "admin chunks fsm idem idemhttp kind lock table token walltime",

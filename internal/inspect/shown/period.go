@@ -16,6 +16,13 @@ func PeriodEnded(rec *idem.Record) bool {
 	return rec.BuiltinKind() == kind.Run && period.Ended(rec.Key.Scope, rec.Key.ID)
 }
 
+// GivenUp reports whether a command's failure is replayed until an operator acts. A key with a period does not count: purging it
+// would exceed a quota, and marking it would skip the period's run.
+func GivenUp(rec *idem.Record) bool {
+	_, resolved := rec.Settled()
+	return rec.State == idem.Failed && rec.BuiltinKind() == kind.Run && !resolved && !Periodic(rec)
+}
+
 // NextCall returns the words that follow "the next call", where does is what a call with the record's key does. Every promise of a
 // retry passes through it, because a periodic job uses a key only until its period ends.
 func NextCall(rec *idem.Record, does string) string {

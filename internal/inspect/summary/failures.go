@@ -2,8 +2,6 @@ package summary
 
 import (
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
@@ -38,13 +36,11 @@ func (f *Failures) add(r *idem.Record, e *Entry, placed bool) {
 		if !RetryableFailure(r, e.State) {
 			f.Interrupted++
 		}
-	case state == shown.Failed && r.BuiltinKind() == kind.Run:
-		switch _, resolved := r.Settled(); {
-		case resolved:
-		case placed:
+	case state == shown.Failed && shown.GivenUp(r):
+		f.GivenUp.add(1, e)
+	case state == shown.Failed && placed:
+		if _, resolved := r.Settled(); !resolved {
 			f.Periodic.add(1, e)
-		case !period.InKey(e.Scope, e.ID):
-			f.GivenUp.add(1, e)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (c *resolveCommand) refuseSettled(ctx context.Context, s app.Store, rec *id
 		}
 		return app.Fail(app.ExitFailure, "again after its lease expires or, on a server, after session_timeout", "%q is not interrupted: it is processing, leased until %s",
 			key, walltime.OfStore(ctx, s).Format(rec.LeaseUntil))
-	case records.GivenUp(rec):
+	case shown.GivenUp(rec):
 		return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q is not interrupted: it is failed; get shows how to retry it or mark it as done", key)
 	}
 	return app.Fail(app.ExitFailure, c.KeyHint("get", rec.Key, ""), "%q is not interrupted: it is %s", key, rec.State)

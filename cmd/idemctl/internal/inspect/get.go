@@ -197,7 +197,7 @@ func (c *getCommand) print(e *records.Entry, pr app.Printer, now time.Time) erro
 // advise states what an operator can do about the record, if anything.
 func (c *getCommand) advise(e *records.Entry, now time.Time) {
 	switch {
-	case records.GivenUp(&e.Record):
+	case shown.GivenUp(&e.Record):
 		records.GivenUpHelp(c.App, e, now)
 	case !e.LeftOpen():
 	case e.State == admin.StateRetryable:

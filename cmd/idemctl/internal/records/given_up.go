@@ -6,16 +6,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/inspect/shown"
 )
-
-// GivenUp reports whether a command's failure is replayed until an operator acts. A key with a period does not count: purging it
-// would exceed a quota, and marking it would skip the period's run.
-func GivenUp(rec *idem.Record) bool {
-	_, resolved := rec.Settled()
-	return rec.State == idem.Failed && rec.BuiltinKind() == kind.Run && !resolved && !shown.Periodic(rec)
-}
 
 // GivenUpHelp prints the two ways out for a key that was given up.
 func GivenUpHelp(a *app.App, e *Entry, now time.Time) {
