@@ -5,6 +5,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -43,7 +44,7 @@ func diagnoseFailures(a *app.App, f *findings, s *statistics) {
 		f.add(severityNote, "failed-period", app.Plural(int(keys.Count), "periodic command")+" failed"+s.oldestText(keys), advice{
 			why:      "The failure is final for its period, whose work may be incomplete.",
 			fix:      periodFix,
-			commands: []string{a.KeyHint("get", keys.Oldest.Key(), "")},
+			commands: []string{s.listHint(a, "-o wide", "failed"), a.KeyHint("get", keys.Oldest.Key(), "")},
 		})
 	}
 }
@@ -51,7 +52,11 @@ func diagnoseFailures(a *app.App, f *findings, s *statistics) {
 // oldestText is the end of a finding, which names a key and its error.
 func (s *statistics) oldestText(keys summary.Sample) string {
 	e := keys.Oldest
-	text := fmt.Sprintf("; the oldest began %s: %s", render.Relative(e.StartedAt, s.now()), render.ShellQuote(e.Key().String()))
+	oldest := "the oldest"
+	if period.InKey(e.Scope, e.ID) {
+		oldest = "earlier periods aside, the oldest"
+	}
+	text := fmt.Sprintf("; %s began %s: %s", oldest, render.Relative(e.StartedAt, s.now()), render.ShellQuote(e.Key().String()))
 	if e.Error != "" {
 		text += " (" + render.Printable(e.Error) + ")"
 	}

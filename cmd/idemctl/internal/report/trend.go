@@ -29,11 +29,7 @@ func (v view) briefTrend() section {
 		line += ", " + render.Percent(int64(sum.Failed()), int64(sum.Calls())) + " failed"
 	}
 	if released := sum.Events[idem.EventReleased]; released > 0 {
-		purpose := " for a retry"
-		if v.endedRetryable() > 0 {
-			purpose = ""
-		}
-		line += " (" + render.Count(int64(released)) + " released" + purpose + ")"
+		line += " (" + render.Count(int64(released)) + " released)"
 	}
 	t := section{caption: line, sparks: []string{line}, charts: calls.Charts()}
 	values := calls.Values(func(c idem.CallCounts) float64 { return float64(c.Calls()) })
