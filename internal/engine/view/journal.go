@@ -86,7 +86,13 @@ func JournalError(err error) error {
 		return storage.Advised(fmt.Errorf("%w, or %w: %w: if no newer release has used the store, run idemctl salvage", storage.ErrFormat, storage.ErrCorrupt, err))
 	case errors.Is(err, wal.ErrForeign):
 		cause := strings.Replace(err.Error(), ": "+wal.ErrForeign.Error(), "", 1) // ErrJournal says the same
-		return fmt.Errorf("%w: %s: restore the matching store file, or move the -wal file aside and run idemctl reset-journal to abandon its records", storage.ErrJournal, cause)
+		const abandon = "move the -wal file aside and run idemctl reset-journal to abandon its records"
+		advice := "restore the matching store file, or " + abandon
+		if errors.Is(err, wal.ErrGap) {
+			advice = "restore the matching store file; only if the file was never replaced or copied back, " +
+				"recover the records with idemctl salvage NEW and the commands that it prints; as a last resort, " + abandon
+		}
+		return fmt.Errorf("%w: %s: %s", storage.ErrJournal, cause, advice)
 	}
 	return err
 }

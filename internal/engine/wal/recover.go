@@ -31,9 +31,9 @@ type segment struct {
 // Read returns the batches of generations above flushed, the last one of which
 // the store has everything. They are durable when it returns, and the content of the file is unchanged.
 //
-// It returns ErrForeign if the journal names another store, or if generations
-// between flushed and the first one found are missing: the store is older than
-// the journal. It returns ErrCorrupt if batches that were synced cannot be read.
+// It returns ErrForeign if the journal names another store, and ErrGap if generations
+// between flushed and the first one found are missing.
+// It returns ErrCorrupt if batches that were synced cannot be read.
 func Read(path string, c Config, flushed uint64) (Recovered, error) {
 	f, writable, err := openToConfirm(path, c.ReadOnly)
 	if err != nil {
@@ -179,7 +179,7 @@ func assemble(segments [2]segment, flushed uint64) (Recovered, error) {
 			continue
 		}
 		if s.generation != r.Generation+1 {
-			return r, fmt.Errorf("%w: it continues at generation %d, the store has everything up to %d", ErrForeign, s.generation, r.Generation)
+			return r, fmt.Errorf("%w: it continues at generation %d, the store has everything up to %d", ErrGap, s.generation, r.Generation)
 		}
 		if n := len(r.Batches); n > 0 && s.batches[0].sequence != r.Batches[n-1].sequence+1 {
 			return r, fmt.Errorf("%w: batches between %d and %d are missing", ErrCorrupt, r.Batches[n-1].sequence, s.batches[0].sequence)
