@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"fmt"
+	"math/bits"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -21,7 +22,7 @@ import (
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
-// TestSpaceComesAndGoes compares a store with a map while commits find no space, items expire and holders are killed.
+// TestSpaceComesAndGoes compares a store with a map while commits and flushes find no space, items expire and holders are killed.
 func TestSpaceComesAndGoes(t *testing.T) {
 	t.Parallel()
 	torture.Rounds(t, torture.Size(6, 2), func(t *testing.T, random *rand.Rand) {
@@ -104,45 +105,78 @@ func spaceRound(t *testing.T, random *rand.Rand) {
 		}
 		return value
 	}
-	for range 1500 {
-		key := fmt.Sprint("k", random.IntN(60))
+	reopen := func(killed bool) {
+		if killed {
+			_ = db.w.Health.Poison(storage.ErrClosed)
+		}
+		require.NoError(t, db.Close())
+		db = open()
+	}
+	compare := func(key string) {
 		require.NoError(t, db.Get(t.Context(), []byte(key), func(value, _ []byte) error {
 			if !bytes.Equal(live(model[key]), live(value)) {
 				return fmt.Errorf("%s has version %d, want %d", key, item.Version(value), item.Version(model[key]))
 			}
 			return nil
 		}))
-		var err error
+	}
+	allowFull := func(err error) {
+		if err != nil {
+			require.ErrorIs(t, err, storage.ErrFull)
+		}
+	}
+	apply := func(key string, value []byte) {
+		op := Op{Key: []byte(key), Value: value, If: Absent(), Expires: db.Clock().Now().Add(time.Duration(10+20*random.IntN(12)) * time.Minute)}
+		if old := live(model[key]); old != nil {
+			op.If = At(item.Version(old))
+		}
+		version, _, err := db.Apply(t.Context(), op)
+		allowFull(err)
+		if err == nil {
+			require.Greater(t, version, highest)
+			model[key], highest = bytes.Clone(op.Value), version
+		}
+	}
+	const logged, direct = 50, 20_000 // sizes of values that go to the journal and to the file
+	for range 1500 {
+		key := fmt.Sprint("k", random.IntN(60))
+		compare(key)
 		switch n := random.IntN(100); {
 		case n < 3:
-			if n < 2 {
-				_ = db.w.Health.Poison(storage.ErrClosed) // as if it was killed
-			}
-			require.NoError(t, db.Close())
-			db = open()
+			reopen(n < 2)
 		case n < 6:
 			failing.Store([]uint64{0, random.Uint64(), random.Uint64() | random.Uint64()}[n-3])
 		case n < 9:
 			time.Sleep(20 * time.Minute)
 		case n < 12:
-			_, err = db.Expire(t.Context(), 64)
+			_, err := db.Expire(t.Context(), 64)
+			allowFull(err)
+		case n <= 30 && live(model[key]) != nil:
+			apply(key, nil)
 		default:
-			op := Op{Key: []byte(key), If: Absent(), Expires: db.Clock().Now().Add(time.Duration(10+20*random.IntN(12)) * time.Minute)}
-			old := live(model[key])
-			if old != nil {
-				op.If = At(item.Version(old))
-			}
-			if old == nil || n > 30 {
-				op.Value = testValue([]int{50, 3000, 8000, 20_000}[n%4], 7)
-			}
-			var version uint64
-			if version, _, err = db.Apply(t.Context(), op); err == nil {
-				require.Greater(t, version, highest)
-				model[key], highest = bytes.Clone(op.Value), version
-			}
+			apply(key, testValue([]int{logged, 3000, 8000, direct}[n%4], 7))
 		}
-		if err != nil {
-			require.ErrorIs(t, err, storage.ErrFull)
+	}
+
+	// A forced flush can end a segment without batches: one that only mirrors a direct write over an unflushed item.
+	// The steps above would almost never arrange that, so these use one key, and let each flush run out of space at a random commit.
+	for range 60 {
+		key := fmt.Sprint("k", random.IntN(60))
+		for _, size := range []int{logged, direct} {
+			failing.Store(0)
+			apply(key, testValue(size, 7))
+			synctest.Wait()
+			fitting, next := random.IntN(3), int(commits.Load()+1)
+			failing.Store(bits.RotateLeft64(^uint64(0)<<fitting, next))
+			allowFull(db.Flush(t.Context()))
+			compare(key)
 		}
+		apply(key, testValue(logged, 7))
+		failing.Store(0)
+		reopen(true)
+		compare(key)
+	}
+	for key := range model {
+		compare(key)
 	}
 }
