@@ -55,6 +55,9 @@ type Guard struct {
 // and nothing expires records unless the caller runs a Janitor. It returns a
 // *PolicyError for a bad policy, ErrElsewhere for a store whose records have moved, and an
 // error if the store keeps no secret and WithSecret is not given.
+//
+// A separate Janitor only expires records. Use Start instead to also sweep the orphaned chunks
+// of idemhttp's large responses and the expired markers of idemsql: see Guard.Sweep.
 func New(store Store, opts ...Option) (*Guard, error) {
 	s, err := newSettings(opts)
 	if err != nil {

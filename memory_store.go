@@ -37,7 +37,7 @@ type MemoryStore struct {
 	lapsed backlog.Queue[Record]
 
 	mu      sync.Mutex
-	records map[Key]Record
+	records map[Key]*memoryEntry
 	order   expiryHeap
 	bytes   int64
 	version uint64
@@ -50,6 +50,7 @@ type MemoryConfig struct {
 	// 0 means no limit.
 	MaxRecords int64
 	// MaxBytes refuses new keys with ErrFull when values take this many bytes.
+	// It counts only values, not keys, steps or other fields, so set MaxRecords too.
 	// 0 means no limit.
 	MaxBytes int64
 }
@@ -60,7 +61,7 @@ func NewMemoryStore(c MemoryConfig) *MemoryStore {
 		config:  c,
 		clock:   clock.New(time.Now(), clock.State{}, 0, false),
 		secret:  []byte(randomHex(16)),
-		records: make(map[Key]Record),
+		records: make(map[Key]*memoryEntry),
 	}
 }
 
@@ -110,9 +111,17 @@ func (s *MemoryStore) lock(ctx context.Context) error {
 	return nil
 }
 
+// stored returns the record of key, expired or not. The caller holds mu.
+func (s *MemoryStore) stored(key Key) (Record, bool) {
+	if e, ok := s.records[key]; ok {
+		return e.Record, true
+	}
+	return Record{}, false
+}
+
 // live returns the record of key unless it has expired. The caller holds mu.
 func (s *MemoryStore) live(key Key) (Record, bool) {
-	rec, ok := s.records[key]
+	rec, ok := s.stored(key)
 	if !ok || rec.Expired(s.clock.Now()) {
 		return Record{}, false
 	}
@@ -134,7 +143,9 @@ func (s *MemoryStore) Create(ctx context.Context, rec Record) (Record, error) {
 	if err := s.full(); err != nil {
 		return Record{}, err
 	}
-	s.lapse(s.records[rec.Key])
+	if expired, ok := s.stored(rec.Key); ok {
+		s.lapse(expired)
+	}
 	return s.put(rec), nil
 }
 
@@ -204,7 +215,7 @@ func (s *MemoryStore) Scan(ctx context.Context, q Query) iter.Seq2[Record, error
 				yield(Record{}, err)
 				return
 			}
-			rec, ok := s.records[key]
+			rec, ok := s.stored(key)
 			ok = ok && (q.Expired || !rec.Expired(s.clock.Now()))
 			if q.OmitValues {
 				rec.Value = nil
@@ -240,18 +251,11 @@ func (s *MemoryStore) Expire(ctx context.Context, limit int) (int, error) {
 	}
 	defer s.mu.Unlock()
 	now, removed := s.clock.Now(), 0
-	for removed < limit && len(s.order) > 0 && !now.Before(s.order[0].at) {
-		due := heap.Pop(&s.order).(expiry)
-		rec, ok := s.records[due.key]
-		switch {
-		case !ok || rec.Version != due.version: // an entry of an older version
-		case rec.Expired(now):
-			s.lapse(rec)
-			s.drop(due.key)
-			removed++
-		default: // its lease still runs: look again when that is over
-			heap.Push(&s.order, expiry{rec.LeaseUntil, rec.Key, rec.Version})
-		}
+	for removed < limit && len(s.order) > 0 && s.order[0].Expired(now) {
+		due := s.order[0]
+		s.lapse(due.Record)
+		s.drop(due.Key)
+		removed++
 	}
 	return removed, nil
 }
@@ -283,37 +287,77 @@ func (s *MemoryStore) put(rec Record) Record {
 	rec.dropReadFields()
 	rec.Size = len(rec.Value)
 	rec.Key = rec.Key.clone()
-	s.bytes += int64(len(rec.Value) - len(s.records[rec.Key].Value))
-	s.records[rec.Key] = rec.clone()
-	heap.Push(&s.order, expiry{rec.ExpiresAt, rec.Key, rec.Version})
+	s.bytes += int64(len(rec.Value))
+	if e, ok := s.records[rec.Key]; ok {
+		s.bytes -= int64(len(e.Value))
+		e.Record = rec.clone()
+		heap.Fix(&s.order, e.index)
+	} else {
+		e = &memoryEntry{Record: rec.clone()}
+		s.records[rec.Key] = e
+		heap.Push(&s.order, e)
+	}
 	s.watch.Notify(rec.Key)
 	return rec
 }
 
 // drop removes the record of key. The caller holds mu.
 func (s *MemoryStore) drop(key Key) {
-	s.bytes -= int64(len(s.records[key].Value))
+	e := s.records[key]
+	s.bytes -= int64(len(e.Value))
 	delete(s.records, key)
+	heap.Remove(&s.order, e.index)
+	s.shrink()
 	s.watch.Notify(key)
 }
 
-// expiry is one entry of the expiry order. Entries of older versions are left
-// in place and skipped when they come up.
-type expiry struct {
-	at      time.Time
-	key     Key
-	version uint64
+// shrink releases the capacity that a burst of records has left behind. The caller holds mu.
+func (s *MemoryStore) shrink() {
+	const spare = 1024
+	if cap(s.order) <= 4*len(s.order)+spare {
+		return
+	}
+	s.order = slices.Clone(s.order)
+	s.records = make(map[Key]*memoryEntry, len(s.order))
+	for _, e := range s.order {
+		s.records[e.Key] = e
+	}
 }
 
-type expiryHeap []expiry
+// memoryEntry is a record with its place in the expiry order.
+type memoryEntry struct {
+	Record
+	index int
+}
+
+// due returns when the record expires, which a running lease postpones.
+func (e *memoryEntry) due() time.Time {
+	if e.State == Processing && e.LeaseUntil.After(e.ExpiresAt) {
+		return e.LeaseUntil
+	}
+	return e.ExpiresAt
+}
+
+// expiryHeap has exactly one entry for each record.
+type expiryHeap []*memoryEntry
 
 func (h expiryHeap) Len() int           { return len(h) }
-func (h expiryHeap) Less(i, j int) bool { return h[i].at.Before(h[j].at) }
-func (h expiryHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *expiryHeap) Push(x any)        { *h = append(*h, x.(expiry)) }
+func (h expiryHeap) Less(i, j int) bool { return h[i].due().Before(h[j].due()) }
+
+func (h expiryHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index, h[j].index = i, j
+}
+
+func (h *expiryHeap) Push(x any) {
+	e := x.(*memoryEntry)
+	e.index = len(*h)
+	*h = append(*h, e)
+}
+
 func (h *expiryHeap) Pop() any {
-	old := *h
-	last := old[len(old)-1]
-	*h = old[:len(old)-1]
+	n := len(*h) - 1
+	last := (*h)[n]
+	*h = slices.Delete(*h, n, n+1)
 	return last
 }
