@@ -41,7 +41,7 @@ jobs:
           init-shell: none
       - name: Install the tools that .ci/packages tests with
         run: |
-          micromamba create -qy -p "$RUNNER_TEMP/release" -c conda-forge goreleaser syft
+          micromamba create -qy -p "$RUNNER_TEMP/release" -c conda-forge goreleaser=2.11.2 syft=1.44.0 # as in .ci/packages
           echo "$RUNNER_TEMP/release/bin" >>"$GITHUB_PATH"
       - run: goreleaser release --clean --release-notes "$RUNNER_TEMP/notes.md"
         env:
