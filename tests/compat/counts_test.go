@@ -24,12 +24,16 @@ const (
 type programs struct{ idemctl, batch string }
 
 func buildPrograms(t *testing.T, tree string) programs {
-	p := programs{buildTree(t, tree), filepath.Join(t.TempDir(), "batch")}
-	source, err := filepath.Abs("testdata/batch.go")
+	return programs{buildTree(t, tree), buildTestdata(t, tree, "batch")}
+}
+
+func buildTestdata(t *testing.T, tree, name string) string {
+	binary := filepath.Join(t.TempDir(), name)
+	source, err := filepath.Abs("testdata/" + name + ".go")
 	require.NoError(t, err)
-	_, err = output(tree, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", p.batch, source)
+	_, err = output(tree, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, source)
 	require.NoError(t, err)
-	return p
+	return binary
 }
 
 // batchFile is a store with one completed batch.

@@ -89,13 +89,17 @@ func buildRelease(t *testing.T, commit string) string {
 	return buildTree(t, tree)
 }
 
-// The newest release and the working tree use one file at the same time, and neither is rejected.
-func TestNewestReleaseOnSharedFile(t *testing.T) {
+func buildNewestRelease(t *testing.T) string {
 	list, err := os.ReadFile("../../.ci/releases")
 	require.NoError(t, err)
 	releases := strings.Fields(string(list))
 	require.NotEmpty(t, releases)
-	released, current := buildRelease(t, releases[len(releases)-1]), buildTree(t, "../..")
+	return buildRelease(t, releases[len(releases)-1])
+}
+
+// The newest release and the working tree use one file at the same time, and neither is rejected.
+func TestNewestReleaseOnSharedFile(t *testing.T) {
+	released, current := buildNewestRelease(t), buildTree(t, "../..")
 
 	for name, programs := range map[string][]string{"old file": {released, current}, "new file": {current, released}} {
 		t.Run(name, func(t *testing.T) {
