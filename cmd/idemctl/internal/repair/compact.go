@@ -24,9 +24,12 @@ Otherwise free space is reused and the file never shrinks, so compact after
 deleting many records. It also erases purged and expired results from the file
 and the journal.
 
-A running service keeps serving. Interrupting compaction never corrupts the
-store, and the next compaction resumes the work. Compaction needs little free
-space, takes at most half of the disk's time, and also repairs corruption.
+A running service keeps serving. Jobs that share the file wait during the
+compaction, and fail if it outlasts their --lock-timeout.
+
+Interrupting compaction never corrupts the store, and the next compaction
+resumes the work. Compaction needs little free space, takes at most half of the
+disk's time, and also repairs corruption.
 
 A read transaction that stays open for 30 seconds prevents truncation, and
 --dry-run cannot estimate a store that is not a file or is being migrated; both
