@@ -37,11 +37,13 @@ const (
 )
 
 // Batch is a set of changes that become durable in one commit. Each has its own condition, which sees the earlier ones; reads of
-// the DB do not. From NewBatch until Commit, the caller must be the only one who writes to the DB.
+// the DB do not. From NewBatch until Commit, the caller must be the only one who writes to the DB, and no relaxed
+// write may be pending.
 type Batch struct {
 	db        *DB
 	placement Placement
 	planned   *pending // nil for Singly
+	follows   uint64   // the highest version when the batch began
 	spent     bool     // a Singly batch has had its change
 }
 
@@ -53,7 +55,7 @@ func (db *DB) NewBatch(placement Placement) *Batch {
 	if db.pipeline.leftover { // the flush of that journal would put its older items above the run
 		placement = InTree
 	}
-	return &Batch{db: db, placement: placement, planned: db.pipeline.newBatch()}
+	return &Batch{db: db, placement: placement, planned: db.pipeline.newBatch(), follows: db.pipeline.planned.Version}
 }
 
 // IsFull reports whether the batch has reached its bound on bytes, or on the pages of the tree that it rewrites.
@@ -69,7 +71,7 @@ func (b *Batch) isFullFor(placement Placement) bool {
 	if placement == InRun {
 		inTree = b.planned.Replaced
 	}
-	return b.planned.Bytes >= BulkBytes || inTree >= b.db.pipeline.queue.MaxOps
+	return b.planned.ReadBytes+b.planned.SetBytes >= BulkBytes || inTree >= b.db.pipeline.queue.MaxOps
 }
 
 // Apply is DB.Apply, except that its outcome holds only if Commit succeeds. It accepts at least one change before it returns
@@ -106,7 +108,9 @@ func (b *Batch) applyNow(ctx context.Context, op Op) (version uint64, current []
 }
 
 // Commit makes all changes of the batch durable, or none, and ends it.
-func (b *Batch) Commit() error {
+func (b *Batch) Commit() error { return storage.Advise(b.commit(), storage.RunCheck) }
+
+func (b *Batch) commit() error {
 	if b.placement == Singly || b.planned.IsEmpty() {
 		return nil
 	}
@@ -118,7 +122,11 @@ func (b *Batch) Commit() error {
 	if err := p.role.checkIdentity(); err != nil {
 		return err
 	}
-	b.planned.asRun = b.placement == InRun && b.planned.Bytes >= leastRunBytes
+	if p.planned.Version != b.follows {
+		return fmt.Errorf("%w: another write has intervened", ErrNotTogether)
+	}
+	small := b.planned.SetBytes < leastRunBytes && b.planned.Len() <= p.queue.MaxOps
+	b.planned.asRun = b.placement == InRun && !small
 	p.commit(b.planned)
 	if !b.planned.asRun {
 		p.learnBudget(b.planned)
@@ -146,5 +154,6 @@ func (db *DB) MergeRuns(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	_, err = db.merger.Step(job)
-	return db.w.Health.ReadError(err) == nil, db.w.Health.Usable() // a merge that meets a full disk or corruption can wait
+	more = db.w.Health.ReadError(err) == nil // a merge that meets a full disk or corruption can wait
+	return more, storage.Advise(db.w.Health.Usable(), storage.RunCheck)
 }

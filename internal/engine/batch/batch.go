@@ -27,8 +27,9 @@ type Batch struct {
 	User   BucketWrites
 	// Pages is how many pages of the tree Commit has rewritten.
 	Pages int64
-	// Bytes is the size of the items that the batch has read or staged, and Replaced is how many it replaces or removes.
-	Bytes    int
+	// ReadBytes and SetBytes are the sizes of the items that the batch has read and staged.
+	ReadBytes, SetBytes int
+	// Replaced is how many stored items, including tombstones, the batch replaces or removes.
 	Replaced int
 
 	w      *writer.Writer
@@ -46,6 +47,7 @@ type Staged struct {
 	Version uint64 // of the change
 
 	key     []byte
+	stored  bool // the key has a durable item, which may be a tombstone
 	changed bool
 	newKey  bool // what is there is no successor of what is durable
 	damaged bool // what is durable cannot be read
@@ -62,8 +64,9 @@ func (b *Batch) Lookup(key []byte) (*Staged, error) {
 		return st, nil
 	}
 	st := &Staged{key: key}
-	err := b.w.Lookup(key, func(_ pagewalk.Bucket, value []byte) error {
-		if value == nil {
+	err := b.w.LookupItem(key, func(_ pagewalk.Bucket, value []byte) error {
+		st.stored = value != nil
+		if value == nil || format.IsTombstone(key, value) {
 			return nil
 		}
 		if err := b.w.CheckValue(key, value); err != nil {
@@ -76,7 +79,7 @@ func (b *Batch) Lookup(key []byte) (*Staged, error) {
 		return nil, err
 	}
 	b.staged[string(key)] = st
-	b.Bytes += len(key) + len(st.Value)
+	b.ReadBytes += len(key) + len(st.Value)
 	return st, nil
 }
 
@@ -94,7 +97,7 @@ func (b *Batch) Set(st *Staged, value []byte, expires time.Time, newKey bool) {
 	b.change(st)
 	item.Stamp(st.key, value, st.Version, clock.Micros(expires))
 	b.census.Enter(value, b.Now)
-	b.Bytes += len(value)
+	b.SetBytes += len(value)
 	st.Value, st.newKey = value, st.newKey || newKey
 }
 
@@ -108,11 +111,13 @@ func (b *Batch) change(st *Staged) {
 	if st.Value != nil {
 		b.census.Leave(b.w.Clock, st.Value, b.Now)
 		b.noteLapse(st)
-		b.Replaced++
 	}
 	if !st.changed {
 		st.changed = true
 		b.order = append(b.order, st)
+		if st.stored {
+			b.Replaced++
+		}
 	}
 	b.State.Version++
 	st.Version = b.State.Version

@@ -137,6 +137,16 @@ func (r *Reader) Settled(l *View, err error) error {
 // Lookup calls fn with the newest durable value of a key, expired or not; nil if there is none. The value is valid
 // during the call only, and must not be changed. So is the root that it comes from, which does not exist if the file was not needed.
 func (r *Reader) Lookup(key []byte, fn func(root pagewalk.Bucket, value []byte) error) error {
+	return r.LookupItem(key, func(root pagewalk.Bucket, value []byte) error {
+		if format.IsTombstone(key, value) {
+			return fn(root, nil)
+		}
+		return fn(root, value)
+	})
+}
+
+// LookupItem is Lookup, except that the value may be a tombstone in the file.
+func (r *Reader) LookupItem(key []byte, fn func(root pagewalk.Bucket, value []byte) error) error {
 	for {
 		l := r.Current()
 		if err := r.lostError(l, key); err != nil {
@@ -164,9 +174,6 @@ func (r *Reader) Lookup(key []byte, fn func(root pagewalk.Bucket, value []byte) 
 				if value, err = l.Runs.Find(root, key); err != nil {
 					return err
 				}
-			}
-			if format.IsTombstone(key, value) {
-				return fn(root, nil)
 			}
 			return fn(root, value)
 		})
