@@ -51,6 +51,7 @@ func (d damage) config(t *testing.T) idem.BoltConfig {
 		mu   sync.Mutex
 		disk badDisk
 		page uintptr
+		raw  *bolt.DB
 	)
 	update := func() {
 		mu.Lock()
@@ -60,6 +61,12 @@ func (d damage) config(t *testing.T) idem.BoltConfig {
 			assert.NoError(t, setReadable(page, err == nil))
 		}
 	}
+	locate := func() { // a visitor's commit may move the map
+		mu.Lock()
+		page = raw.Info().Data + uintptr(d.offset)
+		mu.Unlock()
+		update()
+	}
 	return hook.With(config(), engine.Hooks{
 		Pages: func(f pagewalk.File) pagewalk.File {
 			mu.Lock()
@@ -67,7 +74,7 @@ func (d damage) config(t *testing.T) idem.BoltConfig {
 			disk = badDisk{f}
 			return healingDisk{disk, update}
 		},
-		Tap:    func(db *bolt.DB, _ *wal.Config) { page = db.Info().Data + uintptr(d.offset); update() },
-		Commit: func(commit func() error) error { defer update(); return commit() },
+		Tap:    func(db *bolt.DB, _ *wal.Config) { raw = db; locate() },
+		Commit: func(commit func() error) error { defer locate(); return commit() },
 	})
 }

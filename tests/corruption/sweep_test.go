@@ -132,6 +132,7 @@ func variants(t *testing.T) []variant {
 	all := []variant{
 		{killed, kinds, many, nil},
 		{closed, kinds, many, nil},
+		{importedStore(t), kinds, few, outsidePadding},
 		{killed, []kind{{"sectors", unreadablePages}}, few, nil},
 		{killed.unsealed(t), kinds[:2], few, func(d damage) bool {
 			if d.in.what == "bucket header" && bytes.HasSuffix(killed.file[:d.in.from], []byte("idem.records")) {

@@ -23,6 +23,7 @@ type syncRole struct {
 	name      string
 	config    idem.BoltConfig
 	transient bool
+	wrap      func(*idem.BoltStore) idem.Store // may be nil
 }
 
 var (
@@ -145,6 +146,9 @@ func (s *syncScript) open(role syncRole) error {
 	store, err := idem.OpenBoltStore(s.t.Context(), s.cache.path, c)
 	if err == nil {
 		s.store, s.close = store, store.Close
+	}
+	if err == nil && role.wrap != nil {
+		s.store = role.wrap(store)
 	}
 	return err
 }
