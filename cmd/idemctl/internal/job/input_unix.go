@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/platform/tempfile"
 )
 
 // inherited returns the descriptor through which the command shares the file at path with us.
@@ -36,12 +37,11 @@ func copyInput(w io.Writer, f *os.File) error {
 		_, _ = f.Seek(start, io.SeekStart) // on macOS, /dev/stdin shares its offset with the command
 		return err
 	}
-	kept, err := os.CreateTemp("", "idemctl-input-*")
+	kept, err := tempfile.Unlinked("", "idemctl-input-")
 	if err != nil {
 		return fmt.Errorf("keep %s for the command: %w", f.Name(), err)
 	}
 	defer func() { _ = kept.Close() }()
-	_ = os.Remove(kept.Name())
 	if _, err := io.Copy(io.MultiWriter(w, kept), f); err != nil {
 		return err
 	}

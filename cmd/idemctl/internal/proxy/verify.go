@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"os"
 	"time"
+
+	"github.com/idembolt/idem/internal/platform/tempfile"
 )
 
 // The defaults of idemhttp, which reads the body again after it is verified.
@@ -97,10 +99,9 @@ func (b *heldBody) fill(body io.Reader, announced int64) error {
 	if err != nil || n < bodyMemory {
 		return err
 	}
-	if b.file, err = os.CreateTemp("", "idemctl-*.body"); err != nil {
+	if b.file, err = tempfile.Unlinked("", "idemctl-body-"); err != nil {
 		return err
 	}
-	_ = os.Remove(b.file.Name()) // so that a crash leaves nothing; on Windows, close removes it
 	b.fileSize, err = io.Copy(b.file, body)
 	return err
 }
@@ -115,6 +116,5 @@ func (b *heldBody) reader() io.ReadCloser {
 func (b *heldBody) close() {
 	if b.file != nil {
 		_ = b.file.Close()
-		_ = os.Remove(b.file.Name())
 	}
 }

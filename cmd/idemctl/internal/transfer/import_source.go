@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
+	"github.com/idembolt/idem/internal/platform/tempfile"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -100,10 +101,9 @@ func (c *importCommand) openRereadable(ctx context.Context, name string, check f
 	in := io.Reader(from)
 	if f == nil {
 		defer func() { _ = from.Close() }()
-		if f, err = os.CreateTemp("", "idemctl-import-"); err != nil {
+		if f, err = tempfile.Unlinked("", "idemctl-import-"); err != nil {
 			return nil, err
 		}
-		_ = os.Remove(f.Name()) // on Windows it stays
 		in = io.TeeReader(from, f)
 	}
 	if err = check(in); err == nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/platform/tempfile"
 )
 
 const (
@@ -152,10 +153,9 @@ func (f *spillFile) write(data []byte, at int64) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.file == nil {
-		if f.file, err = os.CreateTemp("", "idemctl-output-*"); err != nil {
+		if f.file, err = tempfile.Unlinked("", "idemctl-output-"); err != nil {
 			return err
 		}
-		_ = os.Remove(f.file.Name()) // so that a kill leaves nothing; on Windows, close removes it
 	}
 	_, err = f.file.WriteAt(data, at)
 	return err
@@ -174,6 +174,5 @@ func (f *spillFile) read(b block, buf []byte) ([]byte, error) {
 func (f *spillFile) close() {
 	if f.file != nil {
 		_ = f.file.Close()
-		_ = os.Remove(f.file.Name())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/platform/tempfile"
 )
 
 // idLogMemory is how many bytes of ids an idLog holds in memory.
@@ -37,10 +38,9 @@ func (l *idLog) add(id string) (uint32, error) {
 
 func (l *idLog) flush() (err error) {
 	if l.file == nil {
-		if l.file, err = os.CreateTemp("", "idemctl-keys-*"); err != nil {
+		if l.file, err = tempfile.Unlinked("", "idemctl-keys-"); err != nil {
 			return err
 		}
-		_ = os.Remove(l.file.Name()) // so that a kill leaves nothing; on Windows, close removes it
 	}
 	_, err = l.file.WriteAt(l.recent, l.written)
 	l.written, l.recent = l.written+int64(len(l.recent)), l.recent[:0]
@@ -63,6 +63,5 @@ func (l *idLog) get(at uint32) (string, error) {
 func (l *idLog) close() {
 	if l.file != nil {
 		_ = l.file.Close()
-		_ = os.Remove(l.file.Name())
 	}
 }

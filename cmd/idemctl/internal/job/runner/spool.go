@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/platform/tempfile"
 )
 
 // maxFrame is how much output of one stream is written at a time, so that what many
@@ -26,14 +27,12 @@ type Spool struct {
 	bytes  int64
 }
 
-// NewSpool makes the file. Where the system lets it, the file has no name, so that
-// nothing is left of it when we are killed.
+// NewSpool makes the file. Nothing is left of it when the process is killed.
 func NewSpool() (*Spool, error) {
-	file, err := os.CreateTemp("", "idemctl-output-*") // mode 0600
+	file, err := tempfile.Unlinked("", "idemctl-output-")
 	if err != nil {
 		return nil, fmt.Errorf("temporary file: %w", err)
 	}
-	_ = os.Remove(file.Name()) // else Close removes it
 	return &Spool{file: file, out: bufio.NewWriterSize(file, maxFrame), frame: make([]byte, 0, maxFrame)}, nil
 }
 
@@ -84,6 +83,5 @@ func (s *Spool) Reader() (io.Reader, error) {
 func (s *Spool) Close() {
 	if s != nil {
 		_ = s.file.Close()
-		_ = os.Remove(s.file.Name()) // gone already where NewSpool could do it
 	}
 }
