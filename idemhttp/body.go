@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/idembolt/idem/internal/platform/tempfile"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 )
 
@@ -37,6 +38,10 @@ type spooled struct {
 	consumed bool
 }
 
+// mayHaveBody reports whether the body must be read. A ContentLength of 0 does not show that it is empty:
+// http.NewRequest and serverless adapters leave that value when they do not know the length.
+func mayHaveBody(r *http.Request) bool { return r.Body != nil && r.Body != http.NoBody }
+
 // spool reads the body. Up to memory bytes stay in memory; up to limit go to a
 // file in dir that only this user can read.
 func spool(r *http.Request, memory, limit int64, dir string) (*spooled, error) {
@@ -44,7 +49,7 @@ func spool(r *http.Request, memory, limit int64, dir string) (*spooled, error) {
 	if r.ContentLength > limit {
 		return nil, errBodyTooLarge
 	}
-	if r.ContentLength == 0 || r.Body == nil {
+	if !mayHaveBody(r) {
 		return &spooled{}, nil
 	}
 	memory = min(memory, limit)
@@ -62,11 +67,11 @@ func spool(r *http.Request, memory, limit int64, dir string) (*spooled, error) {
 }
 
 // readStart reads until the body ends or most bytes are there. The promised
-// length is that of the request, -1 where it made none: who does not keep a
+// length is that of the request, -1 or 0 where it made none: who does not keep a
 // promise should not hold much memory for it.
 func readStart(body io.Reader, promised, most int64) ([]byte, error) {
 	const unknown, trusted = 512, 8 << 10
-	if promised < 0 {
+	if promised <= 0 {
 		promised = unknown
 	}
 	b := make([]byte, 0, min(promised, trusted, most)+1) // one more, to meet the end without growing
@@ -85,12 +90,11 @@ func readStart(body io.Reader, promised, most int64) ([]byte, error) {
 }
 
 func spoolFile(body io.Reader, limit int64, dir string) (*spooled, error) {
-	file, err := os.CreateTemp(dir, "idemhttp-*.body") // mode 0600
+	file, err := tempfile.Unlinked(dir, "idemhttp-body-")
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errSpool, err)
 	}
 	s := &spooled{file: file, sum: sha256.New()}
-	_ = os.Remove(file.Name()) // while it is open, so that a crash leaves nothing; where that fails Close does it
 	to := &spoolWriter{file: file}
 	s.size, err = io.Copy(io.MultiWriter(to, s.sum), io.LimitReader(body, limit+1))
 	switch {
@@ -148,7 +152,6 @@ func (s *spooled) close() {
 		return
 	}
 	_ = s.file.Close()
-	_ = os.Remove(s.file.Name())
 	s.file = nil
 }
 
@@ -157,7 +160,7 @@ func (s *spooled) close() {
 // back by unlimitBodyTime: a deadline that passes later would be taken for a
 // client that hung up.
 func limitBodyTime(w http.ResponseWriter, r *http.Request, d time.Duration) bool {
-	if d == 0 || r.ContentLength == 0 {
+	if d == 0 || !mayHaveBody(r) {
 		return false
 	}
 	if server, ok := r.Context().Value(http.ServerContextKey).(*http.Server); ok && server.ReadTimeout > 0 {

@@ -81,7 +81,10 @@ func rewrite(r *httputil.ProxyRequest, target *url.URL) {
 			r.Out.Header[name] = values
 		}
 	}
-	if exchangeOf(r.In.Context()) != nil {
+	if x := exchangeOf(r.In.Context()); x != nil {
+		if r.Out.Body == nil && x.body.size > 0 && mayHaveBody(r.In) { // ReverseProxy drops a body whose ContentLength is 0
+			r.Out.Body = r.In.Body
+		}
 		r.Out.Header.Del("Expect") // the body is here
 		if isSafe(r.Out.Method) {  // http.Transport resends a GET unless it has a body that cannot be rewound
 			if r.Out.GetBody = nil; r.Out.Body == nil {
