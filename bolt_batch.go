@@ -42,14 +42,21 @@ func (s *batchedStore) Delete(ctx context.Context, key Key, version uint64) erro
 
 // chunkProgress returns how far the chunks of rec have been extended. Only a batch continues where an earlier one stopped, and only
 // if the record has not changed since.
-func chunkProgress(s Store, rec *Record) *rules.ChunkProgress {
+func chunkProgress(ctx context.Context, s Store, rec *Record) *rules.ChunkProgress {
 	start := rules.ChunkProgress{Version: rec.Version, ExpiresAt: rec.ExpiresAt}
 	batched, ok := s.(*batchedStore)
 	if !ok {
 		return &start
 	}
-	if batched.chunks.Version != rec.Version {
+	if batched.chunks.Version != rec.Version || !batched.hasLastChunk(ctx) {
 		*batched.chunks = start
 	}
 	return batched.chunks
+}
+
+// hasLastChunk reports whether the last extended chunk is still extended. A restore between two batches undoes the progress
+// without changing the version of the record.
+func (s *batchedStore) hasLastChunk(ctx context.Context) bool {
+	last, err := s.Get(ctx, storedKey([]byte(s.chunks.After)))
+	return err == nil && !last.ExpiresAt.Before(s.chunks.Until)
 }

@@ -138,7 +138,7 @@ func extendParts(ctx context.Context, s Store, rec *Record) error {
 	if !ok {
 		return nil
 	}
-	progress := chunkProgress(s, rec)
+	progress := chunkProgress(ctx, s, rec)
 	rec.ExpiresAt = progress.ExpiresAt
 	until := rec.ExpiresAt.Add(partMargin)
 	prefix := Key{Scope: scope, ID: kind.PartTag(rec.Key.String())}.String()
@@ -146,8 +146,9 @@ func extendParts(ctx context.Context, s Store, rec *Record) error {
 		if err != nil && part.Key != (Key{}) {
 			continue
 		}
+		key := part.Key.String()
 		if err == nil {
-			_, err = amend(ctx, s, part, func(next *Record) bool {
+			part, err = amend(ctx, s, part, func(next *Record) bool {
 				short := next.ExpiresAt.Before(until)
 				next.ExpiresAt = until
 				return short
@@ -156,7 +157,7 @@ func extendParts(ctx context.Context, s Store, rec *Record) error {
 		if err != nil {
 			return fmt.Errorf("extend the chunks of the result: %w", err)
 		}
-		progress.After = part.Key.String()
+		progress.After, progress.Until = key, part.ExpiresAt
 	}
 	return nil
 }

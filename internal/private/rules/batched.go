@@ -7,6 +7,7 @@ type ChunkProgress struct {
 	Version   uint64    // of the record; a file issues each version once
 	ExpiresAt time.Time // that the record will get
 	After     string    // the key of the last chunk that outlives it
+	Until     time.Time // when that chunk expires
 }
 
 // BatchedFunc is the type of private.Batched. The type parameters are always idem.BoltStore, engine.Batch and idem.Store.
