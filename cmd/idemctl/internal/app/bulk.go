@@ -51,7 +51,7 @@ func (b Bulk[T, R]) Run(ctx context.Context, store TurnTaker, items []T) error {
 		if err := r.step(ctx, s); err != nil {
 			return false, err
 		}
-		if r.failed != nil && r.singly == 0 {
+		if r.failed != nil && r.apart == 0 {
 			return false, r.failed
 		}
 		return len(r.left) > 0 || r.merges, nil
@@ -63,7 +63,8 @@ type bulkRun[T, R any] struct {
 	Bulk[T, R]
 	left   []T
 	chunks rules.ChunkProgress // of left[0]
-	singly int                 // how many of left could not be committed together
+	apart  int                 // how many of left could not be committed together
+	most   int                 // how many of those may share a commit; each failure halves it
 	merges bool                // the last batch has added a sorted run
 	failed error               // the first error of an item
 }
@@ -90,7 +91,7 @@ func (r *bulkRun[T, R]) step(ctx context.Context, s Store) (err error) {
 
 func (r *bulkRun[T, R]) placement() engine.Placement {
 	switch {
-	case r.singly > 0:
+	case r.apart > 0 && r.most <= 1:
 		return engine.Singly
 	case r.Scattered:
 		return engine.InRun
@@ -103,7 +104,11 @@ func (r *bulkRun[T, R]) commit(ctx context.Context, file *idem.BoltStore, batch 
 	var outcomes []applied[R]
 	chunks, began := r.chunks, time.Now()
 	store := private.Batched(file, batch, &chunks)
-	for i := range r.left {
+	n := len(r.left)
+	if r.apart > 0 && r.most > 1 {
+		n = min(r.apart, r.most)
+	}
+	for i := range n {
 		result, err := r.Apply(store, &r.left[i])
 		if errors.Is(err, engine.ErrBatchFull) {
 			break
@@ -115,7 +120,7 @@ func (r *bulkRun[T, R]) commit(ctx context.Context, file *idem.BoltStore, batch 
 	}
 	err := batch.Commit()
 	if errors.Is(err, engine.ErrNotTogether) {
-		r.singly = max(1, len(outcomes))
+		r.apart, r.most = max(1, r.apart, len(outcomes)), len(outcomes)/2
 		return nil
 	}
 	if err != nil {
@@ -158,5 +163,5 @@ func (r *bulkRun[T, R]) finish(outcomes []applied[R]) {
 		r.failed = cmp.Or(r.failed, o.err)
 	}
 	r.left = r.left[len(outcomes):]
-	r.singly = max(0, r.singly-len(outcomes))
+	r.apart = max(0, r.apart-len(outcomes))
 }
