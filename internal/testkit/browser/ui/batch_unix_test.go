@@ -124,7 +124,7 @@ func TestBatch(t *testing.T) {
 
 	b := w.signIn(t)
 	b.reach(t, "overview", "2 keys are interrupted")
-	require.Equal(t, "3|4|2|1|1|0|0|0", b.text(t, ".batches td.number"))
+	require.Equal(t, "3|4|2|1|1|0|0|0", b.text(t, ".batches td.number:not(.wide)"))
 	b.press(t, ".batches a")
 	b.reach(t, "counts", "Batch thumbnails")
 	require.Equal(t, "3 done|4 failed|2 interrupted|1 running", b.text(t, ".states a"))
