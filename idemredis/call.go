@@ -30,13 +30,19 @@ func (s *Store) within(ctx context.Context, attempt func(context.Context) error)
 	}
 	limited, cancel := context.WithTimeout(ctx, s.config.Timeout)
 	defer cancel()
+	deadline, _ := limited.Deadline()
+	var lastRefusal error
 	for {
 		err := attempt(limited)
 		if err == nil || rueidis.IsRedisNil(err) {
 			return resent, err
 		}
 		refused := notExecuted(err)
+		if refused && lastRefusal != nil && !time.Now().Before(deadline) {
+			err = lastRefusal // a dial that the deadline has cut short says nothing about the server
+		}
 		if refused {
+			lastRefusal = err
 			s.rejected.Store(&rejection{err, time.Now()})
 		}
 		// The client breaks a connection for the deadline of one call. It gives others the same error.
