@@ -41,3 +41,11 @@ func TestNamesParse(t *testing.T) {
 		}
 	}
 }
+
+func TestZonesAreLoadedOnce(t *testing.T) {
+	_, first := Of("a@2026-10-25@Europe/Berlin")
+	_, other := Of("b@2026-10-25@Asia/Tokyo")
+	_, again := Of("c@2026-11@Europe/Berlin")
+	require.Equal(t, "Asia/Tokyo", other.Location().String())
+	require.Same(t, first.Location(), again.Location())
+}
