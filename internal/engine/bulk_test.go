@@ -196,6 +196,20 @@ func TestWhichBatchesBecomeRuns(t *testing.T) {
 	}
 }
 
+func TestReplacingTheItemsOfARunMakesARun(t *testing.T) {
+	t.Parallel()
+	const items = 3000
+	v := newBulkVisitor(t)
+	v.commitAll(InRun, creations(0, items, 50))
+	ops := creations(0, items, 50)
+	for i := range ops {
+		ops[i].If = At(v.version(ops[i].Key))
+	}
+	require.Equal(t, []int{items}, v.commitAll(InRun, ops))
+	require.Zero(t, v.w.Stored().Items, "the tree stays empty")
+	v.requireItems(items)
+}
+
 func TestBatchThatCannotCommitWritesNothing(t *testing.T) {
 	t.Parallel()
 	for name, placement := range placements {
