@@ -29,7 +29,7 @@
 // Open and OpenShared replay recent results from an LRU cache, 32 MiB unless
 // [WithBolt] changes it. OpenShared has no such cache on Windows.
 //
-// All three run a [Janitor], which deletes expired records every minute
+// All three run a [Janitor], which looks for expired records every minute
 // ([WithJanitor]). [New] makes a guard without one. [Guard.Close] waits for running
 // attempts, and [Guard.Shutdown] limits that wait.
 //

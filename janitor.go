@@ -46,6 +46,10 @@ func (c JanitorConfig) withDefaults() (JanitorConfig, error) {
 
 // Janitor removes expired records of a store in the background. A round that
 // finds nothing writes nothing. It leaves a file of an earlier format alone until a write has converted it.
+//
+// To spare the disk, it removes most records of a file in bulk, so a record can
+// stay for a day after it has expired, or longer in a large service. Its key is
+// free from its ExpiresAt regardless.
 type Janitor struct {
 	store  Store
 	config JanitorConfig
@@ -95,7 +99,7 @@ func (j *Janitor) run(ctx context.Context) {
 	}
 }
 
-// round removes all that has expired by now, in batches.
+// round removes all that is due by now, in batches.
 func (j *Janitor) round(ctx context.Context) (removed int, err error) {
 	for {
 		began := time.Now()

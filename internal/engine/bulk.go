@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -149,7 +150,7 @@ func (db *DB) MergeRuns(ctx context.Context) (more bool, err error) {
 	if db.serves || db.w.KeepsFormat() {
 		return false, nil
 	}
-	job := db.merger.Pick(false)
+	job := db.merger.Pick(merge.Lazy)
 	if job == nil {
 		return false, nil
 	}

@@ -164,9 +164,10 @@ func TestPickCompaction(t *testing.T) {
 		return c
 	}
 	tests := map[string]struct {
-		runs            []sized // the newest first
-		expire, visitor bool
-		want            merge.Job // indexes of runs
+		runs    []sized // the newest first
+		urgency merge.Urgency
+		visitor bool
+		want    merge.Job // indexes of runs
 	}{
 		"none":                          {},
 		"few":                           {runs: smalls(merge.TierRuns - 1)},
@@ -181,9 +182,9 @@ func TestPickCompaction(t *testing.T) {
 		"more than a quarter of all":    {runs: []sized{{8 * mb, 2}, {8 * mb, 3}, {8 * mb, 2}}, want: merge.Job{1}},
 		"a quarter of all":              {runs: []sized{{8 * mb, 2}, {8 * mb, 2}}},
 		"an item":                       {runs: []sized{small, {mb, -1}}},
-		"an item, asked for":            {runs: []sized{small, {mb, -1}}, expire: true, want: merge.Job{1}},
-		"an item of a large one":        {runs: []sized{small, {mb + 8, -1}}, expire: true},
-		"the same in a tool":            {runs: []sized{small, {mb + 8, -1}}, expire: true, visitor: true, want: merge.Job{1}},
+		"an item, asked for":            {runs: []sized{small, {mb, -1}}, urgency: merge.Eager, want: merge.Job{1}},
+		"an item of a large one":        {runs: []sized{small, {mb + 8, -1}}, urgency: merge.Eager},
+		"the same in a tool":            {runs: []sized{small, {mb + 8, -1}}, urgency: merge.Eager, visitor: true, want: merge.Job{1}},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -201,7 +202,7 @@ func TestPickCompaction(t *testing.T) {
 			}
 			r := view.NewReader(nil, &format.Stored{Runs: runs}, &view.Journal{}, clock.New(time.Now(), clock.State{}, 0, false), view.Rules{})
 			db := &DB{merger: merge.New(&writer.Writer{Reader: r, Config: writer.Config{Visitor: tt.visitor}})}
-			require.Equal(t, tt.want, db.merger.Pick(tt.expire))
+			require.Equal(t, tt.want, db.merger.Pick(tt.urgency))
 		})
 	}
 }

@@ -9,13 +9,15 @@ import (
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 // Expire removes up to limit expired items and returns how many. It writes nothing when there are none.
 //
 // What is in the tree or the log goes one by one, the oldest first. What is in runs goes when they are merged, and what is on its way
 // there when it arrives: the background does both for a service, and this call merges for others. The next call counts them. Items that
-// cannot be read are passed over while others are due, and then become lost ranges.
+// cannot be read are passed over while others are due, and then become lost ranges. A call that is marked as housekeeping
+// leaves a few expired items in a run for up to a day: see merge.Patient.
 //
 // It also checks that the file at the path is still the one that is open, and poisons the store if it is not.
 func (db *DB) Expire(ctx context.Context, limit int) (removed int, err error) {
@@ -64,17 +66,28 @@ func (db *DB) expireDue(ctx context.Context, limit int) (removed int, err error)
 			break
 		}
 	}
-	n, err := db.merger.Reclaim(ctx, limit-removed, db.effortFor(limit-removed))
+	n, err := db.merger.Reclaim(ctx, limit-removed, db.effortFor(ctx, limit-removed))
 	return removed + n, err
 }
 
 // effortFor keeps merging in proportion to the items that a caller asks for, so that removing a few alongside other work is quick.
-func (db *DB) effortFor(items int) merge.Effort {
+func (db *DB) effortFor(ctx context.Context, items int) merge.Effort {
 	const itemsPerStep = 64
 	if items < itemsPerStep && db.w.Config.Visitor {
 		return merge.Effort{Steps: 1} // stands in for the background, which a visitor lacks
 	}
-	return merge.Effort{Steps: items / itemsPerStep, Eager: true}
+	urgency := merge.Eager
+	if housekeeping.Marked(ctx) && !db.needsSpace() {
+		urgency = merge.Patient
+	}
+	return merge.Effort{Steps: items / itemsPerStep, Urgency: urgency}
+}
+
+// needsSpace reports whether the disk is full, or the store within an eighth of MaxBytes. An expired item in a run does not count
+// towards that limit, but the overhead of its page does.
+func (db *DB) needsSpace() bool {
+	limit := db.pipeline.limits.MaxBytes
+	return db.merger.IsShort() || limit > 0 && db.w.Used(db.w.Totals()) >= limit-limit/8
 }
 
 // expire removes up to limit items from the tree and the log. It looks before it writes, so that an idle round costs nothing,

@@ -21,7 +21,7 @@ func TestExpireBehindRemovals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 1 << 16, Hooks: inRun.hooks()})
 		require.NoError(t, err)
-		inRun.fill(t, db, 15, time.Now().Add(24*time.Hour))
+		inRun.fill(t, db, 15, time.Now().Add(24*format.BuriedFor))
 		_, err = db.Update(t.Context(), func(tx *txn.Tx) error {
 			for i := range 15 {
 				if err := tx.Remove(fmt.Appendf(nil, "k%05d", i)); err != nil {

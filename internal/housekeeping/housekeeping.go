@@ -1,5 +1,6 @@
 // Package housekeeping marks writes that no caller has asked for, such as the removal of expired records. They never convert a file
-// of an earlier format, because a running program of an earlier release could then not record its result.
+// of an earlier format, because a running program of an earlier release could then not record its result. They also spare the disk,
+// by removing expired records from a sorted run only in bulk.
 package housekeeping
 
 import (

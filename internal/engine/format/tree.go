@@ -39,8 +39,8 @@ var Removed = make([]byte, item.HeadBytes)
 const IndexFill = 0.9
 
 // BuriedFor is how long a removal stays in the tree before it is asked again whether anything older
-// still lies under it.
-const BuriedFor = time.Hour
+// still lies under it. Each such check rewrites it.
+const BuriedFor = 24 * time.Hour
 
 // Change replaces or, with a nil value, removes one item of the tree.
 type Change struct {

@@ -108,7 +108,7 @@ func (c *compactor) step() (worked bool, err error) {
 	}
 	defer c.m.merging.RUnlock()
 	if c.job == nil {
-		c.job = c.m.Pick(false)
+		c.job = c.m.Pick(Lazy)
 	}
 	if c.job == nil {
 		return false, nil

@@ -23,6 +23,8 @@ const (
 	worstWaste = 2
 	// littleToMerge is the size of a run that can be written again for the sake of a single item.
 	littleToMerge = 1 << 20
+	// longestWait is how long a Patient caller leaves an expired item in a run that has few others.
+	longestWait = 24 * time.Hour
 	// stepItems is how many items one step looks at: when most of them go, there is little to write.
 	stepItems = 16 << 10
 	// mappedItems is how many items a step reads between two calls of unmap.
@@ -34,9 +36,32 @@ const (
 // Job is the merging of runs that are neighbours in age into one, by their ids.
 type Job []uint64
 
-// Pick returns what to merge next, or nil if there is nothing to gain. expire says that it is for the sake of single
-// items: whoever asks for that in a tool gets it, a service does it where it costs little.
-func (m *Merger) Pick(expire bool) Job {
+// Urgency is how few expired items justify rewriting a run. A service treats its runs above littleToMerge as Lazy.
+type Urgency int
+
+const (
+	// Lazy waits until most of the run has expired, or worstWaste of all runs.
+	Lazy Urgency = iota
+	// Patient waits until about an eighth of the run has expired, or one item longestWait ago. In the steady state some item
+	// expires in every round of a janitor, which must not rewrite a run each time.
+	Patient
+	// Eager rewrites the run for a single item.
+	Eager
+)
+
+// rewrites reports whether u rewrites a run that Lazy would leave.
+func (u Urgency) rewrites(r *run.Run, now int64) bool {
+	if u == Patient {
+		return isWasteful(r, r.Expired(now)) || r.HasExpired(now-longestWait.Microseconds())
+	}
+	return u == Eager && r.HasExpired(now)
+}
+
+// isWasteful reports whether waste is about an eighth of a run, or more. Run.Expired rounds each eighth down.
+func isWasteful(r *run.Run, waste int64) bool { return 9*waste > r.Bytes() }
+
+// Pick returns what to merge next, or nil if there is nothing to gain.
+func (m *Merger) Pick(urgency Urgency) Job {
 	runs, now := m.w.Current().Runs, clock.Micros(m.w.Clock.Removable(m.w.Clock.Now())[0].To)
 	var all, waste int64
 	worst, worstShare := -1, int64(0)
@@ -46,7 +71,7 @@ func (m *Merger) Pick(expire bool) Job {
 		if share := 8 * over / max(1, size); share > worstShare {
 			worst, worstShare = i, share
 		}
-		if expire && (m.w.Config.Visitor || size <= littleToMerge) && r.HasExpired(now) {
+		if (m.w.Config.Visitor || size <= littleToMerge) && urgency.rewrites(r, now) {
 			return NewJob(runs[i : i+1])
 		}
 	}
@@ -160,7 +185,7 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 		s.unmap()
 		sources[i] = r.Cursor(s.tx.Root, nil)
 	}
-	items, now := run.NewMerge(sources...), s.tx.Now
+	items := run.NewMerge(sources...)
 	out := &run.Appender{Tx: s.tx.Raw, Run: &s.run}
 	limit, short := stepItems, len(inputs) == 1 && len(inputs[0].Tables) > 0 && s.m.IsShort()
 	if short {
@@ -185,15 +210,7 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 		if short && s.levels.Supersedes(s.tx.Root, newer, key) {
 			continue // there is no space to merge it with its successor
 		}
-		removal := item.IsRemoval(value)
-		over := removal || s.m.w.Removable(value, now)
-		if over && !inRuns(s.tx.Root, older, key) {
-			if err := s.drop(key, value, newer, removal); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		if err := out.Put(key, value, over || s.m.overdue(value, now)); err != nil {
+		if err := s.add(out, key, value, newer, older); err != nil {
 			return nil, err
 		}
 	}
@@ -204,6 +221,18 @@ func (s *compactStep) write(inputs, newer, older run.Set) (last []byte, err erro
 		return nil, items.Err()
 	}
 	return last, out.Close()
+}
+
+// add adds an item to the run, or drops it if it has expired or is a tombstone.
+func (s *compactStep) add(out *run.Appender, key, value []byte, newer, older run.Set) error {
+	removal := item.IsRemoval(value)
+	if !removal && !s.m.w.Removable(value, s.tx.Now) {
+		return out.Put(key, value, s.m.overdue(value, s.tx.Now))
+	}
+	if err := s.drop(key, value, newer, removal); err != nil {
+		return err
+	}
+	return hideOlder(out, s.tx.Root, older, key, item.Version(value))
 }
 
 // unmap bounds the memory of a command: a step reads pages all over the file, and the kernel maps their neighbours too.
@@ -276,6 +305,15 @@ func halfMerged(runs run.Set) run.Set {
 func (m *Merger) overdue(value []byte, now time.Time) bool {
 	at := item.Expires(value)
 	return at <= clock.Micros(now) && at <= clock.Micros(m.w.Clock.Removable(now)[0].To)
+}
+
+// hideOlder adds a tombstone for a dropped item if an older run has its key. The expired item itself would hide that key too, but
+// it would then remain indefinitely, because no run is rewritten for an item that may have to stay.
+func hideOlder(out *run.Appender, root pagewalk.Bucket, older run.Set, key []byte, version uint64) error {
+	if !inRuns(root, older, key) {
+		return nil
+	}
+	return out.Put(key, item.Removal(key, version, 0), true)
 }
 
 // inRuns reports whether a run has an item under the key, or cannot be read there. MayHold does not suffice: a short-lived holder

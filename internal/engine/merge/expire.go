@@ -26,9 +26,9 @@ const lookupBytes = 4 * pageBytes
 // Effort is how much one call of Reclaim may merge.
 type Effort struct {
 	Steps int // each writes about one table
-	// Eager merges for the sake of single items. Otherwise Reclaim merges only what a service would, and leaves tiers to eager
-	// callers until the runs are crowded: a step takes several times as long as a command that writes one key.
-	Eager bool
+	// Urgency selects the runs. A Lazy call also leaves tiers to other callers until the runs are crowded: a step takes several
+	// times as long as a command that writes one key.
+	Urgency Urgency
 }
 
 // Reclaim merges if there is anything to gain, and returns how many items merging has removed since the last time, at most limit.
@@ -40,11 +40,11 @@ func (m *Merger) Reclaim(ctx context.Context, limit int, effort Effort) (removed
 	defer m.merging.RUnlock()
 	const leastSteps = 4 // enough to keep up with the flushes of a shared log
 	for step := 0; step < effort.Steps && (step < leastSteps || ctx.Err() == nil); step++ {
-		job := m.Pick(effort.Eager)
+		job := m.Pick(effort.Urgency)
 		if job == nil || err != nil || m.dropped.Load() >= int64(limit) {
 			break
 		}
-		if len(job) > 1 && !effort.Eager && len(m.w.Current().Runs) <= crowdedRuns {
+		if len(job) > 1 && effort.Urgency == Lazy && len(m.w.Current().Runs) <= crowdedRuns {
 			break
 		}
 		_, err = m.Step(job)

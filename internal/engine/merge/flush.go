@@ -289,23 +289,29 @@ func (s *flushStep) intoRun() (err error) {
 	return out.Close()
 }
 
-// add adds an item, or its removal, to the run, unless nobody would miss it: it does not count any more, and no older run may have the
-// key.
+// add adds an item to the run, or drops it if it has expired or was removed.
 func (s *flushStep) add(out *run.Appender, it memtable.Item) error {
-	value, over := it.Value, it.Value == nil || s.m.w.Removable(it.Value, s.tx.Now)
-	if over && !inRuns(s.tx.Root, s.levels.Runs, it.Key) {
-		if value != nil && !s.isReplaced(it.Key) {
-			s.dropped++
-			if err := s.m.w.Lapse(s.tx, it.Key, value); err != nil {
-				return err
-			}
+	if it.Value != nil && !s.m.w.Removable(it.Value, s.tx.Now) {
+		return out.Put(it.Key, it.Value, s.m.overdue(it.Value, s.tx.Now))
+	}
+	if err := s.drop(it); err != nil {
+		return err
+	}
+	return hideOlder(out, s.tx.Root, s.levels.Runs, it.Key, it.Version)
+}
+
+// drop accounts for an item that the run omits, unless a newer segment has its key.
+func (s *flushStep) drop(it memtable.Item) error {
+	if s.isReplaced(it.Key) {
+		return nil
+	}
+	if it.Value != nil {
+		s.dropped++
+		if err := s.m.w.Lapse(s.tx, it.Key, it.Value); err != nil {
+			return err
 		}
-		return s.tx.Tree.Counts.Delete(it.Key)
 	}
-	if value == nil {
-		value = item.Removal(it.Key, it.Version, 0)
-	}
-	return out.Put(it.Key, value, over || s.m.overdue(value, s.tx.Now))
+	return s.tx.Tree.Counts.Delete(it.Key)
 }
 
 // isReplaced reports whether a newer segment has the key.

@@ -82,7 +82,7 @@ func (m *Merger) wastefulRuns(root pagewalk.Bucket, l *view.View) (wasteful run.
 				waste += t.Bytes
 			}
 		}
-		if 9*waste > r.Bytes() {
+		if isWasteful(r, waste) {
 			wasteful = append(wasteful, r)
 		}
 	}
