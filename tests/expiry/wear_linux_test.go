@@ -33,7 +33,7 @@ func padJournal(_ *bolt.DB, c *wal.Config) {
 
 // written returns the bytes that this process has written, in whole blocks. The kernel's write_bytes would not do: it counts a
 // whole page cache folio, up to megabytes, for every small write.
-func written(b *testing.B) (n float64) {
+func written(b testing.TB) (n float64) {
 	text, err := os.ReadFile("/proc/self/io")
 	require.NoError(b, err)
 	_, rest, _ := strings.Cut(string(text), "wchar:")
@@ -58,7 +58,8 @@ func job(b *testing.B, path string, first, keys, callers int) {
 	require.NoError(b, g.Close())
 }
 
-// BenchmarkWear measures the bytes written to a store that holds 1,000 records with 100-byte results. Run it with -benchtime 1x.
+// BenchmarkWear measures the bytes written to a store that holds 1,000 records with 100-byte results, and to one in the steady state.
+// Run it with -benchtime 1x.
 func BenchmarkWear(b *testing.B) {
 	measure := func(name, unit string, work func(b *testing.B, path string) (bytes float64)) {
 		b.Run(name, func(b *testing.B) {
@@ -96,6 +97,7 @@ func BenchmarkWear(b *testing.B) {
 	perKey("shared-100-keys", 5, 100, shared)
 	perKey("shared-5000-keys", 1, 5000, shared)
 	measure("idle", "B/hour", idleHour)
+	b.Run("steady", steadyWear)
 }
 
 // idleHour runs the 60 janitor rounds of an hour without the minutes between them.
