@@ -154,6 +154,7 @@ func (l *loader) pass(ctx context.Context, verb string, count *tally, roles reco
 			count.add(f, rec.Key.String)
 			shown.Step(int64(count.done()))
 		},
+		Adds:      true,
 		Scattered: l.keys.given(), // an export is sorted
 	}
 	var window []idem.Record
