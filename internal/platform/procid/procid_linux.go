@@ -161,8 +161,15 @@ func (s stat) ended() bool {
 	}
 }
 
+// stat prefers the entry of the first thread, which has the same fields. For a
+// process's own /proc/<pid>/stat, qemu-user makes up a start time that no other
+// process sees.
 func (p procfs) stat(pid int) (stat, error) {
-	b, err := os.ReadFile(p.path(strconv.Itoa(pid) + "/stat"))
+	name := strconv.Itoa(pid)
+	b, err := os.ReadFile(p.path(name + "/task/" + name + "/stat"))
+	if err != nil {
+		b, err = os.ReadFile(p.path(name + "/stat"))
+	}
 	if errors.Is(err, unix.ESRCH) { // ended between open and read
 		return stat{}, fmt.Errorf("read stat: %w", fs.ErrNotExist)
 	}
