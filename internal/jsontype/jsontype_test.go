@@ -62,7 +62,7 @@ func TestCheck(t *testing.T) {
 			Before *late
 			Now    late
 		}{},
-		"map[[1]int]int: its keys are not strings": map[[1]int]int{},
+		"map[[1]int]int: its keys are not strings": map[[1]int]int{{1}: 1}, // Go 1.27 can encode an empty one
 	}
 	for text, v := range wrong {
 		err := Check(reflect.TypeOf(v))
