@@ -14,7 +14,7 @@ import (
 var ErrUnusable = errors.New("JSON cannot hold it")
 
 // Check returns an error that matches ErrUnusable for a type of which no value can be
-// encoded, because it holds a channel, a function, a complex number or a map with keys
+// encoded, because it holds a channel, a function, a complex number, a rejected tag or a map with keys
 // that are no text, and for one of which all values look alike, because it is or holds a
 // struct that has fields and shows none of them. Types that encode themselves are right.
 // A pointer, slice or map is judged by its elements, except in a field, which may stay empty.
@@ -32,15 +32,16 @@ func Check(t reflect.Type) error {
 }
 
 // RoundTrips reports whether every value of the type that can be encoded is read back
-// as it was. It is sure of simple types only.
+// as it was. It is sure only of simple types without methods, because a new version of
+// Go can call more of them, as Go 1.27 does with AppendText and MarshalJSONTo.
 func RoundTrips(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Bool, reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
 		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr,
 		reflect.Float32, reflect.Float64:
-		return !encodesItself(t) && !decodesItself(t)
+		return !hasMethods(t)
 	case reflect.Struct:
-		return t.NumField() == 0 && !encodesItself(t) && !decodesItself(t)
+		return t.NumField() == 0 && !hasMethods(t)
 	}
 	return false
 }
@@ -87,6 +88,9 @@ func (c checker) checkFields(t reflect.Type, always bool) error {
 		f := t.Field(i)
 		if !isShown(f) {
 			continue
+		}
+		if always && TagOf(f).Rejected {
+			return fmt.Errorf("%s.%s: this version of Go rejects the tag %#q: remove the unsupported option", t, f.Name, f.Tag)
 		}
 		if err := c.check(f.Type, always); err != nil {
 			if f.Anonymous && !f.IsExported() || f.Anonymous && errors.Is(err, errAlike) {
@@ -136,7 +140,4 @@ func encodesItself(t reflect.Type) bool {
 	return false
 }
 
-func decodesItself(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
-}
+func hasMethods(t reflect.Type) bool { return reflect.PointerTo(t).NumMethod() > 0 }

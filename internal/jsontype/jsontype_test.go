@@ -101,10 +101,23 @@ func TestCheckValue(t *testing.T) {
 
 func TestRoundTrips(t *testing.T) {
 	t.Parallel()
-	for _, v := range []any{1, int64(1<<53 + 1), uint8(3), 1.5, float32(0.1), true, struct{}{}, time.Second} {
+	for _, v := range []any{1, int64(1<<53 + 1), uint8(3), 1.5, float32(0.1), true, struct{}{}} {
 		require.True(t, RoundTrips(reflect.TypeOf(v)), "%T", v)
 	}
-	for _, v := range []any{cents(0), "", []byte{}, map[string]any{}, partly{}, time.Time{}, new(int), time.January} {
-		require.Equal(t, reflect.TypeOf(v) == reflect.TypeFor[time.Month](), RoundTrips(reflect.TypeOf(v)), "%T", v)
+	for _, v := range []any{cents(0), "", []byte{}, map[string]any{}, partly{}, time.Time{}, new(int), appender(0)} {
+		require.False(t, RoundTrips(reflect.TypeOf(v)), "%T", v)
+	}
+}
+
+// Go 1.27 rejects the option "format:", which earlier versions ignore.
+func TestCheckAgreesWithEncoderOnTags(t *testing.T) {
+	t.Parallel()
+	for _, tag := range []reflect.StructTag{`json:"at,format:unix"`, `json:"at,string"`, `json:"at,omitempty "`, `json:",embed"`, `json:"€"`} {
+		inner := reflect.StructOf([]reflect.StructField{{Name: "At", Type: reflect.TypeFor[int](), Tag: tag}})
+		for _, field := range []reflect.Type{inner, reflect.PointerTo(inner)} {
+			outer := reflect.StructOf([]reflect.StructField{{Name: "In", Type: field}})
+			_, err := json.Marshal(reflect.Zero(outer).Interface())
+			require.Equal(t, err == nil, Check(outer) == nil, "%s: the encoder's error is %v", outer, err)
+		}
 	}
 }

@@ -74,7 +74,7 @@ var layout = map[string]string{
 	// The patterns, idemhttp and admin use the exported API.
 	"admin":     "capability dump idem kind moving outbox procid resolve scratch selector shown spelling summary transfer walltime",
 	"ui":        "admin capability chart idem idemhttp kind kinds outbox period quantity released requeue resolve runvalue selector shown spelling summary token traffic walltime",
-	"fields":    "canonjson",
+	"fields":    "canonjson jsontype",
 	"resolve":   "chunks idem idemhttp kind released runvalue survivors",
 	"survivors": "kind procid sleep",
 	"runvalue":  "chunks idem kind",

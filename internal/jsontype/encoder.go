@@ -1,0 +1,76 @@
+package jsontype
+
+import (
+	"encoding"
+	"encoding/json"
+	"reflect"
+	"strings"
+	"sync"
+)
+
+// The rules in this file depend on the version of Go and on GOEXPERIMENT, so it learns them by encoding samples.
+
+// Tag is what a field's tag means to encoding/json.
+type Tag struct {
+	Name     string // empty if the tag gives no name, or one that the encoder ignores
+	Omitted  bool   // the field is never encoded
+	Embeds   bool   // the fields of a struct or map take the place of this field
+	Rejected bool   // the struct that has the field cannot be encoded
+}
+
+var tags sync.Map // from reflect.StructTag to Tag
+
+// TagOf returns the meaning of a field's tag.
+func TagOf(f reflect.StructField) Tag {
+	cached, _ := tags.Load(f.Tag)
+	tag, ok := cached.(Tag)
+	if !ok {
+		tag = tryTag(f.Tag)
+		tags.Store(f.Tag, tag)
+	}
+	return tag
+}
+
+func tryTag(tag reflect.StructTag) Tag {
+	content := reflect.ValueOf(struct{ Inner bool }{true})
+	goName := strings.Repeat("X", len(tag)+1) // longer than any name in the tag
+	sample := reflect.New(reflect.StructOf([]reflect.StructField{{Name: goName, Type: content.Type(), Tag: tag}}))
+	sample.Elem().Field(0).Set(content)
+
+	var encoded map[string]json.RawMessage
+	data, err := json.Marshal(sample.Interface())
+	if err == nil {
+		err = json.Unmarshal(data, &encoded)
+	}
+	if err != nil {
+		name, _, _ := strings.Cut(tag.Get("json"), ",")
+		return Tag{Name: name, Rejected: true}
+	}
+	if string(encoded["Inner"]) == "true" {
+		return Tag{Embeds: true}
+	}
+	for name := range encoded {
+		if name != goName {
+			return Tag{Name: name}
+		}
+	}
+	return Tag{Omitted: len(encoded) == 0}
+}
+
+// IsText reports whether a method of the type encodes its values as strings.
+func IsText(t reflect.Type) bool {
+	if t.Kind() == reflect.Interface || t.Implements(reflect.TypeFor[json.Marshaler]()) {
+		return false
+	}
+	return t.Implements(reflect.TypeFor[encoding.TextMarshaler]()) ||
+		t.Implements(reflect.TypeFor[encoding.TextAppender]()) && callsAppendText()
+}
+
+var callsAppendText = sync.OnceValue(func() bool {
+	data, err := json.Marshal(appender(0))
+	return err == nil && string(data) == `""`
+})
+
+type appender int
+
+func (appender) AppendText(b []byte) ([]byte, error) { return b, nil }
