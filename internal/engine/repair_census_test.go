@@ -22,7 +22,7 @@ func TestLossOutlastsUnknownExpiry(t *testing.T) {
 	for _, salvage := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newHurtStore(t, inTree, time.Hour)
-			for i := range 40 { // gives the census a separate page
+			for i := range os.Getpagesize() / 100 { // gives the census a separate page
 				s.rewrite(fmt.Sprintf("k%05d", i), time.Duration(10+i)*time.Minute)
 			}
 			s.rewrite("k00150", 72*time.Hour)

@@ -19,10 +19,13 @@ import (
 func TestTortureRepairCrash(t *testing.T) {
 	t.Parallel()
 	path, want := filepath.Join(hook.MemoryDir(t), "idem.db"), map[idem.Key]idem.Record{}
-	s := openFault(t, path, hook.WithJournal(idem.BoltConfig{}))
+	size, config := os.Getpagesize(), hook.WithJournal(idem.BoltConfig{})
+	scale := size / 4096 // the last level must go to the tree, and fill several of its pages
+	config.SegmentBytes *= int64(scale)
+	s := openFault(t, path, config)
 	for level, keys := range []int{120, 80, 15} { // two runs and the tree
 		for i := range keys {
-			rec := idem.Record{Key: scatteredKey(i), State: idem.Completed, Value: []byte(faultValue(1000*level+i, 300)), ExpiresAt: s.Now().Add(oneDay)}
+			rec := idem.Record{Key: scatteredKey(i), State: idem.Completed, Value: []byte(faultValue(1000*level+i, 300*scale)), ExpiresAt: s.Now().Add(oneDay)}
 			var err error
 			if level == 0 {
 				want[rec.Key], err = s.Create(t.Context(), rec)
@@ -38,7 +41,6 @@ func TestTortureRepairCrash(t *testing.T) {
 	require.NoError(t, s.Close())
 	file, err := os.ReadFile(path)
 	require.NoError(t, err)
-	size := os.Getpagesize()
 	pages := map[string]int{
 		"tree leaf": bytes.Index(file, want[scatteredKey(10)].Value) / size, "table leaf": bytes.Index(file, want[scatteredKey(50)].Value) / size,
 	}

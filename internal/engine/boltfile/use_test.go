@@ -15,7 +15,9 @@ import (
 )
 
 // putLarge is the function of an Update that stores so much that removing it leaves a long list of free pages.
-func putLarge(tx *bolt.Tx) error { return tx.Bucket(bucket).Put([]byte("large"), make([]byte, 4<<20)) }
+func putLarge(tx *bolt.Tx) error {
+	return tx.Bucket(bucket).Put([]byte("large"), make([]byte, 1024*os.Getpagesize()))
+}
 
 func removeLarge(tx *bolt.Tx) error { return tx.Bucket(bucket).Delete([]byte("large")) }
 

@@ -22,6 +22,7 @@ func image(t testing.TB, freelist bool) []byte {
 	path := filepath.Join(t.TempDir(), "x.db")
 	db, err := bolt.Open(path, 0o600, &bolt.Options{NoFreelistSync: !freelist, NoSync: true})
 	require.NoError(t, err)
+	scale := os.Getpagesize() / 4096
 	for round := range 4 {
 		require.NoError(t, db.Update(func(tx *bolt.Tx) error {
 			for _, name := range []string{"large", "small", "empty"} {
@@ -29,12 +30,12 @@ func image(t testing.TB, freelist bool) []byte {
 				require.NoError(t, err)
 			}
 			for i := range 300 {
-				require.NoError(t, tx.Bucket([]byte("large")).Put(fmt.Appendf(nil, "%d-%d", i, round), make([]byte, 100)))
+				require.NoError(t, tx.Bucket([]byte("large")).Put(fmt.Appendf(nil, "%d-%d", i, round), make([]byte, 100*scale)))
 			}
-			require.NoError(t, tx.Bucket([]byte("large")).Put([]byte("huge"), make([]byte, 10_000*(round+1))))
+			require.NoError(t, tx.Bucket([]byte("large")).Put([]byte("huge"), make([]byte, 10_000*(round+1)*scale)))
 			nested, err := tx.Bucket([]byte("large")).CreateBucketIfNotExists([]byte("nested"))
 			require.NoError(t, err)
-			require.NoError(t, nested.Put([]byte("k"), make([]byte, 2000)))
+			require.NoError(t, nested.Put([]byte("k"), make([]byte, 2000*scale)))
 			return tx.Bucket([]byte("small")).Put([]byte("k"), []byte("v"))
 		}))
 	}
