@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -87,7 +88,8 @@ func TestSpoolIsPrivate(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs /proc")
 	}
-	dir := t.TempDir()
+	dir, err := filepath.EvalSymlinks(t.TempDir()) // /proc shows resolved paths
+	require.NoError(t, err)
 	modes := make(chan os.FileMode, 10)
 	server := serve(t, newGuard(t), func(http.ResponseWriter, *http.Request) {
 		descriptors, _ := os.ReadDir("/proc/self/fd")
@@ -101,6 +103,7 @@ func TestSpoolIsPrivate(t *testing.T) {
 		}
 	}, idemhttp.BodyMemory(10), idemhttp.SpoolDir(dir))
 	require.Equal(t, http.StatusOK, post(t, server, "/", "k", strings.Repeat("x", 11)).status)
+	require.NotEmpty(t, modes, "no file was open in the spool directory")
 	require.Equal(t, os.FileMode(0o600), <-modes)
 	requireEmpty(t, dir)
 }

@@ -3,6 +3,7 @@ package boltfile_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -42,9 +43,11 @@ func TestMemoryOfReaders(t *testing.T) {
 // resident returns how many KiB of a mapped file are in the memory of this process.
 func resident(t *testing.T, path string) (kib int) {
 	t.Helper()
+	resolved, err := filepath.EvalSymlinks(path) // /proc shows resolved paths
+	require.NoError(t, err)
 	maps, err := os.ReadFile("/proc/self/smaps")
 	require.NoError(t, err)
-	_, of, found := strings.Cut(string(maps), path)
+	_, of, found := strings.Cut(string(maps), resolved)
 	require.True(t, found, "the file is not mapped")
 	_, size, _ := strings.Cut(of, "Rss:")
 	_, err = fmt.Sscan(size, &kib)

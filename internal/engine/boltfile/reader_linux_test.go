@@ -19,11 +19,13 @@ func TestReadersLockEndsWithClose(t *testing.T) {
 	c := config()
 	c.ReadOnly = true
 	reader := open(t, path, c)
+	resolved, err := filepath.EvalSymlinks(path) // /proc shows resolved paths
+	require.NoError(t, err)
 	files, err := os.ReadDir("/proc/self/fd")
 	require.NoError(t, err)
 	inherited := 0
 	for _, f := range files {
-		if target, _ := os.Readlink(filepath.Join("/proc/self/fd", f.Name())); target != path {
+		if target, _ := os.Readlink(filepath.Join("/proc/self/fd", f.Name())); target != resolved {
 			continue
 		}
 		fd, err := strconv.Atoi(f.Name())
