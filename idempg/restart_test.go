@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"os/exec"
 	"runtime"
 	"strconv"
 	"strings"
@@ -26,17 +25,13 @@ import (
 func (s *server) processes(t *testing.T) []int {
 	t.Helper()
 	all := []int{s.Pid()}
-	stats, err := filepath.Glob("/proc/[0-9]*/stat")
+	table, err := exec.Command("ps", "-A", "-o", "pid=", "-o", "ppid=").Output()
 	require.NoError(t, err)
-	for _, file := range stats {
-		stat, err := os.ReadFile(file)
-		if err != nil {
-			continue // it has ended
-		}
-		fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-		if fields[1] == strconv.Itoa(s.Pid()) {
-			pid, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))
-			require.NoError(t, err)
+	for line := range strings.Lines(string(table)) {
+		var pid, parent int
+		_, err := fmt.Sscan(line, &pid, &parent)
+		require.NoError(t, err)
+		if parent == s.Pid() {
 			all = append(all, pid)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -154,10 +153,10 @@ func TestFailover(t *testing.T) {
 
 // sockets counts those of this process.
 func sockets(t *testing.T) (n int) {
-	files, err := filepath.Glob("/proc/self/fd/*")
+	files, err := filepath.Glob("/dev/fd/*")
 	require.NoError(t, err)
 	for _, file := range files {
-		if target, _ := os.Readlink(file); strings.HasPrefix(target, "socket:") { // else it was closed meanwhile
+		if info, err := os.Stat(file); err == nil && info.Mode().Type() == os.ModeSocket { // else it was closed meanwhile
 			n++
 		}
 	}
