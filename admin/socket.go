@@ -111,7 +111,7 @@ func clearSocket(path string) error {
 // listenPrivate listens on a socket that nobody else could ever connect to: it is made in a folder of its own, and
 // moved to its place when its mode is right.
 func listenPrivate(path string) (net.Listener, error) {
-	dir, err := os.MkdirTemp(filepath.Dir(path), ".idem-socket-")
+	dir, err := os.MkdirTemp(filepath.Dir(path), ".idem") // short, because it counts towards the limit on a socket's path
 	if err != nil {
 		return nil, err
 	}
