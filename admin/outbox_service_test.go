@@ -172,9 +172,7 @@ func TestOperatorBesideARelay(t *testing.T) {
 	for name, kills := range map[string]int{"alive": 0, "killed": 6} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir, err := os.MkdirTemp("", "idem") // short, for the socket
-			require.NoError(t, err)
-			defer os.RemoveAll(dir)
+			dir := needs.SocketDir(t)
 			broker, err := openBroker(dir)
 			require.NoError(t, err)
 			defer broker.Close()

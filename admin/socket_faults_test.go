@@ -15,6 +15,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestSocketPath: the socket takes the place of one that a killed service has left, and of nothing else.
@@ -49,9 +50,7 @@ func TestSocketPath(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir, err := os.MkdirTemp("", "idem") // short: the tests' own folders are named after them
-			require.NoError(t, err)
-			defer os.RemoveAll(dir)
+			dir := needs.SocketDir(t)
 			path := filepath.Join(dir, "idem.db")
 			if tt.before != nil {
 				tt.before(t, path+admin.SocketSuffix)
@@ -91,10 +90,7 @@ func socketClient(path string) *http.Client {
 // shortStore returns the path of a store whose socket has a name that every system takes.
 func shortStore(t testing.TB) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "idem")
-	require.NoError(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return filepath.Join(dir, "idem.db")
+	return filepath.Join(needs.SocketDir(t), "idem.db")
 }
 
 // TestSocketIsNotForBrowsers: a page that has a name of its own resolve to this machine, or a program talked into fetching an

@@ -22,7 +22,7 @@ import (
 // serve opens a store with a socket beside it, and returns a client of that.
 func serve(t *testing.T, opts ...idem.Option) (*idem.Guard, *admin.Client) {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "idem.db")
+	path := filepath.Join(needs.SocketDir(t), "idem.db")
 	g, err := idem.Open(path, append(opts, admin.Socket(admin.Config{}))...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, g.Close()) })

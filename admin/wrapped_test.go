@@ -31,7 +31,7 @@ func (unsafeServer) Warnings(context.Context) []string { return []string{"fsync 
 // readableFile opens a store that warns about its mode.
 func readableFile(t *testing.T, secret []byte) *idem.BoltStore {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "idem.db")
+	path := filepath.Join(needs.SocketDir(t), "idem.db")
 	file, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{Secret: secret})
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(file.Close(), os.Chmod(path, 0o644)))

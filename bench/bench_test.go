@@ -2,8 +2,6 @@ package main
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -20,7 +18,7 @@ func TestStores(t *testing.T) {
 	for _, c := range candidates() {
 		t.Run(c.name, func(t *testing.T) {
 			s := c.open()
-			err := s.Setup(target{Dir: openDir(t), Records: 50, Callers: 4})
+			err := s.Setup(target{Dir: needs.SocketDir(t), Records: 50, Callers: 4})
 			if errors.Is(err, dbserver.ErrNotInstalled) {
 				needs.Missing(t, "%v", err)
 			}
@@ -44,12 +42,4 @@ func TestStores(t *testing.T) {
 			require.Positive(t, r.Ops)
 		})
 	}
-}
-
-// openDir is a folder that a server running as another user can get to.
-func openDir(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
-	return dir
 }

@@ -29,7 +29,7 @@ func TestMigrateOnSilentConnection(t *testing.T) {
 			_, err := sharedPool(t).Exec(t.Context(), "CREATE DATABASE "+database)
 			require.NoError(t, err)
 			direct := poolWith(t, "dbname="+database)
-			config, dir := direct.Config(), dbserver.TempDir(t)
+			config, dir := direct.Config(), needs.SocketDir(t)
 			const socket = dbserver.PostgresSocketName
 			network := forwarder.Start(t, filepath.Join(dir, socket), filepath.Join(shared.server.Dir, socket), time.Millisecond)
 			config.ConnConfig.Host, config.ConnConfig.Fallbacks, config.MaxConns = dir, nil, 1

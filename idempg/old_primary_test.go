@@ -180,7 +180,7 @@ func TestAddressMoves(t *testing.T) {
 }
 
 func TestMigrateWithoutServer(t *testing.T) {
-	pool, err := connectTo(t.TempDir()+","+t.TempDir(), "")
+	pool, err := connectTo(needs.SocketDir(t)+","+needs.SocketDir(t), "")
 	require.NoError(t, err)
 	defer pool.Close()
 	require.ErrorIs(t, idempg.Migrate(t.Context(), pool, ""), idem.ErrUnavailable)

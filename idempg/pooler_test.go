@@ -28,7 +28,7 @@ const poolerSize = 8
 // startPooler starts PgBouncer in front of the shared server, and returns the directory of its socket.
 func startPooler(t *testing.T) string {
 	needs.File(t, "/usr/sbin/pgbouncer", "pgbouncer")
-	dir := dbserver.TempDir(t)
+	dir := needs.SocketDir(t)
 	program, err := os.ReadFile("/usr/sbin/pgbouncer")
 	require.NoError(t, err)
 	unprepared := ""

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // proxy stands between a pool and the server, and cuts a connection when it is told to.
@@ -28,7 +29,7 @@ type proxy struct {
 // newProxy returns a proxy before the server and a pool on it.
 func newProxy(t *testing.T, s *server) (*proxy, *pgxpool.Pool) {
 	t.Helper()
-	p := &proxy{dir: t.TempDir(), target: s.Dir + "/" + dbserver.PostgresSocketName}
+	p := &proxy{dir: needs.SocketDir(t), target: s.Dir + "/" + dbserver.PostgresSocketName}
 	listener, err := net.Listen("unix", p.dir+"/"+dbserver.PostgresSocketName)
 	require.NoError(t, err)
 	var running sync.WaitGroup

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // A pool can reach a promoted server before the store has chosen it. The choice then cuts off a claim that the new primary is still
@@ -20,7 +21,7 @@ import (
 func TestClaimIsStillCommittingOnTheNewHost(t *testing.T) {
 	for name, opts := range map[string][]idem.CallOption{"new key": nil, "takeover": {idem.WithForce()}} {
 		t.Run(name, func(t *testing.T) {
-			ctx, s, firstHost := t.Context(), ownServer(t), dbserver.TempDir(t)
+			ctx, s, firstHost := t.Context(), ownServer(t), needs.SocketDir(t)
 			socket := filepath.Join(firstHost, dbserver.PostgresSocketName)
 			link := forwarder.Start(t, socket, filepath.Join(s.Dir, dbserver.PostgresSocketName), 0)
 			direct, err := s.connect("")

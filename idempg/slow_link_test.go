@@ -19,7 +19,7 @@ import (
 // openDistant returns a store whose session, but not its pool, has a round trip of 120 ms.
 func openDistant(t *testing.T, schema string) *idempg.Store {
 	t.Helper()
-	pool, dir := sharedPool(t), dbserver.TempDir(t)
+	pool, dir := sharedPool(t), needs.SocketDir(t)
 	const socket = dbserver.PostgresSocketName
 	forwarder.Start(t, filepath.Join(dir, socket), filepath.Join(shared.server.Dir, socket), 120*time.Millisecond)
 	session := pool.Config().ConnConfig
@@ -54,7 +54,7 @@ func TestPurgeBeforeClose(t *testing.T) {
 func TestHalfOpenConnectionLeavesPool(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
-	config, dir := sharedPool(t).Config(), dbserver.TempDir(t)
+	config, dir := sharedPool(t).Config(), needs.SocketDir(t)
 	const socket = dbserver.PostgresSocketName
 	network := forwarder.Start(t, filepath.Join(dir, socket), filepath.Join(shared.server.Dir, socket), time.Millisecond)
 	direct := config.ConnConfig.Copy()

@@ -126,7 +126,7 @@ func TestSilentSentinel(t *testing.T) {
 // startSentinel returns a Sentinel that names the server on a port as the primary of "main", and never starts a failover.
 func startSentinel(t *testing.T, primaryPort string) (_ *server, address string) {
 	t.Helper()
-	port, sentinel := needs.Port(t), &server{dbserver.Redis(dbserver.TempDir(t), "--sentinel"), t}
+	port, sentinel := needs.Port(t), &server{dbserver.Redis(needs.SocketDir(t), "--sentinel"), t}
 	require.NoError(t, dbserver.InitRedis(sentinel.Dir, "port "+port, "sentinel monitor main 127.0.0.1 "+primaryPort+" 3"))
 	sentinel.Run(t)
 	return sentinel, "127.0.0.1:" + port

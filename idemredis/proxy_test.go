@@ -17,6 +17,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemredis"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // proxy stands between a client and a server, and can cut a connection after the server has executed a command and before the
@@ -30,7 +31,7 @@ type proxy struct {
 
 func startProxy(t *testing.T, to *server) *proxy {
 	t.Helper()
-	p := &proxy{path: filepath.Join(t.TempDir(), "p")}
+	p := &proxy{path: filepath.Join(needs.SocketDir(t), "p")}
 	p.left.Store(-1)
 	l, err := net.Listen("unix", p.path)
 	require.NoError(t, err)

@@ -197,7 +197,7 @@ func TestFailoverBySentinel(t *testing.T) {
 // command. It takes nobody for dead who only stands still for a while.
 func sentinelClient(t *testing.T, primary string) (client rueidis.Client, run func(command ...string) string) {
 	t.Helper()
-	port, sentinel := needs.Port(t), dbserver.Redis(dbserver.TempDir(t), "--sentinel")
+	port, sentinel := needs.Port(t), dbserver.Redis(needs.SocketDir(t), "--sentinel")
 	require.NoError(t, dbserver.InitRedis(sentinel.Dir, "port "+port, "sentinel monitor main 127.0.0.1 "+primary+" 1",
 		"sentinel down-after-milliseconds main 30000", "sentinel failover-timeout main 2000"))
 	sentinel.Run(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // server is a redis-server of a test, in a folder of its own. It listens on a socket, and on a port if the test gives
@@ -32,7 +33,7 @@ func startServer(t testing.TB, settings ...string) *server {
 func newServer(t testing.TB, settings ...string) *server {
 	t.Helper()
 	dbserver.NeedRedis(t)
-	dir := dbserver.TempDir(t)
+	dir := needs.SocketDir(t)
 	require.NoError(t, dbserver.InitRedis(dir, "appendonly yes"))
 	return &server{dbserver.Redis(dir, settings...), t}
 }

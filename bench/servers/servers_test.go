@@ -3,8 +3,6 @@ package main
 import (
 	"errors"
 	"io"
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -19,7 +17,7 @@ import (
 func TestWays(t *testing.T) {
 	for _, e := range engines() {
 		t.Run(e.name, func(t *testing.T) {
-			dir := openDir(t)
+			dir := needs.SocketDir(t)
 			server, err := e.create(dir)
 			if errors.Is(err, dbserver.ErrNotInstalled) {
 				needs.Missing(t, "%v", err)
@@ -49,17 +47,9 @@ func TestRun(t *testing.T) {
 	p := plan{callers: []int{1, 4}, rounds: 1, length: 10 * time.Millisecond}
 	redis, err := chosen("redis")
 	require.NoError(t, err)
-	err = run(t.Context(), p, redis, openDir(t), io.Discard)
+	err = run(t.Context(), p, redis, needs.SocketDir(t), io.Discard)
 	if errors.Is(err, dbserver.ErrNotInstalled) {
 		needs.Missing(t, "%v", err)
 	}
 	require.NoError(t, err)
-}
-
-// openDir is a folder that a server running as another user can get to.
-func openDir(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
-	return dir
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/migrate"
 )
 
@@ -143,7 +144,7 @@ func TestSocketDuringMigration(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	old := idem.NewMemoryStore(idem.MemoryConfig{})
-	file, err := idem.OpenBoltStore(t.Context(), filepath.Join(t.TempDir(), "new.db"), idem.BoltConfig{Secret: old.Secret()})
+	file, err := idem.OpenBoltStore(t.Context(), filepath.Join(needs.SocketDir(t), "new.db"), idem.BoltConfig{Secret: old.Secret()})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, file.Close()) }()
 	both, err := migrate.Move(t.Context(), old, file)

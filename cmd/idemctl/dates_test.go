@@ -46,7 +46,7 @@ func forEachOffset(t *testing.T, test func(t *testing.T, s offsetStore, ahead bo
 	for name, by := range map[string]time.Duration{"behind": -farOff, "ahead": farOff} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u := &usedStore{t: t, dir: t.TempDir()}
+			u := &usedStore{t: t, dir: needs.SocketDir(t)}
 			path := filepath.Join(u.dir, "idem.db")
 			file, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})
 			require.NoError(t, err)

@@ -25,7 +25,7 @@ import (
 // startPostgres starts a private server and returns a function that runs psql on it.
 func startPostgres(t *testing.T) func(args ...string) string {
 	dbserver.NeedPostgres(t)
-	dir := dbserver.TempDir(t)
+	dir := needs.SocketDir(t)
 	require.NoError(t, dbserver.InitPostgres(dir, ""))
 	dbserver.Postgres(dir, "fsync=off").Run(t)
 	return func(args ...string) string {

@@ -46,6 +46,7 @@ func TestScripts(t *testing.T) {
 	smoke := []string{"each", "get", "help", "info", "locked", "ls", "run_anywhere", "stats"}
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
+		WorkdirRoot:         needs.SocketDir(t),
 		RequireExplicitExec: true,
 		UpdateScripts:       os.Getenv("UPDATE") != "",
 		Setup: func(env *testscript.Env) error {

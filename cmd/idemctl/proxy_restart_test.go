@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 func TestStoppingProxyEndsOnlyEndlessStreams(t *testing.T) {
@@ -76,7 +78,7 @@ func streamingService(finish <-chan struct{}) http.HandlerFunc {
 
 func TestProxyUnderNohupIgnoresHangup(t *testing.T) {
 	t.Parallel()
-	dir, service := t.TempDir(), httptest.NewServer(http.NotFoundHandler())
+	dir, service := needs.SocketDir(t), httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(service.Close)
 	f := command(t, dir, []string{"IDEM_DB=" + filepath.Join(dir, "idem.db")},
 		"nohup", "idemctl", "proxy", "--listen", "127.0.0.1:0", "--to", service.URL, "--scope", "shop")

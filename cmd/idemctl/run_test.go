@@ -28,7 +28,7 @@ type shop struct {
 	dir string
 }
 
-func newShop(t *testing.T) *shop { return &shop{t: t, dir: t.TempDir()} }
+func newShop(t *testing.T) *shop { return &shop{t: t, dir: needs.SocketDir(t)} }
 
 // child is an idemctl process.
 type child struct {

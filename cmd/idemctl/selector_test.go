@@ -28,7 +28,7 @@ func TestOneSelector(t *testing.T) {
 	for i, how := range []string{"file", "held", "socket"} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
-			path := filepath.Join(t.TempDir(), "idem.db")
+			path := filepath.Join(needs.SocketDir(t), "idem.db")
 			store, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{SegmentBytes: 64 << 10})
 			require.NoError(t, err)
 			model := selectortest.Begin(t, store, uint64(i))

@@ -36,7 +36,7 @@ type site struct {
 }
 
 func newSite(t *testing.T, how string) *site {
-	s := &site{t: t, path: filepath.Join(t.TempDir(), "idem.db")}
+	s := &site{t: t, path: filepath.Join(needs.SocketDir(t), "idem.db")}
 	s.flags = []string{"--db", s.path}
 	var g *idem.Guard
 	var err error

@@ -21,6 +21,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // access is how idemctl reaches a store.
@@ -113,7 +114,7 @@ func usedService(t *testing.T, path string) {
 
 // newUsedStore runs usedService on a copy of the file, then stops it, kills it or leaves it running.
 func newUsedStore(t *testing.T, file []byte, how access) *usedStore {
-	u := &usedStore{t: t, dir: t.TempDir()}
+	u := &usedStore{t: t, dir: needs.SocketDir(t)}
 	path := filepath.Join(u.dir, "idem.db")
 	require.NoError(t, os.WriteFile(path, file, 0o600))
 	self, err := os.Executable()

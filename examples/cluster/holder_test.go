@@ -15,6 +15,7 @@ import (
 
 	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // together runs subtests concurrently, beyond the limit of t.Parallel. They mostly wait for timeouts.
@@ -32,7 +33,7 @@ type site struct{ engine, dir string }
 func startSite(t *testing.T, engine string) site {
 	t.Helper()
 	needServer(t, engine)
-	s := site{engine, dbserver.TempDir(t)}
+	s := site{engine, needs.SocketDir(t)}
 	if engine == "redis" {
 		require.NoError(t, dbserver.InitRedis(s.dir, "port 0"))
 		dbserver.Redis(s.dir).Run(t)
@@ -46,7 +47,7 @@ func startSite(t *testing.T, engine string) site {
 
 // distant returns a site that leads to the same server through a forwarder.
 func (s site) distant(t *testing.T, roundTrip time.Duration) (site, *forwarder.Forwarder) {
-	far, socket := site{s.engine, dbserver.TempDir(t)}, engines[s.engine].socket
+	far, socket := site{s.engine, needs.SocketDir(t)}, engines[s.engine].socket
 	return far, forwarder.Start(t, filepath.Join(far.dir, socket), filepath.Join(s.dir, socket), roundTrip)
 }
 

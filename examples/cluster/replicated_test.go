@@ -19,6 +19,7 @@ import (
 	"github.com/idembolt/idem/internal/remote/liveness"
 	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 const masterSet = "main"
@@ -104,7 +105,7 @@ func startSentinel(t *testing.T, old, next site) *sentinel {
 	require.NoError(t, err)
 	nextPort, err := redisPort(t.Context(), next.dir)
 	require.NoError(t, err)
-	s := &sentinel{site: site{"redis", dbserver.TempDir(t)}, old: "127.0.0.1:" + oldPort, next: "127.0.0.1:" + nextPort}
+	s := &sentinel{site: site{"redis", needs.SocketDir(t)}, old: "127.0.0.1:" + oldPort, next: "127.0.0.1:" + nextPort}
 	require.NoError(t, dbserver.InitRedis(s.dir,
 		"sentinel monitor "+masterSet+" 127.0.0.1 "+oldPort+" 1", "sentinel down-after-milliseconds "+masterSet+" 3600000"))
 	dbserver.Redis(s.dir, "--sentinel").Run(t)

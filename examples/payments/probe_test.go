@@ -13,12 +13,13 @@ import (
 
 	"github.com/idembolt/idem/idemtest"
 	"github.com/idembolt/idem/idemtest/probe"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestProbe holds the service to all that clients may rely on. It is killed and started again in between.
 func TestProbe(t *testing.T) {
 	t.Parallel()
-	dir, host := t.TempDir(), "127.0.0.1"
+	dir, host := needs.SocketDir(t), "127.0.0.1"
 	if runtime.GOOS == "linux" {
 		host = "127.11.7.1" // where no other test takes the port while the service is away
 	}

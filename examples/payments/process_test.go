@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 const (
@@ -27,7 +28,7 @@ func oneKey(t *testing.T, keys []string, least int) {
 
 func TestPayTwice(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := needs.SocketDir(t)
 	service := startService(t, dir)
 	front := newFront(t, service.url)
 	for _, want := range []string{paidOnce, paidAgain} {
@@ -48,7 +49,7 @@ func TestPayTwice(t *testing.T) {
 // TestDeclined: a refusal is an answer, and the next run is a new try.
 func TestDeclined(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := needs.SocketDir(t)
 	service := startService(t, dir)
 	front := newFront(t, service.url)
 	for range 2 {
@@ -66,7 +67,7 @@ func TestDeclined(t *testing.T) {
 // said so. The client tries on; the next service finds out and tells it.
 func TestServiceKilled(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := needs.SocketDir(t)
 	service := startService(t, dir, "--provider-delay", "1h", "--provider-timeout", "1h")
 	front := newFront(t, service.url)
 	pay := command(t.Context(), payArgs(dir, front.URL, "invoice-1", "1200", "EUR")...)
@@ -89,7 +90,7 @@ func TestServiceKilled(t *testing.T) {
 // is on its way.
 func TestClientKilled(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := needs.SocketDir(t)
 	service := startService(t, dir)
 	front := newFront(t, service.url)
 	answered := front.loseAnswer()
@@ -110,7 +111,7 @@ func TestClientKilled(t *testing.T) {
 // client is told that the outcome is unknown, and by its next try what it was.
 func TestProviderTimeout(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := needs.SocketDir(t)
 	service := startService(t, dir, "--provider-delay", "1h", "--provider-timeout", "50ms")
 	out, err := runPay(t, dir, service.url, "invoice-1", "1200", "EUR")
 	require.NoError(t, err, out)
@@ -122,7 +123,7 @@ func TestProviderTimeout(t *testing.T) {
 // TestInterrupted starts the service as docs/operating.md does, and settles the key beside it.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := needs.SocketDir(t)
 	service := startService(t, dir, "--interrupted")
 	require.Equal(t, http.StatusConflict, sendCharge(t.Context(), service.url))
 	require.Equal(t, []string{"invoice-7 charged as ch-1"}, service.kill(t))

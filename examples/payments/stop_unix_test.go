@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestStopped stops the service while it works on a request: that is answered,
@@ -20,7 +22,7 @@ func TestStopped(t *testing.T) {
 	for _, signal := range []os.Signal{os.Interrupt, syscall.SIGTERM} {
 		t.Run(signal.String(), func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
+			dir := needs.SocketDir(t)
 			service := startService(t, dir, "--provider-delay", "200ms")
 			pay := command(t.Context(), payArgs(dir, service.url, "invoice-1", "1200", "EUR")...)
 			require.NoError(t, pay.Start())
@@ -37,7 +39,7 @@ func TestStopped(t *testing.T) {
 // sends the same key.
 func TestGivenUp(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := needs.SocketDir(t)
 	front := newFront(t, "http://127.0.0.1:0") // nobody there
 	pay := command(t.Context(), payArgs(dir, front.URL, "invoice-1", "1200", "EUR")...)
 	notes, err := pay.StderrPipe()

@@ -20,6 +20,7 @@ import (
 	"github.com/stripe/stripe-go/v85/webhook"
 
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestWebhookThroughProxy runs idemctl with the configuration in docs/webhooks.md.
@@ -70,7 +71,7 @@ func deliver(t *testing.T, url, secret string, pending int) string {
 // installProxy returns a directory that contains idemctl and the guide's configuration.
 func installProxy(t *testing.T) string {
 	t.Helper()
-	dir := t.TempDir()
+	dir := needs.SocketDir(t)
 	out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../..", "-buildvcs=false", "-o", dir, "./cmd/idemctl").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	guide, err := os.ReadFile("../../docs/webhooks.md")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // postgres is a server on which each row of the table charges is an effect.
@@ -23,7 +24,7 @@ type postgres struct {
 
 func newPostgres(t *testing.T) postgres {
 	dbserver.NeedPostgres(t)
-	dir := dbserver.TempDir(t)
+	dir := needs.SocketDir(t)
 	require.NoError(t, dbserver.InitPostgres(dir, ""))
 	dbserver.Postgres(dir, "fsync=off").Run(t)
 	direct, err := pgxpool.New(t.Context(), dbserver.PostgresAddress(dir))

@@ -23,6 +23,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/admin/ui"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -151,7 +152,7 @@ func TestBehaviours(t *testing.T) {
 		for _, w := range ways {
 			t.Run(b.name+"/"+w.name, func(t *testing.T) {
 				t.Parallel()
-				s := &subject{T: t, way: w, path: filepath.Join(t.TempDir(), "idem.db"), rounds: make(chan struct{})}
+				s := &subject{T: t, way: w, path: filepath.Join(needs.SocketDir(t), "idem.db"), rounds: make(chan struct{})}
 				s.config.SegmentBytes = 64 << 10
 				require.Equal(t, w.has(b.needs...), b.shown(s), "it needs %q", b.needs)
 			})

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // follower opens a guard that outlives the file at path. Its function runs change while no service holds the file.
@@ -68,7 +69,7 @@ func TestStoreReplacedUnderAGuard(t *testing.T) {
 		for call, first := range firstCalls {
 			t.Run(name+"/"+call, func(t *testing.T) {
 				t.Parallel()
-				path := filepath.Join(t.TempDir(), "idem.db")
+				path := filepath.Join(needs.SocketDir(t), "idem.db")
 				g, replace := follow(t, path)
 				require.NoError(t, upload(t.Context(), g, "old"))
 				secret := g.Store().(idem.SecretKeeper).Secret()

@@ -167,7 +167,7 @@ func TestGracePeriod(t *testing.T) {
 
 // importInto imports an export into a new store.
 func importInto(t *testing.T, program, export string) idemctl {
-	c := idemctl{program, filepath.Join(t.TempDir(), "db")}
+	c := idemctl{program, filepath.Join(needs.SocketDir(t), "db")}
 	succeed(t, c.command("import", export))
 	return c
 }

@@ -45,7 +45,7 @@ func writeCertificate(t *testing.T, dir string) string {
 }
 
 func TestPostgresTLS(t *testing.T) {
-	dir, port := dbserver.TempDir(t), needs.Port(t)
+	dir, port := needs.SocketDir(t), needs.Port(t)
 	certificate := writeCertificate(t, dir)
 	access := writeFile(t, dir, "hba", []byte("hostssl all all 127.0.0.1/32 password\n"))
 	postgresWith(t, dir, "port="+port, "listen_addresses=127.0.0.1", "hba_file="+access,
@@ -58,7 +58,7 @@ func TestPostgresTLS(t *testing.T) {
 }
 
 func TestRedisTLS(t *testing.T) {
-	dir, port := dbserver.TempDir(t), needs.Port(t)
+	dir, port := needs.SocketDir(t), needs.Port(t)
 	certificate := writeCertificate(t, dir)
 	redisWith(t, dir, fmt.Sprintf("%sport 0\ntls-port %s\ntls-cert-file cert\ntls-key-file key\ntls-auth-clients no", protected, port))
 
@@ -71,11 +71,11 @@ func TestRedisTLS(t *testing.T) {
 
 func TestRedisSentinel(t *testing.T) {
 	primary := needs.Port(t)
-	redisWith(t, dbserver.TempDir(t), fmt.Sprintf("%sport %s", protected, primary))
+	redisWith(t, needs.SocketDir(t), fmt.Sprintf("%sport %s", protected, primary))
 	for name, auth := range map[string]string{"open": "", "protected": protected} {
 		t.Run(name, func(t *testing.T) {
 			port := needs.Port(t)
-			redisWith(t, dbserver.TempDir(t), fmt.Sprintf("%sport %s\nsentinel monitor jobs 127.0.0.1 %s 1\nsentinel auth-pass jobs %s", auth, port, primary, password),
+			redisWith(t, needs.SocketDir(t), fmt.Sprintf("%sport %s\nsentinel monitor jobs 127.0.0.1 %s 1\nsentinel auth-pass jobs %s", auth, port, primary, password),
 				"--sentinel")
 			runsOnce(t, fmt.Sprintf("redis://:%s@127.0.0.1:%s?master_set=jobs&prefix=%s", password, port, name))
 			if auth != "" {
@@ -102,7 +102,7 @@ func testSentinelURLs(t *testing.T, sentinel, primary string) {
 }
 
 func TestRedisCluster(t *testing.T) {
-	dir, port, bus := dbserver.TempDir(t), needs.Port(t), needs.Port(t)
+	dir, port, bus := needs.SocketDir(t), needs.Port(t), needs.Port(t)
 	node := redisWith(t, dir, fmt.Sprintf("%sport %s\ncluster-enabled yes\ncluster-port %s\ncluster-announce-ip 127.0.0.1", protected, port, bus))
 	out, err := dbserver.RedisProgram("cli", "-e", "-p", port, "-a", password, "CLUSTER", "ADDSLOTSRANGE", "0", "16383").CombinedOutput()
 	require.NoError(t, err, "%s", out)
@@ -113,7 +113,7 @@ func TestRedisCluster(t *testing.T) {
 func TestLongSessionWaitsForServer(t *testing.T) {
 	needs.Time(t)
 	port := needs.Port(t)
-	redisWith(t, dbserver.TempDir(t), "port "+port)
+	redisWith(t, needs.SocketDir(t), "port "+port)
 	out, err := dbserver.RedisProgram("cli", "-e", "-p", port, "CLIENT", "PAUSE", "7000", "WRITE").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	runsOnce(t, "redis://127.0.0.1:"+port+"?session_timeout=2m")

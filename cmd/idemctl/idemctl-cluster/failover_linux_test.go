@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -153,7 +152,7 @@ func TestDoctorTellsWhetherAFailoverCanLoseWork(t *testing.T) {
 
 func TestEvictingRedisCanBeInspected(t *testing.T) {
 	port := needs.Port(t)
-	server, db := redisWith(t, dbserver.TempDir(t), "port "+port), "redis://127.0.0.1:"+port
+	server, db := redisWith(t, needs.SocketDir(t), "port "+port), "redis://127.0.0.1:"+port
 	runsOnce(t, db)
 	askRedis(t, server, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
 	require.Contains(t, run(t, 0, db, "ls"), "run/job")

@@ -71,7 +71,7 @@ func setPostgres(t *testing.T, s *dbserver.Server, name, value string) {
 func postgresNodes(t *testing.T, synchronous string) *nodes {
 	t.Helper()
 	dbserver.NeedPostgres(t)
-	n, dirs := &nodes{}, []string{dbserver.TempDir(t), dbserver.TempDir(t), dbserver.TempDir(t)}
+	n, dirs := &nodes{}, []string{needs.SocketDir(t), needs.SocketDir(t), needs.SocketDir(t)}
 	for i, dir := range dirs {
 		if i == 0 {
 			require.NoError(t, dbserver.InitPostgres(dir, ""))
@@ -122,13 +122,13 @@ func redisNodes(t *testing.T, replicas int) *nodes {
 	t.Helper()
 	const durable = "appendonly yes\nappendfsync always\nport "
 	primary, port := needs.Port(t), needs.Port(t)
-	n := &nodes{servers: []*dbserver.Server{redisWith(t, dbserver.TempDir(t), durable+primary)}}
+	n := &nodes{servers: []*dbserver.Server{redisWith(t, needs.SocketDir(t), durable+primary)}}
 	for range 2 {
-		replica := redisWith(t, dbserver.TempDir(t), durable+needs.Port(t)+"\nreplicaof 127.0.0.1 "+primary)
+		replica := redisWith(t, needs.SocketDir(t), durable+needs.Port(t)+"\nreplicaof 127.0.0.1 "+primary)
 		eventually(t, "a replica", func() bool { return strings.Contains(askRedis(t, replica, "INFO"), "master_link_status:up") })
 		n.servers = append(n.servers, replica)
 	}
-	n.sentinel = redisWith(t, dbserver.TempDir(t),
+	n.sentinel = redisWith(t, needs.SocketDir(t),
 		fmt.Sprintf("port %s\nsentinel monitor jobs 127.0.0.1 %s 1\nsentinel down-after-milliseconds jobs 5000", port, primary), "--sentinel")
 	eventually(t, "the Sentinel", func() bool {
 		return strings.Count(askRedis(t, n.sentinel, "SENTINEL", "REPLICAS", "jobs"), "master-link-status\nok") == 2

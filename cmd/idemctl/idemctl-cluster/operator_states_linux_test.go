@@ -52,7 +52,7 @@ type postgres struct{ *dbserver.Server }
 func newPostgres(t *testing.T) postgres {
 	t.Helper()
 	dbserver.NeedPostgres(t)
-	dir := dbserver.TempDir(t)
+	dir := needs.SocketDir(t)
 	require.NoError(t, dbserver.InitPostgres(dir, ""))
 	return postgres{dbserver.Postgres(dir, "autovacuum_naptime=1d")}
 }
@@ -105,11 +105,11 @@ func readOnlyPostgres(t *testing.T, seed func(string)) string {
 
 // fencedPostgres lists a second host that is down, and may be the new primary.
 func fencedPostgres(t *testing.T, seed func(string)) string {
-	return readOnlyPostgres(t, seed) + "," + dbserver.TempDir(t)
+	return readOnlyPostgres(t, seed) + "," + needs.SocketDir(t)
 }
 
 func standbyPostgres(t *testing.T, seed func(string)) string {
-	primary, standby := seededPostgres(t, seed), postgres{dbserver.Postgres(dbserver.TempDir(t))}
+	primary, standby := seededPostgres(t, seed), postgres{dbserver.Postgres(needs.SocketDir(t))}
 	require.NoError(t, dbserver.InitStandby(standby.Dir, primary.Dir))
 	standby.Run(t)
 	return standby.url("idem")
@@ -155,7 +155,7 @@ func newRedis(t *testing.T, config string) redis {
 	t.Helper()
 	port := needs.Port(t)
 	config = fmt.Sprintf("%smasterauth %s\nsave 3600 1000000\nshutdown-on-sigint nosave\nport %s\n%s", protected, password, port, config)
-	return redis{redisWith(t, dbserver.TempDir(t), config), port}
+	return redis{redisWith(t, needs.SocketDir(t), config), port}
 }
 
 func seededRedis(t *testing.T, seed func(string)) redis {
@@ -172,7 +172,7 @@ func (r redis) url(t *testing.T, user string, sentinel bool) string {
 		return fmt.Sprintf("redis://%s:%s@127.0.0.1:%s?replicas=0", user, password, r.port)
 	}
 	port := needs.Port(t)
-	redisWith(t, dbserver.TempDir(t), fmt.Sprintf("port %s\nsentinel monitor jobs 127.0.0.1 %s 1\nsentinel auth-pass jobs %s", port, r.port, password), "--sentinel")
+	redisWith(t, needs.SocketDir(t), fmt.Sprintf("port %s\nsentinel monitor jobs 127.0.0.1 %s 1\nsentinel auth-pass jobs %s", port, r.port, password), "--sentinel")
 	return fmt.Sprintf("redis://%s:%s@127.0.0.1:%s?replicas=0&master_set=jobs", user, password, port)
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -19,12 +18,12 @@ func TestRedisHostsWithoutPorts(t *testing.T) {
 
 // The certificate is for 127.0.0.1, and not for localhost.
 func TestRedisNodeHasItsOwnCertificate(t *testing.T) {
-	dir, port := dbserver.TempDir(t), needs.Port(t)
+	dir, port := needs.SocketDir(t), needs.Port(t)
 	t.Setenv("SSL_CERT_FILE", writeCertificate(t, dir))
 	tls := "tls-replication yes\ntls-cert-file " + dir + "/cert\ntls-ca-cert-file " + dir + "/cert\ntls-key-file " + dir + "/key\ntls-auth-clients no\ntls-port "
 	redisWith(t, dir, tls+port)
 	sentinel, down := needs.Port(t), needs.Port(t)
-	redisWith(t, dbserver.TempDir(t), tls+sentinel+"\nsentinel monitor jobs 127.0.0.1 "+port+" 1", "--sentinel")
+	redisWith(t, needs.SocketDir(t), tls+sentinel+"\nsentinel monitor jobs 127.0.0.1 "+port+" 1", "--sentinel")
 	runsOnce(t, "rediss://localhost:"+down+",127.0.0.1:"+sentinel+"?master_set=jobs")
 	runsOnce(t, "rediss://127.0.0.1:"+down+",localhost:"+sentinel+"?master_set=jobs")
 	require.Contains(t, run(t, 1, "rediss://localhost:"+port, "ls"), "certificate")
@@ -33,7 +32,7 @@ func TestRedisNodeHasItsOwnCertificate(t *testing.T) {
 func TestRedisAtMaxClients(t *testing.T) {
 	needs.Time(t)
 	port := needs.Port(t)
-	server := redisWith(t, dbserver.TempDir(t), "port "+port)
+	server := redisWith(t, needs.SocketDir(t), "port "+port)
 	only, err := net.Dial("tcp", "127.0.0.1:"+port)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, only.Close()) }()

@@ -18,7 +18,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -48,7 +47,7 @@ func issue(t *testing.T, ca *identity, name string) *identity {
 	require.NoError(t, err)
 	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER})
 	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
-	dir := dbserver.TempDir(t)
+	dir := needs.SocketDir(t)
 	id.certFile, id.keyFile = writeFile(t, dir, "cert", certPEM), writeFile(t, dir, "key", keyPEM)
 	id.bundle = string(certPEM) + string(keyPEM)
 	return id
@@ -60,7 +59,7 @@ func (id *identity) parameters() string { return "&cert=" + id.certFile + "&key=
 func securedRedis(t *testing.T, ca *identity, config string, args ...string) string {
 	t.Helper()
 	node, port := issue(t, ca, "node"), needs.Port(t)
-	redisWith(t, dbserver.TempDir(t), fmt.Sprintf("%stls-port %s\ntls-replication yes\ntls-ca-cert-file %s\ntls-cert-file %s\ntls-key-file %s\n%s",
+	redisWith(t, needs.SocketDir(t), fmt.Sprintf("%stls-port %s\ntls-replication yes\ntls-ca-cert-file %s\ntls-cert-file %s\ntls-key-file %s\n%s",
 		protected, port, ca.certFile, node.certFile, node.keyFile, config), args...)
 	return port
 }
@@ -129,10 +128,10 @@ func TestRedisCertificateMistakes(t *testing.T) {
 
 func TestSentinelCredentials(t *testing.T) {
 	primary := needs.Port(t)
-	redisWith(t, dbserver.TempDir(t), protected+"user app on ~* &* +@all >"+password+"\nport "+primary)
+	redisWith(t, needs.SocketDir(t), protected+"user app on ~* &* +@all >"+password+"\nport "+primary)
 	sentinel := func(auth string) string {
 		port := needs.Port(t)
-		redisWith(t, dbserver.TempDir(t), auth+"port "+port+"\n"+monitor(primary), "--sentinel")
+		redisWith(t, needs.SocketDir(t), auth+"port "+port+"\n"+monitor(primary), "--sentinel")
 		return "127.0.0.1:" + port + "?master_set=jobs"
 	}
 	for name, rest := range map[string]string{

@@ -29,7 +29,7 @@ var restartable = map[string]func(*testing.T) (*dbserver.Server, string){
 	"postgres": func(t *testing.T) (*dbserver.Server, string) {
 		t.Helper()
 		dbserver.NeedPostgres(t)
-		dir := dbserver.TempDir(t)
+		dir := needs.SocketDir(t)
 		require.NoError(t, dbserver.InitPostgres(dir, ""))
 		server := dbserver.Postgres(dir)
 		server.Run(t)
@@ -38,7 +38,7 @@ var restartable = map[string]func(*testing.T) (*dbserver.Server, string){
 	"redis": func(t *testing.T) (*dbserver.Server, string) {
 		t.Helper()
 		port := needs.Port(t)
-		return redisWith(t, dbserver.TempDir(t), "appendonly yes\nappendfsync always\nport "+port), "redis://127.0.0.1:" + port + "?prefix=idem"
+		return redisWith(t, needs.SocketDir(t), "appendonly yes\nappendfsync always\nport "+port), "redis://127.0.0.1:" + port + "?prefix=idem"
 	},
 }
 
@@ -259,7 +259,7 @@ func TestCommandEndsBeforeSuccessorStarts(t *testing.T) {
 		"after --timeout": {"4s", "--timeout 1s"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, far := workshop(t.TempDir()), dbserver.TempDir(t)
+			w, far := workshop(t.TempDir()), needs.SocketDir(t)
 			network := forwarder.Start(t, filepath.Join(far, dbserver.PostgresSocketName), filepath.Join(server.Dir, dbserver.PostgresSocketName), 0)
 			job := slices.Concat([]string{"run", "--key", name, "--on-interrupted", "rerun", "--wait", "1m"}, strings.Fields(tt.flags),
 				[]string{"--", "env", "-i", "PATH=" + os.Getenv("PATH"), "sh", "-c", script, string(w)})

@@ -46,7 +46,7 @@ func serve(t *testing.T, cmd *exec.Cmd, ready string) string {
 // startPostgres returns a URL that lacks only the name of a store.
 func startPostgres(t *testing.T) string {
 	t.Helper()
-	dir := dbserver.TempDir(t)
+	dir := needs.SocketDir(t)
 	postgresWith(t, dir, "port=5432")
 	return "postgres://idem:" + password + "@/postgres?host=" + dir + "&port=5432&schema="
 }
@@ -63,7 +63,7 @@ func postgresWith(t *testing.T, dir string, settings ...string) {
 func startRedis(t *testing.T) string {
 	t.Helper()
 	port := needs.Port(t)
-	redisWith(t, dbserver.TempDir(t), protected+"appendonly yes\nappendfsync always\nport "+port)
+	redisWith(t, needs.SocketDir(t), protected+"appendonly yes\nappendfsync always\nport "+port)
 	return "redis://:" + password + "@127.0.0.1:" + port + "?prefix="
 }
 

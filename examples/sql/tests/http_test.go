@@ -21,7 +21,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/examples/sql/orders"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
@@ -100,7 +100,7 @@ func send(socket string, r *http.Request) string {
 
 func TestTortureKillBehindMiddleware(t *testing.T) {
 	onEachShop(t, func(t *testing.T, d *database) {
-		other, sockets, n := host(t), dbserver.TempDir(t), 0
+		other, sockets, n := host(t), needs.SocketDir(t), 0
 		torture.Rounds(t, torture.Size(3, 1), func(t *testing.T, random *rand.Rand) {
 			file := filepath.Join(t.TempDir(), "idem.db")
 			for _, step := range []struct {

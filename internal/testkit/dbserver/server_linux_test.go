@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // A benchmark leaves out a server on ErrNotInstalled, and IDEM_SERVERS must never fall back to the system's version.
@@ -23,14 +24,14 @@ func TestMissingPrograms(t *testing.T) {
 
 func TestFailedStartReportsTheLog(t *testing.T) {
 	dbserver.NeedRedis(t)
-	dir := dbserver.TempDir(t)
+	dir := needs.SocketDir(t)
 	require.NoError(t, dbserver.InitRedis(dir, "no-such-setting yes"))
 	require.ErrorContains(t, dbserver.Redis(dir).Start(), "no-such-setting")
 }
 
 func TestPausedServerShutsDownCleanly(t *testing.T) {
 	dbserver.NeedRedis(t)
-	server := dbserver.Redis(dbserver.TempDir(t))
+	server := dbserver.Redis(needs.SocketDir(t))
 	require.NoError(t, dbserver.InitRedis(server.Dir))
 	server.Run(t)
 	require.NoError(t, server.Signal(syscall.SIGSTOP))

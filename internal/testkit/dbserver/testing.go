@@ -39,17 +39,6 @@ func need(t testing.TB, programs ...*exec.Cmd) {
 	}
 }
 
-// TempDir is like t.TempDir, but its path is short enough for a socket, and another user can reach it.
-func TempDir(t testing.TB) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "idem")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) }) // the children of a killed server may still be writing
-	return dir
-}
-
 // Run starts the server, and stops it when the test ends.
 func (s *Server) Run(t testing.TB) {
 	t.Helper()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // Fixture returns the content of a recorded file, decompressed if its name ends in .gz.
@@ -32,7 +33,7 @@ func Fixture(t *testing.T, file string) []byte {
 
 // Unpack copies the recorded store name.gz and its journal, if any, to a temporary directory and returns its path.
 func Unpack(t *testing.T, name string) string {
-	path := filepath.Join(t.TempDir(), "db")
+	path := filepath.Join(needs.SocketDir(t), "db")
 	Check(t, os.WriteFile(path, Fixture(t, name+".gz"), 0o600))
 	if _, err := os.Stat(name + "-wal.gz"); err == nil {
 		Check(t, os.WriteFile(path+"-wal", Fixture(t, name+"-wal.gz"), 0o600))

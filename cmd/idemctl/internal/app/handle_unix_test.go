@@ -13,12 +13,13 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // withOneRecord returns an App whose store is a closed file, and the key of its record.
 func withOneRecord(t *testing.T) (*App, idem.Key) {
 	t.Helper()
-	a := &App{Err: io.Discard, Flags: GlobalFlags{DB: filepath.Join(t.TempDir(), "idem.db"), LockTimeout: time.Second}}
+	a := &App{Err: io.Discard, Flags: GlobalFlags{DB: filepath.Join(needs.SocketDir(t), "idem.db"), LockTimeout: time.Second}}
 	t.Cleanup(a.Close)
 	key := idem.Key{Scope: "charge", ID: "1"}
 	require.NoError(t, a.Use(t.Context(), Write|Create, func(s Store) error {

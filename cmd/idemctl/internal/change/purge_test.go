@@ -21,6 +21,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // newTestApp is an app on a new store with count completed records.
@@ -29,7 +30,7 @@ func newTestApp(t *testing.T, count int) (*app.App, *bytes.Buffer) {
 	a := &app.App{In: strings.NewReader(""), Out: &bytes.Buffer{}, Getenv: func(string) string { return "" }, Started: true}
 	errOut := &bytes.Buffer{}
 	a.Err = errOut
-	a.Flags.DB = filepath.Join(t.TempDir(), "idem.db")
+	a.Flags.DB = filepath.Join(needs.SocketDir(t), "idem.db")
 	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true})
 	require.NoError(t, err)
 	errs := make([]error, count)

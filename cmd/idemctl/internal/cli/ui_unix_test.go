@@ -20,6 +20,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -86,7 +87,7 @@ func interruptedOrder(t *testing.T, g *idem.Guard) idem.Key {
 // TestUI settles a key beside the running service, goes on when that has stopped, and stands in nobody's way.
 func TestUI(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "idem.db")
+	path := filepath.Join(needs.SocketDir(t), "idem.db")
 	service, err := idem.Open(path, admin.Socket(admin.Config{}))
 	require.NoError(t, err)
 	key := interruptedOrder(t, service)
@@ -115,7 +116,7 @@ func TestUI(t *testing.T) {
 // TestUIChangesEvents retries one beside the running service, and drops another one in the file when that has stopped.
 func TestUIChangesEvents(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "idem.db")
+	path := filepath.Join(needs.SocketDir(t), "idem.db")
 	service, err := idem.Open(path, admin.Socket(admin.Config{}))
 	require.NoError(t, err)
 	store, err := service.BoltStore()

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/clients/js"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // payments is a service that knows no keys. It says that a payment has arrived, and answers it when it may.
@@ -71,7 +72,7 @@ func TestReadme(t *testing.T) {
 	_, page, _ := strings.Cut(string(readme), "```html\n")
 	page, _, _ = strings.Cut(page, "```")
 	s := newPayments(t, page)
-	proxy := start(t, t.TempDir(), "cmd/idemctl", "proxy", "--db", "idem.db", "--listen", "127.0.0.1:0", "--to", s.URL, "--scope", "shop")
+	proxy := start(t, needs.SocketDir(t), "cmd/idemctl", "proxy", "--db", "idem.db", "--listen", "127.0.0.1:0", "--to", s.URL, "--scope", "shop")
 	said := func(text string) string {
 		return fmt.Sprintf(`document.getElementById("said")?.textContent === %q`, text)
 	}
@@ -104,7 +105,7 @@ func TestOtherOrigin(t *testing.T) {
 	s := newPayments(t, `<title>Shop</title>`)
 	l, err := net.Listen("tcp", ownHost+":0")
 	require.NoError(t, err)
-	address, dir := l.Addr().String(), t.TempDir()
+	address, dir := l.Addr().String(), needs.SocketDir(t)
 	proxy := func() *program {
 		return start(t, dir, "cmd/idemctl", "proxy", "--db", "idem.db", "--listen", address, "--to", s.URL, "--scope", "shop", "--cors-origin", s.URL)
 	}
