@@ -38,7 +38,13 @@ func bloated(t *testing.T, c boltfile.Config) (f *boltfile.File, path string) {
 			return err
 		}, ignore))
 	}
-	each(func(b *bolt.Bucket, i int) error { return b.Put(fmt.Appendf(nil, "%06d", i), make([]byte, 300)) })
+	each(func(b *bolt.Bucket, i int) error {
+		size := 300
+		if i%20 != 0 { // Compact counts in pages, so the deleted values free about as many with any page size
+			size *= os.Getpagesize() / 4096
+		}
+		return b.Put(fmt.Appendf(nil, "%06d", i), make([]byte, size))
+	})
 	require.NoError(t, f.Update(true, func(tx *bolt.Tx) error {
 		nested, err := tx.Bucket(bucket).CreateBucket([]byte("nested"))
 		return errors.Join(err, nested.Put([]byte("k"), make([]byte, 3000)), tx.Bucket(bucket).Put([]byte("long"), make([]byte, 50_000)))
