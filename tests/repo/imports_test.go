@@ -120,7 +120,7 @@ var layout = map[string]string{
 	"resultcache": "idem readcache",
 	"interleave":  "idem",
 	"polled":      "idem",
-	"stored":      "debounce fsm idem idemhttp imported inbox lock outbox position saga table token",
+	"stored":      "debounce fsm idem idemhttp imported inbox lock needs outbox position saga table token",
 	"setclock":    "needs",
 	"dbserver":    "needs",
 	"forwarder":   "sleep",
