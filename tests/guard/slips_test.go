@@ -3,6 +3,7 @@ package guard_test
 import (
 	"context"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,7 +36,9 @@ func TestOpenedTwice(t *testing.T) {
 	defer g.Close()
 	_, err = idem.Open(path, idem.WithBolt(idem.BoltConfig{LockTimeout: -1}))
 	require.ErrorIs(t, err, idem.ErrLocked)
-	require.ErrorContains(t, err, "is locked by this process")
+	if runtime.GOOS == "linux" { // no other system reports the holder of a lock
+		require.ErrorContains(t, err, "is locked by this process")
+	}
 }
 
 // TestLeaseOfATransaction is a time that somebody could wait for, however long the
