@@ -222,13 +222,17 @@ func (g *Guard) claim(ctx context.Context, c *call, prev *Record) (Record, *Atte
 			err = fmt.Errorf("%v", err) // the claim may stand: it must not match ErrUnavailable and the like, after which nothing was written
 		}
 	}
+	if acknowledged && ctx.Err() != nil {
+		defer g.running.Done()
+		return Record{}, nil, g.abandon(ctx, c, next.Owner, prev)
+	}
 	if err == nil {
 		err = c.checkLease(sent)
 	}
 	if err == nil {
 		return rec, newAttempt(g, c, rec, sent), nil
 	}
-	g.running.Done()
+	defer g.running.Done()
 	if !errors.Is(err, ErrConflict) {
 		if ctx.Err() != nil || !nothingWritten(err) {
 			g.withdraw(ctx, next.Key, next.Owner, prev, acknowledged)
@@ -283,6 +287,24 @@ func (g *Guard) attemptRecord(c *call, prev *Record) Record {
 	return rec
 }
 
+// abandon undoes a claim during which ctx has ended, and returns the call's error. The function could only fail with that context,
+// which would interrupt the key although nothing has happened. A program often exits next, so abandon waits for the store as long
+// as the end of an attempt does.
+func (g *Guard) abandon(ctx context.Context, c *call, owner string, prev *Record) error {
+	writing, cancel := g.recording()
+	defer cancel()
+	backoff := g.backoff()
+	err := g.undoClaim(writing, c.key, owner, prev)
+	for backoff.Again(writing, err) {
+		err = g.undoClaim(writing, c.key, owner, prev)
+	}
+	if err == nil {
+		return ctx.Err()
+	}
+	g.emit(c.event(EventStoreError, &Record{}, &storeCallError{"withdraw the claim of", c.key, err}))
+	return fmt.Errorf("%w: nothing was run, but the claim could not be withdrawn, so resolve the key if it becomes interrupted: %s", ctx.Err(), err.Error())
+}
+
 // withdraw undoes a claim whose write ended with an open outcome, best effort:
 // the function has not run, so a new key should not look interrupted, and one
 // that was taken over goes back to what it was.
@@ -313,6 +335,11 @@ func (g *Guard) withdraw(ctx context.Context, key Key, owner string, prev *Recor
 func (g *Guard) tryWithdraw(ctx context.Context, key Key, owner string, prev *Record) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
+	return g.undoClaim(ctx, key, owner, prev)
+}
+
+// undoClaim replaces the claim of owner with prev, or deletes it if prev is nil.
+func (g *Guard) undoClaim(ctx context.Context, key Key, owner string, prev *Record) error {
 	rec, err := g.store.Get(ctx, key)
 	switch {
 	case err != nil || rec.Owner != owner: // nothing was written
@@ -320,7 +347,9 @@ func (g *Guard) tryWithdraw(ctx context.Context, key Key, owner string, prev *Re
 	case prev == nil:
 		err = g.store.Delete(ctx, rec.Key, rec.Version)
 	default:
-		_, err = g.store.Swap(ctx, rec.Version, *prev)
+		restored := *prev
+		restored.fence = prev.Fence() // it may derive from the version, which changes
+		_, err = g.store.Swap(ctx, rec.Version, restored)
 	}
 	if errors.Is(err, ErrNotFound) {
 		return nil
