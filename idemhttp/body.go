@@ -36,6 +36,8 @@ type spooled struct {
 	parsed []byte    // the form that other code parsed from the body, or nil: see parsedForm
 	// consumed means that other code has read some or all of the body, and this is the remainder.
 	consumed bool
+	// unreadable stands in for a body whose first read has panicked, or is nil. Such a body is fingerprinted as empty.
+	unreadable io.Reader
 }
 
 // mayHaveBody reports whether the body must be read. A ContentLength of 0 does not show that it is empty:
@@ -53,7 +55,15 @@ func spool(r *http.Request, memory, limit int64, dir string) (*spooled, error) {
 		return &spooled{}, nil
 	}
 	memory = min(memory, limit)
-	start, err := readStart(r.Body, r.ContentLength, memory+1)
+	body := io.Reader(r.Body)
+	if r.ContentLength == 0 {
+		var panicked bool
+		body, panicked = tryFirstRead(body)
+		if panicked {
+			return &spooled{unreadable: body}, nil
+		}
+	}
+	start, err := readStart(body, r.ContentLength, memory+1)
 	n := int64(len(start))
 	switch {
 	case err != nil:
@@ -63,7 +73,7 @@ func spool(r *http.Request, memory, limit int64, dir string) (*spooled, error) {
 	case n > limit:
 		return nil, errBodyTooLarge
 	}
-	return spoolFile(io.MultiReader(bytes.NewReader(start), r.Body), limit, dir)
+	return spoolFile(io.MultiReader(bytes.NewReader(start), body), limit, dir)
 }
 
 // readStart reads until the body ends or most bytes are there. The promised
@@ -135,7 +145,7 @@ func (s *spooled) digest() []byte {
 	return sum[:]
 }
 
-// reader returns the body from its start, as a handler may read it.
+// reader returns the body from its start.
 func (s *spooled) reader() io.ReadCloser {
 	switch {
 	case s.size == 0:
@@ -144,6 +154,14 @@ func (s *spooled) reader() io.ReadCloser {
 		return io.NopCloser(bytes.NewReader(s.memory))
 	}
 	return io.NopCloser(io.NewSectionReader(s.file, 0, s.size))
+}
+
+// forHandler is reader for the application, to which an unreadable body must not look empty.
+func (s *spooled) forHandler() io.ReadCloser {
+	if s.unreadable != nil {
+		return io.NopCloser(s.unreadable)
+	}
+	return s.reader()
 }
 
 // close removes the file. Its errors concern nobody: the content was used.

@@ -44,6 +44,60 @@ func TestBodyWithoutLengthArrives(t *testing.T) {
 	}
 }
 
+func TestBodyWhoseReadPanics(t *testing.T) {
+	t.Parallel()
+	brokenAfter := func(text string) io.ReadCloser { return io.NopCloser(io.MultiReader(strings.NewReader(text), nil)) }
+	for name, tt := range map[string]struct {
+		body                   func() io.ReadCloser
+		length                 int64
+		reads, reached, panics bool
+	}{
+		"nil and unused":      {reached: true},
+		"nil and read":        {reads: true, reached: true, panics: true},
+		"nil with a length":   {length: 4, panics: true},
+		"nil, unknown length": {length: -1, panics: true},
+		"broken and read":     {body: func() io.ReadCloser { return brokenAfter("") }, reads: true, reached: true, panics: true},
+		"broken after a byte": {body: func() io.ReadCloser { return brokenAfter("a") }, panics: true},
+	} {
+		for way, opts := range map[string][]idemhttp.Option{
+			"key in the header": nil,
+			"no key":            {idemhttp.KeyFields("id"), idemhttp.MissingKey(idemhttp.Allow)},
+		} {
+			t.Run(name+"/"+way, func(t *testing.T) {
+				reached := false
+				h := http.MaxBytesHandler(protectInMemory(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+					reached = true
+					if tt.reads {
+						_, _ = io.Copy(io.Discard, r.Body)
+					}
+				}), opts...), 1<<20)
+				w, r := httptest.NewRecorder(), withoutLength(t, "application/json", "")
+				r.Body, r.ContentLength = nil, tt.length
+				if tt.body != nil {
+					r.Body = tt.body()
+				}
+				if tt.panics {
+					require.PanicsWithError(t, "runtime error: invalid memory address or nil pointer dereference", func() { h.ServeHTTP(w, r) })
+				} else {
+					h.ServeHTTP(w, r)
+					require.Equal(t, http.StatusOK, w.Code)
+				}
+				require.Equal(t, tt.reached, reached)
+			})
+		}
+	}
+}
+
+func TestProxyForwardsNoBrokenBody(t *testing.T) {
+	t.Parallel()
+	handler, bodies := collectBodies()
+	proxy := protectInMemory(t, newProxy(t, start(t, handler).URL))
+	r := withoutLength(t, "", "")
+	r.Body = io.NopCloser(io.MultiReader(nil, strings.NewReader("text")))
+	require.Panics(t, func() { proxy.ServeHTTP(httptest.NewRecorder(), r) })
+	require.Empty(t, bodies)
+}
+
 type readDeadlines struct {
 	http.ResponseWriter
 	set []time.Time
@@ -79,7 +133,7 @@ func TestEmptyBodiesShareAFingerprint(t *testing.T) {
 	for _, contentType := range []string{"", "application/json", "application/xml", "application/x-www-form-urlencoded", "multipart/form-data; boundary=B"} {
 		handler, bodies := collectBodies()
 		send := connectBy(t, "directly", protectInMemory(t, handler))
-		for _, empty := range []io.ReadCloser{nil, http.NoBody, io.NopCloser(strings.NewReader(""))} {
+		for _, empty := range []io.ReadCloser{nil, http.NoBody, io.NopCloser(strings.NewReader("")), http.MaxBytesReader(nil, nil, 1)} {
 			r := withoutLength(t, contentType, "")
 			r.Body = empty
 			require.Equal(t, http.StatusOK, send(r).status, contentType)

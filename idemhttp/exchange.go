@@ -52,8 +52,8 @@ func (x *exchange) run(ctx context.Context, a *idem.Attempt) (value []byte, err 
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, exchangeKey{}, x), x.m.handlerTimeout)
 	defer cancel()
 	r := x.r.WithContext(ctx)
-	r.Body = x.body.reader()
-	r.GetBody = func() (io.ReadCloser, error) { return x.body.reader(), nil } // for who sends it on
+	r.Body = x.body.forHandler()
+	r.GetBody = func() (io.ReadCloser, error) { return x.body.forHandler(), nil } // for who sends it on
 	if x.m.accepted != nil {                                                  // it could not read a response in Brotli, for example
 		r.Header = r.Header.Clone()
 		r.Header.Del("Accept-Encoding")
@@ -182,7 +182,7 @@ func (x *exchange) answer(ctx context.Context, res idem.Result[[]byte], err erro
 	gone := x.r.Context().Err() != nil || errors.Is(err, errGone)
 	if x.m.failOpen && !gone && refusal.MayFailOpen(err) {
 		r := x.r.WithContext(x.r.Context())
-		r.Body = x.body.reader()
+		r.Body = x.body.forHandler()
 		x.m.bypass(x.w, r, x.next, err)
 		return StatusIgnored
 	}

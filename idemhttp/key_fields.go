@@ -21,7 +21,7 @@ func (m *middleware) protectByFields(w http.ResponseWriter, r *http.Request, nex
 		m.refuse(w, r, idem.Key{Scope: scope}, bodyProblem(err), err)
 	case m.missing == Allow:
 		restored := r.WithContext(r.Context())
-		restored.Body = body.reader()
+		restored.Body = body.forHandler()
 		defer removeUploads(restored)
 		m.unprotected(w, restored, next, err)
 		m.onAnswer(r, StatusIgnored)

@@ -82,6 +82,9 @@ func rewrite(r *httputil.ProxyRequest, target *url.URL) {
 		}
 	}
 	if x := exchangeOf(r.In.Context()); x != nil {
+		if x.body.unreadable != nil {
+			_, _ = x.body.unreadable.Read(nil) // panics, so that the body is not forwarded as empty
+		}
 		if r.Out.Body == nil && x.body.size > 0 && mayHaveBody(r.In) { // ReverseProxy drops a body whose ContentLength is 0
 			r.Out.Body = r.In.Body
 		}
