@@ -54,7 +54,7 @@ func (x *exchange) run(ctx context.Context, a *idem.Attempt) (value []byte, err 
 	r := x.r.WithContext(ctx)
 	r.Body = x.body.forHandler()
 	r.GetBody = func() (io.ReadCloser, error) { return x.body.forHandler(), nil } // for who sends it on
-	if x.m.accepted != nil {                                                  // it could not read a response in Brotli, for example
+	if x.m.accepted != nil {                                                      // it could not read a response in Brotli, for example
 		r.Header = r.Header.Clone()
 		r.Header.Del("Accept-Encoding")
 	}
