@@ -258,6 +258,9 @@ func chosenParts(input any, choice fields.Choice) (Parts, error) {
 		if err := fields.CheckPath(path); err != nil {
 			return nil, err
 		}
+		if !slices.Contains(choice.Only, path) && fields.Declares(reflect.TypeOf(input), path) {
+			continue // ignoring a name that the encoder does not use can only cause a mismatch
+		}
 		if !fields.MayHave(reflect.TypeOf(input), path) { // a misspelled name would make different inputs match
 			return nil, fmt.Errorf("%T has no field %q: use the name that the field has in JSON", input, path)
 		}

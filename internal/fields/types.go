@@ -11,35 +11,56 @@ import (
 )
 
 // MayHave reports whether the JSON encoding of a value of type t can have a field at path.
-func MayHave(t reflect.Type, path string) bool {
+func MayHave(t reflect.Type, path string) bool { return asEncoded.mayHave(t, path) }
+
+// Declares reports whether the fields and tags of t spell path, even if the encoder does not use them.
+func Declares(t reflect.Type, path string) bool { return asDeclared.mayHave(t, path) }
+
+// reading is how the names of a type's fields are determined.
+type reading int
+
+const (
+	asEncoded reading = iota
+	asDeclared
+)
+
+func (r reading) tagOf(f reflect.StructField) jsontype.Tag {
+	if r == asEncoded {
+		return jsontype.TagOf(f)
+	}
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	return jsontype.Tag{Name: name}
+}
+
+func (r reading) mayHave(t reflect.Type, path string) bool {
 	if path == "" || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
 		return true
 	}
-	if jsontype.IsText(t) {
+	if r == asEncoded && jsontype.IsText(t) {
 		return false
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return MayHave(t.Elem(), path)
+		return r.mayHave(t.Elem(), path)
 	case reflect.Slice, reflect.Array:
 		if hasIndex(path) {
 			_, path, _ = strings.Cut(path, ".")
 		}
-		return t.Elem() == t || MayHave(t.Elem(), path)
+		return t.Elem() == t || r.mayHave(t.Elem(), path)
 	case reflect.Struct:
-		return structMayHave(t, path, nil)
+		return r.structMayHave(t, path, nil)
 	default:
 		return t.Kind() == reflect.Map || t.Kind() == reflect.Interface
 	}
 }
 
-// structMayHave is MayHave for a struct. outer lists the structs that embed it through a tag, which can form a cycle.
-func structMayHave(t reflect.Type, path string, outer []reflect.Type) bool {
+// structMayHave is mayHave for a struct. outer lists the structs that embed it through a tag, which can form a cycle.
+func (r reading) structMayHave(t reflect.Type, path string, outer []reflect.Type) bool {
 	if slices.Contains(outer, t) {
 		return false
 	}
 	return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
-		tag := jsontype.TagOf(f)
+		tag := r.tagOf(f)
 		if tag.Omitted {
 			return false
 		}
@@ -50,7 +71,7 @@ func structMayHave(t reflect.Type, path string, outer []reflect.Type) bool {
 			}
 			switch {
 			case inner.Kind() == reflect.Struct:
-				return structMayHave(inner, path, append(outer, t))
+				return r.structMayHave(inner, path, append(outer, t))
 			case inner.Kind() == reflect.Map, inner == reflect.TypeFor[json.RawMessage]():
 				return true
 			}
@@ -60,6 +81,6 @@ func structMayHave(t reflect.Type, path string, outer []reflect.Type) bool {
 		if f.Anonymous {
 			named = tag.Name != "" || named && f.Type.Kind() != reflect.Struct && f.Type.Kind() != reflect.Pointer
 		}
-		return exact && named && MayHave(f.Type, rest)
+		return exact && named && r.mayHave(f.Type, rest)
 	})
 }

@@ -55,3 +55,17 @@ func TestFuncComparesChosenFields(t *testing.T) {
 	}
 	require.Equal(t, map[string]int{"old": 1, "ignore": 1, "only": 1, "key": 1}, runs)
 }
+
+// No version of Go encodes a name with an apostrophe.
+func TestChosenNameThatIsNotEncoded(t *testing.T) {
+	t.Parallel()
+	var input struct {
+		ID   int
+		Note string `json:"it's"` //nolint:staticcheck // the subject of this test
+	}
+	g := guardOn(t, idem.NewMemoryStore(idem.MemoryConfig{}))
+	_, err := idem.Do(t.Context(), g, order, input, mustNotRun[int](t), idem.WithCompareFields("it's"))
+	require.ErrorIs(t, err, idem.ErrInvalidInput, "all inputs would match")
+	_, err = idem.Do(t.Context(), g, order, input, returns(1, nil), idem.WithIgnoreFields("it's"))
+	require.NoError(t, err, "releases accept it")
+}
