@@ -85,6 +85,9 @@ func TestPrometheusFiles(t *testing.T) {
 	}
 	alerts := expressions(rules, "expr")
 	require.NotEmpty(t, alerts)
+	for _, series := range regexp.MustCompile(`idem_[a-z_]+\{reason="[^"]*"\}`).FindAllString(strings.Join(alerts, "\n"), -1) {
+		require.Contains(t, metricsOf(t, c), series)
+	}
 	require.Subset(t, slices.Sorted(maps.Keys(served)), names(alerts...))
 	require.Equal(t, slices.Sorted(maps.Keys(served)), names(expressions(dashboard, "expr")...), "the dashboard")
 	require.Equal(t, slices.Sorted(maps.Keys(served)), names(string(read("README.md"))), "the page")

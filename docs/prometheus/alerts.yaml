@@ -59,6 +59,32 @@ groups:
         annotations:
           summary: Clients use keys again for something else
           description: More than 5 % of the calls come with a key that was used with other content. "idemctl report" names the keys.
+      - alert: IdemReplaySurge
+        expr: >-
+          sum without (outcome) (increase(idem_calls_total{outcome="replayed"}[15m]))
+          / (sum without (outcome) (increase(idem_calls_total[15m])) >= 100)
+          - sum without (outcome) (increase(idem_calls_total{outcome="replayed"}[1d] offset 15m))
+          / sum without (outcome) (increase(idem_calls_total[1d] offset 15m)) > 0.25
+        for: 5m
+        labels:
+          severity: info
+        annotations:
+          summary: The share of replays has risen suddenly
+          description: >-
+            The share of calls that are replays is more than 25 percentage points above that of the preceding day. Clients may be retrying
+            after timeouts, or sending one key for separate operations. "idemctl stats" lists the most replayed keys.
+      - alert: IdemMissingKeys
+        expr: >-
+          sum without (reason) (increase(idem_rejected_calls_total{reason="missing"}[15m]))
+          / (sum without (outcome) (increase(idem_calls_total[15m])) >= 100) > 0.05
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Clients send no idempotency key
+          description: >-
+            More than 5 % of the calls are rejected because they have no key, so their work is not done. Check whether a new version of a
+            client omits the key, or a gateway removes its header.
       - alert: IdemStoreWarning
         expr: idem_store_warnings > 0
         for: 15m
