@@ -31,6 +31,7 @@ type story struct {
 	findings []string // "SEVERITY NAME"; there must be no others
 	shows    string   // a pattern in the report and its page
 	hides    string   // a pattern in neither the report nor the findings
+	recent   bool     // report --since 24h must have the same findings
 }
 
 var stories = []story{
@@ -103,8 +104,8 @@ var stories = []story{
 	{name: "items will be retried", findings: []string{"note retryable"}, shows: `2 keys failed, and the next call retries them.*exit code 3`, happen: func(s *shop) {
 		s.batch(1, 5, `[ $1 -gt 2 ] || exit 3`)
 	}},
-	{name: "a scope fails permanently", findings: []string{"note failed-calls"}, shows: `shop0 \(50 calls failed\)`, happen: failingScope(idem.Permanent(errors.New("down")))},
-	{name: "a scope fails with plain errors", findings: []string{"note failed-calls"}, shows: `shop0 \(50 calls failed\)`, happen: failingScope(errors.New("down"))},
+	{name: "a scope fails permanently", findings: []string{"note failed-calls"}, shows: `shop0 \(its latest 50 calls failed\)`, happen: failingScope(idem.Permanent(errors.New("down")))},
+	{name: "a scope fails with plain errors", findings: []string{"note failed-calls"}, shows: `shop0 \(its latest 50 calls failed\)`, happen: failingScope(errors.New("down"))},
 	{name: "a job is killed", findings: []string{"problem interrupted"}, shows: `(?s)get .*tiny/a.*tiny\b[^/]`, happen: func(s *shop) {
 		s.calls(20, 2, nil)
 		s.exits(137, "run", "--scope", "tiny", "--key", "a", "sh", "-c", "kill -9 $$")
@@ -120,23 +121,31 @@ var stories = []story{
 			s.exits(0, "run", "--scope", "s", "--key", item, "--mark-done", "--force", "--", "sh", "-c", "exit 3", "sh", item)
 		}
 	}},
-	{name: "last night's batch was stopped", findings: []string{"note unfinished-batches"}, shows: `period ended: dump@\S+ \(\d+ of 500 not started`, hides: promise, happen: func(s *shop) {
+	{name: "last night's batch was stopped", recent: true, findings: []string{"note unfinished-batches"}, shows: `period ended: dump@\S+ \(\d+ of 500 not started`, hides: promise, happen: func(s *shop) {
 		stopLastNight(s)
 		require.Regexp(s.t, `dump@.*\s\d+\s+500\s`, s.exits(0, "stats", "--scope", "dump@*"))
 	}},
-	{name: "the next day's batch has succeeded", happen: func(s *shop) {
+	{name: "the next day's batch has succeeded", recent: true, happen: func(s *shop) {
 		stopLastNight(s)
 		s.dump(0, "2001-01-02@UTC", 2, "true")
 	}},
-	{name: "an hourly batch has failed for 22 hours", findings: []string{"note retryable"}, shows: `(?s)1 key failed in a period that has ended.*dump@\* \(22 periods\)`, hides: promise + "|more scope", happen: func(s *shop) {
+	{name: "an hourly batch has failed for 22 hours", recent: true, findings: []string{"note retryable"}, shows: `(?s)1 key failed in a period that has ended.*omits 21 keys of earlier periods.*dump@\* \(22 periods\)`, hides: promise + "|more scope", happen: func(s *shop) {
 		for hour := range 22 {
 			s.dump(1, fmt.Sprintf("2001-01-01T%02d_00:00@UTC", hour), 1, "false")
 		}
 		require.NotRegexp(s.t, promise, s.exits(0, "stats", "--scope", "dump@2001-01-01T21_00:00@UTC"))
 	}},
-	{name: "a day's failure is final", findings: []string{"note failed-period"}, shows: "exit code 1", hides: promise + "|purge|mark", happen: func(s *shop) {
+	{name: "a day's failure is final", recent: true, findings: []string{"note failed-period"}, shows: "exit code 1", hides: promise + "|purge|mark|earlier periods", happen: func(s *shop) {
 		s.exits(1, "run", "--key", "news", "--once-per", "day", "--on-failure", "replay", "false")
 	}},
+	{name: "three days' failures are final", recent: true, findings: []string{"note failed-period"}, shows: "omits 2 keys of earlier periods", happen: func(s *shop) {
+		for day := range 3 {
+			s.exits(1, "run", "--key", fmt.Sprintf("news@2001-01-%02d@UTC", 1+day), "--on-failure", "replay", "false")
+		}
+	}},
+	{name: "a large dump runs after 24 small ones", happen: largeDump(1, 10*time.Minute)},
+	{name: "a dump has run for two hours", findings: []string{"warning stuck"}, happen: largeDump(1, 2*time.Hour)},
+	{name: "a dump runs for the third time", recent: true, findings: []string{"note rerunning"}, shows: `running again.*dump@\S+/25`, happen: largeDump(3, time.Minute)},
 }
 
 // promise matches what no text may say about a period that has ended.
@@ -168,6 +177,9 @@ func (c story) check(s *shop) {
 	report := s.exits(0, "report")
 	for _, document := range []string{doctor, s.exits(0, "report", "-o", "json")} {
 		require.ElementsMatch(t, c.findings, findingsIn(t, document), report)
+	}
+	if c.recent {
+		require.ElementsMatch(t, c.findings, findingsIn(t, s.exits(0, "report", "--since", "24h", "-o", "json")))
 	}
 	require.Equal(t, len(c.findings) == 0 || strings.HasPrefix(c.findings[0], "note"), code == 0, "notes do not fail --strict")
 
@@ -267,10 +279,28 @@ func slowBackup(s *shop) {
 	s.exits(0, "run", "--key", "backup", "--once-per", "week", "true")
 	s.rewrite(func(rec *idem.Record) {
 		if strings.HasPrefix(rec.Key.ID, "backup@") {
-			rec.State, rec.Value, rec.Owner = idem.Processing, nil, "elsewhere"
-			rec.StartedAt, rec.LeaseUntil = rec.StartedAt.Add(-10*time.Minute), rec.ExpiresAt
+			runElsewhere(rec, 10*time.Minute)
 		}
 	})
+}
+
+// largeDump leaves the last item of a daily batch running, after 24 quick ones.
+func largeDump(attempt int, ran time.Duration) func(*shop) {
+	return func(s *shop) {
+		s.dump(0, "2999-01-01@UTC", 25, "true")
+		s.rewrite(func(rec *idem.Record) {
+			if rec.Key.ID == "25" {
+				rec.Attempt = attempt
+				runElsewhere(rec, ran)
+			}
+		})
+	}
+}
+
+// runElsewhere turns a completed record into an attempt that is still running on another machine.
+func runElsewhere(rec *idem.Record, ran time.Duration) {
+	rec.State, rec.Value, rec.Owner = idem.Processing, nil, "elsewhere"
+	rec.StartedAt, rec.LeaseUntil = rec.StartedAt.Add(-ran), rec.ExpiresAt
 }
 
 func failOnce(s *shop) {

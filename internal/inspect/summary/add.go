@@ -60,6 +60,9 @@ func (s *Summary) Add(r *idem.Record, name string, ownerAlive *bool) {
 	}
 	s.addToLists(&s.entry, r.BuiltinKind())
 	s.judgeRecord(r, &s.entry)
+	if state == shown.Processing && r.Attempt >= NotedAttempt && shown.Periodic(r) {
+		s.Attention.Reruns.add(1, &s.entry)
+	}
 	if state == shown.Expired && r.Unresolved() {
 		s.Unresolved.Add(&s.entry)
 	}
@@ -170,10 +173,14 @@ func (s *Summary) stuckAfter(scope string) time.Duration {
 	return 24 * time.Hour
 }
 
-// periodicAllowance is how long a periodic key of run may take in any case, because it shares its scope with unrelated jobs.
+// periodicAllowance is how long a periodic command may take in any case. A key of run shares its scope with unrelated jobs, and
+// the scope of each is new in every period, so its history has only the items that finished first.
 func periodicAllowance(e *Entry, builtinKind string) time.Duration {
-	if builtinKind != kind.Run || !period.In(e.ID) {
+	if builtinKind != kind.Run || !period.InKey(e.Scope, e.ID) {
 		return 0
+	}
+	if !period.In(e.ID) { // an item of each
+		return time.Hour
 	}
 	if place, _ := period.PlaceOf("", e.ID); place.Hourly() {
 		return time.Hour

@@ -12,6 +12,8 @@ type Failures struct {
 	Ended       int64  `json:"retryable_ended"`       // those of Retryable whose period has ended
 	GivenUp     Sample `json:"given_up"`              // failed commands without a period, unless an operator resolved them
 	Periodic    Sample `json:"periodic"`              // the same with a calendar period
+
+	AllPeriodic int64 `json:"periodic_all"` // like Periodic.Count, but including the superseded periods
 }
 
 // Sample counts keys, and keeps the one whose attempt began first.

@@ -130,14 +130,41 @@ func TestResolvedFailureIsNotNoted(t *testing.T) {
 
 func TestPeriodicKeyIsStuckLater(t *testing.T) {
 	t.Parallel()
-	for id, limit := range map[string]time.Duration{"a": time.Minute, "a@2001-01-01T00+00:00@UTC": time.Hour, "a@2001-W01@UTC": 24 * time.Hour} {
+	for key, limit := range map[string]time.Duration{
+		"run/a":                         time.Minute,
+		"run/a@2001-01-01T00+00:00@UTC": time.Hour,
+		"run/a@2001-W01@UTC":            24 * time.Hour,
+		"a@2001-W01@UTC/item":           time.Hour,
+	} {
+		scope, _, _ := strings.Cut(key, "/")
 		for want, ran := range []time.Duration{limit - time.Second, limit + time.Second} {
-			s := New(time.Now(), 1, []idem.HourCounts{{Scopes: map[string]idem.CallCounts{"run": {Ran: idem.Durations{time.Second: 30}}}}})
-			rec := command(t, "run/"+id, "processing")
+			s := New(time.Now(), 1, []idem.HourCounts{{Scopes: map[string]idem.CallCounts{scope: {Ran: idem.Durations{time.Second: 30}}}}})
+			rec := command(t, key, "processing")
 			rec.StartedAt = s.At.Add(-ran)
 			s.Add(rec, "processing", nil)
-			require.EqualValues(t, want, s.Stuck.Count, "%s after %s", id, ran)
+			require.EqualValues(t, want, s.Stuck.Count, "%s after %s", key, ran)
 		}
+	}
+}
+
+func TestRerunIsNotedFromTheThirdAttempt(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		key, state string
+		attempt    int
+		noted      int64
+	}{
+		{"run/a@2001-01-01@UTC", "processing", 2, 0},
+		{"run/a@2001-01-01@UTC", "processing", 3, 1},
+		{"a@2001-01-01@UTC/item", "processing", 4, 1},
+		{"a@2001-01-01@UTC/item", "completed", 4, 0},
+		{"a@2001-01-01@UTC/item", "retryable", 4, 0},
+		{"run/a", "processing", 4, 0},
+	} {
+		s, rec := New(time.Now(), 1, nil), command(t, c.key, c.state)
+		rec.Attempt = c.attempt
+		s.Add(rec, c.state, nil)
+		require.Equal(t, c.noted, s.Attention.Reruns.Count, "%+v", c)
 	}
 }
 

@@ -3,13 +3,11 @@ package summary
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/spelling"
 )
 
 // Summary is the result of one pass over the records, in constant memory. Its JSON is the response to GET /v1/summary.
@@ -154,13 +152,10 @@ func (s *Summary) Selected(scope string) bool {
 	if s.Only == nil {
 		return true
 	}
-	others := s.Only.Selector
-	_, others.Prefix, _ = strings.Cut(others.Prefix, "/")
-	others.Scope, others.Since = "", spelling.Cutoff{}
 	if scope == idem.OtherScopes {
-		return others.Empty() && s.Only.Scope == "" && s.Only.Prefix == ""
+		return s.countsLatestRecords() && s.Only.Scope == "" && s.Only.Prefix == ""
 	}
-	return s.Only.CoversScope(scope) && (others.Empty() || s.met[scope])
+	return s.Only.CoversScope(scope) && (s.countsLatestRecords() || s.met[scope])
 }
 
 // HoursBetween counts whole clock hours, as the history does.

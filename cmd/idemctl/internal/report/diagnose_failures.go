@@ -5,7 +5,6 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -31,7 +30,8 @@ func diagnoseFailures(a *app.App, f *findings, s *statistics) {
 		if failures.Ended == keys.Count {
 			given.fix = periodFix
 		}
-		f.add(severityNote, "retryable", describeRetryable(keys.Count, failures.Interrupted, failures.Ended)+s.oldestText(keys), given)
+		seen := describeRetryable(keys.Count, failures.Interrupted, failures.Ended) + s.oldestText(keys)
+		f.add(severityNote, "retryable", seen+supersededText(s.Retryable.Count-keys.Count), given)
 	}
 	if keys := failures.GivenUp; keys.Count > 0 {
 		f.add(severityNote, "given-up", app.Plural(int(keys.Count), "command")+" failed permanently"+s.oldestText(keys), advice{
@@ -41,7 +41,8 @@ func diagnoseFailures(a *app.App, f *findings, s *statistics) {
 		})
 	}
 	if keys := failures.Periodic; keys.Count > 0 {
-		f.add(severityNote, "failed-period", app.Plural(int(keys.Count), "periodic command")+" failed"+s.oldestText(keys), advice{
+		seen := app.Plural(int(keys.Count), "periodic command") + " failed" + s.oldestText(keys)
+		f.add(severityNote, "failed-period", seen+supersededText(failures.AllPeriodic-keys.Count), advice{
 			why:      "The failure is final for its period, whose work may be incomplete.",
 			fix:      periodFix,
 			commands: []string{s.listHint(a, "-o wide", "failed"), a.KeyHint("get", keys.Oldest.Key(), "")},
@@ -49,14 +50,32 @@ func diagnoseFailures(a *app.App, f *findings, s *statistics) {
 	}
 }
 
+// diagnoseReruns reports the periodic commands whose failures are hidden by a running attempt.
+func diagnoseReruns(a *app.App, f *findings, s *statistics) {
+	keys := *s.Attention.Reruns
+	if keys.Count == 0 {
+		return
+	}
+	seen := fmt.Sprintf("%s running again after at least %d unsuccessful attempts", app.IsAre(keys.Count, "periodic command"), summary.NotedAttempt-1)
+	f.add(severityNote, "rerunning", seen+s.oldestText(keys), advice{
+		why:      "The earlier attempts failed or were interrupted, and this one may end in the same way.",
+		fix:      "Find the cause in the job's log. If the command needs more time, raise --timeout.",
+		commands: []string{a.KeyHint("get", keys.Oldest.Key(), "")},
+	})
+}
+
+// supersededText explains why ls lists more keys than a finding counts, if it does.
+func supersededText(count int64) string {
+	if count == 0 {
+		return ""
+	}
+	return "; this note omits " + app.Plural(int(count), "key") + " of earlier periods"
+}
+
 // oldestText is the end of a finding, which names a key and its error.
 func (s *statistics) oldestText(keys summary.Sample) string {
 	e := keys.Oldest
-	oldest := "the oldest"
-	if period.InKey(e.Scope, e.ID) {
-		oldest = "earlier periods aside, the oldest"
-	}
-	text := fmt.Sprintf("; %s began %s: %s", oldest, render.Relative(e.StartedAt, s.now()), render.ShellQuote(e.Key().String()))
+	text := fmt.Sprintf("; the oldest began %s: %s", render.Relative(e.StartedAt, s.now()), render.ShellQuote(e.Key().String()))
 	if e.Error != "" {
 		text += " (" + render.Printable(e.Error) + ")"
 	}

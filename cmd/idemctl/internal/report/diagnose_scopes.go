@@ -79,9 +79,9 @@ func diagnoseFailingScopes(a *app.App, f *findings, s *statistics) {
 	scopes := slices.SortedFunc(maps.Keys(failing), func(x, y string) int { return cmp.Or(cmp.Compare(failing[y], failing[x]), cmp.Compare(x, y)) })
 	var named []string
 	for _, scope := range scopes {
-		named = append(named, fmt.Sprintf("%s (%s failed)", render.Printable(scope), app.Plural(int(failing[scope]), "call")))
+		named = append(named, fmt.Sprintf("%s (its latest %s failed)", render.Printable(scope), app.Plural(int(failing[scope]), "call")))
 	}
-	seen := app.Plural(len(scopes), "scope") + " had no successful call in the latest hours of use: " + firstFew(named, int64(len(scopes)))
+	seen := app.IsAre(int64(len(scopes)), "scope") + " failing: " + firstFew(named, int64(len(scopes)))
 	f.add(severityNote, "failed-calls", seen, advice{
 		why:      "The work of such a scope is not being done.",
 		fix:      "Find the errors in the scope's records, or else in the log of the program that makes the calls.",

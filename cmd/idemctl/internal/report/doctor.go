@@ -42,7 +42,8 @@ Warnings, of which those about calls cover the last 14 days:
                        last one was removed
   stuck                an attempt has run for ten times its scope's 99th
                        percentile, or for a day if fewer than 20 have finished;
-                       run --once-per gets at least a day, or an hour if hourly
+                       run --once-per gets at least a day, or an hour if hourly,
+                       and an item of each --once-per gets at least an hour
   shared-key           one key was used with many different inputs
   short-retention      duplicates arrived shortly before their records expired
   outbox-lag           an event has been pending for more than 10 minutes
@@ -72,6 +73,7 @@ Notes:
                        unless its period has ended
   given-up             a command failed permanently and is not resolved
   failed-period        the same, in a calendar period
+  rerunning            a periodic command is on its third or a later attempt
   unfinished-batches   items of a list never started, and none is running;
                        a call that stopped at --limit does not count
   failed-calls         a scope had at least 10 failed calls in 24 hours, after

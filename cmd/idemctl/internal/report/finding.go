@@ -52,6 +52,7 @@ func diagnose(a *app.App, s *statistics) []finding {
 	f := findings{list: []finding{}}
 	diagnoseAttempts(a, &f, s)
 	diagnoseFailures(a, &f, s)
+	diagnoseReruns(a, &f, s)
 	diagnoseBatches(a, &f, s)
 	diagnoseFailingScopes(a, &f, s)
 	diagnoseUnresolved(&f, s)
