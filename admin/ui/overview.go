@@ -3,10 +3,12 @@ package ui
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -109,6 +111,11 @@ type overview struct {
 	Filter  filter         // none, for links
 
 	Outboxes []admin.OutboxStats // that have something to show
+}
+
+// ListsPeriodicKey reports whether one of the interrupted keys on the page has a period.
+func (o *overview) ListsPeriodicKey() bool {
+	return slices.ContainsFunc(o.Interrupted.First, func(e *summary.Entry) bool { return period.InKey(e.Scope, e.ID) })
 }
 
 func (h *Handler) overview(r *http.Request) (answer, error) {

@@ -2,6 +2,7 @@ package ui_test
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,5 +26,14 @@ func TestRecordPagesPromiseNoRetryAfterThePeriod(t *testing.T) {
 				require.Equal(t, promised, promise.MatchString(page), page)
 			}
 		}
+	}
+}
+
+func TestOverviewMentionsPeriodsOnlyForPeriodicKeys(t *testing.T) {
+	t.Parallel()
+	for id, mentioned := range map[string]bool{"a": false, "a@2020-01-01@UTC": true} {
+		s := newSite(t, ui.Config{})
+		s.item(t, id, "interrupted", "exit code 1", nil)
+		require.Equal(t, mentioned, strings.Contains(s.page(t, ""), "has ended"), id)
 	}
 }

@@ -82,7 +82,7 @@ func TestOverviewOfAFile(t *testing.T) {
 	require.Contains(t, page, "shop.db")
 	require.Contains(t, page, "<span>executed</span> 1,234")
 	require.Contains(t, page, "<td>0</td><td>17</td><td>3</td><td>4</td>")
-	require.Contains(t, page, "not known 4, mismatch 3", "the trouble of a scope")
+	require.Contains(t, page, "4 calls failed for an unrecorded reason, 3 calls reused a key with different input", "the trouble of a scope")
 	_, page = s.get(t, "?days=14")
 	require.Contains(t, page, "<span>executed</span> 6,234")
 }

@@ -33,7 +33,7 @@ func NextCall(rec *idem.Record, does string) string {
 	case end.IsZero():
 		return does + ", unless the period " + name + " has ended"
 	case PeriodEnded(rec):
-		return "has another key under --once-per, because the period " + name + " has ended"
+		return "uses a new key: the period " + name + " has ended"
 	}
 	return does
 }

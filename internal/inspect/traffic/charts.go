@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
-// Charts draws what became of calls, the hit rate, why calls got no result, and how long functions ran.
+// Charts draws what became of calls, the replay rate, why calls got no result, and how long functions ran.
 func (c *Calls) Charts() []*chart.Chart {
 	charts := []*chart.Chart{c.outcomes(), c.hitRate(), c.troubles(), c.durations()}
 	names := make([]string, c.Count)
@@ -89,7 +89,7 @@ func (c *Calls) outcomes() *chart.Chart {
 }
 
 func (c *Calls) hitRate() *chart.Chart {
-	drawn := &chart.Chart{Title: "Hit rate", Lines: true, Top: 1, Format: percent}
+	drawn := &chart.Chart{Title: "Replay rate", Lines: true, Top: 1, Format: percent}
 	if c.Sum.Answered() == 0 {
 		return drawn
 	}
@@ -152,13 +152,14 @@ func (c *Calls) durations() *chart.Chart {
 
 // Ranking lists scopes with their calls over time.
 func Ranking(scopes []Scope) *chart.Ranking {
-	r := &chart.Ranking{Title: "Scopes, most failures first", Thing: "Scope", Trend: "Over time", Figures: []string{"Calls", "Hit rate", "Conflicts", "Failed", "p95"}}
+	r := &chart.Ranking{Title: "Scopes, most failures first", Thing: "Scope", Trend: "Over time", Figures: []string{"Calls", "Replayed", "Conflicts", "Failed", "p95"}}
 	for _, s := range scopes {
 		p95 := "–"
 		if s.Sum.Ran.Count() > 0 {
 			p95 = Duration(s.Sum.Ran.Percentile(0.95))
 		}
-		r.Rows = append(r.Rows, chart.Ranked{Name: s.Title(), Note: Why(s.Sum, 3), Series: s.stack(), Figures: []string{
+		note := strings.Join(Describe(s.Sum, 3, Reason.sentence), ", ")
+		r.Rows = append(r.Rows, chart.Ranked{Name: s.Title(), Note: note, Series: s.stack(), Figures: []string{
 			quantity.Count(s.Sum.Calls()), percent(s.Sum.HitRate()), quantity.Count(s.Sum.Conflicts()), quantity.Count(s.Sum.Failed()), p95,
 		}})
 	}
@@ -171,19 +172,6 @@ func (s Scope) Title() string {
 		return "all others"
 	}
 	return visible(s.Name)
-}
-
-// Why names the most frequent reasons for which calls got no result, at most so many.
-func Why(c idem.CallCounts, most int) string {
-	var words []string
-	for i, r := range Reasons(c) {
-		if i == most {
-			words = append(words, "…")
-			break
-		}
-		words = append(words, visible(r.Name)+" "+quantity.Count(r.Calls))
-	}
-	return strings.Join(words, ", ")
 }
 
 // Duration writes one in a unit that fits.

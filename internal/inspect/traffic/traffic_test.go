@@ -75,7 +75,7 @@ func TestByScope(t *testing.T) {
 	ranking := Ranking(scopes)
 	require.Len(t, ranking.Rows, 4)
 	require.Len(t, ByScope(history, Day(now), 2), 2)
-	require.Equal(t, "timeout 2, mismatch 1, not known 1", ranking.Rows[0].Note)
+	require.Equal(t, "2 calls timed out, 1 call reused a key with different input, 1 call failed for an unrecorded reason", ranking.Rows[0].Note)
 	require.Equal(t, []string{"2,000", "50%", "0", "0", "–"}, ranking.Rows[1].Figures)
 }
 

@@ -73,7 +73,7 @@ func (p *preview) details() string {
 		return ""
 	}
 	var text strings.Builder
-	fmt.Fprintf(&text, "\nBy kind: %s.\nBy scope:", p.Kinds)
+	fmt.Fprintf(&text, "\nRecords: %s.\nBy scope:", p.Kinds)
 	elsewhere, unnamed := p.Matched, p.Matched
 	for _, s := range p.Scopes {
 		named := len(s.Keys)

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,7 +63,11 @@ type kindCounts map[string]int
 func (k kindCounts) String() string {
 	var counts []string
 	for _, kind := range slices.Sorted(maps.Keys(k)) {
-		counts = append(counts, render.Count(int64(k[kind]))+" "+render.Escape(cmp.Or(kind, "without a kind")))
+		label := " of kind " + render.Escape(kind)
+		if kind == "" {
+			label = " without a kind"
+		}
+		counts = append(counts, render.Count(int64(k[kind]))+label)
 	}
 	return strings.Join(counts, ", ")
 }

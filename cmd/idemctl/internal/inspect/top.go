@@ -29,7 +29,7 @@ func newTopCommand(a *app.App) *cobra.Command {
 		Use:     "top",
 		GroupID: app.GroupInspect,
 		Short:   "Watch a service's call rates and running attempts",
-		Long: `Shows call outcomes, the hit rate and running attempts, oldest first, every 2
+		Long: `Shows call outcomes, the replay rate and running attempts, oldest first, every 2
 seconds until Ctrl-C. In a pipe or with --once, it samples for 2 seconds and
 prints once. The overhead is small and independent of the store's size. Live
 rates cover the last 10 seconds.

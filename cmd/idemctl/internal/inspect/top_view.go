@@ -59,7 +59,7 @@ func (p *page) rates(w watched) {
 	if p.Printer.Term.IsTTY && w.last().counters.Released > 0 {
 		p.Line("released: the work failed, and the next call retries it")
 	}
-	p.Line("hit rate %s, %s since start", render.Percent(int64(events.Events[idem.EventReplayed]), int64(events.Answered())),
+	p.Line("replay rate %s, %s since start", render.Percent(int64(events.Events[idem.EventReplayed]), int64(events.Answered())),
 		render.Percent(int64(w.last().counters.Replayed), int64(watched{{}, *w.last()}.events().Answered())))
 	if events.Ran.Count() > 0 {
 		p.Line("run time  %s", records.Percentiles(events.Ran))

@@ -55,3 +55,11 @@ type view struct {
 }
 
 func (v view) timeCell(t time.Time) render.Cell { return v.printer.TimeCell(t, v.now()) }
+
+// header returns the name of a column that programs know by another one.
+func (v view) header(name, piped string) string {
+	if v.printer.Term.IsTTY {
+		return name
+	}
+	return piped
+}

@@ -102,7 +102,7 @@ func (s *statistics) caveats() (sentences []string) {
 		flags = append(flags, "--"+c.Flag())
 	}
 	if len(flags) > 0 {
-		sentences = append(sentences, "Call counts and hit rates ignore "+strings.Join(flags, ", ")+": calls are counted only by scope and hour.")
+		sentences = append(sentences, "Call counts and replay rates ignore "+strings.Join(flags, ", ")+": calls are counted only by scope and hour.")
 	}
 	if !s.filter.Since.IsZero() {
 		sentences = append(sentences, "Call counts begin with the full hour that contains --since.")

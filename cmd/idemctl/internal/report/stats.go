@@ -157,7 +157,7 @@ func (v view) created() section {
 		t.addNote("That may be too low: a process counts at most %s keys between two saves.", render.Count(format.CountedKeys))
 	}
 	if v.Hold.Count() > 0 {
-		t.addNote("hold time  %s", records.Percentiles(v.Hold))
+		t.addNote("run time of each record's last attempt  %s", records.Percentiles(v.Hold))
 	}
 	return t
 }
@@ -176,12 +176,12 @@ func (v view) activity() section {
 	if sum.Events[idem.EventReleased] > 0 && v.printer.Term.IsTTY {
 		t.addNote("released: the call failed, and left its key free")
 	}
-	t.addNote("hit rate %s", hitRate(sum))
-	if why := traffic.Why(sum, 8); why != "" {
-		t.addNote("no result: %s", render.Printable(why))
+	t.addNote("replay rate %s", hitRate(sum))
+	for _, line := range traffic.Describe(sum, 8, traffic.Reason.Legend) {
+		t.addNote("%s", render.Printable(line))
 	}
 	if sum.Ran.Count() > 0 {
-		t.addNote("run time  %s", records.Percentiles(sum.Ran))
+		t.addNote("run time of all attempts  %s", records.Percentiles(sum.Ran))
 	}
 	return t
 }
@@ -189,8 +189,9 @@ func (v view) activity() section {
 // scopeCalls says which scopes the trouble comes from.
 func (v view) scopeCalls(most int) section {
 	scopes := v.callScopes(most)
+	replayed := v.header("replayed", "hit rate")
 	t := section{title: "Scopes in the last 14 days, most failures first", columns: []render.Column{
-		{Name: "scope", Flex: true}, number("calls"), number("hit rate"), number("conflicts"), number("failed"), number("p95"), {Name: "no result", Flex: true},
+		{Name: "scope", Flex: true}, number("calls"), number(replayed), number("conflicts"), number("failed"), number("p95"), {Name: "no result", Flex: true},
 	}}
 	t.caption, t.ranking = "Calls by scope in the last 14 days", traffic.Ranking(scopes)
 	for _, s := range scopes {
@@ -226,10 +227,17 @@ func (v view) rankedKeys() []section {
 		return t
 	}
 	return []section{
-		keys("Keys reused with different input", v.Suspects.First, "contents", func(e *summary.Entry) render.Cell {
-			return render.Text(fmt.Sprintf("about %d in %s", e.DistinctMismatches, app.Plural(int(e.Mismatches), "mismatch")))
-		}),
+		keys("Keys reused with different input", v.Suspects.First, v.header("mismatches", "contents"), mismatchCell),
 		keys("Largest", v.Largest.First, "size", func(e *summary.Entry) render.Cell { return render.BytesCell(int64(e.Size)) }),
 		keys("Most replayed", v.Replayed.First, "replays", func(e *summary.Entry) render.Cell { return render.CountCell(int64(e.Replays)) }),
 	}
+}
+
+// mismatchCell describes the calls that reused a key with different input. The number of their inputs is an estimate.
+func mismatchCell(e *summary.Entry) render.Cell {
+	text := app.Plural(int(e.Mismatches), "call") + " rejected"
+	if e.DistinctMismatches > 1 {
+		text += fmt.Sprintf(", with about %d inputs", e.DistinctMismatches)
+	}
+	return render.Cell{Text: text, Piped: fmt.Sprintf("about %d in %s", e.DistinctMismatches, app.Plural(int(e.Mismatches), "mismatch"))}
 }

@@ -23,13 +23,13 @@ func (v view) briefTrend() section {
 	}
 	line := app.Plural(int(sum.Calls()), "call") + " in " + span
 	if sum.HitRate() > 0 {
-		line += ", hit rate " + hitRate(sum)
+		line += ", replay rate " + hitRate(sum)
 	}
 	if sum.Failed() > 0 {
 		line += ", " + render.Percent(int64(sum.Failed()), int64(sum.Calls())) + " failed"
 	}
 	if released := sum.Events[idem.EventReleased]; released > 0 {
-		line += " (" + render.Count(int64(released)) + " released)"
+		line += " (" + app.WereAre(int64(released), "failure") + " retryable)"
 	}
 	t := section{caption: line, sparks: []string{line}, charts: calls.Charts()}
 	values := calls.Values(func(c idem.CallCounts) float64 { return float64(c.Calls()) })
@@ -62,7 +62,7 @@ func trend(title string, calls *traffic.Calls) section {
 		draw(name, func(c idem.CallCounts) float64 { return float64(figure(c)) }, render.Count(int64(figure(calls.Sum))))
 	}
 	count("ran", func(c idem.CallCounts) uint64 { return c.Answered() - c.Events[idem.EventReplayed] })
-	draw("hit rate", idem.CallCounts.HitRate, hitRate(calls.Sum))
+	draw("replayed", idem.CallCounts.HitRate, hitRate(calls.Sum))
 	for _, percent := range []int{50, 95, 99} {
 		ran := func(c idem.CallCounts) time.Duration { return c.Ran.Percentile(float64(percent) / 100) }
 		draw(fmt.Sprintf("p%d", percent), func(c idem.CallCounts) float64 { return float64(ran(c)) }, traffic.Duration(ran(calls.Sum)))
