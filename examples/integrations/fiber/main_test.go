@@ -13,11 +13,9 @@ import (
 	"github.com/idembolt/idem/examples/integrations/internal/client"
 )
 
-// start serves the app, and returns its address and a function that places an order there.
-func start(t *testing.T, guard *idem.Guard) (url string, place func(token, key, body string) string) {
+// listen serves app until the test ends, and returns its URL.
+func listen(t *testing.T, app *fiber.App) string {
 	t.Helper()
-	app, err := newApp(guard)
-	require.NoError(t, err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	ended := make(chan error, 1)
@@ -26,7 +24,15 @@ func start(t *testing.T, guard *idem.Guard) (url string, place func(token, key, 
 		require.NoError(t, app.Shutdown())
 		require.NoError(t, <-ended)
 	})
-	url = "http://" + listener.Addr().String()
+	return "http://" + listener.Addr().String()
+}
+
+// start serves the app, and returns its address and a function that places an order there.
+func start(t *testing.T, guard *idem.Guard) (url string, place func(token, key, body string) string) {
+	t.Helper()
+	app, err := newApp(guard)
+	require.NoError(t, err)
+	url = listen(t, app)
 	return url, func(token, key, body string) string {
 		return client.Post(t, url+"/orders", body, "Authorization", "Bearer "+token, "Idempotency-Key", key)
 	}
