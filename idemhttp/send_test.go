@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,47 +17,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 )
-
-func ExampleSend() {
-	provider := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-		fmt.Println("charged")
-		panic(http.ErrAbortHandler) // the answer is lost
-	}))
-	defer provider.Close()
-	charge := func(ctx context.Context) ([]byte, error) {
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, provider.URL, strings.NewReader("amount=120"))
-		if err != nil {
-			return nil, idem.Retryable(err)
-		}
-		req.GetBody = nil // turns off the retries of net/http
-		resp, err := provider.Client().Do(req)
-		if err != nil {
-			return nil, err
-		}
-		defer func() { _ = resp.Body.Close() }()
-		switch resp.StatusCode {
-		case http.StatusOK:
-			return io.ReadAll(resp.Body)
-		case http.StatusPaymentRequired:
-			return nil, idem.Permanent(errors.New("card declined"))
-		}
-		return nil, errors.New(resp.Status)
-	}
-
-	g, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
-	if err != nil {
-		panic(err)
-	}
-	for range 2 {
-		_, err := idem.Do(context.Background(), g, idem.Key{Scope: "charge", ID: "order-1"}, nil,
-			func(ctx context.Context, _ *idem.Attempt) ([]byte, error) { return idemhttp.Send(ctx, charge) })
-		fmt.Println("interrupted:", errors.Is(err, idem.ErrInterrupted))
-	}
-	// Output:
-	// charged
-	// interrupted: true
-	// interrupted: true
-}
 
 func TestSendMarks(t *testing.T) {
 	t.Parallel()

@@ -30,6 +30,8 @@ func guarded(t *testing.T, s *site, work func(context.Context) error) func() out
 			return completed
 		case errors.Is(err, idem.ErrInterrupted):
 			return interrupted
+		case errors.Is(err, idem.ErrFailed) && s.fault.cause == nil: // a sibling's failure matches too
+			return failed
 		default:
 			return released // which the next call confirms by completing
 		}

@@ -13,21 +13,21 @@ import (
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
-// curl runs under idemctl run, with the exit codes that the manual lists for it.
-type curl struct{ idemctl, unknownCodes string }
+// curl runs under idemctl run, with the exit codes and options that the manual lists for it.
+type curl struct{ idemctl, unknownCodes, options string }
 
 func newCurl(t *testing.T) curl {
 	needs.Programs(t, "curl")
 	page, err := os.ReadFile("../../docs/jobs.md")
 	require.NoError(t, err)
 	unwrapped := strings.ReplaceAll(string(page), "\\\n", " ")
-	listed := regexp.MustCompile(`--unknown-codes ([\d,-]+) .*curl `).FindStringSubmatch(unwrapped)
+	listed := regexp.MustCompile(`--unknown-codes ([\d,-]+) .*curl (.*) http://`).FindStringSubmatch(unwrapped)
 	require.NotNil(t, listed, "docs/jobs.md shows no curl command with --unknown-codes")
 
 	idemctl := filepath.Join(t.TempDir(), "idemctl")
 	out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../..", "-buildvcs=false", "-ldflags=-s", "-o", idemctl, "./cmd/idemctl").CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	return curl{idemctl, listed[1]}
+	return curl{idemctl, listed[1], listed[2]}
 }
 
 func (c curl) start(t *testing.T, s *site) func() outcome {
@@ -35,8 +35,9 @@ func (c curl) start(t *testing.T, s *site) func() outcome {
 	dir := t.TempDir()
 	args := []string{
 		"run", "--key", "charge-17", "--unknown-codes", c.unknownCodes, "--",
-		"curl", "-q", "-fsS", "-d", "cents=1999", "http://" + s.front.address + "/charge",
+		"curl", "-q", "-sS", "http://" + s.front.address + "/charge",
 	}
+	args = append(args, strings.Fields(c.options)...)
 	if s.fault.timeout {
 		args = append(args, "--max-time", "0.3")
 	}

@@ -14,14 +14,18 @@ import (
 
 var quiet = log.New(io.Discard, "", 0)
 
-// serveHTTP starts a server on which each request for /charge is an effect. With https, it speaks HTTP/2.
+// serveHTTP starts a server on which each request for /charge is an effect. With https, it offers HTTP/2.
 func serveHTTP(t *testing.T, s *site, scheme string) *httptest.Server {
+	version := 1
+	if scheme == "https" && !s.http1 {
+		version = 2
+	}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/charge" {
 			return
 		}
-		if scheme == "https" && r.ProtoMajor != 2 {
-			t.Errorf("the client speaks %s instead of HTTP/2", r.Proto)
+		if r.ProtoMajor != version {
+			t.Errorf("the client speaks %s instead of HTTP/%d", r.Proto, version)
 		}
 		_, _ = io.Copy(io.Discard, r.Body)
 		first := s.charges.Add(1) == 1

@@ -15,6 +15,7 @@ type site struct {
 	front  *port // of the relay
 	dead   *port // never listens
 	server net.Addr
+	http1  bool // whether the client must decline HTTP/2
 
 	broken     atomic.Bool // whether the fault is in force
 	lostAnswer atomic.Bool // only one answer is lost, so that a client's own retry would be counted

@@ -28,6 +28,7 @@ type fault struct {
 	garbage string // what arrives instead of the lost bytes
 	timeout bool   // the server is silent until the client's time is up
 	cause   error  // the server is silent until the client's context is cancelled with this cause
+	inBody  bool   // the status 200 arrives before the fault
 	respond func(*site, http.ResponseWriter)
 }
 
@@ -56,10 +57,10 @@ var faults = []fault{
 	{name: "aborted handler", phase: responding, respond: abort},
 	{name: "status 504", phase: responding, respond: gatewayTimeout},
 	{name: "redirect to a dead port", phase: responding, respond: redirectToDeadPort},
-	{name: "cut body", phase: responding, respond: cutBody},
-	{name: "deadline in the body", phase: responding, respond: stallBody, timeout: true},
-	{name: "retryable sibling in the body", phase: responding, respond: stallBody, cause: idem.Retryable(errSibling)},
-	{name: "permanent sibling in the body", phase: responding, respond: stallBody, cause: idem.Permanent(errSibling)},
+	{name: "cut body", phase: responding, respond: cutBody, inBody: true},
+	{name: "deadline in the body", phase: responding, respond: stallBody, inBody: true, timeout: true},
+	{name: "retryable sibling in the body", phase: responding, respond: stallBody, inBody: true, cause: idem.Retryable(errSibling)},
+	{name: "permanent sibling in the body", phase: responding, respond: stallBody, inBody: true, cause: idem.Permanent(errSibling)},
 }
 
 // outcome is what one guarded call reports.
@@ -67,6 +68,7 @@ type outcome string
 
 const (
 	completed   outcome = "completed"
+	failed      outcome = "failed"
 	released    outcome = "released"
 	interrupted outcome = "interrupted"
 )
@@ -81,6 +83,8 @@ type client struct {
 	retries func(fault) bool
 	// timed means that the client's deadline is a real timer, which may expire before the effect on a busy machine.
 	timed bool
+	// statusOnly means that the client does not read the body.
+	statusOnly bool
 }
 
 func all(fault) bool            { return true }
@@ -92,8 +96,8 @@ func beforeEffect(f fault) bool { return f.phase < answering }
 func afterEffect(f fault) bool  { return f.phase >= answering }
 func anyProtocol(f fault) bool  { return f.phase != responding }
 
-// ofCommand omits causes, which need a context, and the redirect, which curl takes for success without -L.
-func ofCommand(f fault) bool { return f.cause == nil && f.name != "redirect to a dead port" }
+// ofCommand omits causes, which need a context.
+func ofCommand(f fault) bool { return f.cause == nil }
 
 func TestNoEffectHappensTwice(t *testing.T) {
 	for _, c := range []client{
@@ -101,6 +105,9 @@ func TestNoEffectHappensTwice(t *testing.T) {
 		{name: "HTTP1 reused", start: overHTTP{scheme: "http", reused: true}.start, meets: afterDialing, retries: none},
 		{name: "HTTP2", start: overHTTP{scheme: "https"}.start, meets: all, retries: beforeEffect},
 		{name: "HTTP2 reused", start: overHTTP{scheme: "https", reused: true}.start, meets: afterEffect, retries: none},
+		{name: "guide HTTP", start: guide{scheme: "http"}.start, meets: all, retries: whileDialing, statusOnly: true},
+		{name: "guide HTTPS", start: guide{scheme: "https"}.start, meets: all, retries: beforeEffect, statusOnly: true},
+		{name: "guide HTTPS used", start: guide{scheme: "https", used: true}.start, meets: afterDialing, retries: beforeEffect, statusOnly: true},
 		// A plain proxy receives the request even if the server is down.
 		{name: "forward proxy", start: overHTTP{scheme: "http", proxy: serveProxy}.start, meets: all, retries: none},
 		{name: "CONNECT proxy", start: overHTTP{scheme: "https", proxy: serveTunnel}.start, meets: all, retries: beforeEffect},
@@ -138,6 +145,9 @@ func (c client) check(t *testing.T, f fault) {
 	switch {
 	case c.retries(f):
 		want = []outcome{released, completed, completed}
+		require.Equal(t, 1, s.effects(), "effects after %v", got)
+	case c.statusOnly && f.inBody:
+		want = []outcome{completed, completed, completed}
 		require.Equal(t, 1, s.effects(), "effects after %v", got)
 	case c.timed && f.timeout:
 		require.LessOrEqual(t, s.effects(), 1, "effects after %v", got)

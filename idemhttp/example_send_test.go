@@ -1,0 +1,80 @@
+package idemhttp_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/idemhttp"
+)
+
+func ExampleSend() {
+	provider := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		fmt.Println("charged")
+		panic(http.ErrAbortHandler) // the answer is lost
+	}))
+	defer provider.Close()
+
+	g, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
+	if err != nil {
+		panic(err)
+	}
+	for range 2 {
+		_, err := idem.Do(context.Background(), g, idem.Key{Scope: "charge", ID: "order-1"}, nil,
+			func(ctx context.Context, _ *idem.Attempt) (int, error) { return charge(ctx, provider.URL) })
+		fmt.Println("interrupted:", errors.Is(err, idem.ErrInterrupted))
+	}
+	// Output:
+	// charged
+	// interrupted: true
+	// interrupted: true
+}
+
+var chargeClient = newChargeClient()
+
+func newChargeClient() *http.Client {
+	var protocols http.Protocols
+	protocols.SetHTTP1(true)
+	return &http.Client{
+		Timeout: 30 * time.Second,
+		// A redirect can lead to a login page, whose 200 is not a charge.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			Proxy:               http.ProxyFromEnvironment,
+			TLSHandshakeTimeout: 10 * time.Second,
+			// With a new HTTP/1.1 connection per request, a dead link fails before anything is sent.
+			Protocols:         &protocols,
+			DisableKeepAlives: true,
+		},
+	}
+}
+
+func charge(ctx context.Context, url string) (int, error) {
+	req, err := http.NewRequest(http.MethodPost, url, strings.NewReader("amount=120"))
+	if err != nil {
+		return 0, err
+	}
+	req.GetBody = nil // turns off the retries of net/http
+	return idemhttp.Send(ctx, func(ctx context.Context) (int, error) {
+		resp, err := chargeClient.Do(req.WithContext(ctx))
+		if err != nil {
+			return 0, err
+		}
+		defer func() { _ = resp.Body.Close() }()
+		switch status := resp.StatusCode; {
+		case status >= 200 && status < 300:
+			return status, nil
+		case status == http.StatusPaymentRequired:
+			return 0, idem.Permanent(errors.New(resp.Status)) // the card was declined
+		case status == http.StatusUnauthorized, status == http.StatusTooManyRequests:
+			return 0, idem.Retryable(errors.New(resp.Status)) // the server did nothing
+		default:
+			return 0, errors.New(resp.Status) // the server may have charged
+		}
+	})
+}
