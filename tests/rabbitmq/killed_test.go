@@ -59,12 +59,12 @@ func TestKilledBroker(t *testing.T) {
 	waitUntil(t, "the queue is drained", func() bool { return slices.Contains(shop.bills(t), last) })
 
 	assert.ElementsMatch(t, shop.valid, shop.bills(t), "every valid event is billed once")
-	assert.ElementsMatch(t, shop.poisoned, deadLetters(t, broker.url()), "every poison message is a dead letter")
+	assert.ElementsMatch(t, shop.poisoned, deadLetters(t, broker.url(), "dead-orders"), "every poison message is a dead letter")
 	assert.Greater(t, heldDeliveries.Load(), int32(1), "the unacknowledged message is redelivered")
 }
 
 // deadLetters reads the dead letters without Watermill, and returns their distinct IDs. A lost acknowledgement repeats a letter.
-func deadLetters(t *testing.T, url string) (ids []string) {
+func deadLetters(t *testing.T, url, queue string) (ids []string) {
 	t.Helper()
 	conn, err := amqp091.Dial(url)
 	require.NoError(t, err)
@@ -72,7 +72,7 @@ func deadLetters(t *testing.T, url string) (ids []string) {
 	channel, err := conn.Channel()
 	require.NoError(t, err)
 	for {
-		letter, found, err := channel.Get("dead-orders", true)
+		letter, found, err := channel.Get(queue, true)
 		require.NoError(t, err)
 		if !found {
 			slices.Sort(ids)

@@ -9,11 +9,13 @@ import (
 )
 
 func TestReadmePrintsTheRecipe(t *testing.T) {
-	source, err := os.ReadFile("recipe_test.go")
-	require.NoError(t, err)
-	_, recipe, found := strings.Cut(string(source), "\n)\n\n") // the end of the imports
-	require.True(t, found)
 	readme, err := os.ReadFile("../../idemwatermill/README.md")
 	require.NoError(t, err)
-	require.Contains(t, string(readme), "```go\n"+recipe+"```\n")
+	for _, file := range []string{"recipe_test.go", "handler_config_test.go"} {
+		source, err := os.ReadFile(file)
+		require.NoError(t, err)
+		_, recipe, found := strings.Cut(string(source), "\n)\n\n") // the end of the imports
+		require.True(t, found)
+		require.Contains(t, string(readme), "```go\n"+recipe+"```\n")
+	}
 }
