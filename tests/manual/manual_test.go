@@ -86,6 +86,8 @@ func testLastSuccess(t *testing.T, root, bin string) {
 		"```sh",
 		backup + "false" + fails,
 		check + fails,
+		"echo backup | idemctl each --scope update --once-per day -- true {}", // another job's item
+		check + fails,
 		backup + "true",
 		check,
 		strings.Replace(check, "26h", "1us", 1) + fails,
