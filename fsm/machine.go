@@ -29,6 +29,8 @@ type Option func(*Machine)
 
 // WithRetention changes how long an instance is kept after its last transition,
 // or its start. The default is idem.MaxRetention, and none may be longer.
+//
+// The duration needs a unit, as in WithRetention(30*24*time.Hour): a bare 3600 means 3.6 µs.
 func WithRetention(d time.Duration) Option { return func(m *Machine) { m.retention = d } }
 
 // WithTraceFrom takes the trace id of each step from the context of its call. The

@@ -57,6 +57,8 @@ type Option func(*Inbox)
 
 // WithRetention sets how long a message is remembered after it was handled. The
 // default is DefaultRetention.
+//
+// The duration needs a unit, as in WithRetention(30*24*time.Hour): a bare 3600 means 3.6 µs.
 func WithRetention(d time.Duration) Option { return func(in *Inbox) { in.retention = d } }
 
 // New returns the inbox of a source, which names one handler of one queue, topic or

@@ -55,6 +55,8 @@ type options struct {
 
 // WithRetention changes how long a row is kept after it was last written. The
 // default is idem.MaxRetention, and none may be longer.
+//
+// The duration needs a unit, as in WithRetention(30*24*time.Hour): a bare 3600 means 3.6 µs.
 func WithRetention(d time.Duration) Option { return func(o *options) { o.retention = d } }
 
 // WithUnique adds a second unique column, whose value it takes from the row's: no
