@@ -113,15 +113,20 @@ func (c *importCommand) readKeys(ctx context.Context, name string) (*importSourc
 	var keys *keylist.File
 	f, err := c.openRereadable(ctx, name, func(r io.Reader) (err error) {
 		shown := app.NewProgress(c.App, "checked", 0, render.Count)
-		keys, err = keylist.Check(r, c.keys.Options, func(rows int) error {
+		sniffer := &sheet.Sniffer{From: r}
+		keys, err = keylist.Check(sniffer, c.keys.Options, func(rows int) error {
 			shown.Step(int64(rows))
 			return context.Cause(ctx)
 		})
 		shown.End()
+		rejected := err != nil && ctx.Err() == nil
+		if workbook := sniffer.WorkbookError(); rejected && workbook != nil {
+			keys.Messages, err = nil, workbook // it has no lines to correct
+		}
 		for _, message := range keys.Messages {
 			c.Warn("%s", render.Printable(message))
 		}
-		if err != nil && ctx.Err() == nil {
+		if rejected {
 			return app.Fail(app.ExitFailure, "", "%s: %w: nothing was imported", name, err)
 		}
 		return err

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
 	"github.com/idembolt/idem/internal/platform/tempfile"
@@ -31,13 +33,14 @@ type importSource struct {
 func (c *importCommand) readExport(ctx context.Context, name string) (*importSource, error) {
 	src := &importSource{}
 	f, err := c.openRereadable(ctx, name, func(from io.Reader) (err error) {
+		sniffer := &sheet.Sniffer{From: from}
 		src.contents, err = archive.Visitor{Edited: c.filtered, Record: func(rec idem.Record) error {
 			if !rec.Fingerprint.IsZero() {
 				src.fingerprints++
 			}
 			src.units.note(&rec)
 			return context.Cause(ctx)
-		}}.Read(from)
+		}}.Read(sniffer)
 		if err == nil {
 			return c.admit(&src.contents)
 		}
@@ -47,7 +50,7 @@ func (c *importCommand) readExport(ctx context.Context, name string) (*importSou
 		} else if errors.Is(err, archive.ErrNotExport) {
 			try = "--scope NAME, for a list of ids, JSON Lines or CSV"
 		}
-		return app.Fail(app.ExitFailure, try, "%s: %w: nothing was imported", name, err)
+		return app.Fail(app.ExitFailure, try, "%s: %w: nothing was imported", name, cmp.Or(sniffer.WorkbookError(), err))
 	})
 	if err != nil {
 		return nil, err

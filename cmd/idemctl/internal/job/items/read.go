@@ -3,11 +3,14 @@ package items
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"strings"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
 // maxItem is the longest argument that Linux passes to a command, with its terminator.
@@ -15,6 +18,11 @@ const maxItem = 128 << 10
 
 // ErrInvalid is matched by the error for a list that is malformed rather than unreadable.
 var ErrInvalid = errors.New("invalid list")
+
+// invalidList is the error for a malformed list. Advice about a line would mislead if the input is a workbook.
+func invalidList(input *sheet.Sniffer, problem error) error {
+	return fmt.Errorf("%w: %w", ErrInvalid, cmp.Or(input.WorkbookError(), problem))
+}
 
 // Read yields the items of a list as they arrive: its lines that are not blank, without line ending and byte order mark, or
 // with null its NUL-separated strings, verbatim. An error ends the sequence.
@@ -24,7 +32,8 @@ func Read(r io.Reader, null bool) iter.Seq2[string, error] {
 		separator, unit, parse = 0, "item", parseNull
 	}
 	return func(yield func(string, error) bool) {
-		in := bufio.NewReaderSize(r, maxItem)
+		sniffer := &sheet.Sniffer{From: r}
+		in := bufio.NewReaderSize(sniffer, maxItem)
 		for n := 1; ; n++ {
 			raw, err := in.ReadSlice(separator)
 			item, problem := parse(string(raw))
@@ -33,7 +42,7 @@ func Read(r io.Reader, null bool) iter.Seq2[string, error] {
 			}
 			switch {
 			case problem != "":
-				yield("", fmt.Errorf("%w: %s %d %s", ErrInvalid, unit, n, problem))
+				yield("", invalidList(sniffer, fmt.Errorf("%s %d %s", unit, n, problem)))
 				return
 			case err != nil && !errors.Is(err, io.EOF): // the item may be incomplete
 				yield("", fmt.Errorf("read the list: %w", err))

@@ -43,7 +43,8 @@ type Row struct {
 // Rows yields the rows as they arrive. An error ends the sequence.
 func (t *Table) Rows(from io.Reader) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		in := &source{Reader: from}
+		sniffer := &sheet.Sniffer{From: from}
+		in := &source{Reader: sniffer}
 		r := &rowReader{Table: t, lines: sheet.NewReader(in, t.Encoding)}
 		r.lines.Trim = true
 		for {
@@ -56,13 +57,13 @@ func (t *Table) Rows(from io.Reader) iter.Seq2[Row, error] {
 			case in.err != nil: // the row may be incomplete
 				err = fmt.Errorf("read the list: %w", in.err)
 			case r.lines.Err() != nil:
-				err = fmt.Errorf("%w: %w", ErrInvalid, r.lines.Err())
+				err = invalidList(sniffer, r.lines.Err())
 			case misread != nil && (err == nil || errors.Is(err, io.EOF)):
-				err = fmt.Errorf("%w: %w", ErrInvalid, misread)
+				err = invalidList(sniffer, misread)
 			case errors.Is(err, io.EOF):
 				return
 			case err != nil:
-				err = fmt.Errorf("%w: line %d: %w", ErrInvalid, r.line, err)
+				err = invalidList(sniffer, fmt.Errorf("line %d: %w", r.line, err))
 			}
 			if !yield(row, err) || err != nil {
 				return
