@@ -59,7 +59,7 @@ func inspect(path string, marker []byte) error {
 	if hasMarker(f, head, marker) {
 		return fmt.Errorf("open %s: %w: both of its header pages are damaged", path, storage.ErrCorrupt)
 	}
-	return refuse("something else")
+	return fmt.Errorf("%w: %s has another format", storage.ErrNotIdem, path)
 }
 
 // readHead reads the first n bytes of the file, or all if it is shorter.

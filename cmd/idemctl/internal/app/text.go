@@ -53,14 +53,17 @@ func QuoteAll(texts []string) []string {
 	return quoted
 }
 
-// Plural is "1 record", "2,000 records" or "2 mismatches".
+// Plural is "1 record", "2,000 records", "2 mismatches" or "2 entries".
 func Plural(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
 	ending := "s"
-	if strings.HasSuffix(noun, "ch") {
+	switch {
+	case strings.HasSuffix(noun, "ch"):
 		ending = "es"
+	case strings.HasSuffix(noun, "ry"):
+		noun, ending = strings.TrimSuffix(noun, "y"), "ies"
 	}
 	return render.Count(int64(n)) + " " + noun + ending
 }

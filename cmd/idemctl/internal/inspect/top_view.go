@@ -19,7 +19,7 @@ func (p *page) top(w watched) {
 	now := w.last()
 	size := ""
 	if records.HasFile(&now.info) {
-		size = render.Bytes(now.info.FileBytes) + ", " + render.Count(now.info.Records) + " stored entries, "
+		size = render.Bytes(now.info.FileBytes) + ", " + app.Plural(int(now.info.Records), "stored entry") + ", "
 	}
 	p.Line("%s   open in pid %d (%s), %s%s", render.Escape(records.StoreName(&now.info)), now.service.PID,
 		render.Escape(cmp.Or(now.service.Command, "-")), size, now.at.Format(time.TimeOnly))

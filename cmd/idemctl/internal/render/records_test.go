@@ -184,9 +184,9 @@ func TestNameHoldingTheSeparatorIsSkipped(t *testing.T) {
 		want, err string
 	}{
 		{"newline", Options{Format: FormatName}, "a\nb\x00c\n",
-			`omitted 1 names, first "d\ne", try -0: name contains the separator`},
+			`omitted 1 name, "d\ne", try -0: name contains the separator`},
 		{"NUL", Options{Format: FormatName, NUL: true}, "a\x00d\ne\x00",
-			`omitted 1 names, first "b\x00c", try -o json: name contains the separator`},
+			`omitted 1 name, "b\x00c", try -o json: name contains the separator`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

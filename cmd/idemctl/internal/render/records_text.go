@@ -101,6 +101,9 @@ func nameItems[T any](out *bufio.Writer, opts Options, view View[T]) items[T] {
 			if skipped == 0 {
 				return nil
 			}
+			if skipped == 1 {
+				return fmt.Errorf("omitted 1 name, %q, try %s: %w", first, other, ErrNameSkipped)
+			}
 			return fmt.Errorf("omitted %d names, first %q, try %s: %w", skipped, first, other, ErrNameSkipped)
 		},
 	}

@@ -169,10 +169,7 @@ func (c *checkCommand) run(ctx context.Context) error {
 type page struct{ *app.Page }
 
 func (p *page) check(r *checkResult) {
-	entries := render.Count(int64(r.IndexEntries)) + " entries"
-	if r.IndexEntries == 1 {
-		entries = "1 entry"
-	}
+	entries := app.Plural(int(r.IndexEntries), "entry")
 	seen := map[idem.CheckArea]string{
 		idem.CheckPages: app.Plural(r.Pages, "page"), idem.CheckRecords: app.Plural(r.Records, "record") + " decoded, checksums compared",
 		idem.CheckIndex: entries, idem.CheckTotals: "compared with the stored totals", idem.CheckRuns: "read",

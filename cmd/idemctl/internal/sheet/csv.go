@@ -105,6 +105,9 @@ func (l *Reader) Cells(h Header, line string) ([]string, error) {
 		return nil, nil
 	}
 	if n := min(len(cells), len(h.Names)); slices.ContainsFunc(cells[n:], filled) || slices.ContainsFunc(h.Names[n:], filled) {
+		if len(h.Names) == 1 {
+			return nil, fmt.Errorf("expected 1 column, found %d", len(cells))
+		}
 		return nil, fmt.Errorf("expected %d columns, found %d", len(h.Names), len(cells))
 	}
 	return cells, nil

@@ -64,7 +64,8 @@ func (f *eachFlags) registerList(cmd *cobra.Command) {
 	flags.Var(app.NewTextFlag("key", &f.rowKey), "key", "`TEMPLATE` that identifies a row, such as '{id}' (required for rows)")
 	app.AddChoice(cmd, "encoding", &f.encoding, "", "`ENCODING` of rows without a byte order mark: utf-8 or gb18030", sheet.EncodingUTF8, sheet.EncodingGB18030)
 	app.AddChoice(cmd, "on-respelled", &f.onRespelled, failRespelled,
-		"`WHAT` a row is whose key looks like a respelled earlier one, as 123 after 00123: fail, same (keep it done) or new (run it)",
+		"`WHAT` to do when a key looks like an earlier one in another spelling, such as 123 after 00123: "+
+			"fail (hold the row back), same (treat it as the earlier row) or new (run it as a new row)",
 		failRespelled, sameRespelled, newRespelled)
 }
 

@@ -83,7 +83,7 @@ func (a aboveLine) Write(data []byte) (int, error) {
 // progressText describes a batch of total items, 0 if unknown. Skipped items take no time, so the estimate uses only those that ran.
 func progressText(s *eachSummary, total, ran, limit int64, took time.Duration) string {
 	const width = 24
-	text := render.Count(s.Items) + " items"
+	text := app.Plural(int(s.Items), "item")
 	if total > 0 {
 		total = max(total, s.Items) // the file may have grown
 		text = fmt.Sprintf("[%-*s] %s/%s", width, strings.Repeat("=", int(width*s.Items/total)), render.Count(s.Items), render.Count(total))

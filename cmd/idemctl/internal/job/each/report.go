@@ -266,7 +266,8 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 	if s.showsExpiry && s.keepListed {
 		a.Note("The first record expires %s, unless a later call lists its item.", pr.Moment(*s.FirstExpiry, time.Now()))
 		if s.firstRun {
-			a.Note("The longest safe gap between two calls is the retention, %s.", render.Age(s.retention))
+			a.Note("To save writes, records last up to a quarter longer, and not every call renews them.\n"+
+				"So the longest safe gap between two calls is the retention, %s.", render.Age(s.retention))
 		}
 	} else if s.showsExpiry {
 		a.Note("The first record expires %s; its item can then run again.", pr.Moment(*s.FirstExpiry, time.Now()))

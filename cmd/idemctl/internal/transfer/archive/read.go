@@ -86,7 +86,7 @@ func (r *reader) read() error {
 		sum.Write(text)
 		sum.Write([]byte{'\n'})
 		if text, err = r.next(); errors.Is(err, io.EOF) {
-			return r.damaged("the export ends after %d records without its last line", r.found.Records)
+			return r.damaged("the export ends after %s without its last line", recordCount(r.found.Records))
 		} else if err != nil {
 			return err
 		}
@@ -201,7 +201,7 @@ func (r *reader) end(text []byte, sum string) error {
 		return r.damaged("the line with the sequence of bucket %q is missing", slices.Sorted(maps.Keys(r.unlisted))[0])
 	case r.visit.Edited:
 	case end.Records != c.Records:
-		return r.damaged("found %d records, expected %d: %w", c.Records, end.Records, ErrEdited)
+		return r.damaged("found %s, expected %d: %w", recordCount(c.Records), end.Records, ErrEdited)
 	case c.Edited:
 		return r.damaged("the checksum does not match: %w", ErrEdited)
 	}
@@ -209,4 +209,12 @@ func (r *reader) end(text []byte, sum string) error {
 		return errors.Join(err, r.damaged("unexpected data after the last line"))
 	}
 	return nil
+}
+
+// recordCount is "1 record" or "2 records".
+func recordCount(n int) string {
+	if n == 1 {
+		return "1 record"
+	}
+	return fmt.Sprintf("%d records", n)
 }

@@ -106,7 +106,8 @@ func (p *parser) warnUnfinished(column string) {
 // doubtBody warns of a column that a table of webhook events uses for the request.
 func (p *parser) doubtBody(v *values) {
 	if p.named[fieldBody] == "" && v[fieldBody] != "" && p.sources[fieldCode] == "" && strings.EqualFold(p.sources[fieldBody], "body") {
-		p.warn(`the column "body" is replayed as the result: pass --column body= if it holds the request, or --column body=body`)
+		p.warn(`the column "body" is replayed as the result: if it holds the request, pass --column body= to import no results; ` +
+			`if it holds the result, pass --column body=body to silence this warning`)
 	}
 }
 
