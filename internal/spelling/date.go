@@ -1,10 +1,13 @@
 package spelling
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 )
+
+const dateExamples = "2026-11-30 or 2026-11-30T14:05:00Z"
 
 var dateSeparators = strings.NewReplacer("/", "-", "UTC", "Z", "GMT", "Z", "T", " ")
 
@@ -24,7 +27,7 @@ func Date(text string, loc *time.Location) (time.Time, error) {
 			}
 		}
 	}
-	return time.Time{}, fmt.Errorf("invalid date %q: use year-month-day, such as 2026-11-30 or 2026-11-30T14:05:00Z", text)
+	return time.Time{}, fmt.Errorf("invalid date %q: use year-month-day, such as %s", text, dateExamples)
 }
 
 // Cutoff is a point in time, given as a date or as a distance from the present. The zero value is no cutoff.
@@ -41,6 +44,9 @@ func ParseCutoff(text string, loc *time.Location) (Cutoff, error) {
 		return Cutoff{date: date, dated: err == nil}, err
 	}
 	span, err := Duration(text)
+	if errors.Is(err, errInvalidDuration) {
+		return Cutoff{}, fmt.Errorf("%w %q: %s, or a date, such as %s", errInvalidDuration, text, durationAdvice, dateExamples)
+	}
 	if span < 0 {
 		return Cutoff{}, fmt.Errorf("invalid duration %q: it is negative", text)
 	}

@@ -1,6 +1,7 @@
 package spelling
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -47,8 +48,12 @@ func Duration(text string) (time.Duration, error) {
 	return d, nil
 }
 
+const durationAdvice = "use numbers with the units ms, s, m, h, d, w or y, such as 90s, 12h or 30d"
+
+var errInvalidDuration = errors.New("invalid duration")
+
 func invalidDuration(text string) error {
-	return fmt.Errorf("invalid duration %q: use numbers with the units ms, s, m, h, d, w or y, such as 90s, 12h or 30d (the maximum retention is 1830d)", text)
+	return fmt.Errorf("%w %q: %s (the maximum retention is 1830d)", errInvalidDuration, text, durationAdvice)
 }
 
 // inHours converts a number of periods of so many days. A malformed number becomes "?", which no duration contains.

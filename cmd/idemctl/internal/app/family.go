@@ -2,7 +2,6 @@ package app
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -34,10 +33,8 @@ func UnknownCommand(cmd *cobra.Command, args []string) error {
 	if call := MisplacedStore(cmd.CommandPath(), args[0]); call != "" {
 		try = call + " COMMAND"
 	}
-	for _, sub := range cmd.Commands() {
-		if slices.Contains(sub.SuggestFor, args[0]) { // a synonym beats a similar spelling
-			try = sub.CommandPath()
-		}
+	if sub := MeantCommand(cmd, args[0]); sub != nil { // a synonym beats a similar spelling
+		try = sub.CommandPath()
 	}
 	return Fail(ExitUsage, try, "unknown command %q", strings.TrimPrefix(cmd.CommandPath()+" "+args[0], "idemctl "))
 }

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -27,15 +28,22 @@ func (e *flagError) Error() string { return e.text }
 
 // WrongFlag is the error for flags that cannot be read.
 func WrongFlag(cmd *cobra.Command, err error) error {
+	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 { // the flag may be right for the command that was meant
+		return UnknownCommand(cmd, cmd.Flags().Args())
+	}
+	try := cmd.CommandPath() + " --help"
+	var unknown *pflag.NotExistError
 	var own *flagError
 	var number *strconv.NumError
 	switch {
+	case errors.As(err, &unknown):
+		try = cmp.Or(meantFlag(cmd, unknown.GetSpecifiedName()), try)
 	case errors.As(err, &own):
 		err = own
 	case errors.As(err, &number): // it names functions of Go
 		err = errors.New(strings.TrimSuffix(err.Error(), ": "+number.Error()))
 	}
-	return Fail(ExitUsage, cmd.CommandPath()+" --help", "%w", err)
+	return Fail(ExitUsage, try, "%w", err)
 }
 
 // flag is a flag that is read and written in a way of its own.

@@ -62,7 +62,7 @@ key idem.lost/… that idemctl check prints accepts a whole loss.
 
 The file does not shrink: the space is used for new records. idemctl compact
 erases the deleted results, but the names of their keys can remain in the file.`,
-		SuggestFor: []string{"rm", "delete", "remove"},
+		SuggestFor: []string{"rm", "delete", "remove", "prune", "gc", "clean", "expire", "forget"},
 		Example: `  idemctl purge --expired
   idemctl purge --state failed --older-than 30d --dry-run
   idemctl purge charge/order-1042 --yes

@@ -112,6 +112,9 @@ func (c *resolveCommand) run(cmd *cobra.Command, args []string) (err error) {
 		err = app.Usage("give a key or conditions, not both")
 	case len(args) > 0:
 		key, err = idem.ParseKey(args[0])
+		if err != nil {
+			return app.Fail(app.ExitUsage, c.InvalidKeyHint(args[0], true), "%w", err)
+		}
 	}
 	if err != nil {
 		return err

@@ -29,7 +29,7 @@ func (s *selection) parseKeys(args []string) error {
 	for _, text := range args {
 		key, err := idem.ParseKey(text)
 		if err != nil {
-			return app.Fail(app.ExitUsage, "idemctl help keys", "%q: %w", text, err)
+			return app.Fail(app.ExitUsage, s.InvalidKeyHint(text, true), "%q: %w", text, err)
 		}
 		if !slices.Contains(s.keys, key) {
 			s.keys = append(s.keys, key)

@@ -34,6 +34,9 @@ func unknownTopic(root *cobra.Command, args []string) error {
 	if name := spell.Nearest(args[0], helpNames(root)); name != "" {
 		try = "idemctl help " + name
 	}
+	if meant := app.MeantCommand(root, args[0]); meant != nil {
+		try = "idemctl help " + meant.Name()
+	}
 	return app.Fail(app.ExitUsage, try, "unknown topic %q", strings.Join(args, " "))
 }
 

@@ -32,9 +32,10 @@ type getCommand struct {
 func newGetCommand(a *app.App) *cobra.Command {
 	c := &getCommand{App: a}
 	cmd := &cobra.Command{
-		Use:     "get KEY",
-		GroupID: app.GroupInspect,
-		Short:   "Show one record",
+		Use:        "get KEY",
+		GroupID:    app.GroupInspect,
+		SuggestFor: []string{"inspect", "show"},
+		Short:      "Show one record",
 		Long: `Shows the record of a key (scope/id) with details for its kind: a response's
 status, a state machine's history, or whether a token was used. "Next call"
 states what a call with the same input and policy does, and until when.
@@ -64,7 +65,7 @@ incomplete.`,
 func (c *getCommand) run(ctx context.Context, text string) error {
 	key, err := idem.ParseKey(text)
 	if err != nil {
-		return err
+		return app.Fail(app.ExitUsage, c.InvalidKeyHint(text, false), "%w", err)
 	}
 	pr, err := c.NewPrinter("get")
 	if err != nil {
@@ -178,7 +179,7 @@ func (c *getCommand) print(e *records.Entry, pr app.Printer, now time.Time) erro
 			return err
 		}
 	case pr.Format == render.FormatCSV || pr.Format == render.FormatName:
-		out, err := render.NewRecords(c.Out, pr.Options(c.App), records.ListView(pr, now, ""))
+		out, err := render.NewRecords(c.Out, pr.Options(c.App), records.ListView(pr, now))
 		if err != nil {
 			return err
 		}

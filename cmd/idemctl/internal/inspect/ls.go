@@ -100,6 +100,9 @@ func (c *lsCommand) run(ctx context.Context) error {
 		return err
 	}
 	r, err := records.NewReader(totals.Optional(ctx), c.App)
+	if errors.Is(err, app.ErrNoStore) && c.misplacedStore() != "" {
+		return app.Fail(app.ExitFailure, c.misplacedStore(), "%w", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -108,7 +111,11 @@ func (c *lsCommand) run(ctx context.Context) error {
 	r.Select(&c.filter)
 	opts := pr.Options(c.App)
 	opts.NUL = c.nul
-	out, err := render.NewRecords(c.Out, opts, records.ListView(pr, r.Now(), c.sort))
+	kept := []string{c.sort}
+	if !c.filter.ExpiresWithin.IsZero() {
+		kept = append(kept, "expires")
+	}
+	out, err := render.NewRecords(c.Out, opts, records.ListView(pr, r.Now(), kept...))
 	if err != nil {
 		return app.Usage("%w", err)
 	}
@@ -214,41 +221,59 @@ func (c *lsCommand) sorted(ctx context.Context, r *records.Reader, out *render.R
 	return found, nil
 }
 
-func (c *lsCommand) footer(ctx context.Context, r *records.Reader, count int, found records.Listed) {
-	all := "records in " + render.Escape(records.StoreName(&r.Info))
+// misplacedStore returns the call that was probably meant if the prefix names a store, or "".
+func (c *lsCommand) misplacedStore() string {
+	if c.Flags.DB != "" {
+		return ""
+	}
+	return app.MisplacedStore("idemctl ls", c.filter.Prefix)
+}
+
+// explainPrefix points to what a prefix without matches may have meant.
+func (c *lsCommand) explainPrefix() {
+	prefix, call := c.filter.Prefix, c.misplacedStore()
+	switch {
+	case strings.Contains(prefix, "*"):
+		c.Note("A prefix is literal. --scope takes a pattern of scopes, and --match a pattern of keys.")
+	case call != "":
+		c.Note("%s was read as a key prefix. To list the store in that file: %s", render.ShellQuote(prefix), call)
+	case prefix != "" && c.filter.ID == "" && !strings.Contains(prefix, "/"):
+		c.Note("To search by id or id_hash: %s", c.Hint("ls --id "+render.ShellQuote(prefix)))
+	}
+}
+
+// amount is how many records were listed, and of how many if that is known: "2 of 6 records".
+func (c *lsCommand) amount(ctx context.Context, r *records.Reader, count int, found records.Listed) string {
+	of := render.Count(int64(count)) + " of "
 	switch {
 	case c.Flags.Quiet || count == 0:
 	case found.Matched > int64(count) && !c.filter.Empty():
-		all = "of " + render.Count(found.Matched) + " matching " + all
+		return of + app.Plural(int(found.Matched), "matching record")
 	case r.ShowParts || slices.Contains(c.filter.States, admin.StateExpired): // the total does not include them
 	case records.HasFile(&r.Info) && c.filter.Empty() && c.after == "" && !found.Cut: // every record was listed
-		all = "of " + render.Count(int64(count)) + " " + all
-	case !r.IsSmall():
-		if count == 1 {
-			all = "record" + strings.TrimPrefix(all, "records")
-		}
-		if !c.filter.Empty() {
-			all = "matching " + all
-		}
-	default:
+		return of + app.Plural(count, "record")
+	case r.IsSmall():
 		if total := r.Total(ctx); total >= int64(count) {
-			all = "of " + render.Count(total) + " " + all
+			return of + app.Plural(int(total), "record")
 		}
+	case !c.filter.Empty():
+		return app.Plural(count, "matching record")
 	}
+	return app.Plural(count, "record")
+}
+
+func (c *lsCommand) footer(ctx context.Context, r *records.Reader, count int, found records.Listed) {
+	listed := c.amount(ctx, r, count, found) + " in " + render.Escape(records.StoreName(&r.Info))
 	switch {
 	case count == 0:
 		c.Note("No records match.")
-		if id := c.filter.Prefix; strings.Contains(id, "*") {
-			c.Note("A prefix is literal. --scope takes a pattern of scopes, and --match a pattern of keys.")
-		} else if id != "" && c.filter.ID == "" && !strings.Contains(id, "/") {
-			c.Note("To search by id or id_hash: %s", c.Hint("ls --id "+render.ShellQuote(id)))
-		}
+		c.explainPrefix()
 	case found.Cut && found.Last != "":
-		c.Note("first %s %s; continue with --after %s", render.Count(int64(count)), all, render.ShellQuote(found.Last))
+		c.Note("first %s; continue with --after %s", listed, render.ShellQuote(found.Last))
 	case found.Cut:
-		c.Note("first %s %s", render.Count(int64(count)), all)
+		c.Note("first %s", listed)
 	default:
-		c.Note("%s %s", render.Count(int64(count)), all)
+		c.Note("%s", listed)
 	}
 	if found.InGrace > 0 {
 		c.Note("%s past the expiry but kept for a grace period, because the service was down then.", app.WereAre(int64(found.InGrace), "record"))

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/traffic"
+	"github.com/idembolt/idem/internal/spelling"
 )
 
 func newReportCommand(a *app.App) *cobra.Command {
@@ -53,6 +54,9 @@ const (
 )
 
 func reportStore(ctx context.Context, a *app.App, of *subject, format string) error {
+	if _, isHTML := spelling.Word(a.Flags.Output, "html"); isHTML {
+		return app.Fail(app.ExitUsage, a.Hint("report --html FILE"), "unknown output format %q", a.Flags.Output)
+	}
 	pr, err := a.NewPrinter("report")
 	if err != nil {
 		return err
