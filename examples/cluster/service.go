@@ -113,6 +113,9 @@ func charge(provider string) http.HandlerFunc {
 	}
 }
 
+// providerClient follows no redirect, because the 200 of a login page is not a charge.
+var providerClient = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+
 func ask(ctx context.Context, provider, invoice, key string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -121,7 +124,7 @@ func ask(ctx context.Context, provider, invoice, key string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := providerClient.Do(req)
 	if err != nil {
 		return "", err
 	}
