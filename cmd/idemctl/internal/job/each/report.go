@@ -266,7 +266,7 @@ func (s *eachSummary) describe(a *app.App, pr app.Printer) {
 	if s.showsExpiry && s.keepListed {
 		a.Note("The first record expires %s, unless a later call lists its item.", pr.Moment(*s.FirstExpiry, time.Now()))
 		if s.firstRun {
-			a.Note("To save writes, records last up to a quarter longer, and not every call renews them.\n"+
+			a.Note("To save writes, idem adds up to a quarter to the retention and does not renew on every call.\n"+
 				"So the longest safe gap between two calls is the retention, %s.", render.Age(s.retention))
 		}
 	} else if s.showsExpiry {
