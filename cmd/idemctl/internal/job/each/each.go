@@ -71,7 +71,7 @@ func newEachCommand(a *app.App) *cobra.Command {
 		Args:    job.NeedsCommand,
 		Long:    eachHelp(),
 		Example: `  idemctl each --scope import -j 8 --file files.txt -- ./import.sh {}
-  idemctl each --scope fetch --file urls.txt --retries 3 --sync . -- curl -fsSO {}  # Linux
+  idemctl each --scope fetch --file urls.txt --retries 3 --sync . -- curl -fsSLO {}  # Linux
   idemctl each --scope welcome --format csv --key '{id}' -a customers.csv -- ./send.sh {email} {name}
   idemctl each -q --scope dump --once-per day --timeout 2h --file databases.txt -- ./dump.sh {}  # from cron`,
 		RunE: func(cmd *cobra.Command, args []string) error {
