@@ -35,7 +35,7 @@ type story struct {
 }
 
 var stories = []story{
-	{name: "jobs fail once", happen: failOnce, shows: `14 of them retryable`},
+	{name: "jobs fail once", happen: failOnce, shows: `14 can be retried`},
 	{name: "jobs fail once and expire", happen: func(s *shop) {
 		failOnce(s)
 		s.rewrite(func(rec *idem.Record) { rec.ExpiresAt = rec.UpdatedAt })
