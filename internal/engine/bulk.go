@@ -138,6 +138,17 @@ func (b *Batch) commit() error {
 	return b.planned.err
 }
 
+// Len returns how many items the batch changes.
+func (b *Batch) Len() int {
+	switch {
+	case b.placement != Singly:
+		return b.planned.Len()
+	case b.spent:
+		return 1
+	}
+	return 0
+}
+
 // MadeRun reports whether a successful Commit has added a run.
 func (b *Batch) MadeRun() bool { return b.planned != nil && b.planned.asRun }
 

@@ -61,6 +61,10 @@ func TestImportsRemoveExpiredRecords(t *testing.T) {
 		for i := range keys {
 			fmt.Fprintf(&list, "order-%d-%d,%s\n", night, i, lists.now.Add(12*time.Hour).Format(time.RFC3339))
 		}
+		succeed(lists, list.String(), "import", "-", "--scope", "orders", "--format", "csv", "--dry-run")
+		if night > 0 {
+			require.Len(t, strings.Fields(succeed(lists, "", "ls", "--state", "expired", "--limit", "0", "-o", "name")), keys, "a dry run removes nothing")
+		}
 		succeed(lists, list.String(), "import", "-", "--scope", "orders", "--format", "csv")
 		succeed(exports, succeed(lists, "", "export", "--with-secret"), "import", "-")
 		for name, m := range map[string]*machine{"key list": lists, "export": exports} {
