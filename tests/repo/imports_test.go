@@ -42,7 +42,7 @@ var layout = map[string]string{
 	"idemctl/transfer": "admin app archive chunks exporter format idem keylist kind note private proxy records render sheet spelling tempfile transfer walltime",
 	"repair":           "admin app archive backup engine exporter fileid idem outfile pagewalk procid records recovery render runlog scratch walltime",
 	"patterns":         "admin app fsm idem outbox records render requeue spelling token totals walltime",
-	"report":           "admin app chart format htmlreport idem outbox period quantity records render selector summary traffic walltime",
+	"report":           "admin app chart format htmlreport idem outbox period quantity records render selector spelling summary traffic walltime",
 	"each":             "app chunks flush housekeeping idem imported items job kind lock note onceper period placeholder private procid records render resolve rules runner runvalue sheet summary tempfile verdict walltime",
 	"job/run":          "app flush idem job note onceper outfile period private records render resolve runlog runner runvalue summary",
 	"onceper":          "app idem job period procid spelling",
