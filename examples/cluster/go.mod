@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261229091349-41d2a54da9c9
+	github.com/idembolt/idem v0.0.0-20261229170402-c234dadd893b
 	github.com/idembolt/idem/idempg v0.0.0-20261229091350-1bb299869acb
 	github.com/idembolt/idem/idemredis v0.0.0-20261229091350-5c969912e110
 	github.com/jackc/pgx/v5 v5.12.0
