@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261229170402-c234dadd893b
-	github.com/idembolt/idem/idempg v0.0.0-20261229091350-1bb299869acb
+	github.com/idembolt/idem/idempg v0.0.0-20261229170403-81bf408ae7a8
 	github.com/idembolt/idem/idemredis v0.0.0-20261229170403-b6bcfc1792f0
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
