@@ -14,9 +14,11 @@ import (
 	"github.com/idembolt/idem/internal/platform/durable"
 )
 
+var largeBytes = 1024 * os.Getpagesize()
+
 // putLarge is the function of an Update that stores so much that removing it leaves a long list of free pages.
 func putLarge(tx *bolt.Tx) error {
-	return tx.Bucket(bucket).Put([]byte("large"), make([]byte, 1024*os.Getpagesize()))
+	return tx.Bucket(bucket).Put([]byte("large"), make([]byte, largeBytes))
 }
 
 func removeLarge(tx *bolt.Tx) error { return tx.Bucket(bucket).Delete([]byte("large")) }
@@ -29,7 +31,7 @@ func TestUsed(t *testing.T) {
 	before := f.Used()
 	require.Positive(t, before)
 	require.NoError(t, f.Update(false, putLarge, ignore))
-	require.InDelta(t, before+4<<20, f.Used(), 64<<10)
+	require.InDelta(t, before+int64(largeBytes), f.Used(), 64<<10)
 	require.NoError(t, f.Update(false, removeLarge, ignore))
 	require.InDelta(t, before, f.Used(), 64<<10, "although the next transaction has not taken them over yet")
 	write(t, f, "next")
