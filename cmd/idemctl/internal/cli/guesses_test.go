@@ -87,11 +87,15 @@ func TestLsOfAStorePointsToTheFlag(t *testing.T) {
 
 func TestLsKeepsTheExpiryThatItSelectsBy(t *testing.T) {
 	t.Parallel()
-	n := newNewcomer(t)
-	n.call(app.ExitOK, strings.NewReader(strings.Repeat("k", 53)), "import", "-", "--scope", "mail")
-	n.env["IDEM_FORCE_TTY"] = "80"
-	require.NotContains(t, n.types(app.ExitOK, "ls"), "EXPIRES")
-	require.Contains(t, n.types(app.ExitOK, "ls --expires-within 60d"), "EXPIRES")
+	for length, isWhole := range map[int]bool{53: true, 64: false, 100: false} {
+		n, id := newNewcomer(t), strings.Repeat("k", length)
+		n.call(app.ExitOK, strings.NewReader(id), "import", "-", "--scope", "mail")
+		n.env["IDEM_FORCE_TTY"] = "80"
+		require.NotContains(t, n.types(app.ExitOK, "ls"), "EXPIRES", length)
+		table := n.types(app.ExitOK, "ls --expires-within 60d")
+		require.Contains(t, table, "EXPIRES", length)
+		require.Equal(t, isWhole, strings.Contains(table, id), table)
+	}
 }
 
 func TestRejectedWorkbookGetsAdviceOnce(t *testing.T) {

@@ -179,7 +179,7 @@ func (c *getCommand) print(e *records.Entry, pr app.Printer, now time.Time) erro
 			return err
 		}
 	case pr.Format == render.FormatCSV || pr.Format == render.FormatName:
-		out, err := render.NewRecords(c.Out, pr.Options(c.App), records.ListView(pr, now))
+		out, err := render.NewRecords(c.Out, pr.Options(c.App), records.ListView(pr, now, "", ""))
 		if err != nil {
 			return err
 		}

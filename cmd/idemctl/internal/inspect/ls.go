@@ -111,11 +111,11 @@ func (c *lsCommand) run(ctx context.Context) error {
 	r.Select(&c.filter)
 	opts := pr.Options(c.App)
 	opts.NUL = c.nul
-	kept := []string{c.sort}
+	required := ""
 	if !c.filter.ExpiresWithin.IsZero() {
-		kept = append(kept, "expires")
+		required = "expires"
 	}
-	out, err := render.NewRecords(c.Out, opts, records.ListView(pr, r.Now(), kept...))
+	out, err := render.NewRecords(c.Out, opts, records.ListView(pr, r.Now(), c.sort, required))
 	if err != nil {
 		return app.Usage("%w", err)
 	}

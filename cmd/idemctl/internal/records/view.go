@@ -15,8 +15,8 @@ import (
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
-// ListView says how a record looks in a list. A narrow terminal omits other columns before the kept ones.
-func ListView(pr app.Printer, now time.Time, kept ...string) render.View[Entry] {
+// ListView says how a record looks in a list that is sorted by the named column. A narrow terminal never omits the required column.
+func ListView(pr app.Printer, now time.Time, sorted, required string) render.View[Entry] {
 	text := func(f func(e Entry) string) func(Entry) render.Cell {
 		return func(e Entry) render.Cell { return app.OrNone(f(e)) }
 	}
@@ -29,9 +29,9 @@ func ListView(pr app.Printer, now time.Time, kept ...string) render.View[Entry] 
 		}
 	}
 	spare := []string{"age", "expires", "kind", "size", "lease", "replays", "next call", "attempt", "mismatches", "trace", "owner", "version", "fingerprint"}
-	spare = slices.DeleteFunc(spare, func(name string) bool { return slices.Contains(kept, name) })
+	spare = slices.DeleteFunc(spare, func(name string) bool { return name == sorted || name == required })
 	column := func(name string) render.Column {
-		return render.Column{Name: name, Spare: 1 + slices.Index(spare, name)}
+		return render.Column{Name: name, Spare: 1 + slices.Index(spare, name), Required: name == required}
 	}
 	right := func(name string) render.Column { c := column(name); c.Right = true; return c }
 	flex := func(name string) render.Column { c := column(name); c.Flex = true; return c }

@@ -35,8 +35,7 @@ func (t *Table) layout(rows [][]Cell, limit int) []int {
 			least[i] = minFlexWidth
 		}
 		if column.Key {
-			beside := widths[:min(i+2, len(widths))]
-			least[i] = max(minFlexWidth, widestWithin(rows, i, limit-total(beside, beside)+widths[i]))
+			least[i] = max(minFlexWidth, widestWithin(rows, i, limit-t.widthBeside(i, widths)))
 		}
 	}
 	for _, i := range t.spareColumns() {
@@ -45,10 +44,22 @@ func (t *Table) layout(rows [][]Cell, limit int) []int {
 		}
 	}
 	for i := len(widths) - 1; i > 0 && total(widths, least) > limit; i-- {
-		widths[i] = omitted
+		if !t.Columns[i].Required {
+			widths[i] = omitted
+		}
 	}
 	cut(widths, least, total(widths, widths)-limit)
 	return widths
+}
+
+// widthBeside is the width of the columns for which the Key column with that index leaves room.
+func (t *Table) widthBeside(key int, widths []int) (sum int) {
+	for i, column := range t.Columns {
+		if i < key || i == key+1 || column.Required {
+			sum += widths[i] + gutter
+		}
+	}
+	return sum
 }
 
 // widestWithin is the width of a column's widest cell that does not exceed room.

@@ -15,9 +15,11 @@ type Column struct {
 	// Flex lets the column be cut where the terminal is too narrow. The other
 	// columns never are: a number with its middle missing is a wrong number.
 	Flex bool
-	// Key marks values that people paste into commands. One is cut only if it does not fit beside the preceding columns and the
-	// next one.
+	// Key marks values that people paste into commands. One is cut only if it does not fit beside the preceding columns, the
+	// next one and the Required ones.
 	Key bool
+	// Required marks a column that matters more than a whole Key.
+	Required bool
 	// Wrap has a Flex column go on in the next line where it would be cut.
 	Wrap bool
 	// Spare, if positive, lets a narrow terminal omit the column rather than cut the Flex ones short. The highest goes first.
