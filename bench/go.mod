@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261229170402-c234dadd893b
+	github.com/idembolt/idem v0.0.0-20261229191424-587bb6422bd4
 	github.com/idembolt/idem/idempg v0.0.0-20261229170403-81bf408ae7a8
 	github.com/idembolt/idem/idemredis v0.0.0-20261229170403-b6bcfc1792f0
 	github.com/jackc/pgx/v5 v5.13.0

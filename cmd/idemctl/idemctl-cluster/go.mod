@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261229170402-c234dadd893b
+	github.com/idembolt/idem v0.0.0-20261229191424-587bb6422bd4
 	github.com/idembolt/idem/idempg v0.0.0-20261229170403-81bf408ae7a8
 	github.com/idembolt/idem/idemredis v0.0.0-20261229170403-b6bcfc1792f0
 	github.com/jackc/pgx/v5 v5.12.0
