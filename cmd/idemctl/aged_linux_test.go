@@ -29,9 +29,24 @@ func agedShop(t *testing.T, days int) *shop {
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "keys.csv"), rows, 0o600))
 	s.exits(0, "import", "keys.csv", "--scope", "run")
 	s.batch(0, 3*days, "head -c 300000 /dev/zero")
+	s.removeOutputMarks()
 	s.exits(137, "run", "--key", "killed", "sh", "-c", "kill -9 $$")
 	s.exits(0, "compact") // or every write would merge a part of the backlog of this load
 	return s
+}
+
+// removeOutputMarks finishes the cleanup after a batch with large outputs. Each call spends a fixed time on it, so what is left
+// for the next one depends on the speed of the machine.
+func (s *shop) removeOutputMarks() {
+	for began := time.Now(); ; {
+		s.exits(0, "run", "--key", "cleanup", "true")
+		code, marks, errOut := s.run("ls", "run.chunk/storing ", "--kind", "run.chunk", "-o", "name")
+		require.Zero(s.t, code, errOut)
+		if marks == "" {
+			return
+		}
+		require.Less(s.t, time.Since(began), 5*time.Minute, marks)
+	}
 }
 
 // pagesRead empties the page cache of a file, and returns how many of its pages use brings back.
@@ -54,6 +69,10 @@ func pagesRead(t *testing.T, path string, use func()) int {
 	use()
 	return cached()
 }
+
+// largeLeaf is the number of pages in a leaf that holds four chunks of output. The layout of the file differs from run to run, so a
+// command may read one such leaf more.
+const largeLeaf = 257
 
 func TestOneKeyCostsTheSameInAnOldStore(t *testing.T) {
 	needs.Time(t)
@@ -80,6 +99,6 @@ func TestOneKeyCostsTheSameInAnOldStore(t *testing.T) {
 		}
 		few, many := read(young), read(old)
 		t.Logf("%s: %d and %d pages", command, few, many)
-		assert.LessOrEqual(t, many, 2*few+100, command)
+		assert.LessOrEqual(t, many, 2*few+largeLeaf, command)
 	}
 }
