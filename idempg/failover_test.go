@@ -68,6 +68,14 @@ func (s *server) run(t *testing.T, statements ...string) {
 	}
 }
 
+// claimOf returns a claim. Noticing a promotion cuts off the writes in flight, even those to the new primary. The store then
+// completes a claim by itself, whereas it leaves the retry of a finished record to the guard.
+func claimOf(s *idempg.Store, id string) idem.Record {
+	rec := finished(s, id)
+	rec.State, rec.Owner, rec.LeaseUntil = idem.Processing, s.Owner()+"#"+id, rec.CreatedAt.Add(time.Minute)
+	return rec
+}
+
 // TestFailover: the primary dies under load and its synchronous standby is promoted. What was acknowledged is there, versions
 // go on above it, and functions under way are not disturbed.
 func TestFailover(t *testing.T) {
@@ -133,7 +141,7 @@ func TestFailover(t *testing.T) {
 		highest = max(highest, version)
 	}
 	t.Logf("%d records were acknowledged, %d of them before the failover", len(acknowledged), before)
-	rec, err := store.Create(t.Context(), finished(store, "after"))
+	rec, err := store.Create(t.Context(), claimOf(store, "after"))
 	require.NoError(t, err)
 	require.Greater(t, rec.Version, highest)
 }
@@ -152,7 +160,7 @@ func TestFailoverWithLoss(t *testing.T) {
 	const keys = 200 // more than the numbers that a sequence writes ahead
 	var lost [keys]uint64
 	for i := range keys {
-		rec, err := store.Create(t.Context(), finished(store, strconv.Itoa(i)))
+		rec, err := store.Create(t.Context(), claimOf(store, strconv.Itoa(i)))
 		require.NoError(t, err)
 		lost[i] = rec.Version
 	}
@@ -161,7 +169,7 @@ func TestFailoverWithLoss(t *testing.T) {
 	for w := range 8 {
 		waiting.Go(func() {
 			for i := w; i < keys; i += 8 {
-				rec, err := store.Create(t.Context(), finished(store, strconv.Itoa(i)))
+				rec, err := store.Create(t.Context(), claimOf(store, strconv.Itoa(i)))
 				if err != nil || rec.Version <= lost[i] {
 					t.Errorf("key %d has version %d after %d: %v", i, rec.Version, lost[i], err)
 				}
