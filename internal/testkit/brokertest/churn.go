@@ -26,7 +26,7 @@ const (
 func Churn(t *testing.T, a Adapter, ordered bool) {
 	address, restart := a.start(t)
 	c := &churn{service: newService(t), t: t, ordered: ordered, ended: make(chan struct{})}
-	ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var running sync.WaitGroup
 	running.Go(func() { c.place(ctx) })
@@ -39,16 +39,11 @@ func Churn(t *testing.T, a Adapter, ordered bool) {
 		})
 	}
 	for range 2 {
-		select {
-		case <-time.After(200 * time.Millisecond):
-			restart()
-		case <-ctx.Done():
-		}
+		time.Sleep(200 * time.Millisecond)
+		restart()
 	}
-	select {
-	case <-c.ended:
-	case <-ctx.Done():
-		stats, err := c.events.Stats(context.WithoutCancel(ctx))
+	if !c.completes() {
+		stats, err := c.events.Stats(ctx)
 		t.Errorf("only %d events have had their effect, %d are in the outbox: %v", c.total(), stats.Depth, err)
 	}
 	stop()
@@ -60,6 +55,22 @@ type churn struct {
 	t       *testing.T
 	ordered bool
 	ended   chan struct{} // closed when all events have had their effect
+}
+
+// completes waits for all effects, and returns false after two minutes without one. The total time has no limit: each stopped
+// consumer can cost a redelivery timeout, and a slow machine handles few events between two stops.
+func (c *churn) completes() bool {
+	for {
+		before := c.total()
+		select {
+		case <-c.ended:
+			return true
+		case <-time.After(2 * time.Minute):
+		}
+		if c.total() == before {
+			return false
+		}
+	}
 }
 
 // place appends the events, one of each aggregate at a time.
