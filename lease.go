@@ -298,6 +298,9 @@ func (l *lease) writeSteps(steps []StepResult) error {
 		next := l.rec
 		next.Steps = steps
 		rec, err := l.swap(next)
+		if errors.Is(err, context.DeadlineExceeded) {
+			l.rec.Steps = steps // the lease has ended the wait, but the attempt's end can wait longer
+		}
 		if !errors.Is(err, ErrConflict) || rec.Owner != l.rec.Owner || rec.State != Processing {
 			return err
 		}

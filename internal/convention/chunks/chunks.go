@@ -152,14 +152,11 @@ func (w *Writer) Add(p []byte) {
 	}
 }
 
-// writeTime bounds one write. The context of a caller that has gone does not count.
-func writeTime(store idem.Store) time.Duration { return retry.LimitFor(retry.SessionTimeout(store)) }
-
 func (w *Writer) flush() {
 	now := idem.StoreNow(w.store)
 	rec, err := Create(context.Background(), w.store, idem.Record{
 		Key: w.value.chunk(len(w.versions)), State: idem.Completed, Kind: w.value.Kind, Attempt: 1,
-		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(w.keep + writeTime(w.store)), Value: w.buf,
+		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(w.keep + retry.WaitOf(w.store).Longest()), Value: w.buf,
 		Note: w.value.Key.String(), // for Sweep
 	})
 	if err != nil {
@@ -172,7 +169,7 @@ func (w *Writer) flush() {
 
 // Create stores a chunk, or another record that accompanies finished work, and retries during an outage.
 func Create(ctx context.Context, store idem.Store, chunk idem.Record) (idem.Record, error) {
-	ctx, cancel := context.WithTimeout(ctx, writeTime(store))
+	ctx, cancel := retry.WaitOf(store).Context(ctx, nil)
 	defer cancel()
 	backoff := retry.Backoff{Server: retry.OnServer(store)}
 	for {
@@ -201,7 +198,7 @@ func (w *Writer) Err() error { return w.err }
 // Discard removes what was written, as far as that can be done now, and takes nothing
 // more.
 func (w *Writer) Discard() {
-	ctx, cancel := context.WithTimeout(context.Background(), writeTime(w.store))
+	ctx, cancel := context.WithTimeout(context.Background(), retry.LimitFor(retry.SessionTimeout(w.store)))
 	defer cancel()
 	for n, version := range w.versions {
 		if err := w.store.Delete(ctx, w.value.chunk(n), version); err != nil && !errors.Is(err, idem.ErrNotFound) {
