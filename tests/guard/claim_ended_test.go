@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/inbox"
+	"github.com/idembolt/idem/internal/testkit/unused"
 )
 
 // endedClaims calls meanwhile after it has written the first claim. Reads then fail with fault until a time.
@@ -55,70 +56,18 @@ var localStores = map[string]func(*testing.T) idem.Store{
 		return s
 	},
 	"shared file": func(t *testing.T) idem.Store {
-		s, err := idem.OpenTransient(t.Context(), filepath.Join(t.TempDir(), "idem.db"), idem.BoltConfig{})
+		s, err := idem.OpenTransient(t.Context(), filepath.Join(t.TempDir(), "idem.db"), idem.BoltConfig{LockTimeout: time.Minute})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, s.Close()) })
 		return s
 	},
 }
 
-func TestContextEndsDuringTheClaim(t *testing.T) {
+// The module examples/cluster runs the same table on PostgreSQL and Redis.
+func TestUnusedClaimIsUndone(t *testing.T) {
 	t.Parallel()
-	ranWith := func(input string, failure error) func(*testing.T, *idem.Guard) {
-		return func(t *testing.T, g *idem.Guard) {
-			_, err := idem.Do(t.Context(), g, order, input, returns(7, failure), idem.WithKeepFailure())
-			require.Equal(t, failure == nil, err == nil, err)
-		}
-	}
-	killed := func(t *testing.T, g *idem.Guard) {
-		ranWith("input", idem.Unknown(errDisk))(t, g)
-		old := stored(t, g.Store())
-		_, err := g.Store().Swap(t.Context(), old.Version, idem.Record{
-			Key: order, State: idem.Processing, Fingerprint: old.Fingerprint, Attempt: 1, Owner: "gone#1",
-			StartedAt: old.StartedAt, UpdatedAt: old.StartedAt, LeaseUntil: old.StartedAt, ExpiresAt: old.ExpiresAt,
-		})
-		require.NoError(t, err)
-	}
-	rerun := idem.WithRecovery(idem.Rerun())
-	for name, tt := range map[string]struct {
-		before func(*testing.T, *idem.Guard)
-		option idem.CallOption
-	}{
-		"new key":        {func(*testing.T, *idem.Guard) {}, idem.WithKeepFailure()},
-		"forced result":  {ranWith("input", nil), idem.WithForce()},
-		"forced failure": {ranWith("input", idem.Permanent(errDisk)), idem.WithForce()},
-		"changed input":  {ranWith("other", nil), idem.WithRerunOnChange()},
-		"kept failure":   {ranWith("input", errDisk), idem.WithKeepFailure()},
-		"interrupted":    {ranWith("input", idem.Unknown(errDisk)), rerun},
-		"killed":         {killed, rerun},
-	} {
-		for place, open := range localStores {
-			t.Run(name+"/"+place, func(t *testing.T) {
-				store := open(t)
-				tt.before(t, guardOn(t, struct{ idem.Store }{store}, idem.WithSecret(testSecret)))
-				want, wantErr := store.Get(t.Context(), order)
-
-				ctx, cancel := context.WithCancel(t.Context())
-				defer cancel()
-				claims := &endedClaims{Store: store, meanwhile: cancel}
-				g := guardOn(t, claims, idem.WithSecret(testSecret))
-				_, err := idem.Do(ctx, g, order, "input", mustNotRun[int](t), tt.option)
-				require.True(t, claims.claimed, err)
-				require.ErrorIs(t, err, context.Canceled)
-				counted := g.Counters()
-				require.Zero(t, counted.Released+counted.Interrupted+counted.StoreError)
-
-				got, err := store.Get(t.Context(), order)
-				require.Equal(t, wantErr, err)
-				got, want = got.Carried(), want.Carried()
-				got.Version, got.Size = want.Version, want.Size
-				require.Equal(t, want, got)
-
-				res, err := idem.Do(t.Context(), g, order, "input", returns(8, nil), tt.option)
-				require.NoError(t, err)
-				require.Equal(t, 8, res.Value)
-			})
-		}
+	for place, open := range localStores {
+		t.Run(place, func(t *testing.T) { unused.Check(t, open(t)) })
 	}
 }
 

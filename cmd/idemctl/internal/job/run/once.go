@@ -32,6 +32,9 @@ func (r *onceRun) do() runOutcome {
 		return r.report(idem.Result[runner.Result]{}, err)
 	}
 	res, err := r.once(r.signals.Context(), parts)
+	if warning := r.StrandedClaim(); warning != "" {
+		r.App.Warn("%s", render.Printable(warning))
+	}
 	o := r.report(res, err)
 	r.Tidy()
 	return o
