@@ -32,7 +32,7 @@ func (s *Store) writeRecord(ctx context.Context, rec *idem.Record, c *change) ou
 		return first
 	}
 	// The pool may have sent the first try to the new primary, where no read sees it until it commits. A second try waits for that.
-	second := s.write(limited, &change{sql: c.sql, key: c.key, args: c.args, data: c.data})
+	second := s.write(limited, &change{sql: c.sql, key: c.key, args: c.args, data: c.data, newKey: c.newKey})
 	switch {
 	case second.err == nil && second.current == nil:
 		return second
