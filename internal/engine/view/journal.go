@@ -137,7 +137,7 @@ func (s *Segment) replay(b wal.Batch, state batchState, counter format.Counter) 
 		s.Add(e)
 	}
 	if counter != nil {
-		s.Counts.Add(state.counts, counter)
+		s.Counts.add(state.counts, counter, true)
 	}
 	s.Census.AddAll(state.census)
 }
