@@ -31,16 +31,20 @@ var rows = map[string]struct {
 	measure func(b *bench, ctx context.Context, size int) error
 	sizes   []int
 }{
-	"shared":      {(*bench).shared, []int{500, 3000}},
-	"each-new":    {(*bench).eachNew, []int{10_000}},
-	"each-sync":   {(*bench).eachSync, []int{1000}},
-	"each-done":   {(*bench).eachDone, []int{100_000}},
-	"each-large":  {(*bench).eachLarge, []int{1_000_000}},
-	"run-io":      {(*bench).runIO, []int{20}},
-	"run-large":   {(*bench).runLarge, []int{1_000_000}},
-	"run-start":   {(*bench).runStart, []int{50}},
-	"service":     {(*bench).service, []int{500}},
-	"maintenance": {(*bench).maintenance, []int{100_000}},
+	"shared":       {(*bench).shared, []int{500, 3000}},
+	"each-new":     {(*bench).eachNew, []int{10_000}},
+	"each-sync":    {(*bench).eachSync, []int{1000}},
+	"each-done":    {(*bench).eachDone, []int{100_000}},
+	"each-large":   {(*bench).eachLarge, []int{1_000_000}},
+	"run-io":       {(*bench).runIO, []int{20}},
+	"run-large":    {(*bench).runLarge, []int{1_000_000}},
+	"run-start":    {(*bench).runStart, []int{50}},
+	"crowd":        {(*bench).crowd, []int{40, 400}},
+	"crowd-each":   {(*bench).crowdEach, []int{40, 160}},
+	"crowd-shared": {(*bench).crowdShared, []int{40, 160}},
+	"crowd-wait":   {(*bench).crowdWait, []int{40, 160}},
+	"service":      {(*bench).service, []int{500}},
+	"maintenance":  {(*bench).maintenance, []int{100_000}},
 }
 
 func main() {
@@ -54,10 +58,10 @@ func run() (err error) {
 	if task := os.Getenv(sharerEnv); task != "" {
 		return share(task)
 	}
-	const all = "shared,each-new,each-sync,each-done,each-large,run-io,run-large,run-start,service,maintenance"
+	const all = "shared,each-new,each-sync,each-done,each-large,run-io,run-large,run-start,crowd,crowd-each,crowd-shared,crowd-wait,service,maintenance"
 	var b bench
 	only := flag.String("only", all, "`rows` to measure")
-	flag.IntVar(&b.size, "n", 0, "override each row's `size`: keys per process or caller, items, runs or records")
+	flag.IntVar(&b.size, "n", 0, "override each row's `size`: keys per process or caller, items, runs, processes or records")
 	flag.IntVar(&b.rounds, "rounds", 3, "`number` of rounds; short measurements take three times as many")
 	flag.StringVar(&b.dir, "dir", "", "`directory` on the disk to measure")
 	flag.StringVar(&b.baseline, "baseline", "HEAD^", "`commit` that the service row is compared with")

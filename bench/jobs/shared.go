@@ -35,11 +35,7 @@ func (b *bench) shared(ctx context.Context, keys int) error {
 			var contenders []contender
 			for _, store := range []string{"idem", "sqlite", "counting"} {
 				sharer := func(first, count int) error {
-					task := fmt.Sprintf("%s=%s %q %d %d %s", sharerEnv, store, b.path(store, processes, keys), first, count, work)
-					cmd := command(ctx, "", "/proc/self/exe")
-					cmd.Env = append(cmd.Env, task)
-					_, err := finish(cmd)
-					return err
+					return runSharer(ctx, store, b.path(store, processes, keys), first, count, work)
 				}
 				if err := sharer(-1, 1); err != nil { // creates the file
 					return err
@@ -57,6 +53,14 @@ func (b *bench) shared(ctx context.Context, keys int) error {
 		}
 	}
 	return nil
+}
+
+// runSharer runs share in a new process.
+func runSharer(ctx context.Context, store, path string, first, count int, work string) error {
+	cmd := command(ctx, "", "/proc/self/exe")
+	cmd.Env = append(cmd.Env, fmt.Sprintf("%s=%s %q %d %d %s", sharerEnv, store, path, first, count, work))
+	_, err := finish(cmd)
+	return err
 }
 
 func concurrently(n int, work func(int) error) error {
