@@ -96,14 +96,26 @@ func detect(ctx context.Context, db *sql.DB) (*dialect, error) {
 	var version string
 	err := db.QueryRowContext(ctx, "SELECT version()").Scan(&version)
 	switch {
-	case err != nil && db.QueryRowContext(ctx, "SELECT sqlite_version()").Scan(&version) == nil:
-		return sqlite, nil
 	case err != nil:
-		return nil, fmt.Errorf("the database is unavailable, or is not SQLite, MySQL, MariaDB or PostgreSQL: %w", err)
+		return detectSQLite(ctx, db, err)
 	case strings.HasPrefix(version, "PostgreSQL "):
 		return postgres, nil
 	case version != "" && '0' <= version[0] && version[0] <= '9':
 		return mysql, nil
 	}
 	return nil, fmt.Errorf("the database %q is not supported: use SQLite, MySQL, MariaDB or PostgreSQL", version)
+}
+
+// detectSQLite follows a call of version(), which SQLite lacks, that failed with versionErr.
+func detectSQLite(ctx context.Context, db *sql.DB, versionErr error) (*dialect, error) {
+	sqliteErr := db.QueryRowContext(ctx, "SELECT sqlite_version()").Scan(new(string))
+	if sqliteErr == nil {
+		return sqlite, nil
+	}
+	for _, err := range []error{versionErr, withContextError(ctx, sqliteErr)} {
+		if timedOut(err) {
+			return nil, fmt.Errorf("read the version of the database: %w", err)
+		}
+	}
+	return nil, fmt.Errorf("the database is unavailable, or is not SQLite, MySQL, MariaDB or PostgreSQL: %w", versionErr)
 }

@@ -101,7 +101,7 @@ func Forget(ctx context.Context, g *idem.Guard, db *sql.DB, key idem.Key) error 
 	t := &transaction{table: tableOf(db), key: key}
 	again := func(err error) bool { return transient(err) || errors.Is(err, idem.ErrInProgress) }
 	if err := retry(ctx, again, func() error { return t.forget(ctx, g) }); err != nil {
-		return fmt.Errorf("remove the marker of %q: %w", key.String(), err)
+		return fmt.Errorf("remove the marker of %q: %w", key.String(), withContextError(ctx, err))
 	}
 	return nil
 }

@@ -48,6 +48,10 @@ func (t table) open(ctx context.Context) (*dialect, error) {
 		return nil, err
 	}
 	if _, err := t.db.ExecContext(ctx, "SELECT idem_key, token, expires_at, record FROM idem_markers WHERE 1 = 0"); err != nil {
+		err = withContextError(ctx, err)
+		if timedOut(err) {
+			return nil, fmt.Errorf("check the table idem_markers: %w", err)
+		}
 		return nil, fmt.Errorf("the table idem_markers cannot be read; if it is missing, call idemsql.CreateTable: %w", err)
 	}
 	if d.verify != "" {
@@ -69,8 +73,8 @@ func CreateTable(ctx context.Context, db *sql.DB) error {
 	t := tableOf(db)
 	t.checked.Store(nil)
 	err := retry(ctx, transient, func() error {
-		if _, err := t.open(ctx); err == nil { // DDL needs privileges and locks even if it changes nothing
-			return nil
+		if _, err := t.open(ctx); err == nil || timedOut(err) { // DDL needs privileges and locks even if it changes nothing
+			return err
 		}
 		if err := t.create(ctx); err != nil {
 			return err
@@ -79,7 +83,7 @@ func CreateTable(ctx context.Context, db *sql.DB) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("create the table idem_markers: %w", err)
+		return fmt.Errorf("create the table idem_markers: %w", withContextError(ctx, err))
 	}
 	return nil
 }
