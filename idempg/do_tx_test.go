@@ -191,3 +191,17 @@ func TestDoTxIdle(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 1, l.amount(t, "a"))
 }
+
+func TestDoTxTimeoutIsNoLostConnection(t *testing.T) {
+	pool := sharedPool(t)
+	schema := newSchema(t, pool)
+	g := guardOn(t, open(t, pool, idempg.Config{Schema: schema}))
+	_, err := idempg.DoTx(t.Context(), g, order, nil, func(ctx context.Context, tx pgx.Tx) (int, error) {
+		_, err := tx.Exec(ctx, "SET LOCAL search_path = "+pgx.Identifier{schema}.Sanitize()+`;
+			CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(60); RETURN NEW; END';
+			CREATE TRIGGER stall BEFORE UPDATE ON records FOR EACH ROW EXECUTE FUNCTION stall()`)
+		return 1, err
+	})
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.NotContains(t, err.Error(), "idle_in_transaction_session_timeout")
+}
