@@ -75,10 +75,11 @@ func TestServerKilled(t *testing.T) {
 
 	// Its function runs all the time: a restart is no reason to end it.
 	// Its store is otherwise idle: a backend that waits for a lock exits without announcing the crash.
-	holder := guardOn(t, open(t, pool, idempg.Config{Schema: schema}))
-	finish, long := make(chan struct{}), make(chan error)
+	holderStore := open(t, pool, idempg.Config{Schema: schema})
+	holder, session := guardOn(t, holderStore), holderStore.Owner()
+	finish, long := make(chan struct{}), make(chan error, 1)
 	go func() {
-		_, err := idem.Do(context.Background(), holder, order, nil, func(ctx context.Context, _ *idem.Attempt) (int, error) {
+		_, err := idem.Do(t.Context(), holder, order, nil, func(ctx context.Context, _ *idem.Attempt) (int, error) {
 			select {
 			case <-finish:
 				return 1, nil
@@ -89,7 +90,7 @@ func TestServerKilled(t *testing.T) {
 		long <- err
 	}()
 
-	const keys = 4000
+	const keys = 12000
 	var runs [keys]atomic.Int64
 	var answered [keys]atomic.Bool
 	var next atomic.Int64
@@ -120,6 +121,8 @@ func TestServerKilled(t *testing.T) {
 	for range 3 {
 		time.Sleep(300 * time.Millisecond)
 		s.restart(t)
+		// A store that misses the time between the crashes sees one long outage, which outlasts its session.
+		require.Eventually(t, func() bool { return holderStore.Owner() == session }, time.Minute, 5*time.Millisecond, "the session returns")
 	}
 	before := next.Load()
 	require.Eventually(t, func() bool { return next.Load() > before+50 || next.Load() >= 2*keys }, time.Minute, 10*time.Millisecond, "work goes on")
