@@ -73,13 +73,17 @@ func CreateTable(ctx context.Context, db *sql.DB) error {
 	t := tableOf(db)
 	t.checked.Store(nil)
 	err := retry(ctx, transient, func() error {
-		if _, err := t.open(ctx); err == nil || timedOut(err) { // DDL needs privileges and locks even if it changes nothing
-			return err
+		_, checkErr := t.open(ctx)
+		if checkErr == nil { // DDL needs privileges and locks even if it changes nothing
+			return nil
 		}
-		if err := t.create(ctx); err != nil {
-			return err
+		err := t.create(ctx)
+		switch {
+		case err == nil:
+			_, err = t.open(ctx)
+		case timedOut(checkErr): // the table may exist
+			err = checkErr
 		}
-		_, err := t.open(ctx)
 		return err
 	})
 	if err != nil {
