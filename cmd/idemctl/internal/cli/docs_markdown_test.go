@@ -16,6 +16,7 @@ var literal = regexp.MustCompile(`(^|[\s(])(` + strings.Join([]string{
 	`"[^"\n]*[^"\w\s][^"\n]*"`, // quoted punctuation
 	`'[^']+'`,
 	`\[METHOD \]\S+PATH`,
+	`bash -e -o pipefail -c`,
 	`(?:sh|su|flock|cmd|find|xargs) [-/](?:c|0|print0)\b(?: '[^']+' sh)?`,
 	`idemctl\s(?:` + commandNames() + `)\b`,
 	`--?[a-z][a-z-]*\s(?:jsonl?|wide|name|csv|expired|retryable|rerun|replay|fail|boot|0|\w+\.(?:command|chunk))\b`, // a flag and its keyword

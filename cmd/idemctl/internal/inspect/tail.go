@@ -42,7 +42,7 @@ idemctl run on the same store are included.
 Exit code 6 means that no service is listening on the admin socket.`,
 		Example: `  idemctl tail
   idemctl tail charge/ --event failed,interrupted,mismatch
-  idemctl tail -o jsonl | jq -r 'select(.ran_ms > 1000) | .key'`,
+  bash -o pipefail -c 'idemctl tail -o jsonl | jq -r "select(.ran_ms > 1000).key"'`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {

@@ -132,6 +132,21 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
+func TestAdviceForPipes(t *testing.T) {
+	const shell = "bash -e -o pipefail -c"
+	for _, command := range []string{`dump {} | gzip`, `cat  {}  |  gzip`} {
+		_, _, err := (&Parser{Lists: 1}).Command(split(command))
+		var rejected *Error
+		require.ErrorAs(t, err, &rejected, command)
+		require.Contains(t, rejected.Try, shell, command)
+	}
+	p := Parser{Lists: 1}
+	_, _, err := p.Command(split(`dump  {}  |  gzip`))
+	require.NoError(t, err)
+	require.Len(t, p.Warnings, 1)
+	require.Contains(t, p.Warnings[0], shell)
+}
+
 // Whatever else a command contains, {} outside a script is replaced.
 func FuzzCommand(f *testing.F) {
 	for _, command := range lookAlikes {
