@@ -34,7 +34,7 @@ func TestRecipesThroughBadNights(t *testing.T) {
 	}{
 		"outage": {
 			func(j *cronJob) {
-				j.fault("*) failed; exit 75")
+				j.fault("*) failed; exit 69")
 				j.callOn(0, 1, 2)
 				j.fault("")
 				j.callOn(3, 4)
