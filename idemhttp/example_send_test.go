@@ -59,6 +59,7 @@ func charge(ctx context.Context, url string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	req.GetBody = nil // turns off the retries of net/http
 	return idemhttp.Send(ctx, func(ctx context.Context) (int, error) {
 		resp, err := chargeClient.Do(req.WithContext(ctx))
