@@ -13,7 +13,9 @@ import (
 
 	"github.com/gofiber/fiber/v3"
 	"github.com/gofiber/fiber/v3/middleware/adaptor"
+	"github.com/gofiber/fiber/v3/middleware/compress"
 	recoverer "github.com/gofiber/fiber/v3/middleware/recover"
+	"github.com/gofiber/fiber/v3/middleware/timeout"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/examples/integrations/internal/client"
@@ -35,13 +37,68 @@ func setUser(c fiber.Ctx) error {
 	return c.Next()
 }
 
+func pass(c fiber.Ctx) error { return c.Next() }
+
+// openSession sets the cookie after the handlers have returned, as Fiber's session middleware does.
+func openSession(c fiber.Ctx) error {
+	err := c.Next()
+	if cookie, changed := c.Locals("session").(string); changed {
+		c.Response().Header.Add("Set-Cookie", cookie)
+	}
+	return err
+}
+
+func saveSession(c fiber.Ctx) error {
+	c.Response().Header.Add("Set-Cookie", frameworktest.OwnCookie)
+	c.Locals("session", frameworktest.SessionCookie)
+	return c.Next()
+}
+
+func expiringTimeout(f *frameworktest.Fixture) fiber.Handler {
+	limited := timeout.New(pass, timeout.Config{Timeout: time.Hour})
+	return func(c fiber.Ctx) error {
+		c.SetContext(f.Expiring(c.Context()))
+		return limited(c)
+	}
+}
+
+func transaction(f *frameworktest.Fixture) fiber.Handler {
+	return func(c fiber.Ctx) error {
+		err := c.Next()
+		if err == nil {
+			f.Commit()
+		}
+		return err
+	}
+}
+
+func stack(f *frameworktest.Fixture, once fiber.Handler) []fiber.Handler {
+	if f.Unprotected {
+		once = pass
+	}
+	switch f.Stack {
+	case frameworktest.Session:
+		return []fiber.Handler{openSession, once, saveSession}
+	case frameworktest.Compression:
+		return []fiber.Handler{compress.New(), once}
+	case frameworktest.Timeout:
+		return []fiber.Handler{expiringTimeout(f), once}
+	case frameworktest.Transaction:
+		return []fiber.Handler{once, transaction(f)}
+	}
+	return []fiber.Handler{once}
+}
+
 func startScenarios(t *testing.T, f *frameworktest.Fixture) string {
 	once, err := idempotent(f.Guard, func(c fiber.Ctx) (string, error) { return fiber.Locals[string](c, "user"), nil }, f.Options...)
 	require.NoError(t, err)
 	app := fiber.New(fiber.Config{ErrorHandler: decline})
-	app.Use(recoverer.New(), setUser, once)
+	app.Use(recoverer.New(), setUser)
+	for _, handler := range stack(f, once) {
+		app.Use(handler)
+	}
 	app.All("/:scenario", func(c fiber.Ctx) error {
-		f.Runs.Add(1)
+		f.Enter()
 		switch c.Params("scenario") {
 		case "success":
 			return c.Status(http.StatusCreated).SendString(fiber.Locals[string](c, "user"))
@@ -87,6 +144,69 @@ func startScenarios(t *testing.T, f *frameworktest.Fixture) string {
 }
 
 func TestScenarios(t *testing.T) { frameworktest.Run(t, startScenarios) }
+
+// swallowError answers an error and returns nil, as a logger does.
+func swallowError(c fiber.Ctx) error {
+	if err := c.Next(); err != nil {
+		return c.App().ErrorHandler(c, err)
+	}
+	return nil
+}
+
+func TestLostResponse(t *testing.T) {
+	const timedOut = `^503 \[\]`
+	for chain, test := range map[string]struct {
+		adapted      bool // served through net/http
+		first, retry string
+	}{
+		"once timeout enter success":      {first: timedOut, retry: frameworktest.Interrupted},
+		"once timeout enter error":        {first: timedOut, retry: frameworktest.Interrupted},
+		"once logger timeout enter error": {first: timedOut, retry: frameworktest.Interrupted},
+		"timeout once enter error":        {first: timedOut, retry: frameworktest.Interrupted},
+		"timeout once logger enter error": {first: timedOut, retry: frameworktest.Interrupted},
+		"timeout once enter success":      {first: timedOut, retry: `^200 \[replayed\] paid$`},
+		"once enter drop":                 {first: `^broken$`, retry: frameworktest.Interrupted},
+		"once enter end":                  {first: `^200 \[\] paid$`, retry: `^200 \[replayed\] paid$`},
+		"once enter blank":                {first: `^200 \[executed\] $`, retry: `^200 \[replayed\] $`},
+		"once logger enter blank":         {adapted: true, first: `^200 \[executed\] $`, retry: `^200 \[replayed\] $`},
+	} {
+		t.Run(chain, func(t *testing.T) {
+			f := frameworktest.NewFixture(t)
+			once, err := idempotent(f.Guard, func(fiber.Ctx) (string, error) { return "orders", nil })
+			require.NoError(t, err)
+			handlers := map[string]fiber.Handler{
+				"once":    once,
+				"timeout": expiringTimeout(f),
+				"logger":  swallowError,
+				"enter": func(c fiber.Ctx) error {
+					f.Enter()
+					return c.Next()
+				},
+				"success": func(c fiber.Ctx) error { return c.SendString("paid") },
+				"error":   func(fiber.Ctx) error { return fiber.ErrPaymentRequired },
+				"drop":    fiber.Ctx.Drop,
+				"end":     func(c fiber.Ctx) error { return errors.Join(c.SendString("paid"), c.End()) },
+				"blank":   func(fiber.Ctx) error { return nil },
+			}
+			app := fiber.New()
+			for name := range strings.FieldsSeq(chain) {
+				app.Use(handlers[name])
+			}
+			var url string
+			if test.adapted {
+				url = frameworktest.Serve(t, adaptor.FiberApp(app))
+			} else {
+				url = listen(t, app)
+			}
+
+			first := frameworktest.Post(t, url)
+			f.Resume()
+			require.Regexp(t, test.first, first)
+			require.Regexp(t, test.retry, frameworktest.Post(t, url))
+			require.EqualValues(t, 1, f.Runs.Load())
+		})
+	}
+}
 
 func TestHandlerTimeoutEndsStream(t *testing.T) {
 	fixture := frameworktest.NewFixture(t)

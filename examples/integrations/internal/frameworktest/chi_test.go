@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/go-chi/chi/v5"
+	"github.com/go-chi/chi/v5/middleware"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/idemhttp"
@@ -28,9 +29,10 @@ func startChi(t *testing.T, f *Fixture) string {
 			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), userKey{}, "ann")))
 		})
 	})
-	router.With(protect).HandleFunc("/{scenario}", func(w http.ResponseWriter, r *http.Request) {
-		f.Runs.Add(1)
+	router.With(chiStack(f, protect)...).HandleFunc("/{scenario}", func(w http.ResponseWriter, r *http.Request) {
+		f.Enter()
 		answer := func(status int, body string) {
+			w.Header().Set("Content-Type", "text/plain")
 			w.WriteHeader(status)
 			_, _ = io.WriteString(w, body)
 		}
@@ -68,5 +70,48 @@ func startChi(t *testing.T, f *Fixture) string {
 			answer(http.StatusOK, Large)
 		}
 	})
-	return Serve(t, router)
+	return Serve(t, f.WithTimeout(router))
+}
+
+func chiStack(f *Fixture, protect func(http.Handler) http.Handler) chi.Middlewares {
+	if f.Unprotected {
+		protect = func(next http.Handler) http.Handler { return next }
+	}
+	switch f.Stack {
+	case Session:
+		return chi.Chain(openSession, protect, saveSession)
+	case Compression:
+		return chi.Chain(middleware.Compress(1), protect)
+	case Transaction:
+		return chi.Chain(protect, transaction(f))
+	}
+	return chi.Chain(protect)
+}
+
+type sessionKey struct{}
+
+func openSession(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), sessionKey{}, w)))
+	})
+}
+
+func saveSession(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Add("Set-Cookie", OwnCookie)
+		r.Context().Value(sessionKey{}).(http.ResponseWriter).Header().Add("Set-Cookie", SessionCookie)
+		next.ServeHTTP(w, r)
+	})
+}
+
+func transaction(f *Fixture) func(http.Handler) http.Handler {
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			observed := middleware.NewWrapResponseWriter(w, r.ProtoMajor)
+			next.ServeHTTP(observed, r)
+			if observed.Status() < http.StatusBadRequest {
+				f.Commit()
+			}
+		})
+	}
 }

@@ -29,10 +29,18 @@ var Large = strings.Repeat("x", 600<<10)
 type Fixture struct {
 	Guard   *idem.Guard
 	Options []idemhttp.Option
+	Stack   Stack
+	// Unprotected asks for the same app without the middleware under test.
+	Unprotected bool
 	// Runs counts the requests that have passed the middleware.
 	Runs atomic.Int64
 	// Pause is called between the two parts of /stream.
 	Pause func()
+
+	expire      atomic.Pointer[context.CancelFunc]
+	resumed     chan struct{}
+	commitFails bool
+	commits     atomic.Int64
 }
 
 // NewFixture returns a fixture with an empty store.
@@ -41,20 +49,13 @@ func NewFixture(t *testing.T) *Fixture {
 	guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, guard.Close()) })
-	return &Fixture{Guard: guard, Options: []idemhttp.Option{idemhttp.MaxResponse(1024)}, Pause: func() {}}
+	return &Fixture{Guard: guard, Options: []idemhttp.Option{idemhttp.MaxResponse(1024)}, Pause: func() {}, resumed: make(chan struct{})}
 }
 
 // Run checks the app that start serves, given its URL. The app has a route for each path in the table, written in
-// its framework's idiom, and an earlier middleware that sets the user "ann".
+// its framework's idiom, an earlier middleware that sets the user "ann", and the fixture's Stack.
 func Run(t *testing.T, start func(*testing.T, *Fixture) string) {
-	for name, test := range map[string]struct {
-		method, path string // POST by default
-		timeout      time.Duration
-		leaves       bool
-		corrupt      bool
-		first, retry string
-		runs         int64
-	}{
+	for name, test := range map[string]scenario{
 		"success":           {path: "/success", first: `^201 \[executed\] ann$`, retry: `^201 \[replayed\] ann$`, runs: 1},
 		"no body":           {path: "/empty", first: `^204 \[executed\] $`, retry: `^204 \[replayed\] $`, runs: 1},
 		"returned error":    {path: "/error", first: `^402 \[executed\] declined$`, retry: `^402 \[replayed\] declined$`, runs: 1},
@@ -64,38 +65,91 @@ func Run(t *testing.T, start func(*testing.T, *Fixture) string) {
 		"panic":             {path: "/panic", first: Failed, retry: Interrupted, runs: 1},
 		"redirect":          {path: "/redirect", first: `^303 \[executed\] /next$`, retry: `^303 \[replayed\] /next$`, runs: 1},
 		"stream":            {path: "/stream", first: `^200 \[executed\] ab$`, retry: `^200 \[replayed\] ab$`, runs: 1},
-		"broken stream":     {path: "/broken", first: Failed, retry: Interrupted, runs: 1},
-		"short body":        {path: "/short", first: Failed, retry: Interrupted, runs: 1},
+		"broken stream":     {path: "/broken", differs: true, first: Failed, retry: Interrupted, runs: 1},
+		"short body":        {path: "/short", differs: true, first: Failed, retry: Interrupted, runs: 1},
 		"client leaves":     {path: "/stream", leaves: true, first: `^broken$`, retry: `^200 \[replayed\] ab$`, runs: 1},
-		"HandlerTimeout":    {path: "/slow", timeout: time.Millisecond, first: `^504 \[interrupted\]`, retry: Interrupted, runs: 1},
+		"HandlerTimeout":    {path: "/slow", differs: true, timeout: time.Millisecond, first: `^504 \[interrupted\]`, retry: Interrupted, runs: 1},
 		"large replay":      {path: "/large", first: `^200 \[executed\] LARGE$`, retry: `^200 \[replayed\] LARGE$`, runs: 1},
 		"truncated replay":  {path: "/large", corrupt: true, first: `^200 \[executed\] LARGE$`, retry: Failed, runs: 1},
+
+		"session":           {stack: Session, path: "/success", first: `^201 \[executed\] ann$`, retry: `^201 \[replayed\] ann$`, runs: 1},
+		"session, no body":  {stack: Session, path: "/empty", first: `^204 \[executed\] $`, retry: `^204 \[replayed\] $`, runs: 1},
+		"session, error":    {stack: Session, path: "/error", first: `^402 \[executed\] declined$`, retry: `^402 \[replayed\] declined$`, runs: 1},
+		"session, redirect": {stack: Session, path: "/redirect", first: `^303 \[executed\] /next$`, retry: `^303 \[replayed\] /next$`, runs: 1},
+		"session, large":    {stack: Session, path: "/large", first: `^200 \[executed\] LARGE$`, retry: `^200 \[replayed\] LARGE$`, runs: 1},
+		"session, stream":   {stack: Session, path: "/stream", first: `^200 \[executed\] ab$`, retry: `^200 \[replayed\] ab$`, runs: 1},
+
+		"compression":           {stack: Compression, path: "/success", first: `^201 \[executed\] ann$`, retry: `^201 \[replayed\] ann$`, runs: 1},
+		"compression, no body":  {stack: Compression, path: "/empty", first: `^204 \[executed\] $`, retry: `^204 \[replayed\] $`, runs: 1},
+		"compression, redirect": {stack: Compression, path: "/redirect", first: `^303 \[executed\] /next$`, retry: `^303 \[replayed\] /next$`, runs: 1},
+		"compression, large":    {stack: Compression, path: "/large", first: `^200 \[executed\] LARGE$`, retry: `^200 \[replayed\] LARGE$`, runs: 1},
+		// Fiber's compression skips a returned error, but adds Vary to one that the protection has answered.
+		"compression, error": {stack: Compression, path: "/error", differs: true, first: `^402 \[executed\] declined$`, retry: `^402 \[replayed\] declined$`, runs: 1},
+
+		"late success": {stack: Timeout, path: "/success", first: `^503 \[\]`, retry: `^201 \[replayed\] ann$`, runs: 1},
+		"late error":   {stack: Timeout, path: "/error", first: `^503 \[\]`, retry: `^402 \[replayed\] declined$|` + Interrupted, runs: 1},
+
+		"commit":        {stack: Transaction, path: "/success", first: `^201 \[executed\] ann$`, retry: `^201 \[replayed\] ann$`, runs: 1, commits: 1},
+		"rollback":      {stack: Transaction, path: "/error", first: `^402 \[executed\] declined$`, retry: `^402 \[replayed\] declined$`, runs: 1},
+		"failed commit": {stack: Transaction, path: "/success", commitFails: true, differs: true, first: Failed, retry: Interrupted, runs: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fixture := NewFixture(t)
-			if test.timeout > 0 {
-				fixture.Options = append(fixture.Options, idemhttp.HandlerTimeout(test.timeout))
+			request, first := test.sendFirst(t, fixture, start)
+			assert.Regexp(t, test.first, first.outcome())
+			if test.stack == Session {
+				assert.Equal(t, []string{OwnCookie, SessionCookie}, first.header.Values("Set-Cookie"))
 			}
-			ctx, leave := context.WithCancel(t.Context())
-			defer leave()
-			left := make(chan struct{})
-			if test.leaves {
-				fixture.Pause = func() {
-					leave()
-					<-left
-				}
-			}
-			request := Request{Method: test.method, URL: start(t, fixture) + test.path}
-
-			assert.Regexp(t, test.first, request.Outcome(ctx, t))
-			close(left)
 			if test.corrupt {
 				corruptChunks(t, fixture.Guard.Store())
 			}
-			assert.Regexp(t, test.retry, request.Outcome(t.Context(), t))
+
+			retry := request.send(t.Context(), t)
+			assert.Regexp(t, test.retry, retry.outcome())
+			assert.Empty(t, retry.header.Values("Set-Cookie"))
 			assert.Equal(t, test.runs, fixture.Runs.Load())
+			assert.Equal(t, test.commits, fixture.commits.Load())
+
+			if !test.differs {
+				reference := NewFixture(t)
+				reference.Unprotected = true
+				_, want := test.sendFirst(t, reference, start)
+				assert.Equal(t, want.normalized(), first.normalized(), "the protection has changed the first response")
+			}
 		})
 	}
+}
+
+type scenario struct {
+	method, path  string // POST by default
+	stack         Stack
+	timeout       time.Duration
+	leaves        bool
+	corrupt       bool
+	commitFails   bool
+	differs       bool // the first response is not meant to equal the unprotected app's
+	first, retry  string
+	runs, commits int64
+}
+
+// sendFirst starts an app for the scenario, and sends its first request.
+func (s scenario) sendFirst(t *testing.T, f *Fixture, start func(*testing.T, *Fixture) string) (Request, reply) {
+	t.Helper()
+	f.Stack, f.commitFails = s.stack, s.commitFails
+	if s.timeout > 0 {
+		f.Options = append(f.Options, idemhttp.HandlerTimeout(s.timeout))
+	}
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	defer f.Resume()
+	if s.leaves {
+		f.Pause = func() {
+			leave()
+			<-f.resumed
+		}
+	}
+	request := Request{Method: s.method, URL: start(t, f) + s.path}
+	return request, request.send(ctx, t)
 }
 
 // corruptChunks changes a stored body, which a replay notices only at the last chunk.
