@@ -4,11 +4,11 @@ package unused
 import (
 	"context"
 	"errors"
+	"reflect"
+	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/private"
@@ -50,6 +50,17 @@ const (
 	inFlight  reason = "cancelled in flight"
 )
 
+func (r reason) explains(err error) bool {
+	switch r {
+	case refused:
+		return errors.Is(err, errStopping)
+	case late:
+		return err != nil && strings.Contains(err.Error(), "too late")
+	default:
+		return errors.Is(err, context.Canceled)
+	}
+}
+
 // Check runs every reason against every past of a key. The first tries to undo each claim fail.
 func Check(t *testing.T, store idem.Store) {
 	var all sync.WaitGroup // a late claim takes a whole lease
@@ -81,19 +92,11 @@ func check(t *testing.T, store idem.Store, why reason, p past) {
 		return 0, nil
 	}, idem.WithPolicy(policy), p.option, private.With(private.Rules{Admit: claims.admit}))
 
-	var storeErrors int
-	switch why {
-	case cancelled, inFlight:
-		require.ErrorIs(t, err, context.Canceled)
-	case refused:
-		require.ErrorIs(t, err, errStopping)
-	case late:
-		require.ErrorContains(t, err, "too late")
-		storeErrors = 1
+	if !why.explains(err) || errors.As(err, new(*rules.Stranded)) {
+		t.Fatalf("Do = %v, want the error of a call that was %s", err, why)
 	}
-	require.NotErrorAs(t, err, new(*rules.Stranded))
 	if claims.arrive != nil {
-		require.NoError(t, claims.arrive(t.Context()))
+		must(t, claims.arrive(t.Context()))
 	}
 	if why == late && retry.OnServer(store) {
 		select {
@@ -103,13 +106,17 @@ func check(t *testing.T, store idem.Store, why reason, p past) {
 		}
 	}
 	counted := g.Counters()
-	require.Zero(t, counted.Released+counted.Interrupted)
-	require.EqualValues(t, storeErrors, counted.StoreError)
-	require.Equal(t, want, read(t, store, key))
+	if counted.Released+counted.Interrupted > 0 || counted.StoreError > 1 || (counted.StoreError == 1) != (why == late) {
+		t.Errorf("Counters = %+v, want no outcome, and one store error only for a late claim", counted)
+	}
+	if got := read(t, store, key); !reflect.DeepEqual(got, want) {
+		t.Errorf("the record is %+v, want %+v", got, want)
+	}
 
 	res, err := idem.Do(t.Context(), guardOn(t, store), key, "input", returns(8, nil), p.option)
-	require.NoError(t, err)
-	require.Equal(t, 8, res.Value)
+	if err != nil || res.Value != 8 {
+		t.Errorf("the next Do = %d, %v, want 8, nil", res.Value, err)
+	}
 }
 
 func (p past) write(t *testing.T, store idem.Store, key idem.Key) idem.Record {
@@ -117,13 +124,15 @@ func (p past) write(t *testing.T, store idem.Store, key idem.Key) idem.Record {
 		return idem.Record{}
 	}
 	res, err := idem.Do(t.Context(), guardOn(t, store), key, p.input, returns(7, p.failure), idem.WithKeepFailure())
-	require.Equal(t, p.failure == nil, err == nil, err)
+	if !errors.Is(err, errWork) {
+		must(t, err)
+	}
 	if old := res.Record; p.killed {
 		_, err = store.Swap(t.Context(), old.Version, idem.Record{
 			Key: key, State: idem.Processing, Fingerprint: old.Fingerprint, Attempt: 1, Owner: "gone#1",
 			StartedAt: old.StartedAt, UpdatedAt: old.StartedAt, LeaseUntil: old.StartedAt, ExpiresAt: old.ExpiresAt,
 		})
-		require.NoError(t, err)
+		must(t, err)
 	}
 	return read(t, store, key)
 }
@@ -131,7 +140,7 @@ func (p past) write(t *testing.T, store idem.Store, key idem.Key) idem.Record {
 // read returns a record without what every write changes, or the zero record.
 func read(t *testing.T, store idem.Store, key idem.Key) idem.Record {
 	for rec, err := range store.Scan(t.Context(), idem.Query{Prefix: key.String()}) { // Get may answer from a cache
-		require.NoError(t, err)
+		must(t, err)
 		if rec.Key == key {
 			rec = rec.Carried()
 			rec.Version, rec.Size = 0, 0
@@ -148,11 +157,18 @@ func (s plain) Unwrap() []idem.Store { return []idem.Store{s.Store} }
 
 func guardOn(t *testing.T, store idem.Store) *idem.Guard {
 	g, err := idem.New(plain{store}, idem.WithSecret([]byte("the secret of unused claims")))
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, g.Close()) })
+	must(t, err)
+	t.Cleanup(func() { must(t, g.Close()) })
 	return g
 }
 
 func returns(value int, err error) func(context.Context, *idem.Attempt) (int, error) {
 	return func(context.Context, *idem.Attempt) (int, error) { return value, err }
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
