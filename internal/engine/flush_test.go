@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -78,4 +79,24 @@ func TestFlushCutShort(t *testing.T) {
 	require.NoError(t, get(t, db, "k00000"))
 	require.NoError(t, get(t, db, "k03999"))
 	require.NoError(t, db.Close())
+}
+
+// Three keys expire in a segment that waits for its flush, and one of them is written again to the next segment.
+func TestFlushDoesNotCountAReplacedKeyAsExpired(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const expired, replaced = 3, 1
+		db := openWithRun(t, 0)
+		addExpiring(t, db, patientItems, expired, time.Hour)
+		time.Sleep(2 * time.Hour)
+		f := db.pipeline.freeze(db.pipeline.log.Generation())
+		defer close(f.done)
+		f.Background = true // makes a run, which omits expired items
+		db.pipeline.log.Switch()
+		addExpiring(t, db, patientItems, replaced, time.Hour)
+
+		require.NoError(t, db.merger.Flush(&f.Flush))
+		require.Equal(t, expired-replaced, expireAll(t.Context(), t, db))
+		require.NoError(t, get(t, db, string(budgetKey(patientItems))))
+	})
 }

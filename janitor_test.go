@@ -1,0 +1,62 @@
+package idem
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/engine"
+)
+
+// Like a janitor, a burst of writes does not rewrite a run for one record that has just expired.
+func TestExpiryAfterSharedWritesIsHousekeeping(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		expiredFor time.Duration
+		left       int
+	}{
+		"expired for a minute": {expiredFor: time.Minute, left: 1},
+		"expired for two days": {expiredFor: 48 * time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const (
+					lasting = 16 // one record is less than an eighth of the run
+					burst   = 32 // fewer writes only merge, whether or not they are housekeeping
+					month   = 30 * 24 * time.Hour
+				)
+				ctx, path := t.Context(), filepath.Join(t.TempDir(), "idem.db")
+				create := func(s *BoltStore, scope string, n int, retention time.Duration) {
+					for i := range n {
+						_, err := s.Create(ctx, Record{Key: Key{scope, fmt.Sprint(i)}, State: Completed, ExpiresAt: s.Now().Add(retention)})
+						require.NoError(t, err)
+					}
+				}
+				service, err := OpenBoltStore(ctx, path, BoltConfig{SegmentBytes: minSegmentBytes, hooks: engine.Hooks{LogAfter: -1}})
+				require.NoError(t, err)
+				create(service, "brief", 1, time.Hour)
+				create(service, "lasting", lasting, month)
+				require.NoError(t, service.db.Flush(ctx))
+				require.NoError(t, service.Close())
+
+				visitor, err := OpenBoltStore(ctx, path, BoltConfig{Visitor: true})
+				require.NoError(t, err)
+				defer func() { require.NoError(t, visitor.Close()) }()
+				time.Sleep(time.Hour + tt.expiredFor)
+				write := withExpiry(ctx, func(s *BoltStore) error {
+					create(s, "burst", burst, month)
+					return nil
+				})
+				require.NoError(t, write(visitor))
+
+				left, err := visitor.Expire(ctx, 1024)
+				require.NoError(t, err)
+				require.Equal(t, tt.left, left, "expired records that the burst left")
+			})
+		})
+	}
+}
