@@ -38,7 +38,8 @@ type machine struct {
 	boots       int
 	read        clock.Source // nil outside virtually and really
 
-	commit func(next func() error) error // see engine.Hooks
+	commit     func(next func() error) error // see engine.Hooks
+	maxRecords int64                         // of the guards that open returns
 }
 
 func newMachine(t *testing.T) *machine {
@@ -120,7 +121,7 @@ func (m *machine) setClocks(c *idem.BoltConfig) {
 
 // open calls idem.Open or idem.OpenShared. A second Close of the guard does no harm.
 func (m *machine) open(how func(string, ...idem.Option) (*idem.Guard, error), grace time.Duration, opts ...idem.Option) *idem.Guard {
-	c := idem.BoltConfig{Grace: grace, SegmentBytes: 64 << 10}
+	c := idem.BoltConfig{Grace: grace, SegmentBytes: 64 << 10, MaxRecords: m.maxRecords}
 	m.setClocks(&c)
 	g, err := how(m.path, append(opts, idem.WithBolt(c), idem.WithLogger(slog.DiscardHandler))...)
 	require.NoError(m.t, err)
