@@ -25,9 +25,9 @@ func Why(c idem.CallCounts, most int) string {
 	return strings.Join(Describe(c, most, brief), ", ")
 }
 
-// Legend states what happened to the calls, followed by the name under which tables and charts count them.
+// Legend states what happened to the calls, followed by the name under which tables and charts count them if that adds anything.
 func (r Reason) Legend() string {
-	if happened[r.Name] == "" {
+	if happened[r.Name] == "" || r.Name == "other" {
 		return r.sentence()
 	}
 	return r.sentence() + " (" + r.Name + ")"

@@ -34,7 +34,7 @@ func UnknownCommand(cmd *cobra.Command, args []string) error {
 		try = call + " COMMAND"
 	}
 	if sub := MeantCommand(cmd, args[0]); sub != nil { // a synonym beats a similar spelling
-		try = sub.CommandPath()
+		try = meantCall(sub, args[0])
 	}
 	return Fail(ExitUsage, try, "unknown command %q", strings.TrimPrefix(cmd.CommandPath()+" "+args[0], "idemctl "))
 }

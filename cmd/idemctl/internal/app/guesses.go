@@ -20,6 +20,14 @@ func MeantCommand(parent *cobra.Command, word string) *cobra.Command {
 	return nil
 }
 
+// meantCall returns the call of cmd that does what its synonym does in other tools.
+func meantCall(cmd *cobra.Command, synonym string) string {
+	if synonym == "logs" {
+		return cmd.CommandPath() + " --run-output KEY"
+	}
+	return cmd.CommandPath()
+}
+
 // meantFlag returns what cmd offers in place of a flag that people know from other tools, or "".
 func meantFlag(cmd *cobra.Command, guess string) string {
 	command := strings.TrimPrefix(cmd.CommandPath(), "idemctl ")
@@ -34,6 +42,10 @@ func meantFlag(cmd *cobra.Command, guess string) string {
 		return "--older-than DURATION, which also takes a date"
 	case guess == "expired" && command == "ls":
 		return "--state expired"
+	case guess == "failed" && command == "ls":
+		return "--state failed,retryable"
+	case guess == "format" && command == "export":
+		return "idemctl ls -o csv --limit 0 for a table; an export is always JSON Lines"
 	case guess == "json" && prints(render.FormatJSON):
 		return "-o json"
 	case guess == "json" && prints(render.FormatJSONL):

@@ -118,7 +118,7 @@ func (c *extendCommand) summary(plan *extendPlan) {
 	case plan.Matched > 0:
 		c.Note("Extended %s until %s.", app.Plural(plan.Extended, "record"), plan.date)
 	case plan.Sufficient+plan.InUse+len(plan.Spared)+len(c.keys) == 0:
-		c.Note("No records match.")
+		c.noteNoMatch()
 	}
 	if plan.Sufficient > 0 {
 		c.Note("%s already kept for that long.", app.WereAre(int64(plan.Sufficient), "record"))

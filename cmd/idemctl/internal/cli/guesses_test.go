@@ -49,6 +49,11 @@ func TestGuessesGetAHint(t *testing.T) {
 		"clean":                             "Try: idemctl purge\n",
 		"expire":                            "Try: idemctl purge\n",
 		"forget":                            "Try: idemctl purge\n",
+		"status":                            "Try: idemctl report\n",
+		"logs":                              "Try: idemctl get --run-output KEY\n",
+		"vacuum":                            "Try: idemctl compact\n",
+		"ls --failed":                       "Try: --state failed,retryable\n",
+		"export --format csv":               "Try: idemctl ls -o csv ",
 		"help prune":                        "Try: idemctl help purge\n",
 		"rm mail/1 --dry-run":               "unknown command \"rm\"\nTry: idemctl purge\n",
 		"token isue --ttl 1m":               "Try: idemctl token issue\n",
@@ -83,6 +88,17 @@ func TestLsOfAStorePointsToTheFlag(t *testing.T) {
 	n.call(app.ExitOK, strings.NewReader("a\n"), "import", "-", "--scope", "mail")
 	require.Contains(t, n.types(app.ExitOK, "ls jobs.db"), "idemctl ls --db jobs.db\n")
 	require.NotContains(t, n.types(app.ExitOK, "ls jobs"), "ls --db")
+}
+
+func TestPrefixWithoutAScopeGetsAHint(t *testing.T) {
+	t.Parallel()
+	n := newNewcomer(t)
+	n.call(app.ExitOK, strings.NewReader("backup-1\n"), "import", "-", "--scope", "run")
+	for _, command := range []string{"purge --yes", "purge --dry-run", "extend --retention 90d --yes"} {
+		require.Contains(t, n.types(app.ExitOK, command+" --prefix backup-"), "A prefix begins with the scope, as in --prefix run/backup-\n", command)
+		require.NotContains(t, n.types(app.ExitOK, command+" --prefix run/dump-"), "A prefix", command)
+		require.NotContains(t, n.types(app.ExitOK, command+" --scope mail"), "A prefix", command)
+	}
 }
 
 func TestLsKeepsTheExpiryThatItSelectsBy(t *testing.T) {

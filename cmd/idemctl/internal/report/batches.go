@@ -109,7 +109,7 @@ func batchTables(pr app.Printer, batches []*summary.Batch, most int, now time.Ti
 	counts = section{columns: []render.Column{
 		{Name: "scope", Flex: true}, number("done"), number("failed"), number("interrupted"), number("running"), number("not started"), number("list"), {Name: "updated"},
 	}}
-	causes = newErrorTable()
+	causes = newErrorTable(len(batches) > 1)
 	for _, b := range batches {
 		notStarted, size := listTexts(b.List)
 		counts.addRow(render.Text(b.Scope), render.CountCell(b.Done), render.CountCell(b.Failed), render.CountCell(b.Interrupted),

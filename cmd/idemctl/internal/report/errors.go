@@ -12,8 +12,14 @@ import (
 // errorColumn wraps, because the cause may be anywhere in an error.
 func errorColumn() render.Column { return render.Column{Name: "error", Flex: true, Wrap: true} }
 
-func newErrorTable() section {
-	return section{columns: []render.Column{number("count"), {Name: "state"}, errorColumn(), {Name: "example", Spare: 1}}}
+// newErrorTable returns an empty table of errors. If an error can have several rows, only their examples distinguish them, so a narrow
+// terminal keeps that column.
+func newErrorTable(errorsRepeat bool) section {
+	example := render.Column{Name: "example", Spare: 1}
+	if errorsRepeat {
+		example = render.Column{Name: "example", Flex: true}
+	}
+	return section{columns: []render.Column{number("count"), {Name: "state"}, errorColumn(), example}}
 }
 
 // addErrors adds up to most groups to a table of newErrorTable, and a row with the label rest for all others.
@@ -35,7 +41,7 @@ func (v view) errors(most int) section {
 	if len(v.Errors) == 0 {
 		return section{}
 	}
-	t := newErrorTable()
+	t := newErrorTable(false)
 	t.title, t.command = "Most frequent errors", v.errorHint(v.Errors[0])
 	addErrors(&t, &v.Causes, most, "other errors")
 	t.dropColumns(func(name string, _ bool) bool { return name == "state" && !v.app.Flags.Full })

@@ -31,11 +31,11 @@ func (p *Parser) checkOperators(args []string, roles []role, t Template) error {
 		switch {
 		case !bare && !redirection().MatchString(arg), roles[i] != plain && roles[i] != search, among(program, operatorTools):
 		case among(program, fileTools) && (bare || afterItem):
-			return mistake(try+", or ./ before the name of a file"+forPipes, text, arg, program)
+			return mistake(try+", or ./ before the name of a file"+ForPipes, text, arg, program)
 		case arg == ";" && slices.ContainsFunc(args[:i], func(arg string) bool { return among(arg, "-exec -execdir -ok -okdir") }):
 		case !afterItem && (len(arg) == 1 || roles[i] == search) && (i == at+1 || strings.HasPrefix(args[i-1], "-")): // cut -d '|', grep '>'
 		default:
-			p.warn(text+": write %s"+forPipes, arg, program, try)
+			p.warn(text+": write %s"+ForPipes, arg, program, try)
 			return nil
 		}
 	}
