@@ -41,7 +41,6 @@ func (r *onceRun) do() runOutcome {
 }
 
 func (r *onceRun) once(ctx context.Context, parts idem.Parts) (res idem.Result[runner.Result], err error) {
-	r.Hurry = r.signals.Rest().Done() // no signal ends the process once the command has run
 	g, err := r.Open(ctx)
 	if err != nil {
 		return res, err
