@@ -124,8 +124,8 @@ func (p past) write(t *testing.T, store idem.Store, key idem.Key) idem.Record {
 		return idem.Record{}
 	}
 	res, err := idem.Do(t.Context(), guardOn(t, store), key, p.input, returns(7, p.failure), idem.WithKeepFailure())
-	if !errors.Is(err, errWork) {
-		must(t, err)
+	if (err == nil) != (p.failure == nil) {
+		t.Fatalf("the earlier Do = %v, want the outcome of %v", err, p.failure)
 	}
 	if old := res.Record; p.killed {
 		_, err = store.Swap(t.Context(), old.Version, idem.Record{
