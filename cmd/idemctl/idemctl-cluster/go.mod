@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261230094529-4db699f4f231
-	github.com/idembolt/idem/idempg v0.0.0-20261229191618-8222f2ad2ec5
+	github.com/idembolt/idem/idempg v0.0.0-20261230094531-3715e6a0807f
 	github.com/idembolt/idem/idemredis v0.0.0-20261230094531-7fbb47cd39bd
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
