@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 )
 
 // heldClaim delays the first claim of an item, and fails the first try to withdraw it.
@@ -49,12 +47,11 @@ func TestEachStoppedDuringAClaim(t *testing.T) {
 	for fault, stranded := range map[error]bool{idem.ErrUnavailable: false, idem.ErrFull: true} {
 		t.Run(fault.Error(), func(t *testing.T) {
 			s := newShop(t)
-			file, err := idem.OpenBoltStore(t.Context(), filepath.Join(s.dir, "idem.db"), idem.BoltConfig{})
-			require.NoError(t, err)
-			store := &heldClaim{BoltStore: file, arrived: make(chan struct{}), resume: make(chan struct{}), fault: fault}
-			service, err := idem.Start(store, admin.Socket(admin.Config{}))
-			require.NoError(t, err)
-			defer func() { require.NoError(t, service.Close()) }()
+			store := &heldClaim{arrived: make(chan struct{}), resume: make(chan struct{}), fault: fault}
+			s.serveWrapped(t, func(file *idem.BoltStore) idem.Store {
+				store.BoltStore = file
+				return store
+			})
 
 			list, args := s.eachOf(1, "echo $1 >>log")
 			c := s.startProgram("sh", append([]string{"-c", `exec idemctl "$@" 2>said`, "sh"}, args...)...)
