@@ -2,7 +2,9 @@ package idempg
 
 import (
 	"context"
+	"encoding/hex"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,7 +18,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/remote/orphans"
 	"github.com/idembolt/idem/internal/remote/servertime"
+	"github.com/idembolt/idem/internal/watch"
 )
 
 // busyPool is a store whose only connection is taken. Its server is simulated, so that it runs on the clock of synctest.
@@ -50,7 +55,12 @@ func newBusyPool(t *testing.T) *busyPool {
 	c := Config{Timeout: defaultTimeout}
 	b.store = &Store{primary: findPrimary(t.Context(), pool, c), config: c, clock: servertime.NewClock()}
 	t.Cleanup(b.store.primary.close)
-	b.store.queue.writing = writesAtOnce // as if these were stuck
+	b.store.orphans = orphans.New(b.store.removeOrphans)
+	t.Cleanup(b.store.orphans.Close)
+	b.store.sql.create = "write $1 $2 $3 $4"
+	b.store.watch.Store(new(watch.Keys[uint64]))
+	b.store.session = newSession(b.store, false) // never started
+	b.store.queue.writing = writesAtOnce         // as if these were stuck
 	return b
 }
 
@@ -104,6 +114,20 @@ func sendRow(backend *pgproto3.Backend, types ...uint32) {
 func (b *busyPool) write(t *testing.T, c *change) {
 	t.Helper()
 	b.callers.Go(func() { assert.NoError(t, b.store.write(t.Context(), c).err) })
+	synctest.Wait()
+}
+
+// create returns when the new record is waiting. It must succeed.
+func (b *busyPool) create(t *testing.T, id string, state idem.State) {
+	t.Helper()
+	rec := idem.Record{Key: idem.Key{Scope: "s", ID: id}, State: state, ExpiresAt: time.Now().Add(time.Hour)}
+	if state == idem.Processing {
+		rec.LeaseUntil = rec.ExpiresAt
+	}
+	b.callers.Go(func() {
+		_, err := b.store.create(t.Context(), rec)
+		assert.NoError(t, err)
+	})
 	synctest.Wait()
 }
 
@@ -161,13 +185,15 @@ func TestOneBatchDoesNotHoldEveryWrite(t *testing.T) {
 func TestOutcomesGoBeforeNewKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBusyPool(t)
-		for range 3 * maxChanges {
-			b.write(t, &change{sql: "write $1", newKey: true})
+		for i := range 3 * maxChanges {
+			b.create(t, strconv.Itoa(i), idem.Processing)
 		}
 		b.write(t, &change{sql: "write outcome $1"})
+		b.create(t, "part of a result", idem.Completed)
 		b.store.writeTogether(b.store.queue.begin(writesAtOnce + 1))
 		b.finish()
 		require.Contains(t, b.transactions[0], "outcome")
+		require.Contains(t, b.transactions[0], hex.EncodeToString([]byte("part of a result")))
 	})
 }
 
