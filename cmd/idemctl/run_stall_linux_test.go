@@ -41,8 +41,13 @@ func (s lateClaim) Create(ctx context.Context, rec idem.Record) (idem.Record, er
 	return s.BoltStore.Create(ctx, rec)
 }
 
-func (lateClaim) Swap(context.Context, uint64, idem.Record) (idem.Record, error) {
-	return idem.Record{}, idem.ErrFull
+func (s lateClaim) Swap(ctx context.Context, version uint64, rec idem.Record) (idem.Record, error) {
+	current, err := s.Get(ctx, rec.Key)
+	if err == nil && current.State == idem.Processing {
+		return idem.Record{}, idem.ErrFull
+	}
+	defer time.Sleep(s.delay)
+	return s.BoltStore.Swap(ctx, version, rec)
 }
 
 func (lateClaim) Delete(context.Context, idem.Key, uint64) error { return idem.ErrFull }
@@ -50,20 +55,33 @@ func (lateClaim) Delete(context.Context, idem.Key, uint64) error { return idem.E
 func TestRunNamesAStrandedClaim(t *testing.T) {
 	t.Parallel()
 	const lease = time.Second
-	s := newShop(t)
-	service := s.serveWrapped(t, func(file *idem.BoltStore) idem.Store { return lateClaim{file, lease} })
-	code, _, said := s.run("run", "--key", "k", "--lease", lease.String(), "--", "sh", "-c", "echo ran >>log")
-	require.NotZero(t, code, said)
-	require.Empty(t, s.lines("log"))
-	require.Contains(t, said, "nothing ran for run/k")
-	require.Contains(t, said, "idemctl resolve run/k --retry --reason 'never started'")
-	require.NoError(t, service.Close())
+	job := []string{"run", "--key", "k", "--", "sh", "-c", "echo ran >>log"}
+	for name, earlier := range map[string]int{"new key": 0, "finished key": 1} {
+		t.Run(name, func(t *testing.T) {
+			s := newShop(t)
+			for range earlier {
+				code, _, said := s.run(job...)
+				require.Zero(t, code, said)
+			}
+			service := s.serveWrapped(t, func(file *idem.BoltStore) idem.Store { return lateClaim{file, lease} })
+			code, _, said := s.run(append([]string{"run", "--force", "--lease", lease.String()}, job[1:]...)...)
+			require.NotZero(t, code, said)
+			require.Contains(t, said, "nothing ran for run/k")
+			require.Contains(t, said, "idemctl resolve run/k --retry --reason 'never started'")
+			require.NoError(t, service.Close())
 
-	code, _, said = s.run("resolve", "run/k", "--retry", "--reason", "never started")
-	require.Zero(t, code, said)
-	code, _, said = s.run("run", "--key", "k", "--", "sh", "-c", "echo ran >>log")
-	require.Zero(t, code, said)
-	require.Equal(t, []string{"ran"}, s.lines("log"))
+			code, _, said = s.run(job...)
+			require.NotZero(t, code, said)
+			require.Contains(t, said, "interrupted")
+			require.Len(t, s.lines("log"), earlier)
+
+			code, _, said = s.run("resolve", "run/k", "--retry", "--reason", "never started")
+			require.Zero(t, code, said)
+			code, _, said = s.run(job...)
+			require.Zero(t, code, said)
+			require.Len(t, s.lines("log"), earlier+1)
+		})
+	}
 }
 
 // silentOutcome does not answer the write of a result until resume is closed, like a suspended service.
