@@ -17,6 +17,9 @@ type resetJournalCommand struct {
 	yes bool
 }
 
+// mayRunAgain names no date, because the times of the file can be later than every lost key.
+const mayRunAgain = "Any key written since the store was last closed cleanly may run again."
+
 func newResetJournalCommand(a *app.App) *cobra.Command {
 	c := &resetJournalCommand{App: a}
 	cmd := &cobra.Command{
@@ -26,10 +29,10 @@ func newResetJournalCommand(a *app.App) *cobra.Command {
 		Long: `Abandons a lost journal. A killed service leaves its newest records in the
 journal (write-ahead log), <name>-wal, and the store cannot be opened without
 it. Restore it if you can: use this command only if it is permanently lost.
-Keys acknowledged shortly before the crash are forgotten and run again if
-retried. Others revert to an earlier state, so a completed key may become
-interrupted. The affected keys cannot be identified, so the command prompts
-first. Use --yes in scripts.
+Any key written since the store was last closed cleanly may be forgotten, and
+then runs again if retried. Others revert to an earlier state, so a completed
+key may become interrupted. The affected keys cannot be identified, so the
+command prompts first. Use --yes in scripts.
 
 A store whose journal is not missing is left unchanged.`,
 		Example: "  idemctl reset-journal\n  idemctl reset-journal --db /var/lib/app/idem.db --yes",
@@ -60,7 +63,7 @@ func (c *resetJournalCommand) run(ctx context.Context) error {
 	}
 	if !c.yes {
 		fmt.Fprintf(c.Err, "The journal is lost. The file has %s without it.\n", app.Plural(left, "record"))
-		agreed, err := render.Confirm(ctx, c.In, c.Err, "Keys acknowledged shortly before the crash may run again. Abandon the journal?")
+		agreed, err := render.Confirm(ctx, c.In, c.Err, mayRunAgain+" Abandon the journal?")
 		if err := app.Agreement(ctx, agreed, err, "nothing was changed"); err != nil {
 			return err
 		}
@@ -68,7 +71,7 @@ func (c *resetJournalCommand) run(ctx context.Context) error {
 	if left, err = c.giveUp(ctx, false); err != nil {
 		return err
 	}
-	c.Note("Abandoned the journal; the store has %s. Keys acknowledged shortly before the crash may run again.", app.Plural(left, "record"))
+	c.Note("Abandoned the journal; the store has %s. %s", app.Plural(left, "record"), mayRunAgain)
 	return nil
 }
 
