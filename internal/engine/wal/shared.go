@@ -66,6 +66,7 @@ func Join(path string, c Config, r Recovered, flushed uint64) (*Log, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	if !c.ReadOnly {
+		l.deserted = resign(f)
 		enrol(f)
 	}
 	for _, b := range r.Batches {
@@ -81,6 +82,29 @@ func admit(f *os.File, store fs.FileInfo) error {
 		return nil
 	}
 	return errors.Join(durable.KeepOwner(f, store), f.Chmod(store.Mode().Perm()))
+}
+
+// WasDeserted reports whether a writer's Join has found no other writer.
+func (l *Log) WasDeserted() bool { return l.deserted }
+
+// IsSuperseded reports whether the path names another file, which other sharers may have continued. An earlier state of this log does
+// not supersede it. The caller holds the lock of the store, and has followed the log to its end.
+func (l *Log) IsSuperseded() bool {
+	now, err := fileid.At(l.path)
+	if err != nil || now.Same(l.opened) {
+		return false
+	}
+	if now.Size > l.segmentStart(2) {
+		return true
+	}
+	own := make([]byte, headerSize+l.offset)
+	_, ownErr := l.file.ReadAt(own, 0)
+	other, err := os.ReadFile(l.path)
+	if ownErr != nil || err != nil {
+		return true
+	}
+	own, other = bytes.TrimRight(own, "\x00"), bytes.TrimRight(other, "\x00")
+	return len(other) >= len(own) || !bytes.HasPrefix(own, other)
 }
 
 // Leave reports whether the caller was the last writer that had the log open. The caller holds the lock of the store.

@@ -83,7 +83,8 @@ type Log struct {
 	previous   int64  // where the batches of the other segment end
 	buf        []byte // of the last batch, to be used again
 
-	syncs syncs // of a shared log
+	syncs    syncs // of a shared log
+	deserted bool  // see WasDeserted
 }
 
 // Path returns the path of the file.
