@@ -276,7 +276,7 @@ func (p *pipeline) commit(b *pending) {
 		p.commitToFile(b)
 	case !b.IsEmpty():
 		if err := b.Append(p.log); err != nil {
-			b.fail(p.w.Health.Poison(fmt.Errorf("commit: %w", err)))
+			b.fail(p.role.appendFailed(fmt.Errorf("commit: %w", err)))
 			return
 		}
 		p.planned = b.State

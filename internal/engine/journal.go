@@ -59,6 +59,7 @@ func (j *journal) createLog() error {
 	if fileid.IsMountPoint(j.w.Path) {
 		return errMountedAlone
 	}
+	j.w.File.ProtectJournal()
 	log, err := wal.Create(j.w.LogPath(), j.w.Config.Log, j.w.Stored().Flushed)
 	if err != nil {
 		return err
@@ -180,7 +181,10 @@ func (j *journal) flushLog() error {
 	if _, err := j.finishFlush(true); err != nil || j.log == nil {
 		return err
 	}
-	return j.merger.Flush(&j.freeze(j.log.Generation()).Flush)
+	f := j.freeze(j.log.Generation())
+	defer close(f.done)
+	f.err = j.merger.Flush(&f.Flush)
+	return f.err
 }
 
 // retireLog removes a closed log whose items are all in the file.
@@ -209,5 +213,8 @@ func (j *journal) closeLog() error {
 	if j.log == nil {
 		return nil
 	}
-	return j.log.Close()
+	if err := j.log.Close(); !errors.Is(err, os.ErrClosed) { // a service closes a lost log early
+		return err
+	}
+	return nil
 }

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"cmp"
+
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/writer"
@@ -25,6 +27,8 @@ type role interface {
 	beginLog() bool
 	// segmentFull makes room in the log, or ends it. The previous flush is complete.
 	segmentFull() error
+	// appendFailed poisons the store after a batch could not be added to the log.
+	appendFailed(cause error) error
 	// saveCounts writes counts that are not empty, as cheaply as possible.
 	saveCounts(counts format.Counts) error
 
@@ -60,6 +64,8 @@ func (d direct) checkIdentity() error   { return d.w.CheckIdentity() }
 func (direct) wantsLog() bool           { return false }
 func (direct) beginLog() bool           { return false }
 func (direct) segmentFull() error       { return nil }
+
+func (d direct) appendFailed(cause error) error { return d.w.Health.Poison(cause) }
 
 func (d direct) saveCounts(counts format.Counts) error {
 	if saved, err := d.w.AddToMemo(counts); saved || err != nil {
@@ -113,7 +119,7 @@ func (s *service) beginLog() bool {
 func (s *service) segmentFull() error {
 	if s.log.IsEmpty() {
 		if err := s.newBatch().Append(s.log); err != nil {
-			return s.w.Health.Poison(err)
+			return s.appendFailed(err)
 		}
 	}
 	s.switchSegments()
@@ -123,10 +129,14 @@ func (s *service) segmentFull() error {
 // finish records until when the service was up, unless it has changed nothing.
 func (s *service) finish(flushed error) error {
 	switch w := s.w; {
+	case s.hasLostLog():
+		return cmp.Or(s.finishLostLog(flushed), s.checkReplacement())
 	case boltfile.NoSpace(flushed):
 		return s.commitTime()
 	case flushed != nil:
 		return flushed
+	case s.log != nil && w.File.CheckIdentity() != nil:
+		return s.finalCommit() // the log stays, because a copy of the file needs it
 	case s.log != nil:
 		return s.retireLog()
 	case !w.HasCommitted() && (w.Counter == nil || !w.Counter.Pending()):

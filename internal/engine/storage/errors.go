@@ -36,6 +36,8 @@ var (
 	ErrFormat = errors.New("unknown format")
 	// ErrJournal: the write-ahead log beside the file is missing, or does not continue it.
 	ErrJournal = errors.New("the journal does not match the file")
+	// ErrAbsent means that a store which the program has used is not there. Nothing was written, and the store may return.
+	ErrAbsent = errors.New("the store is gone")
 	// ErrNotIdem: it is something else than a store.
 	ErrNotIdem = errors.New("not an idem store")
 	// ErrInsecure: other users can read or write the file.

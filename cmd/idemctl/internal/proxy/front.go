@@ -4,16 +4,15 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
@@ -60,6 +59,23 @@ func Open(c *Config, log *slog.Logger, open func(...idem.Option) (*idem.Guard, e
 	f.stop = stop
 	f.done.Go(func() { f.keepOpen(ctx) })
 	return f, nil
+}
+
+// OnFile returns the function with which Open opens a file. Only its first call creates a store.
+func OnFile(path string, c idem.BoltConfig, opts ...idem.Option) func(...idem.Option) (*idem.Guard, error) {
+	opening := context.Background()
+	return func(more ...idem.Option) (*idem.Guard, error) {
+		file, err := idem.OpenBoltStore(opening, path, c)
+		if err != nil {
+			return nil, err
+		}
+		opening = engine.Existing(context.Background())
+		guard, err := idem.Start(file, append(more, opts...)...)
+		if err != nil {
+			return nil, errors.Join(err, file.Close())
+		}
+		return guard, nil
+	}
 }
 
 func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -171,9 +187,6 @@ func (f *Front) openSame(old *idem.Guard) (*opened, error) {
 	before, err := old.BoltStore()
 	if err != nil {
 		return nil, err
-	}
-	if _, err := os.Stat(before.Path()); err != nil {
-		return nil, fmt.Errorf("it is gone: put it back, or start the proxy again to begin with an empty one: %w", err)
 	}
 	next, err := f.openStore()
 	if err != nil {

@@ -44,9 +44,7 @@ func (l lines) await(t *testing.T, part string) {
 func startFront(t *testing.T, s *service, path string) (base string, log lines) {
 	t.Helper()
 	log = make(lines, 100)
-	front, err := Open(configure(t, "to "+s.URL, "scope shop"), slog.New(slog.NewTextHandler(log, nil)), func(more ...idem.Option) (*idem.Guard, error) {
-		return idem.Open(path, more...)
-	})
+	front, err := Open(configure(t, "to "+s.URL, "scope shop"), slog.New(slog.NewTextHandler(log, nil)), OnFile(path, idem.BoltConfig{}))
 	require.NoError(t, err)
 	server := httptest.NewServer(front)
 	t.Cleanup(func() {
@@ -66,7 +64,7 @@ func TestPoisonedStoreIsReopened(t *testing.T) {
 
 	require.NoError(t, os.Rename(path, path+".away"))
 	require.Equal(t, http.StatusServiceUnavailable, ask(t, base, "POST", "/", "during").StatusCode)
-	log.await(t, "it is gone")
+	log.await(t, "the store is gone")
 	require.Equal(t, http.StatusServiceUnavailable, ask(t, base, "POST", "/", "during").StatusCode)
 	require.NoFileExists(t, path, "an empty store would let repeats run")
 	require.Len(t, s.seen(), 1)

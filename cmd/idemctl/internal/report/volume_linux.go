@@ -2,13 +2,9 @@ package report
 
 import (
 	"syscall"
-)
 
-// networkFileSystems are the numbers that statfs(2) has for them.
-var networkFileSystems = map[uint32]string{
-	0x6969: "NFS", 0x517b: "SMB", 0xff534d42: "CIFS", 0xfe534d42: "SMB2", 0x5346414f: "AFS", 0x6b414653: "AFS",
-	0x00c36400: "Ceph", 0x01021997: "9P", 0x0bd00bd0: "Lustre", 0x73757245: "Coda", 0x47504653: "GPFS",
-}
+	"github.com/idembolt/idem/internal/platform/netfs"
+)
 
 func volumeOf(path string) volume {
 	var s syscall.Statfs_t
@@ -17,7 +13,7 @@ func volumeOf(path string) volume {
 	}
 	size := int64(s.Bsize)
 	return volume{
-		network: networkFileSystems[uint32(s.Type)],
+		network: netfs.Name(path),
 		total:   int64(s.Blocks-s.Bfree+s.Bavail) * size, free: int64(s.Bavail) * size,
 	}
 }

@@ -93,12 +93,10 @@ func openFront(ctx context.Context, a *app.App, c *proxy.Config, log *slog.Logge
 	if err != nil {
 		return nil, err
 	}
-	return proxy.Open(c, log, func(more ...idem.Option) (*idem.Guard, error) {
-		if a.OnServer() {
-			return idem.Start(store.ForGuard(), more...)
-		}
-		return idem.Open(store.Path, append(more, idem.WithBolt(store.Config), admin.Socket(admin.Config{Log: log.Handler()}))...)
-	})
+	if a.OnServer() {
+		return proxy.Open(c, log, func(more ...idem.Option) (*idem.Guard, error) { return idem.Start(store.ForGuard(), more...) })
+	}
+	return proxy.Open(c, log, proxy.OnFile(store.Path, store.Config, admin.Socket(admin.Config{Log: log.Handler()})))
 }
 
 // announce says that requests can come.

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package netfs
+
+func name(string) string { return "" }
