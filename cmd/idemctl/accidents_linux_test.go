@@ -35,7 +35,9 @@ func TestAccidentsWithFiles(t *testing.T) {
 	t.Parallel()
 	accidents := map[string]accident{
 		// The files return unless a new store has taken their place, as with git stash.
-		"store absent":    {script: "mkdir aside; mv idem.db* aside; (sleep 1; mv -n aside/* .; touch back) >/dev/null 2>&1 &"},
+		"store absent": {script: "mkdir aside; mv idem.db* aside; (sleep 1; mv -n aside/* .; touch back) >/dev/null 2>&1 &"},
+		"store returns in parts": {script: `mkdir aside; mv idem.db* aside
+			(sleep 1; head -c 9000 aside/idem.db >idem.db; sleep 1; mv aside/* .; touch back) >/dev/null 2>&1 &`},
 		"journal copied":  {script: "cp -p idem.db-wal copy; mv copy idem.db-wal; touch back", otherWrites: true},
 		"sqlite3":         {script: "echo .tables | sqlite3 idem.db; touch back", programs: []string{"sqlite3"}, harmless: true},
 		"journal removed": {script: "rm idem.db-wal; touch back", losesShared: true},
