@@ -20,7 +20,8 @@ const (
 var (
 	// ErrBatchFull is returned by Batch.Apply for a change that belongs in the next batch.
 	ErrBatchFull = errors.New("the batch is full")
-	// ErrNotTogether is returned by Batch.Commit if it wrote nothing, as on a full disk. Some of the changes may succeed Singly.
+	// ErrNotTogether is returned by Batch.Commit if it wrote nothing, as on a full disk or beside many large items. The changes may
+	// succeed in smaller batches, or Singly.
 	ErrNotTogether = errors.New("the changes cannot be committed together")
 )
 
@@ -128,6 +129,7 @@ func (b *Batch) commit() error {
 	}
 	small := b.planned.SetBytes < leastRunBytes && b.planned.Len() <= p.queue.MaxOps
 	b.planned.asRun = b.placement == InRun && !small
+	b.planned.Divisible = true
 	p.commit(b.planned)
 	if !b.planned.asRun {
 		p.learnBudget(b.planned)

@@ -283,26 +283,24 @@ func (p *pipeline) commit(b *pending) {
 	}
 }
 
-// commitToFile commits a batch in one transaction of the file. When there is no space for all of it, each
-// operation is tried alone: removals and small writes may still fit.
+// commitToFile commits a batch in one transaction of the file, or in halves if that would take too much memory. When there is no
+// space for all of it, each operation is tried alone: removals and small writes may still fit. No operation is ever divided.
 func (p *pipeline) commitToFile(b *pending) {
+	if len(b.writes) > 1 { // a relaxed caller must keep the version that it was told
+		b.Divisible = !slices.ContainsFunc(b.writes, func(w *write) bool { return w.relaxed })
+	}
 	err := p.commitOnce(b)
 	nothing := wroteNothing(err)
 	if nothing {
 		p.planned.Version = b.State.Version // a relaxed caller may have been told one that is not to be given again
 	}
 	if nothing && len(b.writes) > 1 {
-		for _, w := range b.writes {
-			if w.relaxed && w.err != nil {
-				continue // its caller knows that it was not made
-			}
-			alone := p.newBatch()
-			alone.writes = []*write{w}
-			err := p.w.Health.ReadError(w.plan(&alone.Batch))
-			if !w.relaxed {
-				w.err = err
-			}
-			p.commitToFile(alone)
+		size := 1
+		if errors.Is(err, format.ErrDivide) {
+			size = (len(b.writes) + 1) / 2
+		}
+		for writes := range slices.Chunk(b.writes, size) {
+			p.commitToFile(p.replan(writes))
 		}
 		return
 	}
@@ -315,6 +313,26 @@ func (p *pipeline) commitToFile(b *pending) {
 	default:
 		b.fail(err)
 	}
+}
+
+// replan returns a batch of some operations of one that was not written.
+func (p *pipeline) replan(writes []*write) *pending {
+	b := p.newBatch()
+	b.writes = writes
+	b.State.Time = p.w.TimeState(b.Now)
+	for _, w := range writes {
+		if p.w.Health.Usable() != nil {
+			break // see plan; the commit fails
+		}
+		if w.relaxed && w.err != nil {
+			continue // its caller knows that it was not made
+		}
+		err := p.w.Health.ReadError(w.plan(&b.Batch))
+		if !w.relaxed {
+			w.err = err
+		}
+	}
+	return b
 }
 
 // commitOnce makes one transaction of a batch.
@@ -343,7 +361,7 @@ func (p *pipeline) transact(b *pending) (committed bool, err error) {
 }
 
 func wroteNothing(err error) bool {
-	return boltfile.NoSpace(err) || errors.Is(err, batch.ErrRefused) || boltfile.IsLocal(err)
+	return boltfile.NoSpace(err) || errors.Is(err, batch.ErrRefused) || errors.Is(err, format.ErrDivide) || boltfile.IsLocal(err)
 }
 
 // commitTime commits the store's time in a batch of its own. No other call may be in progress.

@@ -77,15 +77,15 @@ func (b *Batch) Commit(withCounts bool) (committed bool, err error) {
 		return err == nil, err
 	}
 	var counts format.Counts
-	if withCounts {
-		counts = w.TakeCounts(false)
-	}
 	var l *view.View // which only a commit can change, but for the segments
 	w.Observe(b.keys(), b.User.buckets(), func() {
 		err = w.Update(writer.Ordinary, func(tx *format.Tx) error {
 			l = w.Current()
 			if err := b.apply(tx, b.changes(l)); err != nil {
 				return err
+			}
+			if withCounts { // not earlier, or a divided batch would lose them, and not again after a repair
+				counts, withCounts = w.TakeCounts(false), false
 			}
 			return w.ApplyCounts(tx, counts)
 		}, func() { b.stepAside(l) })
@@ -100,7 +100,11 @@ func (b *Batch) apply(tx *format.Tx, changes []format.Change) error {
 	if isDense(tx.Tree.Items.Committed, changes) {
 		tx.Tree.Items.Raw.FillPercent = format.IndexFill
 	}
-	for _, c := range changes {
+	for i, c := range changes {
+		if b.Divisible && tx.EndsBefore(c.Key) {
+			b.Pages = tx.Pages() * int64(len(changes)) / int64(i) // an estimate, which sizes the next batch
+			return format.ErrDivide
+		}
 		if err := tx.Tree.Apply(&c); err != nil {
 			return err
 		}

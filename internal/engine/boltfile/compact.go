@@ -117,12 +117,12 @@ func (c *compaction) move() error {
 			return err
 		}
 		began, n, pages := time.Now(), 0, 0
-		for ; n < len(c.leaves) && pages < pagesAtOnce; n++ {
-			pages += c.leaves[n].Pages
-		}
 		err := c.file.Update(true, func(tx *bolt.Tx) error {
-			for i := range c.leaves[:n] {
-				if err := rewrite(tx, &c.leaves[i], c.pageSize); err != nil {
+			var load checked.Load
+			for n < len(c.leaves) && pages < pagesAtOnce && !load.IsFull() {
+				leaf := &c.leaves[n]
+				n, pages = n+1, pages+leaf.Pages
+				if err := rewrite(tx, leaf, c.pageSize, &load); err != nil {
 					return err
 				}
 				c.file.touched(tx.Size(), viewBytes)
@@ -132,7 +132,7 @@ func (c *compaction) move() error {
 		if err != nil && !errors.Is(err, ErrNoSpace) { // on a full disk, leaves that fit into no gap stay where they are
 			return err
 		}
-		c.leaves, c.bytes = c.leaves[n:], c.bytes+int64(pages)*c.pageSize
+		c.leaves, c.bytes = c.leaves[max(n, 1):], c.bytes+int64(pages)*c.pageSize
 		c.moved(c.bytes)
 		if err := c.rest(began); err != nil {
 			return err
@@ -143,7 +143,7 @@ func (c *compaction) move() error {
 
 // rewrite has the transaction write a leaf, and the branches above it, as if something in it had changed. One that has gone
 // meanwhile has left its place.
-func rewrite(tx *bolt.Tx, l *pagewalk.Leaf, pageSize int64) error {
+func rewrite(tx *bolt.Tx, l *pagewalk.Leaf, pageSize int64, load *checked.Load) error {
 	b := checked.Top(tx)
 	for _, name := range l.Bucket {
 		if b = b.Bucket(name); b == nil {
@@ -160,6 +160,7 @@ func rewrite(tx *bolt.Tx, l *pagewalk.Leaf, pageSize int64) error {
 	if value == nil {
 		return nil
 	}
+	b.Load = load
 	if isSparse(l, pageSize) {
 		b.Raw.FillPercent = 1 // bbolt merges leaves that are less than half as full as this, when something was deleted in them
 		if err := b.Delete(l.Key); err != nil {

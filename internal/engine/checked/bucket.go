@@ -15,6 +15,8 @@ type Bucket struct {
 	Committed pagewalk.Bucket
 	// Trust, unless nil, must accept the neighbours of an absent key; see pagewalk.Bucket.Get.
 	Trust func(pagewalk.Item) bool
+	// Load, unless nil, counts the leaves that Put and Delete change.
+	Load *Load
 
 	verified pagewalk.Verified
 }
@@ -87,6 +89,7 @@ func (b *Bucket) Put(key, value []byte) error {
 	if err := b.VerifyPlace(key); err != nil {
 		return err
 	}
+	b.Load.add(b, key, value)
 	return b.Raw.Put(key, value)
 }
 
@@ -95,6 +98,7 @@ func (b *Bucket) Delete(key []byte) error {
 	if err := b.verified.Around(b.Committed, key); err != nil {
 		return err
 	}
+	b.Load.add(b, key, nil)
 	return b.Raw.Delete(key)
 }
 

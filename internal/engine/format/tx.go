@@ -1,6 +1,7 @@
 package format
 
 import (
+	"errors"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -26,6 +27,7 @@ func NewTx(raw *bolt.Tx, s *State, meta Meta, runs run.Set, keys *TreeKeys, now 
 	root := checked.Root(raw)
 	t := Tree{Items: checked.Open(raw, BucketTree), Expiry: checked.Open(raw, BucketExpiry), Counts: openNotes(raw), state: s, Keys: keys, now: now}
 	t.Items.Trust, t.Items.Committed.Owns = ReadTree(root, runs).keyIntact, runs.OnlyTreeReaches
+	t.Items.Load = new(checked.Load)
 	t.Expiry.Raw.FillPercent = IndexFill
 	return &Tx{Raw: raw, Root: root, Tree: t, Now: now, State: s, Meta: meta}
 }
@@ -46,3 +48,10 @@ func (tx *Tx) Pages() int64 {
 	stats := tx.Raw.Stats()
 	return stats.GetNodeCount()
 }
+
+// EndsBefore reports whether a transaction whose work can be divided should leave a key of the tree to the next one. The keys must
+// come in order. See checked.Load.
+func (tx *Tx) EndsBefore(key []byte) bool { return tx.Tree.Items.Load.EndsBefore(key) }
+
+// ErrDivide rolls back a transaction that cannot end where EndsBefore says. Its caller makes the changes in smaller ones.
+var ErrDivide = errors.New("too much for one transaction")

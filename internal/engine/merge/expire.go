@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -136,8 +137,9 @@ func (m *Merger) dueInLog(l *view.View, interval clock.Span) []format.Due {
 
 // RemoveFromTree removes those of the items that have expired and that nothing in the log replaces, in transactions beside the
 // log's commits, and returns how many. Nobody waits for their syncs: an expired item that a crash brings back is as absent as one that
-// is gone.
+// is gone. It sorts keys, so that each leaf is rewritten once.
 func (m *Merger) RemoveFromTree(keys [][]byte) (removed int, err error) {
+	slices.SortFunc(keys, bytes.Compare)
 	for len(keys) > 0 && err == nil {
 		var n int
 		n, keys, err = m.removeSome(keys)
@@ -146,15 +148,18 @@ func (m *Merger) RemoveFromTree(keys [][]byte) (removed int, err error) {
 	return removed, err
 }
 
-// removeSome makes one transaction of RemoveFromTree, and returns the keys that exceed the file's PageBudget.
+// removeSome makes one transaction of RemoveFromTree, and returns the keys that it has no room for.
 func (m *Merger) removeSome(keys [][]byte) (removed int, left [][]byte, err error) {
 	var gone format.Census
 	m.w.Observe(keys, nil, func() {
 		err = m.w.Update(writer.Bulk, func(tx *format.Tx) error {
 			removed, gone = 0, make(format.Census)
 			l, touched := m.w.Current(), false
-			for left = keys; len(left) > 0 && (!touched || tx.Pages() < m.w.File.PageBudget()); left = left[1:] {
+			for left = keys; len(left) > 0; left = left[1:] {
 				key := left[0]
+				if tx.EndsBefore(key) || touched && tx.Pages() >= m.w.File.PageBudget() {
+					break
+				}
 				value := tx.Tree.Items.Get(key)
 				m.w.File.Touched(tx.Root, max(len(value), lookupBytes))
 				if l.InLog(key) || !item.IsWhole(key, value) || !item.IsRemoval(value) && !m.w.Expired(value, tx.Now) {

@@ -69,7 +69,7 @@ func (m *Merger) Flush(f *Flush) error {
 }
 
 // WriteRun makes the newest run of a segment that no log holds. It uses one transaction, because nothing could complete a part of it
-// after a crash. The store must have no log.
+// after a crash, and returns format.ErrDivide if that is too much. The store must have no log.
 func (m *Merger) WriteRun(segment *view.Segment) error {
 	items, _ := segment.Page(nil, nil, math.MaxInt)
 	f := &flusher{m: m, flush: &Flush{Segment: segment, Generation: m.w.Stored().Flushed}, items: items, unlogged: true}
@@ -179,6 +179,9 @@ func (s *flushStep) make() (err error) {
 	default:
 		err = s.intoRun()
 		for s.unlogged && err == nil && len(s.left) > 0 {
+			if !s.takesNext() {
+				return format.ErrDivide
+			}
 			err = s.intoRun()
 		}
 	}
@@ -230,10 +233,14 @@ func (s *flushStep) growth() (bytes int64) {
 	return bytes
 }
 
+// takesNext reports whether an item is left, and the transaction may change its place in the tree.
+func (s *flushStep) takesNext() bool { return len(s.left) > 0 && !s.tx.EndsBefore(s.left[0].Key) }
+
 // intoTree puts some items into the tree.
 func (s *flushStep) intoTree() error {
-	n := min(treeChunk, len(s.left))
-	for _, it := range s.left[:n] {
+	for n := 0; n < treeChunk && s.takesNext(); n++ {
+		it := s.left[0]
+		s.left = s.left[1:]
 		key := it.Key
 		if it.InFile {
 			continue
@@ -252,7 +259,6 @@ func (s *flushStep) intoTree() error {
 			return err
 		}
 	}
-	s.left = s.left[n:]
 	return nil
 }
 
@@ -265,7 +271,7 @@ func (s *flushStep) intoRun() (err error) {
 	}
 	out := &run.Appender{Tx: s.tx.Raw, Run: s.run}
 	rewritten := 0 // bytes of the tree; counted only on a full disk
-	for ; len(s.left) > 0 && !out.Full() && rewritten < shortRewrite; s.left = s.left[1:] {
+	for ; s.takesNext() && !out.Full() && rewritten < shortRewrite; s.left = s.left[1:] {
 		it := s.left[0]
 		key := it.Key
 		old := s.tx.Tree.Get(key)

@@ -16,6 +16,13 @@ type Verified struct {
 	leaf   node
 	limit  []byte // its keys end here; empty if it is the last leaf
 	around bool
+	sizes  [3]LeafSize // of that leaf and, if around is set, its neighbours
+}
+
+// LeafSize is the first page of a leaf, and the bytes of all its pages. It is zero for no leaf.
+type LeafSize struct {
+	Page  uint64
+	Bytes int
 }
 
 // pointer is an element of a branch.
@@ -58,6 +65,10 @@ func (v *Verified) Insert(b Bucket, key []byte, trust func(Item) bool) error {
 	return err
 }
 
+// Last returns the leaf that was verified last, followed by its neighbours after Around, and the key at which the next leaf starts.
+// A bucket whose root is its only leaf has none of these.
+func (v *Verified) Last() (leaves [3]LeafSize, limit []byte) { return v.sizes, v.limit }
+
 func (v *Verified) verify(b Bucket, key []byte, around bool) error {
 	if err := v.Root(b); err != nil || v.root.leaf {
 		return err
@@ -86,6 +97,7 @@ func (v *Verified) verify(b Bucket, key []byte, around bool) error {
 		}
 	}
 	v.leaf, v.limit, v.around = at.node, at.limit, around
+	v.sizes = [3]LeafSize{{at.id, len(at.data)}, {left.id, len(left.data)}, {right.id, len(right.data)}}
 	if !around && len(at.limit) > 0 && bytes.Compare(key, at.key(at.count-1)) > 0 {
 		// A corrupt branch key can divert the next leaf's keys to this one.
 		_, _, err := b.descend(func(n node) int { return n.route(at.limit) })
