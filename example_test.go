@@ -113,7 +113,8 @@ func ExampleOpen() {
 	// receipt-1 true <nil>
 }
 
-// A guard on a store of the caller's choice, with defaults for all its calls.
+// A guard on a store of the caller's choice, with defaults for all its calls. New starts no janitor, so a long-running program
+// should use Start, which frees expired records.
 func ExampleNew() {
 	store := idem.NewMemoryStore(idem.MemoryConfig{MaxRecords: 100_000})
 	defer store.Close()

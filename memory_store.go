@@ -44,7 +44,8 @@ type MemoryStore struct {
 	closed  bool
 }
 
-// MemoryConfig configures a MemoryStore. The zero value sets no limits.
+// MemoryConfig configures a MemoryStore. The zero value sets no limits. A store at a limit frees expired records before it rejects
+// a key, and never evicts a live one.
 type MemoryConfig struct {
 	// MaxRecords refuses new keys with ErrFull from this number of records on.
 	// 0 means no limit.
@@ -55,7 +56,8 @@ type MemoryConfig struct {
 	MaxBytes int64
 }
 
-// NewMemoryStore returns an empty store.
+// NewMemoryStore returns an empty store. A long-running program should pass it to Start, whose janitor frees expired records. With
+// New, they stay in memory until the store reaches a limit.
 func NewMemoryStore(c MemoryConfig) *MemoryStore {
 	return &MemoryStore{
 		config:  c,
@@ -140,7 +142,7 @@ func (s *MemoryStore) Create(ctx context.Context, rec Record) (Record, error) {
 	if current, ok := s.live(rec.Key); ok {
 		return current.clone(), ErrConflict
 	}
-	if err := s.full(); err != nil {
+	if err := s.makeRoom(); err != nil {
 		return Record{}, err
 	}
 	if expired, ok := s.stored(rec.Key); ok {
@@ -250,6 +252,11 @@ func (s *MemoryStore) Expire(ctx context.Context, limit int) (int, error) {
 		return 0, err
 	}
 	defer s.mu.Unlock()
+	return s.expire(limit), nil
+}
+
+// expire removes up to limit expired records, and returns how many. The caller holds mu.
+func (s *MemoryStore) expire(limit int) int {
 	now, removed := s.clock.Now(), 0
 	for removed < limit && len(s.order) > 0 && s.order[0].Expired(now) {
 		due := s.order[0]
@@ -257,7 +264,7 @@ func (s *MemoryStore) Expire(ctx context.Context, limit int) (int, error) {
 		s.drop(due.Key)
 		removed++
 	}
-	return removed, nil
+	return removed
 }
 
 // TakeUnresolved implements ExpiryReporter.
@@ -267,6 +274,16 @@ func (s *MemoryStore) lapse(expired Record) {
 	if expired.Unresolved() {
 		expired.Value, expired.Steps = nil, nil
 		s.lapsed.Add(expired)
+	}
+}
+
+// makeRoom removes expired records until the store is within its limits, because it may have no janitor. The caller holds mu.
+func (s *MemoryStore) makeRoom() error {
+	for {
+		err := s.full()
+		if err == nil || s.expire(1) == 0 {
+			return err
+		}
 	}
 }
 
@@ -290,15 +307,35 @@ func (s *MemoryStore) put(rec Record) Record {
 	s.bytes += int64(len(rec.Value))
 	if e, ok := s.records[rec.Key]; ok {
 		s.bytes -= int64(len(e.Value))
-		e.Record = rec.clone()
+		e.Record = rec.detached()
 		heap.Fix(&s.order, e.index)
 	} else {
-		e = &memoryEntry{Record: rec.clone()}
+		e = &memoryEntry{Record: rec.detached()}
 		s.records[rec.Key] = e
 		heap.Push(&s.order, e)
 	}
 	s.watch.Notify(rec.Key)
 	return rec
+}
+
+// detached is clone with copies of the strings too, except for the key. Any of them can be a small part of a long text, such as a
+// shortened error, and would keep all of that in memory.
+func (r Record) detached() Record {
+	r = r.clone()
+	for _, text := range []*string{&r.Kind, &r.Owner, &r.TraceID, &r.Error, &r.Note} {
+		*text = strings.Clone(*text)
+	}
+	for i, name := range r.ErrorNames {
+		r.ErrorNames[i] = strings.Clone(name)
+	}
+	for i, step := range r.Steps {
+		r.Steps[i].Name = strings.Clone(step.Name)
+	}
+	r.Fingerprint.parts = slices.Clone(r.Fingerprint.parts)
+	for i, part := range r.Fingerprint.parts {
+		r.Fingerprint.parts[i].name = strings.Clone(part.name)
+	}
+	return r
 }
 
 // drop removes the record of key. The caller holds mu.

@@ -14,6 +14,7 @@ package resultcache
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -130,6 +131,7 @@ func (c *Cache[K]) keep(mark uint32, signal K, rec *idem.Record, asked time.Time
 		return
 	}
 	if data, err := idem.MarshalRecord(*rec); err == nil {
-		c.results.Fill(mark, signal, result{rec.Key, data, asked})
+		key := idem.Key{Scope: strings.Clone(rec.Key.Scope), ID: strings.Clone(rec.Key.ID)} // the caller's may be part of a long text
+		c.results.Fill(mark, signal, result{key, data, asked})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unsafe"
 
 	"github.com/stretchr/testify/require"
 
@@ -189,4 +190,19 @@ func TestWhatIsKept(t *testing.T) {
 			require.ErrorIs(t, err, asked, "a copy of a record is no repeat")
 		})
 	}
+}
+
+func TestCacheSharesNoKeyWithItsCaller(t *testing.T) {
+	t.Parallel()
+	p := newProcess(idem.NewMemoryStore(idem.MemoryConfig{}))
+	p.do(t, "result")
+	rec, err := p.Get(t.Context(), key)
+	require.NoError(t, err)
+	buffer := []byte(key.Scope + key.ID)
+	text := unsafe.String(&buffer[0], len(buffer))
+	rec.Key = idem.Key{Scope: text[:len(key.Scope)], ID: text[len(key.Scope):]}
+	_, err = p.results.Swap(signal(key), func() (idem.Record, error) { return rec, nil })
+	require.NoError(t, err)
+	clear(buffer)
+	require.Zero(t, p.do(t, "result"))
 }
