@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/idembolt/idem"
+)
+
+const (
+	path        = "store.db"
+	polledItems = 60_000
+	smallResult = 100
+)
+
+// work runs one step on the store in the current directory. The guard has no janitor, so only the steps expire records.
+func work(step string) error {
+	ctx, config := context.Background(), idem.BoltConfig{Grace: -1}
+	if step == "poll-small" {
+		config.CacheBytes, config.SegmentBytes = 4<<20, 1<<20
+	}
+	store, err := idem.OpenBoltStore(ctx, path, config)
+	if err != nil {
+		return err
+	}
+	g, err := idem.New(store)
+	if err != nil {
+		return err
+	}
+	large := results{suffix: "large", count: *count, size: *size, callers: 1}
+	switch step {
+	case "open":
+	case "poll", "poll-small":
+		for range 5 {
+			err = errors.Join(err, results{count: polledItems, size: smallResult, callers: 8}.store(ctx, g))
+		}
+	case "store":
+		err = large.store(ctx, g)
+	case "store-concurrently":
+		large.callers = 32
+		err = large.store(ctx, g)
+	case "store-expiring":
+		large.halfExpire = true
+		err = large.store(ctx, g)
+		time.Sleep(2 * time.Second)
+	case "crash": // leaves a small neighbour of each large result in the journal
+		return results{suffix: "small", count: *count, size: smallResult, callers: 1}.store(ctx, g)
+	case "expire":
+		err = expire(ctx, store)
+	case "compact":
+		expired := expire(ctx, store)
+		_, err = store.Compact(ctx, nil)
+		err = errors.Join(expired, err)
+	default:
+		err = fmt.Errorf("unknown step %q", step)
+	}
+	return errors.Join(err, g.Close(), store.Close())
+}
+
+func expire(ctx context.Context, store idem.Store) error {
+	for {
+		removed, err := store.Expire(ctx, 256)
+		if removed == 0 || err != nil {
+			return err
+		}
+	}
+}
+
+// results describes the calls of a step.
+type results struct {
+	suffix               string // of their keys
+	count, size, callers int
+	halfExpire           bool // after a second
+}
+
+func (r results) store(ctx context.Context, g *idem.Guard) error {
+	var callers sync.WaitGroup
+	errs := make([]error, r.callers)
+	for caller := range r.callers {
+		callers.Go(func() {
+			for i := caller; i < r.count && errs[caller] == nil; i += r.callers {
+				errs[caller] = r.call(ctx, g, uint64(i))
+			}
+		})
+	}
+	callers.Wait()
+	return errors.Join(errs...)
+}
+
+func (r results) call(ctx context.Context, g *idem.Guard, n uint64) error {
+	retention := time.Hour
+	if r.halfExpire && n%2 == 0 {
+		retention = time.Second
+	}
+	if !*ordered {
+		n *= 0x9e3779b97f4a7c15
+	}
+	key := idem.Key{Scope: "item", ID: fmt.Sprintf("%016x%s", n, r.suffix)}
+	result := func(context.Context, *idem.Attempt) ([]byte, error) { return make([]byte, r.size), nil }
+	_, err := idem.Do(ctx, g, key, nil, result, idem.WithRetention(retention))
+	return err
+}
