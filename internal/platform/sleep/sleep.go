@@ -15,3 +15,21 @@ func For(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 }
+
+// AfterEnd calls fn when ctx has ended and d has passed, unless stop is called first. stop waits for fn.
+func AfterEnd(ctx context.Context, d time.Duration, fn func()) (stop func()) {
+	wanted, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	forget := context.AfterFunc(ctx, func() {
+		defer close(done)
+		if For(wanted, d) {
+			fn()
+		}
+	})
+	return func() {
+		cancel()
+		if !forget() {
+			<-done
+		}
+	}
+}
