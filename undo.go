@@ -20,7 +20,7 @@ type unusedClaim struct {
 	key          Key
 	owner        string
 	prev         *Record // what it replaced, or nil
-	acknowledged bool    // by the store
+	acknowledged bool    // by the store, or dropped by a local service, which has often stored it
 	cause        error   // why the function will not run
 }
 
