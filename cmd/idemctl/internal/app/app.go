@@ -36,6 +36,7 @@ type App struct {
 	server  *serverStore // nil until openServer
 
 	warnedNested bool
+	waits        *waitNote // nil before ExplainWaits
 }
 
 // GlobalFlags are the flags that every command has.

@@ -13,8 +13,9 @@ import (
 )
 
 // call makes one call through try. Ctrl-Z waits for brief calls that lock the file.
-func (h *Handle) call(ctx context.Context, reads bool, call func(idem.Store) error) error {
-	return h.try(ctx, reads, func(store idem.Store) error {
+func (h *Handle) call(ctx context.Context, kind callKind, call storeCall) error {
+	reads := kind == reading
+	return h.try(ctx, kind, func(ctx context.Context, store idem.Store) error {
 		if !reads && servicePostpones(ctx, store) {
 			return housekeeping.ErrPostponed
 		}
@@ -37,35 +38,68 @@ func servicePostpones(ctx context.Context, store idem.Store) bool {
 }
 
 // Create implements idem.Store.
-func (h *Handle) Create(ctx context.Context, rec idem.Record) (stored idem.Record, err error) {
-	err = h.call(ctx, false, func(s idem.Store) (err error) { stored, err = s.Create(ctx, rec); return err })
-	return stored, err
+func (h *Handle) Create(ctx context.Context, rec idem.Record) (idem.Record, error) {
+	return h.create(ctx, conditional, rec)
 }
 
 // Swap implements idem.Store.
-func (h *Handle) Swap(ctx context.Context, version uint64, rec idem.Record) (stored idem.Record, err error) {
-	err = h.call(ctx, false, func(s idem.Store) (err error) { stored, err = s.Swap(ctx, version, rec); return err })
-	return stored, err
+func (h *Handle) Swap(ctx context.Context, version uint64, rec idem.Record) (idem.Record, error) {
+	return h.swap(ctx, conditional, version, rec)
 }
 
 // Delete implements idem.Store.
 func (h *Handle) Delete(ctx context.Context, key idem.Key, version uint64) error {
-	return h.call(ctx, false, func(s idem.Store) error { return s.Delete(ctx, key, version) })
+	return h.remove(ctx, conditional, key, version)
+}
+
+// Create implements idem.Store.
+func (h fileHandle) Create(ctx context.Context, rec idem.Record) (idem.Record, error) {
+	return h.create(ctx, single, rec)
+}
+
+// Swap implements idem.Store.
+func (h fileHandle) Swap(ctx context.Context, version uint64, rec idem.Record) (idem.Record, error) {
+	return h.swap(ctx, single, version, rec)
+}
+
+// Delete implements idem.Store.
+func (h fileHandle) Delete(ctx context.Context, key idem.Key, version uint64) error {
+	return h.remove(ctx, single, key, version)
+}
+
+func (h *Handle) create(ctx context.Context, kind callKind, rec idem.Record) (stored idem.Record, err error) {
+	err = h.call(ctx, kind, func(ctx context.Context, s idem.Store) (err error) {
+		stored, err = s.Create(ctx, rec)
+		return err
+	})
+	return stored, err
+}
+
+func (h *Handle) swap(ctx context.Context, kind callKind, version uint64, rec idem.Record) (stored idem.Record, err error) {
+	err = h.call(ctx, kind, func(ctx context.Context, s idem.Store) (err error) {
+		stored, err = s.Swap(ctx, version, rec)
+		return err
+	})
+	return stored, err
+}
+
+func (h *Handle) remove(ctx context.Context, kind callKind, key idem.Key, version uint64) error {
+	return h.call(ctx, kind, func(ctx context.Context, s idem.Store) error { return s.Delete(ctx, key, version) })
 }
 
 // Get implements idem.Store.
 func (h *Handle) Get(ctx context.Context, key idem.Key) (rec idem.Record, err error) {
-	err = h.call(ctx, true, func(s idem.Store) (err error) { rec, err = s.Get(ctx, key); return err })
+	err = h.call(ctx, reading, func(ctx context.Context, s idem.Store) (err error) { rec, err = s.Get(ctx, key); return err })
 	return rec, err
 }
 
-// Scan implements idem.Store. If the service stops, it continues on the file. Without Transient or Shared, a file stays locked throughout.
+// Scan implements idem.Store. It continues if a service starts or stops. Without Transient or Shared, a file stays locked throughout.
 func (h *Handle) Scan(ctx context.Context, q idem.Query) iter.Seq2[idem.Record, error] {
 	return func(yield func(idem.Record, error) bool) {
 		more := true
-		scan := func(s idem.Store) error {
+		scan := func(ctx context.Context, s idem.Store) error {
 			for rec, err := range unsuspendedScan(s.Scan(ctx, q)) {
-				if errors.Is(err, admin.ErrUnreachable) {
+				if errors.Is(err, admin.ErrUnreachable) || errors.Is(err, idem.ErrLocked) || errors.Is(err, context.Canceled) {
 					return err
 				}
 				if more = yield(rec, err); !more {
@@ -77,7 +111,8 @@ func (h *Handle) Scan(ctx context.Context, q idem.Query) iter.Seq2[idem.Record, 
 			}
 			return nil
 		}
-		if err := h.try(ctx, true, func(s idem.Store) error { return h.opened(ctx, s, scan) }); err != nil && more {
+		err := h.try(ctx, reading, func(ctx context.Context, s idem.Store) error { return h.opened(ctx, s, scan) })
+		if err != nil && more {
 			yield(idem.Record{}, err)
 		}
 	}
@@ -85,7 +120,7 @@ func (h *Handle) Scan(ctx context.Context, q idem.Query) iter.Seq2[idem.Record, 
 
 // Expire implements idem.Store.
 func (h *Handle) Expire(ctx context.Context, limit int) (removed int, err error) {
-	err = h.call(ctx, false, func(s idem.Store) (err error) { removed, err = s.Expire(ctx, limit); return err })
+	err = h.call(ctx, single, func(ctx context.Context, s idem.Store) (err error) { removed, err = s.Expire(ctx, limit); return err })
 	return removed, err
 }
 

@@ -36,8 +36,11 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 // RunApp is Run for a build that configures the App itself.
 func RunApp(ctx context.Context, a *app.App, args []string) int {
 	root := newRootCommand(a, args...)
-	stop := func() {}
-	defer func() { stop() }()
+	stop, stopExplaining := func() {}, func() {}
+	defer func() {
+		stopExplaining()
+		stop()
+	}()
 	nameArguments(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return rejectUnset(a, cmd, args) }
 	onStart(root, func(cmd *cobra.Command) {
@@ -46,6 +49,7 @@ func RunApp(ctx context.Context, a *app.App, args []string) int {
 			return // it is over before a signal could matter, and half of its time would go into this
 		}
 		ctx, stop = app.WithSignals(ctx)
+		stopExplaining = a.ExplainWaits(ctx)
 		cmd.SetContext(ctx)
 	})
 	root.SetArgs(tokenArgs(root, args))

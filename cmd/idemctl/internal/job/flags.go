@@ -74,7 +74,7 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 	flags.Var(app.NewDurationFlag(&f.Retention, v.Retention), "retention", v.RetentionUsage)
 	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per command, up to 1GiB")
 	flags.Var(app.NewDurationFlag(&f.Lease, idem.Orders.Lease), "lease",
-		"lease duration, used when the owner's process cannot be checked; on a server, the default is at least twice session_timeout")
+		"how long a job keeps its key without a renewal, even if its process is alive; on a server, the default is at least twice session_timeout")
 }
 
 // NeedsCommand rejects a call that names no command.

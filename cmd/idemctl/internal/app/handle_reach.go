@@ -1,0 +1,243 @@
+package app
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/retry"
+)
+
+// storeCall is one use of a store. It waits for the file only as long as its context lasts.
+type storeCall func(context.Context, idem.Store) error
+
+// callKind says whether a call may be repeated when its outcome is unknown.
+type callKind int
+
+const (
+	// reading changes nothing.
+	reading callKind = iota
+	// conditional is a write whose caller starts again from the record of a conflict, even if an earlier try has written that.
+	conditional
+	// single is any other write. Its caller must learn that a try was unconfirmed.
+	single
+)
+
+// try runs call on what reach returns. A job repeats it for retry.Limit while its service drops connections, unless it is single.
+func (h *Handle) try(ctx context.Context, kind callKind, call storeCall) error {
+	once := func() error { return h.explaining(ctx, func() error { return h.follow(ctx, kind == reading, call) }) }
+	err := once()
+	if kind == single {
+		return err
+	}
+	backoff, end := retry.Backoff{}, time.Now().Add(retry.Limit)
+	for retry.IsDropped(err) && time.Now().Before(end) {
+		if !backoff.Again(ctx, err) {
+			return ctx.Err()
+		}
+		err = once()
+	}
+	return err
+}
+
+// follow is the only fallback between a service and its file: call runs again if a service has taken the file, or if call only reads
+// and the service has stopped or the store was replaced.
+func (h *Handle) follow(ctx context.Context, reads bool, call storeCall) (err error) {
+	for again := false; ; {
+		store, unreached := h.reach(ctx)
+		switch {
+		case errors.Is(unreached, errServed):
+			continue
+		case unreached != nil:
+			return unreached
+		case store == nil && errors.Is(err, idem.ErrLocked): // the holder has no socket: do not wait twice
+			return err
+		}
+		err = h.callOn(ctx, store, call)
+		if errors.Is(err, errServed) {
+			continue
+		}
+		gone := errors.Is(err, admin.ErrUnreachable)
+		if gone {
+			h.leaveService(store)
+			err = h.dropped(err)
+		}
+		replaced := errors.Is(err, idem.ErrPoisoned) && !h.fingerprints()
+		if replaced {
+			h.leaveFile()
+			h.leaveService(store)
+		}
+		taken := errors.Is(err, idem.ErrLocked) && (store == nil || h.access.has(Transient|Shared))
+		if repeat := taken || reads && (gone || replaced); again || !repeat || retry.Overdue(ctx) {
+			return err
+		}
+		again = true
+	}
+}
+
+// callOn runs call, and looks for a service meanwhile if store is the file.
+func (h *Handle) callOn(ctx context.Context, store idem.Store, call storeCall) error {
+	if _, transient := store.(*idem.TransientStore); transient || store == nil && !h.access.has(Exclusive) {
+		return h.untilServed(ctx, func(ctx context.Context) error { return call(ctx, store) })
+	}
+	return call(ctx, store)
+}
+
+// isLocalJob reports whether a job uses the handle, on a file or through the socket beside it.
+func (h *Handle) isLocalJob() bool { return h.access.has(Job) && h.server == nil && h.app.addr() == "" }
+
+// dropped marks the error of a lost connection as one that a local job outlasts.
+func (h *Handle) dropped(err error) error {
+	if h.isLocalJob() {
+		return retry.Dropped(err)
+	}
+	return err
+}
+
+// hungUp reports whether a service has accepted a connection and closed it, as it does when it has too many.
+func hungUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
+
+// serviceLook is how often a call that waits for the file looks for a service. Every process of a crowd wakes for it.
+const serviceLook = 500 * time.Millisecond
+
+var errServed = errors.New("a service has taken the file")
+
+// untilServed ends a wait for the file with errServed once a service answers, because that keeps its lock. Nothing was written then.
+func (h *Handle) untilServed(ctx context.Context, wait func(context.Context) error) error {
+	waiting, cancel := context.WithCancelCause(ctx)
+	done, crowded := make(chan struct{}), false
+	looks := time.AfterFunc(serviceLook, func() {
+		defer close(done)
+		for more := true; more; more = Sleep(waiting, serviceLook) {
+			err := h.probeService(waiting)
+			if err == nil {
+				cancel(errServed)
+			}
+			crowded = crowded || hungUp(err)
+		}
+	})
+	err := wait(waiting)
+	cancel(nil)
+	if !looks.Stop() {
+		<-done
+	}
+	switch {
+	case ctx.Err() != nil:
+	case errors.Is(err, context.Canceled) && errors.Is(context.Cause(waiting), errServed):
+		return errServed
+	case errors.Is(err, idem.ErrLocked) && crowded:
+		return h.dropped(err)
+	}
+	return err
+}
+
+// probeService returns nil if a service answers that can replace the file. A read-only one cannot for a command that writes, not even
+// for its reads: the writes would follow them, and fail.
+func (h *Handle) probeService(ctx context.Context) error {
+	if !h.hasSocket() {
+		return admin.ErrUnreachable
+	}
+	service, err := admin.Dial(ctx, h.Path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = service.Close() }() // it returns nil
+	if !h.access.has(Write) {
+		return nil
+	}
+	// Only a write shows whether a service accepts writes. This one changes nothing, because no record has version 0.
+	err = service.Delete(ctx, idem.Key{Scope: "idemctl", ID: "writable"}, 0)
+	if errors.Is(err, idem.ErrReadOnly) || errors.Is(err, admin.ErrUnreachable) {
+		return err
+	}
+	return nil
+}
+
+// hasSocket is far cheaper than dialling.
+func (h *Handle) hasSocket() bool {
+	_, err := os.Lstat(h.Path + admin.SocketSuffix)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// reach returns the server, the service or the transient store. It returns nil for a file that the call must open with openFile.
+func (h *Handle) reach(ctx context.Context) (idem.Store, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case h.server != nil:
+		return h.server, nil
+	case h.service != nil:
+		return h.service, nil
+	case h.access.has(Exclusive):
+		return nil, nil
+	case h.file != nil && !h.hasSocket():
+		h.last = h.file
+		return h.file, nil
+	}
+	service, err := h.app.dial(ctx, h.Path)
+	switch {
+	case err == nil:
+		if err := h.checkSecret(service); err != nil {
+			return nil, errors.Join(err, service.Close())
+		}
+		h.service, h.last = service, service
+		return service, nil
+	case !errors.Is(err, admin.ErrUnreachable):
+		return nil, err
+	case !h.access.has(Transient | Shared):
+		return nil, nil
+	case h.file == nil:
+		var file *idem.TransientStore
+		open := func(ctx context.Context) (err error) {
+			file, err = idem.OpenTransient(h.opening(ctx, h.last), h.Path, h.Config)
+			return err
+		}
+		if err := unsuspended(func() error { return h.untilServed(ctx, open) }); err != nil {
+			return nil, h.openError(err)
+		}
+		if err := h.checkSecret(file); err != nil {
+			return nil, errors.Join(err, unsuspended(file.Close))
+		}
+		h.file, h.last = file, file
+	case !hungUp(err): // the file would judge the attempts of a running service as dead
+		h.last = h.file
+	}
+	return h.file, nil
+}
+
+// fingerprints reports whether the command may have computed fingerprints with the store's secret.
+func (h *Handle) fingerprints() bool { return h.access.has(Job | Shared) }
+
+// checkSecret keeps a command that uses fingerprints from continuing on a store with another secret. The caller holds mu.
+func (h *Handle) checkSecret(next idem.SecretKeeper) error {
+	if !h.fingerprints() || h.last == nil || bytes.Equal(h.last.Secret(), next.Secret()) {
+		return nil
+	}
+	return &idem.PoisonedError{Path: h.Path, Cause: errors.New("the store was replaced by one with another fingerprint secret")}
+}
+
+// leaveFile makes the next call open the file again. Without Shared there is nothing to close.
+func (h *Handle) leaveFile() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.file = nil
+}
+
+// leaveService makes the next call look for a service again, unless another call has already replaced the one that failed.
+func (h *Handle) leaveService(failed idem.Store) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if service, ok := failed.(*admin.Client); ok && service == h.service {
+		_ = service.Close() // it returns nil
+		h.service = nil
+	}
+}
