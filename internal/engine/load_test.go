@@ -23,8 +23,8 @@ import (
 
 const (
 	loadGroups = 48
-	// boundedCommit is the load of a transaction, the leaves of its last change, and its other pages.
-	boundedCommit = 14 << 20
+	// boundedCommit is the load of a transaction, the leaves of its first and last change, and its other pages.
+	boundedCommit = 11 << 20
 )
 
 // loaded is a store of 24 MiB. Each group of keys has a leaf of two large items, "a" and "b", and then one of two small items, "c"

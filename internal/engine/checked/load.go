@@ -6,7 +6,7 @@ import (
 
 const (
 	// loadBytes is the Load at which a transaction ends if its work can be divided.
-	loadBytes = 12 << 20
+	loadBytes = 8 << 20
 	// ordinaryLeaf holds four items of 2 kB, the most that bbolt leaves unsplit. The number of changes bounds such leaves.
 	ordinaryLeaf = 12 << 10
 )
@@ -37,7 +37,8 @@ func (l *Load) add(b *Bucket, key, value []byte) {
 	leaves, limit := b.verified.Last()
 	l.limit = limit
 	ordinary := max(ordinaryLeaf, b.Raw.Tx().DB().Info().PageSize)
-	for _, leaf := range leaves {
+	first := l.counted == nil
+	for i, leaf := range leaves {
 		excess := leaf.Bytes - ordinary
 		if excess <= 0 || l.counted[leaf.Page] {
 			continue
@@ -46,7 +47,9 @@ func (l *Load) add(b *Bucket, key, value []byte) {
 			l.counted = make(map[uint64]bool)
 		}
 		l.counted[leaf.Page] = true
-		l.bytes += excess
+		if i == 0 || !first { // the first neighbours alone could end every transaction, and each would then rewrite them
+			l.bytes += excess
+		}
 	}
 	if l.counted[leaves[0].Page] { // the item that goes is not copied
 		l.bytes += max(len(value), ordinary) - max(len(b.Raw.Get(key)), ordinary)
