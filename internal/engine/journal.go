@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
+	"github.com/idembolt/idem/internal/platform/access"
 	"github.com/idembolt/idem/internal/platform/durable"
 	"github.com/idembolt/idem/internal/platform/fileid"
 )
@@ -60,7 +61,9 @@ func (j *journal) createLog() error {
 		return errMountedAlone
 	}
 	j.w.File.ProtectJournal()
-	log, err := wal.Create(j.w.LogPath(), j.w.Config.Log, j.w.Stored().Flushed)
+	config := j.w.Config.Log
+	config.Admit = j.admit
+	log, err := wal.Create(j.w.LogPath(), config, j.w.Stored().Flushed)
 	if err != nil {
 		return err
 	}
@@ -76,6 +79,19 @@ func (j *journal) createLog() error {
 	}
 	j.setLog(log)
 	return nil
+}
+
+// admit gives a new log the access rights of the file. Every user of the file must be able to join a shared log, whereas a service
+// also works with a log that only it can read.
+func (j *journal) admit(log *os.File) error {
+	info, err := j.w.File.Stat()
+	if err == nil {
+		err = access.Copy(log, j.w.Path, info, access.Journal)
+	}
+	if !j.w.Config.Log.Shared {
+		return nil
+	}
+	return err
 }
 
 func (j *journal) setLog(log *wal.Log) {

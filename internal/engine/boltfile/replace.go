@@ -12,6 +12,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/platform/access"
 	"github.com/idembolt/idem/internal/platform/durable"
 )
 
@@ -39,7 +40,7 @@ func WithLock(path string, fn func() error) error {
 }
 
 // Replace locks the file at path, if there is one, calls prepare to create the file made, and renames that over it with the same
-// owner and mode. The path is never vacant, or a waiting process would create an empty store. It returns ErrLocked without waiting.
+// access rights. The path is never vacant, or a waiting process would create an empty store. It returns ErrLocked without waiting.
 func Replace(path, made string, prepare func() error) error {
 	old, err := os.Lstat(path)
 	switch {
@@ -56,7 +57,7 @@ func Replace(path, made string, prepare func() error) error {
 			if err := prepare(); err != nil {
 				return err
 			}
-			if err := finish(made, old); err != nil || closeFirst {
+			if err := finish(made, path, old); err != nil || closeFirst {
 				return err
 			}
 			return os.Rename(made, path)
@@ -74,7 +75,7 @@ func Replace(path, made string, prepare func() error) error {
 
 // occupy gives a file a name that was vacant. It returns ErrLocked if another process has created a store there since.
 func occupy(path, made string) error {
-	err := errors.Join(finish(made, nil), durable.SyncParents(filepath.Dir(path)))
+	err := errors.Join(finish(made, path, nil), durable.SyncParents(filepath.Dir(path)))
 	if _, taken := os.Lstat(path); taken == nil { // without hard links, renameNew would not notice
 		return ErrLocked
 	}
@@ -87,14 +88,14 @@ func occupy(path, made string) error {
 	return err
 }
 
-// finish syncs a new file, with the owner and mode of old unless that is nil.
-func finish(path string, old fs.FileInfo) error {
-	f, err := os.OpenFile(path, os.O_RDWR|openNoFollow, 0)
+// finish syncs a new file, with the access rights of the one at path unless old is nil.
+func finish(made, path string, old fs.FileInfo) error {
+	f, err := os.OpenFile(made, os.O_RDWR|openNoFollow, 0)
 	if err != nil {
 		return err
 	}
 	if old != nil {
-		err = errors.Join(durable.KeepOwner(f, old), f.Chmod(old.Mode().Perm()))
+		err = access.Copy(f, path, old, access.Replacement)
 	}
 	return errors.Join(err, f.Sync(), f.Close())
 }

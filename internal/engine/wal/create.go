@@ -70,7 +70,10 @@ func place(path string, c *Config) (fileid.File, error) {
 	if err != nil {
 		return fileid.File{}, err
 	}
-	if err = admit(f, c.Like); err == nil {
+	if c.Admit != nil {
+		err = c.Admit(f)
+	}
+	if err == nil {
 		err = errors.Join(fill(f, c), c.Sync(f))
 	}
 	made, idErr := fileid.Open(f)

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
 	"sync"
@@ -74,14 +73,6 @@ func Join(path string, c Config, r Recovered, flushed uint64) (*Log, error) {
 	}
 	l.syncs.synced.Store(l.sequence)
 	return l, nil
-}
-
-// admit gives a new log the owner and mode of its store, so that every process that can use the store can join.
-func admit(f *os.File, store fs.FileInfo) error {
-	if store == nil {
-		return nil
-	}
-	return errors.Join(durable.KeepOwner(f, store), f.Chmod(store.Mode().Perm()))
 }
 
 // WasDeserted reports whether a writer's Join has found no other writer.

@@ -54,8 +54,8 @@ type Config struct {
 	SegmentBytes int64
 	// Shared makes a log that other processes can Join. Append then leaves the sync to Pending.
 	Shared bool
-	// Like is the file whose owner and mode a new log gets. Nil means the caller and 0600.
-	Like os.FileInfo
+	// Admit, unless nil, gives a new log its access rights. Otherwise it has mode 0600.
+	Admit func(*os.File) error
 	// ReadOnly is for Read and Join by a process that does not append.
 	ReadOnly bool
 	// Disk is the seam for tests of failing, torn and lost writes.

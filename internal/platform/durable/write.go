@@ -5,9 +5,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/idembolt/idem/internal/platform/access"
 )
 
-// WriteFile atomically replaces a file. The new one has mode 0600 and, if permitted, the owner of the file named like.
+// WriteFile atomically replaces a file. As far as permitted, the new one has the access rights of the file named like.
 func WriteFile(path string, content io.Reader, like string) error {
 	temporary := TemporaryName(like)
 	f, err := os.OpenFile(temporary, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
@@ -15,7 +17,7 @@ func WriteFile(path string, content io.Reader, like string) error {
 		return err
 	}
 	if info, err := os.Stat(like); err == nil {
-		_ = KeepOwner(f, info)
+		_ = access.Copy(f, like, info, access.Sidecar)
 	}
 	_, err = io.Copy(f, content)
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/idembolt/idem/internal/platform/access"
 	"github.com/idembolt/idem/internal/platform/durable"
 	"github.com/idembolt/idem/internal/platform/fileid"
 )
@@ -23,9 +24,11 @@ func (t Target) Replace(write func(io.Writer) error) error {
 	}
 	made := f.Name()
 	if t.Info != nil {
-		err = keepAccess(f, t.Info)
+		err = access.Copy(f, t.Path, t.Info, access.Replacement)
 	}
-	if err == nil {
+	if err != nil {
+		err = fmt.Errorf("%w: name another file", err)
+	} else {
 		err = write(f)
 	}
 	if err == nil {
