@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
@@ -54,11 +52,8 @@ func TestBatchesOutlastRestartsOfTheService(t *testing.T) {
 			flags := []string{"-j8", "--wait", "5m", "--lock-timeout", "10m"}
 			batches := []*child{s.startBatch(gated, flags...), s.startBatch(gated, flags...)}
 			for i := range restarts {
-				service := s.start("proxy", "--to", "http://127.0.0.1:1", "--listen", "127.0.0.1:0", "--scope", "web", "--lock-timeout", "30s")
-				require.Eventually(t, func() bool {
-					client, err := admin.Dial(t.Context(), filepath.Join(s.dir, "idem.db"))
-					return err == nil && client.Close() == nil
-				}, time.Minute, 5*time.Millisecond)
+				service := s.start(append([]string{"--lock-timeout", "30s"}, idleProxy...)...)
+				s.awaitService(t)
 				s.shell(t, "touch gate"+strconv.Itoa(i))
 				require.Eventually(t, func() bool { return len(s.lines("effects")) > i*perRestart+perRestart/4 }, time.Minute, time.Millisecond)
 				require.NoError(t, service.Process.Signal(stop))

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/platform/waitline"
 )
@@ -140,7 +141,7 @@ func (a *App) classify(ctx context.Context, err error) *ExitError {
 		return &ExitError{Code: ExitUsage, Err: err, Try: "idemctl help keys"}
 	case errors.Is(err, idem.ErrNotFound):
 		return &ExitError{Code: ExitNotFound, Err: err}
-	case errors.Is(err, idem.ErrCorrupt):
+	case errors.Is(err, idem.ErrCorrupt) && !errors.As(err, new(networkError)):
 		return &ExitError{Code: ExitFailure, Err: err, Try: a.Hint("check") + ", or " + a.Hint("salvage NEW")}
 	}
 	return &ExitError{Code: ExitFailure, Err: err}
@@ -148,6 +149,9 @@ func (a *App) classify(ctx context.Context, err error) *ExitError {
 
 // LockedHint says what to do about a file that is held.
 func LockedHint(e *idem.LockedError) string {
+	if socketIsDenied(e.Path) {
+		return asServiceUser + ": this user may not open " + e.Path + admin.SocketSuffix
+	}
 	holder := "the process that holds it"
 	if e.PID != 0 {
 		holder = fmt.Sprintf("process %d", e.PID)

@@ -32,7 +32,9 @@ const (
 
 // try runs call on what reach returns. A job repeats it for retry.Limit while its service drops connections, unless it is single.
 func (h *Handle) try(ctx context.Context, kind callKind, call storeCall) error {
-	once := func() error { return h.explaining(ctx, func() error { return h.follow(ctx, kind == reading, call) }) }
+	once := func() error {
+		return h.NameCause(h.explaining(ctx, func() error { return h.follow(ctx, kind == reading, call) }))
+	}
 	err := once()
 	if kind == single {
 		return err

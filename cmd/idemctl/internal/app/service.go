@@ -40,6 +40,9 @@ func (a *App) DialService(ctx context.Context) (*admin.Client, error) {
 
 // unwatchable explains why the holder of the file does not answer.
 func (a *App) unwatchable(locked *idem.LockedError) error {
+	if socketIsDenied(locked.Path) {
+		return Fail(ExitLocked, asServiceUser, "%w, whose admin socket this user may not open", locked)
+	}
 	if locked.Command == "idemctl" || engine.HasSharedLog(locked.Path) {
 		return Fail(ExitLocked, a.Hint("ls --state processing"),
 			"%s is in use by a job such as idemctl each: this command requires a running service", locked.Path)

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"os"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -97,6 +100,23 @@ func readInfo(ctx context.Context, a *app.App, s app.Store) (idem.BoltInfo, erro
 // With runs fn with the store open. fn may run twice: see app.Handle.Read.
 func (r *Reader) With(ctx context.Context, fn func(app.Store) error) error {
 	return r.store.Read(ctx, fn)
+}
+
+// LocalPath returns the path by which this process reaches the file. That is Info.Path, unless a service in a container reports it.
+func (r *Reader) LocalPath() string {
+	path := r.store.Path
+	if socket, ok := strings.CutPrefix(path, "unix://"); ok {
+		path = strings.TrimSuffix(socket, admin.SocketSuffix)
+	}
+	local, err := os.Stat(path)
+	if err != nil { // it is an address
+		return r.Info.Path
+	}
+	if reported, err := os.Stat(r.Info.Path); err == nil && os.SameFile(local, reported) {
+		return r.Info.Path
+	}
+	absolute, _ := filepath.Abs(path) // empty without a working directory
+	return cmp.Or(absolute, path)
 }
 
 // Now is the time that ages are reckoned from.

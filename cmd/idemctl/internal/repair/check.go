@@ -153,7 +153,10 @@ func (c *checkCommand) run(ctx context.Context) error {
 	} else {
 		p := page{app.NewPage(c.App, pr)}
 		p.check(result)
-		if err = p.Err; result.unopenable {
+		err = p.Err
+		if advice := app.NetworkAdvice(path); corrupt && advice != "" {
+			c.Note("Warning: %s.", advice)
+		} else if result.unopenable {
 			c.Note("It cannot be repaired in place. To copy what is readable into a new store: %s", c.Hint("salvage NEW"))
 		} else if corrupt {
 			c.Note("To repair it in place: %s. If problems remain, copy what is readable into a new store: %s", c.Hint("compact"), c.Hint("salvage NEW"))

@@ -2,9 +2,7 @@ package report
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
-	"runtime"
 	"time"
 
 	"github.com/idembolt/idem/admin"
@@ -40,7 +38,7 @@ func diagnoseServer(f *findings, s *statistics) {
 
 // diagnoseFile looks at the file and at where it is.
 func diagnoseFile(a *app.App, f *findings, s *statistics) {
-	path, dir := render.ShellQuote(s.info.Path), filepath.Dir(s.info.Path)
+	path, dir := render.ShellQuote(s.path), filepath.Dir(s.path)
 	diagnoseDamage(a, f, s)
 	if s.volume.network != "" {
 		f.add(severityProblem, "network-file-system", fmt.Sprintf("The file is on %s", s.volume.network), advice{
@@ -54,26 +52,6 @@ func diagnoseFile(a *app.App, f *findings, s *statistics) {
 		f.add(severityWarning, "no-journal", "The service works without its journal: "+render.Printable(s.info.NoJournal), advice{
 			why: "Every write takes longer.", fix: "Fix the cause. The service retries automatically.",
 			commands: []string{"ls -l " + path + "*", "df -h " + render.ShellQuote(dir)},
-		})
-	}
-}
-
-// diagnoseModes looks at who else may use the file. Windows has no modes: what it shows as such says nothing.
-func diagnoseModes(f *findings, s *statistics) {
-	if runtime.GOOS == "windows" {
-		return
-	}
-	dir := filepath.Dir(s.info.Path)
-	if s.info.Mode&0o077 != 0 {
-		f.add(severityWarning, "wide-mode", fmt.Sprintf("The file has mode %04o", s.info.Mode), advice{
-			why: "Other users can read the stored results, or change them.", fix: "Make the file private.",
-			commands: []string{"chmod 600 " + render.ShellQuote(s.info.Path)},
-		})
-	}
-	if stat, err := os.Stat(dir); err == nil && stat.Mode()&0o022 != 0 && stat.Mode()&os.ModeSticky == 0 {
-		f.add(severityWarning, "wide-folder", fmt.Sprintf("The file's directory has mode %04o", stat.Mode().Perm()), advice{
-			why: "Other users can put another file in its place: every key would be new.", fix: "Make the directory writable only by its owner.",
-			commands: []string{"chmod go-w " + render.ShellQuote(dir)},
 		})
 	}
 }

@@ -26,6 +26,7 @@ type statistics struct {
 	outboxes []admin.OutboxStats
 	holder   *admin.Process // nil if no service has the store open
 	held     bool           // the holder has no socket
+	path     string         // see records.Reader.LocalPath
 	volume   volume
 	// callsIncomplete reports that the history may count calls of the selected scopes under idem.OtherScopes.
 	callsIncomplete bool
@@ -37,7 +38,8 @@ func collect(ctx context.Context, a *app.App, of *subject, top int) (*statistics
 	if err != nil {
 		return nil, err
 	}
-	s := &statistics{subject: *of, info: r.Info, held: r.Held, volume: volumeOf(r.Info.Path)}
+	path := r.LocalPath()
+	s := &statistics{subject: *of, info: r.Info, held: r.Held, path: path, volume: volumeOf(path)}
 	if err := r.With(ctx, func(store app.Store) (err error) {
 		s.holder = records.Holder(store)
 		if s.history, err = store.History(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {
