@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package manual_test executes the "Start here" pages of the manual. Each page is one bash session in a new directory, without a
+// Package manual_test executes the "Start here" pages of the manual, and Deploying. Each page is one bash session in a new directory, without a
 // terminal, and each of its fenced blocks is one of these:
 //
 //   - sh: commands. Each must exit with 0, unless its last line ends with the comment "# exit status N".
@@ -41,7 +41,7 @@ func TestPages(t *testing.T) {
 	goCommand(t, root, "build", "-o", built, "./cmd/idemctl")
 
 	t.Run("last success", func(t *testing.T) { testLastSuccess(t, root, built) })
-	for _, name := range []string{"quickstart", "library", "jobs", "recipes", "inspecting", "concepts", "recovery"} {
+	for _, name := range []string{"quickstart", "library", "jobs", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := "docs/" + name + ".md"
