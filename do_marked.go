@@ -1,0 +1,130 @@
+package idem
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+// markedCall is a call whose outcome a marker in the application's database decides. The guard's record only caches it.
+type markedCall struct {
+	secret []byte
+	input  call // the input, fingerprinted with secret
+}
+
+// marked returns nil unless the call has a Decider. Otherwise it relaxes the durability of c.
+func (c *call) marked(input any) (*markedCall, error) {
+	if c.rules.Decider == nil {
+		return nil, nil
+	}
+	if c.sliding {
+		return nil, fmt.Errorf("%w: WithSlidingRetention cannot renew the marker in the database: use a guard and a call without it", ErrInvalidInput)
+	}
+	c.policy.Durability = Relaxed // with options, the settings are the call's own copy
+	// Every host must derive the same secret. It is part of the marker's stored format.
+	m := &markedCall{[]byte("idem marker\x00" + c.key.String()), call{callSettings: c.callSettings, key: c.key}}
+	return m, m.input.setInput(m.secret, input)
+}
+
+// portable returns a finished record in the form that a marker holds.
+func (m *markedCall) portable(rec Record) Record {
+	rec.Key, rec.Fingerprint, rec.Version = m.input.key, m.input.fp, 0 // see adoptFormerKey for why the key may differ
+	return rec
+}
+
+// compare returns an error if the marker was written for another input.
+func (m *markedCall) compare(marker *Record) *MismatchError {
+	if fp := m.input.fingerprintFor(m.secret, marker); !fp.Equal(marker.Fingerprint) {
+		return &MismatchError{Record: *marker, Parts: marker.Fingerprint.Diff(fp)}
+	}
+	return nil
+}
+
+// runMarked is run for a markedCall.
+func runMarked[T any](ctx context.Context, a *Attempt, m *markedCall, fn func(context.Context, *Attempt) (T, error)) (res Result[T], err error) {
+	defer a.guard.running.Done()
+	returned := false
+	defer func() {
+		if !returned {
+			_, _ = a.fail(nil, errors.New("the function did not return"), OutcomeNothing) // the caller sees the panic
+		}
+	}()
+	var end attemptEnd
+	var mismatch *MismatchError
+	outcome := OutcomeNothing // of an error from Decide
+	pending := a.endOf(a.rec, nil, nil, 0).rec
+	pending.ValueOmitted = 1
+	err = a.call.rules.Decider.Decide(a.start(ctx), &rules.Marked[Record]{
+		Retention: a.call.lifetime(), Pending: m.portable(pending),
+		Run: func(ctx context.Context) (Record, error) {
+			value, fnErr := fn(ctx, a)
+			result := storeResult(value)
+			if fnErr == nil && result.err != nil {
+				return Record{}, fmt.Errorf("store the result of %q: %w", a.rec.Key.String(), result.err)
+			}
+			if fnErr != nil {
+				if o := a.Outcome(fnErr); o != OutcomePermanent {
+					outcome = o
+					return Record{}, fnErr
+				}
+			}
+			res.Value, end = result.back, a.endOf(a.rec, result.enc, fnErr, OutcomePermanent)
+			return m.portable(end.rec), nil
+		},
+		Adopt: func(marker Record) error {
+			if mismatch = m.compare(&marker); mismatch != nil {
+				return mismatch
+			}
+			end = attemptEnd{kind: EventReplayed, rec: a.rec}
+			now := a.guard.now()
+			end.rec.finish(marker.State, now, max(marker.ExpiresAt.Sub(now), 0)) // a replay starts no new retention
+			end.rec.Value, end.rec.ValueOmitted = marker.Value, marker.ValueOmitted
+			end.rec.Error, end.rec.ErrorNames = marker.Error, marker.ErrorNames
+			return nil
+		},
+	})
+	returned = true
+	switch {
+	case err != nil && mismatch != nil:
+		return Result[T]{Record: mismatch.Record}, a.rejectMarked(mismatch)
+	case err != nil:
+		if errors.Is(err, rules.ErrPartial) {
+			outcome = OutcomeUnknown
+		}
+		rec, err := a.fail(nil, err, outcome)
+		return Result[T]{Record: rec}, err
+	}
+	if res.Record, err = a.cacheMarked(&end); end.kind != EventReplayed {
+		return res, err
+	}
+	if res.Record.State == Failed {
+		err = a.guard.failed(res.Record, nil)
+	}
+	return answered[T](res.Record, err)
+}
+
+// cacheMarked stores an outcome that a marker holds. The call succeeds even if that fails: a duplicate then reads the marker.
+func (a *Attempt) cacheMarked(end *attemptEnd) (Record, error) {
+	claim, lost := a.stop()
+	end.rec.Version = claim.Version
+	stored, err := a.settle(end.rec, false)
+	if err != nil && !errors.Is(err, ErrLeaseLost) {
+		a.guard.emit(a.call.event(EventStoreError, &stored, err))
+	}
+	return a.report(end, stored, nil, lost)
+}
+
+// rejectMarked releases the key, so that the input which the marker was written for can still be replayed.
+func (a *Attempt) rejectMarked(mismatch *MismatchError) error {
+	claim, _ := a.stop()
+	if _, err := a.settle(claim, true); err != nil && !errors.Is(err, ErrLeaseLost) {
+		a.guard.emit(a.call.event(EventStoreError, &claim, err))
+	}
+	e := a.call.event(EventMismatch, &claim, mismatch)
+	e.Parts, e.Fingerprint = mismatch.Parts, a.call.fp
+	a.endTrace(e)
+	a.guard.emit(e)
+	return mismatch
+}
