@@ -102,7 +102,7 @@ func TestLedgerExtendsFewLargeRecordsAtATime(t *testing.T) {
 				require.True(t, l.extendSoon(rec))
 			}
 			require.NoError(t, l.finish(false).notExtended)
-			require.Equal(t, 3, store.turns, "24 MiB of %s, 8 MiB at a time", name)
+			require.Equal(t, 6, store.turns, "24 MiB of %s, 4 MiB at a time", name)
 
 			time.Sleep(8 * time.Hour)
 			for id := range 95 {
