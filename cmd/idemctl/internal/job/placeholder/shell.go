@@ -1,16 +1,17 @@
 package placeholder
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
 // shellScript returns the index of SCRIPT in "sh -c SCRIPT", which may follow a wrapper such as env, or -1.
 func shellScript(args []string) int {
-	shell := slices.IndexFunc(args, func(arg string) bool {
-		return among(programName(arg), "sh ash bash dash fish ksh zsh")
-	})
+	shell := slices.IndexFunc(args, isShell)
 	inline := false
 	for i := shell + 1; shell >= 0 && i < len(args); i++ {
 		switch arg := args[i]; {
@@ -28,6 +29,26 @@ func shellScript(args []string) int {
 	}
 	return -1
 }
+
+func isShell(arg string) bool { return among(programName(arg), "sh ash bash dash fish ksh zsh") }
+
+// shellWithOptions returns the words from a command's shell to its script, which may still be missing. It returns "" if there is no
+// shell that has $1.
+func shellWithOptions(args []string) string {
+	shell, script := slices.IndexFunc(args, isShell), shellScript(append(slices.Clip(args), Default))
+	if script < 0 || programName(args[shell]) == "fish" {
+		return ""
+	}
+	var words []string
+	for _, word := range args[shell:script] {
+		words = append(words, render.ShellQuote(word))
+	}
+	return strings.Join(words, " ")
+}
+
+// advisedShell begins a hint that shows a script. It keeps the user's shell: without pipefail or -e, a failure could be recorded as
+// completed.
+func (p *Parser) advisedShell() string { return cmp.Or(p.shell, "sh -c") }
 
 // expanded blanks out what a shell does not expand: single quotes, escaped characters and comments.
 func expanded(script string) string {
@@ -76,7 +97,7 @@ func (p *Parser) inScript(s spot) error {
 	case s.name == "", s.quoted() && strings.Contains(s.arg, "$"):
 		p.warn(`%s is not replaced in the script of a shell: to use the item, pass %[1]s after the script and read it as "$1"%s`, s.text(), hint)
 	default:
-		return mistake(afterScript+s.text(),
+		return mistake(p.advisedShell()+afterScript+s.text(),
 			"%s is not replaced in the script of a shell, which would run the item as code: pass it after the script%s", s.text(), hint)
 	}
 	return nil
@@ -109,7 +130,7 @@ func (p *Parser) checkParameters(args []string, t Template) error {
 	later := strings.Join(args[at+2:], " ")
 	lost := !readsItem().MatchString(args[at]) && slices.ContainsFunc(t[at+1], func(p piece) bool { return p.isValue() && !strings.Contains(later, p.text) })
 	if needed > given || lost && len(uses) > 0 {
-		return mistake("sh -c 'SCRIPT' sh "+strings.Join(args[at+1:], " "),
+		return mistake(p.advisedShell()+" 'SCRIPT' sh "+strings.Join(args[at+1:], " "),
 			"the script would receive %s as $0, not as $1: put a name, such as sh, after the script", args[at+1])
 	}
 	return nil

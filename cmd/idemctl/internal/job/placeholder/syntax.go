@@ -27,7 +27,7 @@ func (p *Parser) checkOperators(args []string, roles []role, t Template) error {
 		arg := args[i]
 		bare := operator().MatchString(arg)
 		const text = "%q is passed to %s as an argument, because each uses no shell"
-		try := `sh -c 'COMMAND "$1" >"$1.out" && OTHER "$1"' sh ` + p.typedItem()
+		try := p.advisedShell() + ` 'COMMAND "$1" >"$1.out" && OTHER "$1"' sh ` + p.typedItem()
 		switch {
 		case !bare && !redirection().MatchString(arg), roles[i] != plain && roles[i] != search, among(program, operatorTools):
 		case among(program, fileTools) && (bare || afterItem):
