@@ -54,3 +54,25 @@ func TestPromotedPaths(t *testing.T) {
 		require.LessOrEqual(t, testing.AllocsPerRun(100, func() { choice.WithPromoted(tt.of) }), 2.0, "a path is resolved once")
 	}
 }
+
+// Concurrent calls share the paths of one option.
+func TestPromotedPathsLeaveTheChoiceAlone(t *testing.T) {
+	type Price struct{ Cents int }
+	type Order struct {
+		Price `json:"price"`
+	}
+	shared := []string{"Cents", "spare"}
+	require.Equal(t, []string{"Cents", "price.Cents"}, withPromoted(reflect.TypeFor[Order](), shared[:1]))
+	require.Equal(t, []string{"Cents", "spare"}, shared)
+}
+
+func TestOneNameSelectsEveryPromotedField(t *testing.T) {
+	type Meta struct{ ID int }
+	type Order struct{ ID int }
+	type Event struct {
+		Meta  `json:"meta"`
+		Order `json:"order"`
+		Extra any
+	}
+	require.Equal(t, []string{"ID", "Extra.ID", "meta.ID", "order.ID"}, withPromoted(reflect.TypeFor[Event](), []string{"ID", "Extra.ID"}))
+}

@@ -58,7 +58,7 @@ func outcomes() []outcome {
 	return []outcome{
 		{"executed", chart.ToneMain, func(c idem.CallCounts) uint64 { return c.Events[idem.EventExecuted] }},
 		{"replayed", chart.ToneSoft, func(c idem.CallCounts) uint64 { return c.Events[idem.EventReplayed] }},
-		{"turned away", chart.ToneWarn, func(c idem.CallCounts) uint64 { return c.Conflicts() + c.Events[idem.EventRejected] }},
+		{"rejected", chart.ToneWarn, func(c idem.CallCounts) uint64 { return c.Conflicts() + c.Events[idem.EventRejected] }},
 		{"failed", chart.ToneAlarm, idem.CallCounts.Failed},
 		{"unprotected", chart.ToneQuiet, func(c idem.CallCounts) uint64 { return c.Events[idem.EventUnprotected] }},
 	}

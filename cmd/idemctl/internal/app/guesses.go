@@ -22,8 +22,11 @@ func MeantCommand(parent *cobra.Command, word string) *cobra.Command {
 
 // meantCall returns the call of cmd that does what its synonym does in other tools.
 func meantCall(cmd *cobra.Command, synonym string) string {
-	if synonym == "logs" {
+	switch synonym {
+	case "logs":
 		return cmd.CommandPath() + " --run-output KEY"
+	case "mark-done":
+		return cmd.CommandPath() + " --mark-done"
 	}
 	return cmd.CommandPath()
 }
@@ -44,6 +47,8 @@ func meantFlag(cmd *cobra.Command, guess string) string {
 		return "--state expired"
 	case guess == "failed" && command == "ls":
 		return "--state failed,retryable"
+	case guess == "dry-run" && command == "run":
+		return "idemctl get KEY, which shows what the next call does"
 	case guess == "format" && command == "export":
 		return "idemctl ls -o csv --limit 0 for a table; an export is always JSON Lines"
 	case guess == "json" && prints(render.FormatJSON):

@@ -13,9 +13,13 @@ func (s *selection) noteNoMatch() {
 	if prefix == "" || strings.Contains(prefix, "/") {
 		return
 	}
-	scope := "run"
+	scope, others := "run", s.filter.Selector
+	others.Prefix = ""
 	if s.filter.OneScope() {
-		scope = s.filter.Scope
+		scope, others.Scope = s.filter.Scope, ""
+	}
+	if !others.Empty() { // the prefix may be right
+		return
 	}
 	s.Note("A prefix begins with the scope, as in %s", app.FlagHint("--prefix", scope+"/"+prefix))
 }

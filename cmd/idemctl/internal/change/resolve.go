@@ -40,9 +40,10 @@ const maxMessage = 4 << 10
 func newResolveCommand(a *app.App) *cobra.Command {
 	c := &resolveCommand{selection: selection{App: a}}
 	cmd := &cobra.Command{
-		Use:     "resolve [KEY] {--completed | --failed MESSAGE | --retry} --reason TEXT",
-		GroupID: app.GroupMaintain,
-		Short:   "Resolve an interrupted key",
+		Use:        "resolve [KEY] {--completed | --failed MESSAGE | --retry} --reason TEXT",
+		GroupID:    app.GroupMaintain,
+		SuggestFor: []string{"unlock"},
+		Short:      "Resolve an interrupted key",
 		Long: `Resolves a key whose last attempt was interrupted. Check the external system for
 the outcome first, then specify it with --completed, --failed or --retry.
 

@@ -52,6 +52,14 @@ func TestGuessesGetAHint(t *testing.T) {
 		"status":                            "Try: idemctl report\n",
 		"logs":                              "Try: idemctl get --run-output KEY\n",
 		"vacuum":                            "Try: idemctl compact\n",
+		"fsck":                              "Try: idemctl check\n",
+		"web":                               "Try: idemctl ui\n",
+		"exec":                              "Try: idemctl run\n",
+		"once":                              "Try: idemctl run\n",
+		"dump":                              "Try: idemctl export\n",
+		"unlock":                            "Try: idemctl resolve\n",
+		"mark-done":                         "Try: idemctl run --mark-done\n",
+		"run --key a --dry-run -- true":     "Try: idemctl get KEY, ",
 		"ls --failed":                       "Try: --state failed,retryable\n",
 		"export --format csv":               "Try: idemctl ls -o csv ",
 		"help prune":                        "Try: idemctl help purge\n",
@@ -98,6 +106,10 @@ func TestPrefixWithoutAScopeGetsAHint(t *testing.T) {
 		require.Contains(t, n.types(app.ExitOK, command+" --prefix backup-"), "A prefix begins with the scope, as in --prefix run/backup-\n", command)
 		require.NotContains(t, n.types(app.ExitOK, command+" --prefix run/dump-"), "A prefix", command)
 		require.NotContains(t, n.types(app.ExitOK, command+" --scope mail"), "A prefix", command)
+		require.Contains(t, n.types(app.ExitOK, command+" --scope mail --prefix ada"), "as in --prefix mail/ada\n", command)
+		for _, other := range []string{"--older-than 30d", "--state failed", "--kind http"} {
+			require.NotContains(t, n.types(app.ExitOK, command+" --prefix run "+other), "A prefix", command, other)
+		}
 	}
 }
 

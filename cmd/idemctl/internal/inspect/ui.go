@@ -28,9 +28,10 @@ type uiCommand struct {
 func newUICommand(a *app.App) *cobra.Command {
 	c := &uiCommand{App: a}
 	cmd := &cobra.Command{
-		Use:     "ui",
-		GroupID: app.GroupInspect,
-		Short:   "Inspect the store in a browser",
+		Use:        "ui",
+		GroupID:    app.GroupInspect,
+		SuggestFor: []string{"web"},
+		Short:      "Inspect the store in a browser",
 		Long: `Serves a web UI with interrupted keys, batches, all records and live events. It
 uses the admin socket of a running service, or else the file. If a service
 without a socket holds the file, the UI can only read.

@@ -23,9 +23,10 @@ type checkCommand struct {
 func newCheckCommand(a *app.App) *cobra.Command {
 	c := &checkCommand{App: a}
 	cmd := &cobra.Command{
-		Use:     "check",
-		GroupID: app.GroupMaintain,
-		Short:   "Check the file for corruption",
+		Use:        "check",
+		GroupID:    app.GroupMaintain,
+		SuggestFor: []string{"fsck"},
+		Short:      "Check the file for corruption",
 		Long: `Reads the whole file and reports what is wrong with its pages, records, expiry
 index and totals. It repairs nothing. At most 20 findings are listed; -o json
 has up to 1,000.
