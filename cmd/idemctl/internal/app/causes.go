@@ -39,7 +39,7 @@ func networkAdvice(fileSystem string) string {
 	if fileSystem == "" {
 		return ""
 	}
-	return fmt.Sprintf("the store is on %s, a network file system, where locks and reads can fail although it is intact: "+
+	return fmt.Sprintf("the store is on %s, a network file system, where locks and reads can fail even without corruption: "+
 		"stop its programs, and move it to a local disk before any repair", fileSystem)
 }
 
@@ -53,7 +53,7 @@ func (h *Handle) NameCause(err error) error {
 
 func (h *Handle) isFileFailure(err error) bool {
 	switch {
-	case errors.As(err, new(networkError)), errors.Is(err, fs.ErrNotExist):
+	case errors.As(err, new(networkError)), errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.EROFS), errors.Is(err, idem.ErrFull):
 		return false
 	case errors.Is(err, idem.ErrLocked), errors.Is(err, idem.ErrCorrupt), errors.Is(err, idem.ErrPoisoned):
 		return true

@@ -20,6 +20,7 @@ func TestErrorsNameANetworkFileSystem(t *testing.T) {
 		fmt.Errorf("%w; see idemctl --db jobs.db salvage", idem.ErrCorrupt): true,
 		&fs.PathError{Op: "read", Path: "jobs.db", Err: syscall.EACCES}:     true,
 		&fs.PathError{Op: "open", Path: "list.csv", Err: syscall.EACCES}:    false,
+		&fs.PathError{Op: "open", Path: "jobs.db", Err: syscall.EROFS}:      false,
 		idem.ErrNotFound: false,
 	} {
 		var said strings.Builder

@@ -2,6 +2,7 @@ package app
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -42,7 +43,7 @@ func (h *Handle) try(ctx context.Context, kind callKind, call storeCall) error {
 	backoff, end := retry.Backoff{}, time.Now().Add(retry.Limit)
 	for retry.IsDropped(err) && time.Now().Before(end) {
 		if !backoff.Again(ctx, err) {
-			return ctx.Err()
+			return cmp.Or(ctx.Err(), err)
 		}
 		err = once()
 	}
