@@ -48,7 +48,7 @@ func meantFlag(cmd *cobra.Command, guess string) string {
 	case guess == "failed" && command == "ls":
 		return "--state failed,retryable"
 	case guess == "dry-run" && command == "run":
-		return "idemctl get KEY, which shows what the next call does"
+		return "idemctl get SCOPE/ID, which shows what the next call does"
 	case guess == "format" && command == "export":
 		return "idemctl ls -o csv --limit 0 for a table; an export is always JSON Lines"
 	case guess == "json" && prints(render.FormatJSON):
