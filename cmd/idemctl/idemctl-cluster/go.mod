@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261230094529-4db699f4f231
+	github.com/idembolt/idem v0.0.0-20261231024711-c285b0e707d9
 	github.com/idembolt/idem/idempg v0.0.0-20261230094531-3715e6a0807f
 	github.com/idembolt/idem/idemredis v0.0.0-20261230094531-7fbb47cd39bd
 	github.com/jackc/pgx/v5 v5.12.0
