@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261231024711-c285b0e707d9
-	github.com/idembolt/idem/idempg v0.0.0-20261230094531-3715e6a0807f
+	github.com/idembolt/idem/idempg v0.0.0-20261231025638-558362a1c677
 	github.com/idembolt/idem/idemredis v0.0.0-20261231025638-4c6704f55356
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
