@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"math"
 	"os"
 	"os/exec"
 	"strconv"
@@ -12,10 +13,12 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -96,6 +99,77 @@ func TestKillDuringRescue(t *testing.T) {
 		requireRange(t, path, keys)
 	}
 	require.Greater(t, rejected, 4, "the rescue has several commits")
+}
+
+// TestFailedRescueAsksForTheJournal lets the disk recover, because a later commit could then declare an incomplete file complete.
+func TestFailedRescueAsksForTheJournal(t *testing.T) {
+	t.Parallel()
+	const keys = 300
+	for name, tt := range map[string]struct {
+		cause           error
+		after, failures int64
+	}{
+		"I/O error at once": {syscall.EIO, 0, 1},
+		"I/O error later":   {syscall.EIO, 2, 1},
+		"no space at once":  {boltfile.ErrNoSpace, 0, 2}, // the flush tries the tree, and then a run
+		"no space later":    {boltfile.ErrNoSpace, 1, 2},
+		"no space for good": {boltfile.ErrNoSpace, 0, math.MaxInt64},
+	} {
+		for _, trigger := range []string{"Close", "write"} {
+			t.Run(name+"/"+trigger, func(t *testing.T) {
+				var left atomic.Int64
+				left.Store(math.MaxInt64)
+				var c idem.BoltConfig
+				hook.Of(&c).Commit = func(commit func() error) error {
+					excess := -left.Add(-1)
+					if 0 < excess && excess <= tt.failures {
+						return tt.cause
+					}
+					return commit()
+				}
+				path := hook.MemoryDir(t) + "/idem.db"
+				s := openFault(t, path, c)
+				createRange(t, s, 0, keys)
+				putBack := copyAside(t, path+wal.Suffix)
+				require.NoError(t, os.Remove(path+wal.Suffix))
+				left.Store(tt.after)
+				var err error
+				if trigger == "write" {
+					_, err = s.Create(t.Context(), completed("next", "v"))
+				}
+				require.ErrorContains(t, errors.Join(err, s.Close()), "put it back")
+
+				_, err = idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})
+				require.ErrorIs(t, err, idem.ErrJournal)
+				putBack()
+				requireRange(t, path, keys)
+			})
+		}
+	}
+}
+
+func TestRescueOnAFullDisk(t *testing.T) {
+	if !isFaultChild(t) {
+		t.Parallel()
+		runDiskFull(t)
+		return
+	}
+	for _, trigger := range []string{"Close", "write"} {
+		onSmallDisk(t, trigger, 32, 10_000, func(t *testing.T, d *smallDisk) {
+			const keys = 300
+			d.hold()
+			require.Equal(t, keys, d.add(keys, time.Hour))
+			require.NoError(t, os.Remove(d.path+wal.Suffix))
+			d.occupy()
+			if trigger == "write" {
+				_, err := d.held.Create(t.Context(), completed("next", "v"))
+				require.ErrorContains(t, err, "its records were saved")
+			}
+			d.close()
+			d.hold()
+			d.requireReplays()
+		})
+	}
 }
 
 func TestCloseKeepsTheJournalOfACopy(t *testing.T) {
