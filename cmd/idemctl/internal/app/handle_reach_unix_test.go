@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strings"
 	"testing"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/retry"
 )
 
 func TestWaitingCallNoticesAService(t *testing.T) {
@@ -79,6 +81,70 @@ func TestWaitingCallNoticesAService(t *testing.T) {
 	for name, result := range results {
 		assert.NoError(t, <-result, name)
 	}
+}
+
+func TestOnlyAJobOutlastsAFullSocket(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		access  Access
+		repeats bool
+	}{
+		"job":           {Write | Shared | Job, true},
+		"other command": {Write | Shared, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, _ := withOneRecord(t)
+			h, err := a.Open(t.Context(), tt.access)
+			require.NoError(t, err)
+			socket, err := net.ListenUnix("unix", &net.UnixAddr{Name: h.Path + admin.SocketSuffix})
+			require.NoError(t, err)
+			defer func() { require.NoError(t, socket.Close()) }()
+			require.NoError(t, socket.SetDeadline(time.Now().Add(time.Minute)))
+
+			err = h.untilServed(t.Context(), func(context.Context) error {
+				for range 3 { // a later connection shows that the earlier failures were noticed
+					conn, err := socket.Accept()
+					require.NoError(t, err)
+					require.NoError(t, conn.Close())
+				}
+				return idem.ErrLocked
+			})
+			require.ErrorIs(t, err, idem.ErrLocked)
+			require.Equal(t, tt.repeats, retry.IsDropped(err))
+		})
+	}
+}
+
+func TestReadsOfASharedFileWaitEquallyLong(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a, key := withOneRecord(t)
+		h, err := a.Open(t.Context(), Write|Shared|Job)
+		require.NoError(t, err)
+		holder, err := a.Hold(t.Context(), Write)
+		require.NoError(t, err)
+		rec, err := holder.Get(t.Context(), key)
+		require.NoError(t, err)
+		require.NoError(t, holder.Delete(t.Context(), key, rec.Version)) // an unchanged file is read without its lock
+		for name, read := range map[string]func() error{
+			"Get": func() error {
+				_, err := h.Get(t.Context(), key)
+				return err
+			},
+			"Scan": func() error {
+				for _, err := range h.Scan(t.Context(), idem.Query{}) {
+					return err
+				}
+				return nil
+			},
+		} {
+			began := time.Now()
+			assert.ErrorIs(t, read(), idem.ErrLocked, name)
+			assert.Equal(t, 2*a.Flags.LockTimeout, time.Since(began).Round(time.Second), name)
+		}
+		require.NoError(t, holder.Close())
+	})
 }
 
 func TestSignalledJobExplainsItsWaitOnce(t *testing.T) {
