@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -46,22 +47,39 @@ func NewJudge(s idem.Store, _ bool) Judge {
 func (j Judge) Now() time.Time { return j.now }
 
 // Look judges what a Scan has yielded: a record, or its key and what keeps it from being read.
-func (j Judge) Look(_ context.Context, rec idem.Record, damage error) Found {
-	state, ownerAlive := j.state(&rec, damage)
+// An attempt that has ended since rec was read is still shown as processing, even if its process has exited.
+func (j Judge) Look(ctx context.Context, rec idem.Record, damage error) Found {
+	state, ownerAlive := j.state(ctx, &rec, damage)
 	return Found{Record: rec, State: state, OwnerAlive: ownerAlive, Damage: damage}
 }
 
-func (j Judge) state(rec *idem.Record, damage error) (state string, ownerAlive *bool) {
+func (j Judge) state(ctx context.Context, rec *idem.Record, damage error) (state string, ownerAlive *bool) {
 	if damage != nil {
 		return StateDamaged, nil
 	}
-	running := false
-	if rec.State == idem.Processing {
-		l, ok := j.store.(idem.Liveness)
-		alive := !ok || l.Alive(procid.OfOwner(rec.Owner))
-		running, ownerAlive = idem.Running(j.store, *rec), &alive
+	if rec.State != idem.Processing {
+		return string(shown.Of(rec, rec.Predict(j.now, false, 0))), nil
 	}
-	return string(shown.Of(rec, rec.Predict(j.now, running, 0))), ownerAlive
+	l, ok := j.store.(idem.Liveness)
+	alive := !ok || l.Alive(procid.OfOwner(rec.Owner))
+	action := rec.Predict(j.now, idem.Running(j.store, *rec), 0)
+	if action.Interrupted() && j.isOutdated(ctx, rec, action) {
+		alive = true
+		return string(shown.Processing), &alive
+	}
+	return string(shown.Of(rec, action)), &alive
+}
+
+// isOutdated reports whether a write since rec was read has changed the verdict on its key. An owner that is gone may have finished.
+func (j Judge) isOutdated(ctx context.Context, rec *idem.Record, action idem.Action) bool {
+	if rec.Version == 0 { // it was not read from a store
+		return false
+	}
+	current, err := j.store.Get(ctx, rec.Key)
+	if errors.Is(err, idem.ErrNotFound) {
+		return idem.StoreNow(j.store).Before(rec.ExpiresAt) // it was released, and has not merely expired
+	}
+	return err == nil && current.Version != rec.Version && current.Predict(j.now, idem.Running(j.store, current), 0) != action
 }
 
 // Action is idem.Record.Predict at the moment when the record was judged. It is "" for a damaged record.

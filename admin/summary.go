@@ -47,7 +47,7 @@ func (j Judge) scan(ctx context.Context, sum *summary.Summary, more func() bool)
 		if err != nil && rec.Key == (idem.Key{}) {
 			return err
 		}
-		state, ownerAlive := j.state(&rec, err)
+		state, ownerAlive := j.state(ctx, &rec, err)
 		if selected, err := sum.Only.Selects(ctx, j.store, &rec, state); err != nil {
 			return err
 		} else if selected {

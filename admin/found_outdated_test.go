@@ -1,0 +1,76 @@
+package admin_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/summary"
+)
+
+// exitingOwner makes its last write after a record was read, and exits before its liveness is checked.
+type exitingOwner struct {
+	idem.Store
+	lastWrite func()
+}
+
+func (exitingOwner) Owner() string { return "reader" }
+
+func (s exitingOwner) Alive(string) bool {
+	s.lastWrite()
+	return false
+}
+
+func TestOwnerExitsWhileItsRecordIsJudged(t *testing.T) {
+	t.Parallel()
+	type write func(context.Context, idem.Store, idem.Record) error
+	becomes := func(state idem.State) write {
+		return func(ctx context.Context, s idem.Store, rec idem.Record) error {
+			rec.State = state
+			_, err := s.Swap(ctx, rec.Version, rec)
+			return err
+		}
+	}
+	readers := map[string]func(*testing.T, admin.Judge, idem.Record) (interrupted bool){
+		"Look": func(t *testing.T, j admin.Judge, rec idem.Record) bool {
+			return j.Look(t.Context(), rec, nil).State == idem.Interrupted.String()
+		},
+		"Summarize": func(t *testing.T, j admin.Judge, _ idem.Record) bool {
+			sum := summary.New(j.Now(), 1, nil)
+			for !sum.Done {
+				require.NoError(t, j.Summarize(t.Context(), sum))
+			}
+			return sum.Attempts.Count > 0
+		},
+	}
+	for name, tt := range map[string]struct {
+		last        write
+		interrupted bool
+	}{
+		"completed": {becomes(idem.Completed), false},
+		"failed":    {becomes(idem.Failed), false},
+		"released": {func(ctx context.Context, s idem.Store, rec idem.Record) error {
+			return s.Delete(ctx, rec.Key, rec.Version)
+		}, false},
+		"interrupted":  {becomes(idem.Interrupted), true},
+		"only renewed": {becomes(idem.Processing), true},
+		"killed":       {func(context.Context, idem.Store, idem.Record) error { return nil }, true},
+	} {
+		for reader, read := range readers {
+			t.Run(name+"/"+reader, func(t *testing.T) {
+				store, later := idem.NewMemoryStore(idem.MemoryConfig{}), time.Now().Add(time.Hour)
+				rec, err := store.Create(t.Context(), idem.Record{
+					Key: idem.Key{Scope: "job", ID: "1"}, State: idem.Processing, Attempt: 1, Owner: "job", LeaseUntil: later, ExpiresAt: later,
+				})
+				require.NoError(t, err)
+				lastWrite := sync.OnceFunc(func() { require.NoError(t, tt.last(t.Context(), store, rec)) })
+				require.Equal(t, tt.interrupted, read(t, admin.NewJudge(exitingOwner{store, lastWrite}, false), rec))
+			})
+		}
+	}
+}
