@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20261231024711-c285b0e707d9
+	github.com/idembolt/idem v0.0.0-20261231062930-322d1f1b0256
 	github.com/idembolt/idem/idempg v0.0.0-20261231025638-558362a1c677
 	github.com/idembolt/idem/idemredis v0.0.0-20261231025638-4c6704f55356
 	github.com/jackc/pgx/v5 v5.13.0

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261231024711-c285b0e707d9
+	github.com/idembolt/idem v0.0.0-20261231062930-322d1f1b0256
 	github.com/idembolt/idem/idempg v0.0.0-20261231025638-558362a1c677
 	github.com/idembolt/idem/idemredis v0.0.0-20261231025638-4c6704f55356
 	github.com/jackc/pgx/v5 v5.12.0
