@@ -33,21 +33,25 @@ type Found struct {
 
 // Judge tells what records mean at one moment of a store.
 type Judge struct {
-	store idem.Store
-	now   time.Time
+	store    idem.Store
+	now      time.Time
+	isSource bool // see shown.Source
 }
 
 // NewJudge returns a judge of the records of a store, as it is now. The second argument has no effect, because a record
 // shows its own grace period: see idem.Record.GraceUntil.
 func NewJudge(s idem.Store, _ bool) Judge {
-	return Judge{store: s, now: idem.StoreNow(s)}
+	source, isSource := s.(shown.Source)
+	if isSource {
+		s = source.Store
+	}
+	return Judge{store: s, now: idem.StoreNow(s), isSource: isSource}
 }
 
 // Now is the time of the store that is judged by.
 func (j Judge) Now() time.Time { return j.now }
 
 // Look judges what a Scan has yielded: a record, or its key and what keeps it from being read.
-// An attempt that has ended since rec was read is still shown as processing, even if its process has exited.
 func (j Judge) Look(ctx context.Context, rec idem.Record, damage error) Found {
 	state, ownerAlive := j.state(ctx, &rec, damage)
 	return Found{Record: rec, State: state, OwnerAlive: ownerAlive, Damage: damage}
@@ -63,14 +67,15 @@ func (j Judge) state(ctx context.Context, rec *idem.Record, damage error) (state
 	l, ok := j.store.(idem.Liveness)
 	alive := !ok || l.Alive(procid.OfOwner(rec.Owner))
 	action := rec.Predict(j.now, idem.Running(j.store, *rec), 0)
-	if action.Interrupted() && j.isOutdated(ctx, rec, action) {
-		alive = true
+	if j.isSource && action.Interrupted() && j.isOutdated(ctx, rec, action) {
+		alive = true // when rec was read
 		return string(shown.Processing), &alive
 	}
 	return string(shown.Of(rec, action)), &alive
 }
 
 // isOutdated reports whether a write since rec was read has changed the verdict on its key. An owner that is gone may have finished.
+// If the store cannot be read again, the verdict stands.
 func (j Judge) isOutdated(ctx context.Context, rec *idem.Record, action idem.Action) bool {
 	if rec.Version == 0 { // it was not read from a store
 		return false

@@ -4,12 +4,14 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -26,6 +28,16 @@ func (s exitingOwner) Alive(string) bool {
 	return false
 }
 
+func storeWithAttempt(t *testing.T) (idem.Store, idem.Record) {
+	t.Helper()
+	store, later := idem.NewMemoryStore(idem.MemoryConfig{}), time.Now().Add(time.Hour)
+	rec, err := store.Create(t.Context(), idem.Record{
+		Key: idem.Key{Scope: "job", ID: "1"}, State: idem.Processing, Attempt: 1, Owner: "job", LeaseUntil: later, ExpiresAt: later,
+	})
+	require.NoError(t, err)
+	return store, rec
+}
+
 func TestOwnerExitsWhileItsRecordIsJudged(t *testing.T) {
 	t.Parallel()
 	type write func(context.Context, idem.Store, idem.Record) error
@@ -38,7 +50,10 @@ func TestOwnerExitsWhileItsRecordIsJudged(t *testing.T) {
 	}
 	readers := map[string]func(*testing.T, admin.Judge, idem.Record) (interrupted bool){
 		"Look": func(t *testing.T, j admin.Judge, rec idem.Record) bool {
-			return j.Look(t.Context(), rec, nil).State == idem.Interrupted.String()
+			found := j.Look(t.Context(), rec, nil)
+			require.Equal(t, found.State == idem.Processing.String(), *found.OwnerAlive)
+			require.NotEqual(t, found.LeftOpen(), *found.OwnerAlive)
+			return found.State == idem.Interrupted.String()
 		},
 		"Summarize": func(t *testing.T, j admin.Judge, _ idem.Record) bool {
 			sum := summary.New(j.Now(), 1, nil)
@@ -63,14 +78,39 @@ func TestOwnerExitsWhileItsRecordIsJudged(t *testing.T) {
 	} {
 		for reader, read := range readers {
 			t.Run(name+"/"+reader, func(t *testing.T) {
-				store, later := idem.NewMemoryStore(idem.MemoryConfig{}), time.Now().Add(time.Hour)
-				rec, err := store.Create(t.Context(), idem.Record{
-					Key: idem.Key{Scope: "job", ID: "1"}, State: idem.Processing, Attempt: 1, Owner: "job", LeaseUntil: later, ExpiresAt: later,
-				})
-				require.NoError(t, err)
+				store, rec := storeWithAttempt(t)
 				lastWrite := sync.OnceFunc(func() { require.NoError(t, tt.last(t.Context(), store, rec)) })
-				require.Equal(t, tt.interrupted, read(t, admin.NewJudge(exitingOwner{store, lastWrite}, false), rec))
+				require.Equal(t, tt.interrupted, read(t, admin.NewJudge(shown.Source{Store: exitingOwner{store, lastWrite}}, false), rec))
 			})
 		}
 	}
+}
+
+func TestLookJudgesTheRecordThatAProgramPasses(t *testing.T) {
+	t.Parallel()
+	_, rec := storeWithAttempt(t)
+	judge := admin.NewJudge(exitingOwner{idem.NewMemoryStore(idem.MemoryConfig{}), func() {}}, false)
+	for name, ctx := range map[string]context.Context{"from another store": t.Context(), "without a context": nil} {
+		t.Run(name, func(t *testing.T) {
+			require.Equal(t, idem.Interrupted.String(), judge.Look(ctx, rec, nil).State)
+		})
+	}
+}
+
+func TestAttemptStaysInterruptedIfTheSecondReadFails(t *testing.T) {
+	t.Parallel()
+	store, rec := storeWithAttempt(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	judge := admin.NewJudge(shown.Source{Store: exitingOwner{store, cancel}}, false)
+	require.Equal(t, idem.Interrupted.String(), judge.Look(ctx, rec, nil).State)
+}
+
+func TestAttemptThatExpiresWhileItIsJudgedWasNotReleased(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		store, rec := storeWithAttempt(t)
+		judge := admin.NewJudge(shown.Source{Store: exitingOwner{store, func() { time.Sleep(2 * time.Hour) }}}, false)
+		require.Equal(t, idem.Interrupted.String(), judge.Look(t.Context(), rec, nil).State)
+	})
 }

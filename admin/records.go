@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/spelling"
@@ -143,7 +144,7 @@ func newItem(f Found, stored bool) (item, error) {
 	return i, err
 }
 
-func (h *Handler) judge() Judge { return NewJudge(h.guard.Store(), false) }
+func (h *Handler) judge() Judge { return NewJudge(shown.Source{Store: h.guard.Store()}, false) }
 
 func (h *Handler) get(r *http.Request) (any, error) {
 	ctx, form := r.Context(), r.URL.Query()

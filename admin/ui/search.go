@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
@@ -120,4 +121,6 @@ func (s ownStore) Search(ctx context.Context, q idem.Query, f admin.Filter, limi
 	return admin.Search(ctx, s.Store, s.judge, q, f, limit)
 }
 
-func (h *Handler) judge() admin.Judge { return admin.NewJudge(h.guard.Store(), false) }
+func (h *Handler) judge() admin.Judge {
+	return admin.NewJudge(shown.Source{Store: h.guard.Store()}, false)
+}
