@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261231062930-322d1f1b0256
+	github.com/idembolt/idem v0.0.0-20261231081202-3d4b630b1325
 	github.com/idembolt/idem/idempg v0.0.0-20261231062931-a23b73dbd00b
 	github.com/idembolt/idem/idemredis v0.0.0-20261231062931-60e2e315de9a
 	github.com/jackc/pgx/v5 v5.12.0
