@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20261231081202-3d4b630b1325
-	github.com/idembolt/idem/idempg v0.0.0-20261231062931-a23b73dbd00b
+	github.com/idembolt/idem/idempg v0.0.0-20261231081202-378053bf0938
 	github.com/idembolt/idem/idemredis v0.0.0-20261231081202-1845e3b4502e
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
