@@ -89,17 +89,11 @@ func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wai
 // files, the values of the variables. The parts' names are what a mismatch
 // names.
 func (r *onceRun) input() (idem.Parts, error) {
-	parts := job.ArgvInput(r.Argv)
-	for _, path := range job.SortedSet(r.flags.Inputs) {
-		if err := job.RejectNamedPipe(path, r.Argv); err != nil {
-			return nil, err
-		}
-		part, err := job.InputPart(r.App, path)
-		if err != nil {
-			return nil, err
-		}
-		parts = append(parts, part)
+	files, err := job.InputParts(r.App, job.SortedSet(r.flags.Inputs), r.Argv)
+	if err != nil {
+		return nil, err
 	}
+	parts := append(job.ArgvInput(r.Argv), files...)
 	for _, name := range job.SortedSet(r.flags.envs) {
 		if name == "" || strings.ContainsAny(name, "=\x00") {
 			return nil, app.Usage("invalid --env %q: it is not the name of a variable", name)
