@@ -60,6 +60,8 @@ func (o *itemOutput) printStored(ctx context.Context, rec *idem.Record) error {
 	switch {
 	case err != nil:
 		return err
+	case res.Cut:
+		return incompleteError{runner.ErrCut}
 	case res.NotKept > 0:
 		return incompleteError{fmt.Errorf("the last %s were not stored", render.Bytes(res.NotKept))}
 	case res.Duration == 0 && res.OutputBytes() == 0:

@@ -41,9 +41,12 @@ func Describe(f *admin.Found) *kinds.Detail {
 		d.Members["failed_calls"] = r.FailedCalls
 		d.Add("Failed calls", "%d", r.FailedCalls)
 	}
-	if r.NotKept > 0 {
+	switch {
+	case r.Cut:
+		d.Add("Output", "%v, and the rest was cut", size)
+	case r.NotKept > 0:
 		d.Add("Output", "%v, and %v that were not kept", size, kinds.Bytes(r.NotKept))
-	} else {
+	default:
 		d.Add("Output", "%v", size)
 	}
 	return &d
