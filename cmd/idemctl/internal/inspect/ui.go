@@ -53,7 +53,7 @@ events works without JavaScript or a mouse: "/" focuses the search field, and
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.BoolVar(&c.writes, "allow-writes", false, "allow resolving keys, removing records, and retrying or dropping events")
-	flags.BoolVar(&c.hideValues, "hide-values", false, "never show the values of records")
+	flags.BoolVar(&c.hideValues, "hide-values", false, "never show the values of records, and mask URLs in errors")
 	flags.Var(app.NewTextFlag("listen", &c.listen), "listen", "loopback `ADDRESS` to listen on, host:port (default 127.0.0.1 and a free port)")
 	flags.BoolVar(&c.open, "open", false, "open the web UI in a browser")
 	return cmd
