@@ -1,0 +1,63 @@
+package main
+
+import (
+	"bytes"
+	"encoding/base64"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestPrintedErasure plants a customer's address with a label for each place, and looks for the labels in the store's files.
+func TestPrintedErasure(t *testing.T) {
+	t.Parallel()
+	const other = "idemctl run --scope pay:acme2 --key one -- sh -c 'echo sent >>log'"
+	const plant = `set -e
+		idemctl run --scope pay:acme --key one -- echo ann@acme.example+result.
+		idemctl run --scope pay:acme --key two -- sh -c 'seq 30000; echo ann@acme.example+large.' >/dev/null
+		! idemctl run --scope pay:acme --key three -- ./ann@acme.example+error.
+		! echo x | idemctl each --scope mail:acme --once-per month -- sh -c 'echo ann@acme.example+periodic. >&2; exit 1' sh {}
+		! idemctl run --scope pay:acme --key four -- sh -c 'kill -9 $$'
+		idemctl resolve pay:acme/four --retry --reason ann@acme.example+reason.`
+	for start, remains := range map[string][]string{
+		"idemctl purge --scope '*:acme'": {"reason"},
+		"idemctl purge --contains":       {"reason"},
+		"idemctl purge --kind":           {"error", "large", "periodic", "result"},
+	} {
+		t.Run(start, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t)
+			s.shell(t, other)
+			s.shell(t, plant)
+			require.Equal(t, []string{"error", "large", "periodic", "reason", "result"}, plantedLabels(t, s.dir))
+			s.shell(t, "set -e\n"+printedFrom(t, "backup.md", start, "```"))
+			require.Equal(t, remains, plantedLabels(t, s.dir))
+			s.shell(t, other)
+			require.Equal(t, []string{"sent"}, s.lines("log"), "the other customer's key must remain")
+		})
+	}
+}
+
+func plantedLabels(t *testing.T, dir string) (labels []string) {
+	t.Helper()
+	planted := regexp.MustCompile(`ann@acme\.example\+([a-z]+)\.`)
+	shortOutput := base64.StdEncoding.AppendEncode(nil, []byte("ann@acme.example+result.")) // as it is stored
+	names, err := filepath.Glob(filepath.Join(dir, "idem.db*"))
+	require.NoError(t, err)
+	for _, name := range names {
+		content, err := os.ReadFile(name)
+		require.NoError(t, err)
+		if bytes.Contains(content, shortOutput) {
+			labels = append(labels, "result")
+		}
+		for _, match := range planted.FindAllSubmatch(content, -1) {
+			labels = append(labels, string(match[1]))
+		}
+	}
+	slices.Sort(labels)
+	return slices.Compact(labels)
+}
