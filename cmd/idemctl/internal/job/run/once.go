@@ -19,10 +19,11 @@ import (
 // onceRun is one call of run on its way to an outcome.
 type onceRun struct {
 	job.Call
-	flags   runFlags
-	signals *runner.Signals
-	waited  bool // for the run of another period
-	awaited bool // another attempt at its own key
+	flags    runFlags
+	signals  *runner.Signals
+	blockers job.Blockers
+	waited   bool // for the run of another period
+	awaited  bool // another attempt at its own key
 }
 
 // do runs or replays, prints what there is to print, and returns the outcome.
@@ -36,6 +37,7 @@ func (r *onceRun) do() runOutcome {
 		r.App.Warn("%s", render.Printable(warning))
 	}
 	o := r.report(res, err)
+	r.blockers.Mark(r.Store)
 	r.Tidy()
 	return o
 }
