@@ -35,6 +35,7 @@ package canonjson
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 )
@@ -70,7 +71,7 @@ var (
 	ErrDuplicateMember = errors.New("duplicate member name")
 
 	// ErrTooDeep is returned for nesting beyond [MaxDepth].
-	ErrTooDeep = errors.New("nesting too deep")
+	ErrTooDeep = fmt.Errorf("nesting too deep: the limit is %d levels", MaxDepth)
 
 	// ErrExponent is returned for an exponent beyond [MaxExponent].
 	ErrExponent = errors.New("exponent out of range")

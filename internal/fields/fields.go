@@ -4,6 +4,7 @@ package fields
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -42,9 +43,17 @@ type Field struct {
 // an emoji, therefore matter only in a field that is used.
 func JSON(data []byte) (*Field, error) {
 	if !json.Valid(data) {
-		return nil, errors.New("the JSON is malformed")
+		return nil, cmp.Or(CheckJSONDepth(data), errors.New("the JSON is malformed"))
 	}
 	return &Field{Value: bytes.TrimSpace(data), read: new(int)}, nil
+}
+
+// CheckJSONDepth returns an error that names the limit if encoding/json rejects data for its nesting.
+func CheckJSONDepth(data []byte) error {
+	if err := json.Compact(new(bytes.Buffer), data); err != nil && strings.Contains(err.Error(), "exceeded max depth") {
+		return errors.New("the JSON is nested more than 10,000 levels deep")
+	}
+	return nil
 }
 
 func (f *Field) isJSON(opening byte) bool { return f.read != nil && f.Value[0] == opening }

@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/fields"
 )
 
 // MisfitError is why a resolution does not fit a record. It matches idem.ErrInvalidInput.
@@ -57,6 +58,9 @@ func (r *Resolution) stored(ctx context.Context, rec *idem.Record) ([]byte, erro
 	case builtin == kind.Inbox:
 		return []byte("{}"), nil
 	case r.Value != nil && !json.Valid(r.Value):
+		if err := fields.CheckJSONDepth(r.Value); err != nil {
+			return nil, MisfitError(err.Error())
+		}
 		return nil, ErrNotJSON
 	}
 	return r.Value, nil

@@ -25,6 +25,8 @@ func meantCall(cmd *cobra.Command, synonym string) string {
 	switch synonym {
 	case "logs":
 		return cmd.CommandPath() + " --run-output KEY"
+	case "merge":
+		return cmd.CommandPath() + `; see "Merge two stores" in docs/backup.md`
 	case "mark-done":
 		return cmd.CommandPath() + " --mark-done"
 	}

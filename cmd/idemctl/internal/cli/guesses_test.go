@@ -53,6 +53,7 @@ func TestGuessesGetAHint(t *testing.T) {
 		"logs":                              "Try: idemctl get --run-output KEY\n",
 		"vacuum":                            "Try: idemctl compact\n",
 		"fsck":                              "Try: idemctl check\n",
+		"merge a.db b.db":                   `Try: idemctl import; see "Merge two stores"`,
 		"web":                               "Try: idemctl ui\n",
 		"exec":                              "Try: idemctl run\n",
 		"once":                              "Try: idemctl run\n",

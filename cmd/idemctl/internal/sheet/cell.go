@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"unicode"
+
+	"github.com/idembolt/idem/internal/fields"
 )
 
 var scientific = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`) })
@@ -41,7 +44,7 @@ func Object(line string) (map[string]json.RawMessage, error) {
 	}
 	var object map[string]json.RawMessage
 	if json.Unmarshal([]byte(Content(line)), &object) != nil {
-		return nil, errors.New("expected one JSON object per line")
+		return nil, cmp.Or(fields.CheckJSONDepth([]byte(line)), errors.New("expected one JSON object per line"))
 	}
 	return object, nil
 }
