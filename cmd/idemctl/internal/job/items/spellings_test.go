@@ -72,6 +72,22 @@ func TestOtherKeysAreNotRespellings(t *testing.T) {
 	requireAlike(t, false, "{a}-{b}", []string{"01", "23"}, []string{"12", "3"})
 }
 
+func TestShortDatesInEitherOrder(t *testing.T) {
+	for _, c := range []struct {
+		a, b  string
+		alike bool
+	}{
+		{"25/11/26", "11/25/26", true}, {"13/01/26", "1/13/26", true}, {"25/11/26 15:04", "11/25/26 3:04 PM", true},
+		{"25/11/26", "25-11-26", true}, {"25/11/26", "25.11.26", true}, {"25/11/26", "11/25/2026", true},
+		{"25/11/26", "2026-11-25", true}, {"25/11/26", "46351", true}, {"25/11/26", "25/11", true},
+		{"26/11/26", "11/25/26", false}, {"25/11/27", "11/25/26", false}, {"25/11/26 15:04", "11/25/26 3:04", false},
+		{"01/02/26", "02/01/26", false}, {"20-11-05", "11-20-05", false}, {"31/11/26", "11/31/26", false},
+	} {
+		requireAlike(t, c.alike, "{day}", []string{c.a}, []string{c.b})
+		requireAlike(t, c.alike, "{id}:{day}", []string{"007", c.a}, []string{"7", c.b})
+	}
+}
+
 func TestSpellingsBeyondMemory(t *testing.T) {
 	_, s := spellingsOf(t, "{id}")
 	id := func(n int) string { return fmt.Sprint(n, "@", strings.Repeat("X", 240)) }
