@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -71,4 +72,46 @@ func TestEncodingGuess(t *testing.T) {
 			require.Equal(t, c.caught, count, "the first are %q", caught[:min(count, 12)])
 		})
 	}
+}
+
+func TestWindows1252(t *testing.T) {
+	const western = EncodingWindows1252
+	for _, c := range []struct{ name, encoding, text, keys, problem string }{
+		{"letters and punctuation", western, "M\xfcller\r\nO\x92Neil\r\n\x805\r\n", "Müller O’Neil €5", ""},
+		{"UTF-8 with a mark", western, bom + "a\nMüller\n", "a Müller", ""},
+		{"UTF-16LE", western, "\xff\xfeM\x00\xfc\x00", "Mü", ""},
+		{"UTF-16BE", western, "\xfe\xff\x00M\x00\xfc", "Mü", ""},
+		{"UTF-16 without a mark", western, "M\x00\xfc\x00", "", "byte order mark"},
+		{"UTF-8", western, "a\nMüller\n", "a", "line 2: the text may be UTF-8"},
+		{"appended UTF-8", western, "Sch\xf6n\nMüller\n", "Schön", "line 2: the text may be UTF-8"},
+		{"UTF-8 with a truncated cell", western, "Müller,Sch\xc3\n", "", "may be UTF-8"},
+		{"a line that fits both", western, "Sch\xf6n\nCAF\xc9\x92S\n", "Schön", "line 2: the text may be UTF-8"},
+		{"an unused cell that fits both", western, "Sch\xf6n,CAF\xc9\x92S\n", "Schön", ""},
+		{"an unassigned byte", western, "M\x81ller\n", "", "line 1: not Windows-1252"},
+		{"no encoding", "", "M\xfcller\n", "", EncodingAdvice},
+		{"no encoding, and valid UTF-8", "", "Gru\xdf\xab\n", "Gru\u07eb", EncodingAdvice},
+		{"the other encoding", EncodingGB18030, "Jos\xe9\n", "", windows1252Advice},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			keys, err := firstCells(NewReader(strings.NewReader(c.text), c.encoding))
+			require.Equal(t, c.keys, strings.Join(keys, " "))
+			if c.problem == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.problem)
+			}
+		})
+	}
+}
+
+// firstCells uses the first cell of each line, up to the first error.
+func firstCells(in *Reader) (cells []string, err error) {
+	for line, ok := in.Next(); ok; line, ok = in.Next() {
+		cell, _, _ := strings.Cut(Content(line), ",")
+		if err := in.Use(cell); err != nil {
+			return cells, err
+		}
+		cells = append(cells, cell)
+	}
+	return cells, cmp.Or(in.Err(), in.CheckEncoding())
 }
