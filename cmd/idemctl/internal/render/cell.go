@@ -40,12 +40,6 @@ func AgeCell(d time.Duration) Cell {
 	return Cell{Text: Age(d), Piped: d.String()}
 }
 
-// WithStyle is the cell in another style.
-func (c Cell) WithStyle(style Style) Cell {
-	c.Style = style
-	return c
-}
-
 func (c Cell) display() string { return Escape(c.Text) }
 
 func (c Cell) exact() string {

@@ -123,8 +123,8 @@ func TestCells(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, Cell{Text: "18,204", Piped: "18204"}, CountCell(18204))
 	require.Equal(t, Cell{Text: "4.1 MiB", Piped: "4300000"}, BytesCell(4_300_000))
-	require.Equal(t, Cell{Text: "2h", Piped: "2h14m0s", Style: Yellow}, AgeCell(134*time.Minute).WithStyle(Yellow))
-	require.Equal(t, Text("failed").WithStyle(Red), Red.Text("failed"))
+	require.Equal(t, Cell{Text: "2h", Piped: "2h14m0s"}, AgeCell(134*time.Minute))
+	require.Equal(t, Cell{Text: "failed", Style: Red}, Red.Text("failed"))
 }
 
 func TestTimeFormat(t *testing.T) {
