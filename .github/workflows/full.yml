@@ -19,10 +19,14 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      # The stages pins and go-get depend on current pins, which only a release requires, so the nightly run omits them.
       - id: list
         shell: bash
         run: |
           stages=$(.ci/full --list | jq -Rnc '[inputs]')
+          if [ "$GITHUB_EVENT_NAME" = schedule ]; then
+            stages=$(jq -c '. - ["pins", "go-get"]' <<<"$stages")
+          fi
           echo "stages=$stages" >>"$GITHUB_OUTPUT"
 
   stage:
