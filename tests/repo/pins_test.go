@@ -60,3 +60,43 @@ func TestCheckPins(t *testing.T) {
 		})
 	}
 }
+
+// releasablePages adds the scripts and the pages that .ci/pin needs to pinnedRepository. $1 and $2 are the installation commands.
+const releasablePages = `
+	cp "${0%/*}/release-notes" .ci
+	git branch -M main; git config user.name test; git config user.email test@example.com
+	put CHANGELOG.md '## v1.3.0\n- New.'; put docs/upgrading.md
+	for page in README.md README.zh-CN.md docs/quickstart.md docs/zh/quickstart.md; do put $page "$1 $2"; done
+`
+
+func TestPinChecksInstallCommands(t *testing.T) {
+	needs.Programs(t, "bash", "git", "perl", "tsort")
+	script, err := filepath.Abs(".ci/pin")
+	require.NoError(t, err)
+	const get, install = "`go get github.com/idembolt/idem`", "`go install github.com/idembolt/idem/cmd/idemctl@latest`"
+	for name, c := range map[string]struct{ change, want string }{
+		"ready":         {":", ""},
+		"no go get":     {`echo "$2" >README.md`, "README.md lacks " + get},
+		"no go install": {`echo "$1" >README.zh-CN.md`, "README.zh-CN.md lacks " + install},
+		"neither":       {": >docs/zh/quickstart.md", "docs/zh/quickstart.md lacks"},
+		"after a block": {"printf '```sh\\n```\\n%s\\n' \"$*\" >docs/quickstart.md", "docs/quickstart.md lacks"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			commands := pinnedRepository + releasablePages + c.change + "; commit; trap 'git tag >.git/listed' EXIT; .ci/pin v1.3.0"
+			cmd := exec.CommandContext(t.Context(), "bash", "-euc", commands, script, get, install)
+			cmd.Dir = t.TempDir()
+			cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
+			out, pinErr := cmd.CombinedOutput()
+			tags, err := os.ReadFile(filepath.Join(cmd.Dir, ".git/listed"))
+			require.NoError(t, err, "%s", out)
+			if c.want == "" {
+				require.NoError(t, pinErr, "%s", out)
+				require.Contains(t, string(tags), "idemrpc/v1.3.0\nv1.3.0\n")
+				return
+			}
+			require.Error(t, pinErr)
+			require.Contains(t, string(out), c.want)
+			require.NotContains(t, string(tags), "v1.3.0")
+		})
+	}
+}
