@@ -38,6 +38,7 @@ func tasks(results, outputs pair) []task {
 		{"check", results, "check", []string{"pragma integrity_check"}},
 		{"export", results, "export out.jsonl", []string{".once out.jsonl", export}},
 		{"import", pair{}, "import ../results.csv --scope " + scope, []string{schema, ".import --csv --skip 1 ../results.csv records"}},
+		{"import, an export", pair{}, "import ../results.jsonl", []string{".read ../results.sql"}},
 		{"snapshot", results, "snapshot copy", []string{".backup copy", ".open copy", "pragma integrity_check"}},
 		{"compact", results, "compact", []string{"vacuum"}},
 		{"extend", results, "extend --retention 800d --yes --scope " + scope, []string{extend}},

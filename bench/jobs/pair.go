@@ -25,7 +25,7 @@ func sqliteCommand(path string, statements ...string) []string {
 	return append([]string{"sqlite3", "-bail", path, "pragma journal_mode=wal; pragma synchronous=full"}, statements...)
 }
 
-// pairs makes stores of small results, whose ids it writes to the file "list", and stores of a hundredth as many large outputs.
+// pairs makes stores of small results, whose ids it writes to the file "list" and which it exports, and stores of a hundredth as many large outputs.
 func (b *bench) pairs(ctx context.Context, records int) (results, outputs pair, err error) {
 	small := aged.New(scope, records)
 	small.ID = item
@@ -38,6 +38,11 @@ func (b *bench) pairs(ctx context.Context, records int) (results, outputs pair, 
 		return pair{}, pair{}, err
 	}
 	results, err = b.writePair(ctx, "results", small)
+	if err != nil {
+		return pair{}, pair{}, err
+	}
+	err = errors.Join(b.feed(ctx, nil, b.idemctl, "export", "--with-secret", "--db", results.idem, "results.jsonl"),
+		b.feed(ctx, nil, sqliteCommand(results.sqlite, ".once results.sql", ".dump")...))
 	if err != nil {
 		return pair{}, pair{}, err
 	}
