@@ -2,12 +2,15 @@ package job
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/verdict"
@@ -44,26 +47,29 @@ func (b *Blockers) Add(f *Flags, rec *idem.Record) {
 func (b *Blockers) Mark(store *app.Handle) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for key, owner := range b.owners {
-		if err := leaveToOperator(store, key, owner); err != nil {
-			return
-		}
-	}
-}
-
-// leaveToOperator keeps the record's state and owner, so that a stalled owner can still record its outcome.
-func leaveToOperator(store *app.Handle, key idem.Key, owner string) error {
 	ctx, cancel := context.WithTimeout(housekeeping.Mark(context.Background()), longestMarking)
 	defer cancel()
-	return store.Use(ctx, func(s app.Store) error {
-		rec, err := s.Get(ctx, key)
-		if err != nil {
-			return err
-		}
-		_, err = private.Amend(ctx, s, rec, func(next *idem.Record) bool {
-			next.OnInterrupted = idem.RecoveryFailClosed
-			return next.Owner == owner && ActionOn(s, next) == verdict.Reject
-		})
-		return err
+	marks := app.Bulk[idem.Key, idem.Record]{
+		Apply: func(s idem.Store, key *idem.Key) (idem.Record, error) {
+			return leaveToOperator(ctx, s, *key, b.owners[*key])
+		},
+		Size: func(idem.Store, *idem.Key) int { return runner.MaxChunks },
+		Done: func(*idem.Key, idem.Record) {},
+	}
+	_ = marks.Run(ctx, withoutRetries{store}, slices.Collect(maps.Keys(b.owners)))
+}
+
+// withoutRetries hides a job's handle from app.Bulk, which would repeat the calls that a service drops.
+type withoutRetries struct{ app.TurnTaker }
+
+// leaveToOperator keeps the record's state and owner, so that a stalled owner can still record its outcome.
+func leaveToOperator(ctx context.Context, s idem.Store, key idem.Key, owner string) (idem.Record, error) {
+	rec, err := s.Get(ctx, key)
+	if err != nil {
+		return rec, err
+	}
+	return private.Amend(ctx, s, rec, func(next *idem.Record) bool {
+		next.OnInterrupted = idem.RecoveryFailClosed
+		return next.Owner == owner && ActionOn(s, next) == verdict.Reject
 	})
 }
