@@ -118,3 +118,28 @@ func TestRecipeQuotaSurvivesSignals(t *testing.T) {
 		})
 	}
 }
+
+func TestRecipeAlertsOncePerState(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	j := newCronJob(t, printedScript(t, "alert.sh"))
+	j.machine.write(t, "notify.sh", "#!/bin/sh\n"+`echo "$1"; [ "$1" != killed ] || exit 137`)
+	require.Equal(t, "up\ndown\nup\n", j.succeed("for state in up up down down up; do sh job.sh $state; done"))
+
+	j.succeed("! sh job.sh killed")
+	require.Equal(t, "down\n", j.succeed("sh job.sh down"), "an interrupted alert must not block the next")
+}
+
+func TestRecipeRedoesOnlyDeletedOutputs(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	j := newCronJob(t, fromGuide(t, "recipes.md", "cat >redo.sh <<'END'\n", "END\n"))
+	j.machine.write(t, "copy.sh", printedScript(t, "copy.sh"))
+	j.machine.write(t, "usr/local/bin/cp", "#!/bin/sh\n"+`touch "$2" && echo "$2" >>log`)
+	j.machine.write(t, "photos.txt", "kept\ndeleted\nback\\slash \nhashed\tname\n")
+	j.succeed("mkdir copies && sh copy.sh && rm log")
+
+	j.succeed("mv copies away && ! sh job.sh && mv away copies")
+	j.succeed("rm copies/deleted && sh job.sh")
+	require.Equal(t, "copies/deleted\n", j.machine.file(t, "log"))
+}
