@@ -194,7 +194,7 @@ func asResult[T any](t *testing.T, want T, wantErr error) {
 	require.Equal(t, wantErr == nil, res.Record.State == idem.Completed)
 }
 
-// TestChangingYourTypes runs the rows of that table in docs/library.md.
+// TestChangingYourTypes runs the rows of the table "Changed types" in docs/library-reference.md.
 func TestChangingYourTypes(t *testing.T) {
 	t.Parallel()
 	asInput(t, addedField{1, 2, 0}, idem.ErrMismatch)

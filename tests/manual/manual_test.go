@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package manual_test executes the "Start here" pages of the manual, and Deploying. Each page is one bash session in a new directory, without a
-// terminal, and each of its fenced blocks is one of these:
+// Package manual_test executes the "Start here" pages of the manual, Deploying, and the references of jobs and the library. Each page is
+// one bash session in a new directory, without a terminal, and each of its fenced blocks is one of these:
 //
 //   - sh: commands. Each must exit with 0, unless its last line ends with the comment "# exit status N".
 //   - text, as the next block after sh: lines that the block prints on either stream, in this order. Other lines may lie between
@@ -41,7 +41,7 @@ func TestPages(t *testing.T) {
 	goCommand(t, root, "build", "-o", built, "./cmd/idemctl")
 
 	t.Run("last success", func(t *testing.T) { testLastSuccess(t, root, built) })
-	for _, name := range []string{"quickstart", "library", "jobs", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
+	for _, name := range []string{"quickstart", "library", "library-reference", "jobs", "jobs-reference", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := "docs/" + name + ".md"
