@@ -76,7 +76,7 @@ func TestPickBoundsRunsAndRewriting(t *testing.T) {
 						i := random.IntN(len(m.runs))
 						m.replace(i, i+1, 1+m.runs[i].Bytes()>>random.IntN(8))
 					}
-					tiers := math.Ceil(math.Log(float64(added+mib)/mib) / math.Log(TierRuns))
+					tiers := math.Ceil(math.Log(float64(added+mib)/mib) / math.Log(largeTierRuns))
 					require.LessOrEqual(t, len(m.runs), crowdedRuns)
 					require.LessOrEqual(t, float64(m.rewritten)/float64(added), tiers, "after %d bytes", added)
 				}
