@@ -9,7 +9,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20261231165142-2a2a25f891cb
 	github.com/idembolt/idem/idempg v0.0.0-20261231081202-378053bf0938
-	github.com/idembolt/idem/idemredis v0.0.0-20261231081202-1845e3b4502e
+	github.com/idembolt/idem/idemredis v0.0.0-20261231165143-cd4a44f2937b
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
