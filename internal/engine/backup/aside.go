@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/durable"
@@ -17,7 +18,9 @@ import (
 const asideSuffix = ".before-restore"
 
 // anyAsideSuffix matches what vacantName adds to the name of a store.
-var anyAsideSuffix = regexp.MustCompile(`^` + regexp.QuoteMeta(asideSuffix) + `(-[0-9]+)?$`)
+var anyAsideSuffix = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^` + regexp.QuoteMeta(asideSuffix) + `(-[0-9]+)?$`)
+})
 
 // aside keeps the store that a restore replaces. The caller of its methods holds the lock of the store's file, if there is one.
 type aside struct {
@@ -77,7 +80,7 @@ func (a *aside) removeStale() error {
 	for _, e := range entries {
 		suffix, found := strings.CutPrefix(e.Name(), filepath.Base(a.store))
 		name := a.store + suffix
-		if !found || !anyAsideSuffix.MatchString(suffix) || !names(name, a.old) {
+		if !found || !anyAsideSuffix().MatchString(suffix) || !names(name, a.old) {
 			continue
 		}
 		err := os.Remove(name)
