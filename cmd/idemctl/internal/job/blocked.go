@@ -42,8 +42,8 @@ func (b *Blockers) Add(f *Flags, rec *idem.Record) {
 	b.owners[rec.Key] = rec.Owner
 }
 
-// Mark records that the attempts need an operator. It follows the call's own work, which a failed write must not affect, and gives up at
-// the first error without a retry: the next blocked call tries again.
+// Mark records that the attempts need an operator. It follows the call's own work, which a failed write must not affect. It therefore
+// ignores errors and gives up after longestMarking: the next blocked call tries again.
 func (b *Blockers) Mark(store *app.Handle) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
