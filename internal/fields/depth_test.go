@@ -1,6 +1,7 @@
 package fields
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 
@@ -15,4 +16,17 @@ func TestJSONNamesItsDepthLimit(t *testing.T) {
 	require.ErrorContains(t, err, "more than 10,000 levels")
 	_, err = JSON([]byte("[["))
 	require.EqualError(t, err, "the JSON is malformed")
+}
+
+// The test is not parallel, because it measures the process.
+func TestRejectedJSONIsNotCopied(t *testing.T) {
+	for _, unit := range []string{"[", "x"} {
+		data := []byte(strings.Repeat(unit, 10<<20))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := JSON(data)
+		runtime.ReadMemStats(&after)
+		require.Error(t, err)
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(len(data)/2), unit)
+	}
 }

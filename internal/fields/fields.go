@@ -50,7 +50,8 @@ func JSON(data []byte) (*Field, error) {
 
 // CheckJSONDepth returns an error that names the limit if encoding/json rejects data for its nesting.
 func CheckJSONDepth(data []byte) error {
-	if err := json.Compact(new(bytes.Buffer), data); err != nil && strings.Contains(err.Error(), "exceeded max depth") {
+	err := json.Unmarshal(data, new(struct{})) // checks the syntax without copying data
+	if err != nil && strings.Contains(err.Error(), "exceeded max depth") {
 		return errors.New("the JSON is nested more than 10,000 levels deep")
 	}
 	return nil
