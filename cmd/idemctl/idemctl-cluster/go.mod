@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261231165142-2a2a25f891cb
+	github.com/idembolt/idem v0.0.0-20261231193215-9ba86746b07a
 	github.com/idembolt/idem/idempg v0.0.0-20261231165143-21aead457530
 	github.com/idembolt/idem/idemredis v0.0.0-20261231165143-cd4a44f2937b
 	github.com/jackc/pgx/v5 v5.12.0
