@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261231193215-9ba86746b07a
+	github.com/idembolt/idem v0.0.0-20261231234403-52642ba2929d
 	github.com/idembolt/idem/idempg v0.0.0-20261231193216-61f3153520f6
 	github.com/idembolt/idem/idemredis v0.0.0-20261231193216-79973a10037b
 	github.com/jackc/pgx/v5 v5.12.0
