@@ -12,6 +12,7 @@ import (
 
 // batch runs each on one item, through the file or its socket, and returns the exit code.
 func (u *usedStore) batch(item, word string) int {
+	u.ranEach = true
 	list := filepath.Join(u.dir, "items")
 	require.NoError(u.t, os.WriteFile(list, []byte(item), 0o600))
 	code, _, _ := (&shop{u.t, u.dir}).run("each", "--scope", "batch", "--file", list, "--", "echo", word, "{}")

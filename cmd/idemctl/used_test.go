@@ -42,7 +42,10 @@ func TestUsedStore(t *testing.T) {
 					u := newUsedStore(t, file, how)
 					scenario(u)
 					u.compare(0, "ls --limit 0")
-					u.compare(0, "info")
+					info := u.compare(0, "info")
+					if u.ranEach {
+						delete(info, "version") // it counts writes, and a slow call of each stores the size of its list more often
+					}
 					u.compare(0, "check")
 					if want == nil {
 						want = u.results
@@ -124,6 +127,7 @@ type usedStore struct {
 	t       *testing.T
 	dir     string
 	addr    string // if the store is reached through --addr
+	ranEach bool
 	results []fields
 }
 
