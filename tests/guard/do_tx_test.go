@@ -243,6 +243,14 @@ func TestDoTxRefuses(t *testing.T) {
 	require.NoError(t, err)
 	_, err = idem.DoTx(t.Context(), memory, txKey("1"), nil, fn)
 	require.ErrorIs(t, err, idem.ErrNoTransactions)
+	require.NotContains(t, err.Error(), "OpenShared")
+
+	shared, err := idem.OpenShared(filepath.Join(t.TempDir(), "idem.db"))
+	require.NoError(t, err)
+	_, err = idem.DoTx(t.Context(), shared, txKey("1"), nil, fn)
+	require.ErrorIs(t, err, idem.ErrNoTransactions)
+	require.ErrorContains(t, err, "idem.Open instead of idem.OpenShared")
+	require.NoError(t, shared.Close())
 
 	g := openTxGuard(t)
 	_, err = idem.DoTx(t.Context(), g, idem.Key{}, nil, fn)
