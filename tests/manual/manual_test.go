@@ -41,6 +41,7 @@ func TestPages(t *testing.T) {
 	goCommand(t, root, "build", "-o", built, "./cmd/idemctl")
 
 	t.Run("last success", func(t *testing.T) { testLastSuccess(t, root, built) })
+	t.Run("list after a crash", func(t *testing.T) { testListAfterCrash(t, root) })
 	for _, name := range []string{"quickstart", "library", "library-reference", "jobs", "jobs-reference", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -94,6 +95,24 @@ func testLastSuccess(t *testing.T, root, bin string) {
 		"```",
 	}, "\n")
 	require.NoError(t, execute(t, page, t.TempDir(), []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "IDEM_DB=jobs.db"}))
+}
+
+// testListAfterCrash has the reference's feed program die while it posts an entry.
+func testListAfterCrash(t *testing.T, root string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, "docs/library-reference.md"))
+	require.NoError(t, err)
+	program := regexp.MustCompile("(?s)```go\n// feed/main.go.*?```").FindString(string(text))
+	const post = `return fmt.Println("posted", url)`
+	require.Contains(t, program, post)
+	page := strings.Join([]string{
+		strings.Replace(program, post, "os.Exit(9); "+post, 1),
+		"```sh", "go build -o bin/ ./feed", "bin/feed post entry # exit status 9", "bin/feed list", "```",
+		"```text", "interrupted entry", "```",
+	}, "\n")
+	dir := t.TempDir()
+	helloModule(t, root, dir)
+	require.NoError(t, execute(t, page, dir, []string{"GOSUMDB=off"}))
 }
 
 // TestFaultsAreDetected shows that a page cannot pass by accident.
