@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 const (
@@ -32,19 +33,26 @@ type claims struct {
 }
 
 // note follows the record that was written for a key.
-func (c *claims) note(key idem.Key, state idem.State) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if state != idem.Processing {
-		delete(c.keys, key)
+func (c *claims) note(key idem.Key, rec *idem.Record) {
+	if rec.State != idem.Processing || kind.Passive(rec.BuiltinKind()) {
+		c.drop(key)
 		return
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.keys == nil {
 		c.keys = make(map[idem.Key]struct{})
 	}
 	if len(c.keys) < maxClaims {
 		c.keys[key] = struct{}{}
 	}
+}
+
+// drop forgets a key that no attempt has any more.
+func (c *claims) drop(key idem.Key) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.keys, key)
 }
 
 func (c *claims) all() []idem.Key {
@@ -79,7 +87,7 @@ func (h *Handler) running(ctx context.Context) []idem.Record {
 	for _, key := range h.claims.all() {
 		rec, err := h.guard.Store().Get(ctx, key)
 		if err != nil || rec.State != idem.Processing || !idem.Running(h.guard.Store(), rec) {
-			h.claims.note(key, idem.Interrupted) // its process has died
+			h.claims.drop(key) // its process has died
 			continue
 		}
 		rec.Value = nil

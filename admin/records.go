@@ -191,7 +191,7 @@ func (h *Handler) put(r *http.Request) (any, error) {
 	if err != nil {
 		return h.current(r.Context(), rec), err
 	}
-	h.claims.note(key, rec.State)
+	h.claims.note(key, &rec)
 	return written{rec.Version, rec.Size}, nil
 }
 
@@ -228,7 +228,7 @@ func (h *Handler) remove(r *http.Request) (any, error) {
 	if err := h.guard.Store().Delete(r.Context(), key, version); err != nil {
 		return nil, err
 	}
-	h.claims.note(key, 0) // no attempt has it any more
+	h.claims.drop(key)
 	return struct{}{}, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/resolve"
@@ -33,7 +34,8 @@ type preview struct {
 	Skipped map[string]int // the other records, by reason
 	Next    string         // where the search stopped, or ""
 
-	Periodic bool // some target has a period
+	Periodic bool           // some target has a period
+	Deletion kinds.Deletion // of the targets
 
 	resolution *resolve.Resolution // nil for a removal
 	size       int
@@ -99,6 +101,7 @@ func (p *preview) add(ctx context.Context, s idem.Store, f *admin.Found) {
 		p.Unknown++
 	}
 	p.Periodic = p.Periodic || shown.Periodic(&f.Record)
+	p.Deletion.Add(&f.Record)
 	if len(p.First) < pageRecords {
 		p.First = append(p.First, *f)
 	}
@@ -108,6 +111,8 @@ func (p *preview) add(ctx context.Context, s idem.Store, f *admin.Found) {
 func (p *preview) exclusion(f *admin.Found) string {
 	filtered := len(p.Picked) == 0
 	switch {
+	case f.State == idem.Processing.String() && kind.Passive(f.BuiltinKind()):
+		return "still open"
 	case f.State == idem.Processing.String():
 		return "running"
 	case f.State == admin.StateDamaged:

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -114,15 +113,6 @@ func TestRemove(t *testing.T) {
 	require.Equal(t, http.StatusOK, status)
 	_, err = s.guard.Store().Get(t.Context(), key("1"))
 	require.ErrorIs(t, err, idem.ErrNotFound)
-}
-
-func TestRemoveNamesData(t *testing.T) {
-	t.Parallel()
-	s := newSite(t, ui.Config{AllowWrites: true})
-	_, err := s.guard.Store().Create(t.Context(), idem.Record{Key: key("1"), State: idem.Completed, Kind: "table", ExpiresAt: time.Now().Add(time.Hour)})
-	require.NoError(t, err)
-	_, confirm := s.get(t, "remove?key=order%2F1")
-	require.Contains(t, confirm, "data of kind table, not an idempotency key")
 }
 
 // TestWhoMayChange sends forms that are right in all but who sends them.

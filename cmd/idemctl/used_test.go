@@ -5,6 +5,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -41,7 +42,10 @@ func TestUsedStore(t *testing.T) {
 				t.Run(string(how), func(t *testing.T) {
 					u := newUsedStore(t, file, how)
 					scenario(u)
-					u.compare(0, "ls --limit 0")
+					listed := u.compare(0, "ls --limit 0")
+					if name == "undo" { // an import writes in no fixed order
+						maps.DeleteFunc(listed, func(path, _ string) bool { return strings.HasSuffix(path, ".version") })
+					}
 					info := u.compare(0, "info")
 					if u.ranEach {
 						delete(info, "version") // it counts writes, and a slow call of each stores the size of its list more often

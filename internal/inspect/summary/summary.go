@@ -22,7 +22,8 @@ type Summary struct {
 
 	Records           int64             `json:"records"`
 	Damaged           int64             `json:"damaged"`
-	Tokens            int               `json:"tokens"` // unexpired
+	Tokens            int               `json:"tokens"`  // unexpired
+	Passive           int64             `json:"passive"` // processing without an attempt: see kind.Passive
 	States            map[string]*State `json:"states"`
 	OwnerGone         int64             `json:"interrupted_owner_gone"`
 	LeaseOver         int64             `json:"interrupted_lease_over"`
@@ -142,6 +143,9 @@ func (s *Summary) Overdue() bool { return !s.Deadline.IsZero() && !time.Now().Be
 
 // Count is the number of records in a state.
 func (s *Summary) Count(state string) int64 { return cmp.Or(s.States[state], &State{}).Count }
+
+// Running is the number of attempts in progress.
+func (s *Summary) Running() int64 { return s.Count(string(shown.Processing)) - s.Passive }
 
 // Live is the number that text calls "records": those that ls lists, without the expired ones.
 func (s *Summary) Live() int64 { return s.Records - s.Count(string(shown.Expired)) }

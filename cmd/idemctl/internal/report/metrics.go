@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
@@ -48,7 +47,7 @@ func metrics(ctx context.Context, a *app.App) error {
 	if err != nil {
 		return err
 	}
-	running := int(found.Count(idem.Processing.String()))
+	running := int(found.Running())
 	m := admin.Metrics{Info: &found.info, InProgress: &running, Interrupted: (*admin.Interrupted)(&found.Attempts), Outboxes: found.outboxes}
 	if a.OnServer() {
 		m.Info = nil // there is no file to measure

@@ -128,6 +128,9 @@ func (v view) states() section {
 	if n := v.Attempts.Count; n > 0 {
 		t.addNote("%s interrupted (%s): %s", render.Count(int64(n)), v.whyInterrupted(), v.listHint(v.app, "", "interrupted"))
 	}
+	if v.Passive > 0 && v.printer.Term.IsTTY {
+		t.addNote("processing: includes %s without an attempt, such as unused tokens", app.Plural(int(v.Passive), "record"))
+	}
 	if v.Retryable.Count > 0 && v.printer.Term.IsTTY {
 		t.addNote("retryable: %s", v.retryableText())
 	}

@@ -1,0 +1,59 @@
+package ui_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin/ui"
+)
+
+func TestRemoveNamesData(t *testing.T) {
+	t.Parallel()
+	for kind, says := range map[string]string{
+		"table":        "no retry brings it back",
+		"table.unique": "can be inserted twice",
+		"fsm":          "loses its state",
+		"token":        "rejected as unknown",
+		"debounce":     "lets the next call through",
+		"intent":       "gets a new key",
+	} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, ui.Config{AllowWrites: true})
+			rec := idem.Record{Key: key("1"), State: idem.Completed, Kind: kind, ExpiresAt: time.Now().Add(time.Hour)}
+			_, err := s.guard.Store().Create(t.Context(), rec)
+			require.NoError(t, err)
+			confirm := s.page(t, "remove?key=order%2F1")
+			require.Contains(t, confirm, "data of kind "+kind+", not an idempotency key")
+			for _, page := range []string{confirm, s.page(t, "bulk?do=remove&all=yes&kind="+kind)} {
+				require.Contains(t, page, says)
+				require.NotContains(t, page, "run the work again")
+			}
+		})
+	}
+}
+
+func TestOpenDataIsNoAttempt(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"token", "intent"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, ui.Config{AllowWrites: true})
+			until := time.Now().Add(time.Hour)
+			rec := idem.Record{Key: key("1"), State: idem.Processing, Kind: kind, Attempt: 1, LeaseUntil: until, ExpiresAt: until}
+			_, err := s.guard.Store().Create(t.Context(), rec)
+			require.NoError(t, err)
+			status, refusal := s.get(t, "remove?key=order%2F1")
+			require.Equal(t, http.StatusConflict, status)
+			record := s.page(t, "record?key=order%2F1")
+			require.Contains(t, record, "no attempt is running")
+			preview := s.page(t, "bulk?do=remove&all=yes&kind="+kind)
+			require.Contains(t, preview, "1 × still open")
+			require.NotRegexp(t, "An attempt|Attempt in progress|heartbeat", refusal+record+preview)
+		})
+	}
+}
