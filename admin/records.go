@@ -262,8 +262,11 @@ func (h *Handler) settle(r *http.Request) (any, error) {
 	}
 	resolution := resolve.Resolution{
 		Outcome: resolve.Outcome(s.Verdict), Value: s.Value, Raw: s.Value != nil, Status: s.Status, Message: s.Error, Reason: s.Reason,
-		Retention: cmp.Or(time.Duration(s.Retention*float64(time.Second)), h.guard.Policy().Retention),
+		Retention: time.Duration(s.Retention * float64(time.Second)),
 		Warn:      func(key idem.Key, err error) { h.log.WarnContext(ctx, "idem admin", "key", key, "error", err) },
+	}
+	if resolution.Outcome != resolve.Released {
+		resolution.Retention = cmp.Or(resolution.Retention, h.guard.Policy().Retention)
 	}
 	if output := ""; rec.BuiltinKind() == kind.Run && json.Unmarshal(s.Value, &output) == nil {
 		resolution.Value, resolution.Raw = []byte(output), false
