@@ -34,11 +34,20 @@ type preview struct {
 	Skipped map[string]int // the other records, by reason
 	Next    string         // where the search stopped, or ""
 
-	Periodic bool           // some target has a period
-	Deletion kinds.Deletion // of the targets
+	Periodic   bool             // some target has a period
+	Deletion   kinds.Deletion   // of the targets
+	Operations shown.Operations // the targets with finished steps
 
 	resolution *resolve.Resolution // nil for a removal
 	size       int
+}
+
+// Steps states what the request does to the operations with finished steps.
+func (p *preview) Steps() []string {
+	if p.Remove {
+		return p.Operations.Describe(shown.Progress.IfRemoved)
+	}
+	return p.Operations.Describe(p.resolution.Choice())
 }
 
 // Confirmation returns the fields that apply the preview: its targets, whatever the filter matches by then.
@@ -97,7 +106,9 @@ func (p *preview) add(ctx context.Context, s idem.Store, f *admin.Found) {
 		return
 	}
 	p.Targets, p.size = append(p.Targets, t), p.size+len(f.Key.String())+versionBytes
-	if p.States[shownState(f)]++; f.Unresolved() {
+	p.States[shownState(f)]++
+	p.Operations.Add(&f.Record)
+	if f.Unresolved() && !f.Resume {
 		p.Unknown++
 	}
 	p.Periodic = p.Periodic || shown.Periodic(&f.Record)

@@ -19,7 +19,7 @@ func functions() template.FuncMap {
 	return template.FuncMap{
 		"visible": visible, "count": quantity.Count[int], "total": quantity.Count[uint64], "size": quantity.Bytes[int], "bytes": quantity.Bytes[int64], "age": age, "ago": ago, "exact": exact, "machine": machine,
 		"recordLink": recordLink, "known": summary.Why, "batchLink": batchLink, "itemsLink": itemsLink, "shownState": shownState, "cause": causeAndLine, "pick": pick,
-		"briefly": briefly, "nextCall": nextCall, "number": quantity.Count[int64], "plural": plural, "int64": func(n int) int64 { return int64(n) },
+		"progress": progress, "briefly": briefly, "nextCall": nextCall, "number": quantity.Count[int64], "plural": plural, "int64": func(n int) int64 { return int64(n) },
 		"outboxLink": func(bucket string, parked bool) string { return eventLink{Bucket: bucket}.List(parked) },
 	}
 }
@@ -33,10 +33,11 @@ func (f frame) When(now, t time.Time) instant { return f.WhenDate(now, f.offset.
 // WhenDate is When for what is a date already.
 func (f frame) WhenDate(now, date time.Time) instant { return instant{f.offset.Wall(now), date} }
 
+// Date returns the exact date of a store time.
+func (f frame) Date(t time.Time) string { return exact(f.offset.Wall(t)) }
+
 // Line returns the text of a record's detail.
-func (f frame) Line(l kinds.Line) string {
-	return l.Write(func(t time.Time) string { return exact(f.offset.Wall(t)) }, quantity.Bytes[int64])
-}
+func (f frame) Line(l kinds.Line) string { return l.Write(f.Date, quantity.Bytes[int64]) }
 
 // visible shows text from outside as it is, but for what would print as nothing or change the order of its neighbours:
 // two keys that differ look different. Line breaks and tabs stay.

@@ -57,13 +57,19 @@ func (r *Resolution) stored(ctx context.Context, rec *idem.Record) ([]byte, erro
 		return nil, ErrHasNoValue
 	case builtin == kind.Inbox:
 		return []byte("{}"), nil
-	case r.Value != nil && !json.Valid(r.Value):
-		if err := fields.CheckJSONDepth(r.Value); err != nil {
-			return nil, MisfitError(err.Error())
-		}
-		return nil, ErrNotJSON
 	}
-	return r.Value, nil
+	return r.Value, r.checkJSON()
+}
+
+// checkJSON returns why a function could not decode the value, judging only its syntax.
+func (r *Resolution) checkJSON() error {
+	if r.Raw || r.Value == nil || json.Valid(r.Value) {
+		return nil
+	}
+	if err := fields.CheckJSONDepth(r.Value); err != nil {
+		return MisfitError(err.Error())
+	}
+	return ErrNotJSON
 }
 
 func (r *Resolution) response() ([]byte, error) {

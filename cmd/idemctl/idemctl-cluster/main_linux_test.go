@@ -15,12 +15,15 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/stepstest"
 )
 
 func TestMain(m *testing.M) {
 	if os.Getenv("IDEM_TEST_MAIN") != "" {
 		main()
 	}
+	stepstest.Main(openGuard)
 	os.Exit(m.Run())
 }
 

@@ -99,7 +99,7 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 		Batches:     Top[Batch]{Limit: limit, Order: compareBatches},
 		Largest:     list(func(a, b *Entry) int { return cmp.Compare(b.Size, a.Size) }),
 		Replayed:    list(func(a, b *Entry) int { return cmp.Compare(b.Replays, a.Replays) }),
-		Interrupted: list(func(a, b *Entry) int { return a.ExpiresAt.Compare(b.ExpiresAt) }),
+		Interrupted: list(firstToExpire),
 		LateReplays: list(func(a, b *Entry) int { return cmp.Compare(a.LeftAtReplay(), b.LeftAtReplay()) }),
 		Suspects: list(func(a, b *Entry) int {
 			return cmp.Or(cmp.Compare(b.DistinctMismatches, a.DistinctMismatches), cmp.Compare(b.Mismatches, a.Mismatches))
@@ -121,7 +121,10 @@ func (s *Summary) Query() idem.Query {
 }
 
 func (s *Summary) lists() []*Top[Entry] {
-	return []*Top[Entry]{&s.Largest, &s.Replayed, &s.Suspects, &s.Interrupted, &s.Retryable, &s.LateReplays, &s.Stuck, &s.Unresolved}
+	return []*Top[Entry]{
+		&s.Largest, &s.Replayed, &s.Suspects, &s.Interrupted, &s.Retryable, &s.LateReplays, &s.Stuck, &s.Unresolved,
+		&s.Attention.Steps.Forward, &s.Attention.Steps.Undoing,
+	}
 }
 
 // Reached notes that the pass has read up to the key next, or everything if next is "". The lists are valid once it sets Done.

@@ -34,7 +34,7 @@ func TestResolveSkipsAttemptsAfterThePreview(t *testing.T) {
 	interrupt("0002")
 
 	var exit *app.ExitError
-	require.ErrorAs(t, c.apply(t.Context(), plan.targets), &exit)
+	require.ErrorAs(t, c.apply(t.Context(), plan), &exit)
 	require.Equal(t, app.ExitPartial, exit.Code)
 	require.ErrorIs(t, a.Turns(t.Context(), func(s app.Store) (bool, error) {
 		_, err := c.resolution().Apply(t.Context(), s, &stale)

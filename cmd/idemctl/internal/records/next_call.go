@@ -1,7 +1,6 @@
 package records
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
@@ -17,7 +16,7 @@ import (
 func (e *Entry) InGrace() bool { return !e.GraceUntil.IsZero() }
 
 // ValidUntil is when the key becomes new again.
-func (e *Entry) ValidUntil() time.Time { return cmp.Or(e.GraceUntil, e.ExpiresAt) }
+func (e *Entry) ValidUntil() time.Time { return shown.ValidUntil(&e.Record) }
 
 // nextCallText states what the next call does, and until when. It is "" for data such as a table row, which has no calls.
 func nextCallText(e *Entry, pr app.Printer, now time.Time) string {

@@ -27,7 +27,7 @@ func diagnoseUnresolved(f *findings, s *statistics) {
 	if count == 0 {
 		return
 	}
-	why := "The outcome was never recorded. The work may be incomplete, and a retry runs it again."
+	why := "The outcome was never recorded. The work, or the undoing of a saga, may be incomplete, and a retry runs the work again."
 	for i, key := range keys {
 		if scope, id, _ := strings.Cut(key, "/"); period.InKey(scope, id) {
 			why = "The outcome was never recorded, so the work may be incomplete. " + periodRule + " Any other key is free for a duplicate."

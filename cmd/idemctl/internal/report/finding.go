@@ -51,6 +51,7 @@ type advice struct {
 func diagnose(a *app.App, s *statistics) []finding {
 	f := findings{list: []finding{}}
 	diagnoseAttempts(a, &f, s)
+	diagnoseSteps(a, &f, s)
 	diagnoseFailures(a, &f, s)
 	diagnoseReruns(a, &f, s)
 	diagnoseBatches(a, &f, s)
