@@ -35,7 +35,6 @@ func stepsStore(t *testing.T, served bool) stepstest.Store {
 
 // idemctl-cluster runs the same table on PostgreSQL and Redis.
 func TestKilledSteps(t *testing.T) {
-	needs.Time(t)
 	t.Parallel()
 	for name, served := range map[string]bool{"file": false, "socket": true} {
 		t.Run(name, func(t *testing.T) {

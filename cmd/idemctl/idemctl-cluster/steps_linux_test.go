@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
 	"github.com/idembolt/idem/cmd/idemctl/internal/stepstest"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // openGuard connects a child process, whose exit closes the connections.
@@ -27,6 +28,7 @@ func openGuard(db string, opts ...idem.Option) (*idem.Guard, error) {
 }
 
 func TestKilledSteps(t *testing.T) {
+	needs.Time(t)
 	for name, start := range map[string]func(*testing.T) string{"postgres": startPostgres, "redis": startRedis} {
 		t.Run(name, func(t *testing.T) {
 			db := start(t) + "steps"
