@@ -89,13 +89,17 @@ func buildRelease(t *testing.T, commit string) string {
 	return buildTree(t, tree)
 }
 
-func buildNewestRelease(t *testing.T) string {
+func unpackNewestRelease(t *testing.T) string {
 	list, err := os.ReadFile("../../.ci/releases")
 	require.NoError(t, err)
 	releases := strings.Fields(string(list))
 	require.NotEmpty(t, releases)
-	return buildRelease(t, releases[len(releases)-1])
+	tree, err := unpackRelease("../..", releases[len(releases)-1])
+	require.NoError(t, err)
+	return tree
 }
+
+func buildNewestRelease(t *testing.T) string { return buildTree(t, unpackNewestRelease(t)) }
 
 // The newest release and the working tree use one file at the same time, and neither is rejected.
 func TestNewestReleaseOnSharedFile(t *testing.T) {
