@@ -40,7 +40,7 @@ func TestPagesDescribeSteps(t *testing.T) {
 			"remaining steps never run", "runs the remaining steps", "repeats the finished steps",
 		},
 		{
-			[]string{"seat", "saga: undo"}, `stopped while undoing, after step "saga: undo"`,
+			[]string{"seat", "saga: undo"}, `stopped while undoing, after the turning point "saga: undo"`,
 			"compensations never run", "runs the remaining compensations", "starts the saga again",
 		},
 	} {

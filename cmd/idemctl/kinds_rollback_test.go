@@ -55,7 +55,7 @@ func TestReplaceWarnsAboutData(t *testing.T) {
 		c.alter(key) // skip has repaired a unique entry
 		for _, flags := range []string{"--dry-run", "--dry-run -o json", ""} {
 			said := c.must("import %s --on-conflict replace %s", export, flags)
-			if slices.Contains([]string{"token", "table", "table.unique", "fsm"}, r.kind) {
+			if slices.Contains([]string{"token", "table", "table.unique", "fsm"}, r.kind) || r.name == "steps" || r.name == "saga" {
 				require.Regexp(t, rollbackWarning, said, r.name)
 			} else {
 				require.NotRegexp(t, rollbackWarning, said, r.name)

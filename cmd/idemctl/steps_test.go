@@ -127,7 +127,7 @@ func TestStepIsRejected(t *testing.T) {
 		{job: lostFirst, args: "book/1,--retry,--step,seat,-y", code: 2, says: "no step has finished"},
 		{job: lostUndo, args: "book/1,--retry,--step,saga: undo,-y", code: 2, says: "turning point"},
 		{job: lostSecond, args: record + "saga: undo", code: 2, says: "turning point"},
-		{job: lostUndo, args: record + "charge", code: 2, says: `is named "saga: undo charge"`},
+		{job: lostUndo, args: record + "charge", code: 2, says: `is named "saga: undo STEP"`},
 		{job: lostUndo, args: record + "saga: undo NAME", code: 2, says: "replace NAME"},
 		{job: lostSecond, args: record + strings.Repeat("x", 129), code: 2, says: "1 to 128 bytes"},
 		{job: lostSecond, args: record + "charge", value: "{", code: 2, says: "(?s)not JSON.*--raw"},

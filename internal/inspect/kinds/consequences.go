@@ -7,12 +7,13 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 )
 
-// Rollback states what older copies of records do to data other than idempotency keys.
-const Rollback = "Used tokens can work again, and table rows, their versions and state machines go back to their earlier state."
+// Rollback states what older copies of records do to data and to half-done work.
+const Rollback = "Used tokens can work again, and table rows, their versions and state machines go back to their earlier state.\n" +
+	"An operation that was unfinished then repeats the steps that it has finished since."
 
 // RollsBack reports whether Rollback applies to a record.
 func RollsBack(rec *idem.Record) bool {
-	return slices.Contains([]string{kind.Token, kind.Table, kind.TableUnique, kind.FSM}, rec.BuiltinKind())
+	return len(rec.Steps) > 0 || slices.Contains([]string{kind.Token, kind.Table, kind.TableUnique, kind.FSM}, rec.BuiltinKind())
 }
 
 // Deletion collects what deleting some records means. The zero value has no records.

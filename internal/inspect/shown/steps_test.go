@@ -25,7 +25,7 @@ func TestOperationsAreBounded(t *testing.T) {
 		`2 operations stopped after step "row\x1b4".`,
 		"990 operations stopped after other steps.",
 		"The remaining steps never run, and no finished step is undone.",
-		`1 operation stopped while undoing, after step "saga: undo".`,
+		`1 operation stopped while undoing, after the turning point "saga: undo".`,
 		"The remaining compensations never run.",
 	}, o.Describe(Progress.IfEnded)[namedSteps-1:])
 }
