@@ -66,7 +66,8 @@ func (p *parser) match(names []string) (columns [fieldCount]int, err error) {
 			}
 		}
 		if rival != "" {
-			return columns, fmt.Errorf("both %.40q and %.40q could be the %s: choose with --column %[3]s=NAME", names[columns[f]], rival, field)
+			return columns, fmt.Errorf("both %.40q and %.40q could be the %s: choose with --column %[3]s=NAME%s",
+				names[columns[f]], rival, field, ignoreHint(f))
 		}
 	}
 	p.hasOutcome = columns[fieldStatus] >= 0 || columns[fieldCode] >= 0
@@ -82,6 +83,14 @@ func (p *parser) match(names []string) (columns [fieldCount]int, err error) {
 	}
 	p.guess.hasColumns = p.guess.hasColumns || len(names) > 1
 	return columns, nil
+}
+
+// ignoreHint ends an error about the column of an optional field, whose name may be a coincidence.
+func ignoreHint(f int) string {
+	if f == fieldKey || f == fieldTenant {
+		return ""
+	}
+	return "; to ignore an unrelated column, pass --column " + fieldNames[f] + "="
 }
 
 // describe lists the columns that are used and ignored.

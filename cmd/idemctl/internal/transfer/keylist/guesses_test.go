@@ -31,6 +31,18 @@ func TestDoubtfulRows(t *testing.T) {
 		{"unknown header, chosen", "stripe_event_id\nevt_A\n", "column:key=stripe_event_id", "evt_A", ""},
 		{"ids that are no header", "evt_paid\norder_id\n-1\n(a)\n", "", "evt_paid order_id -1 (a)", ""},
 
+		{"table as a list", "id,name\n1,a\n", "list", "id,name 1,a", "line 1: the line looks like a header with an id column"},
+		{"titled table as a list", "\nDone\nname;\"orderId\"\na;1\n", "list", `Done name;"orderId" a;1`, "line 3: the line looks like a header"},
+		{"objects as a list", `{"n":1}`, "list", `{"n":1}`, "JSON object|--column key=NAME"},
+		{"column of a list", "a\n", "list column:key=id", "a", "--column is ignored"},
+		{"separators", "null\nSmith, David\na;b|c\nhttp://h/?f=name,id\n", "list", "null Smith, David a;b|c http://h/?f=name,id", ""},
+		{"long id", "key\n" + strings.Repeat("x", 900), "", "", "at most 255|with --format list"},
+		{"id with a tab", `{"key":"a\tb"}`, "", "", "control character|with --format list"},
+		{"unrelated status", "key,status\na,gold\n", "", "", "--map-status|unrelated column, pass --column status="},
+		{"unrelated statuses", "key,status,state\na,gold,CA\n", "", "", "unrelated column, pass --column status="},
+		{"nested status", `{"key":"a","status":{}}`, "", "", "unrelated column, pass --column status="},
+		{"unrelated statuses, ignored", "key,status,state\na,gold,CA\n", "column:status=", "a", ""},
+
 		{"exit code 0", "key,exit_code\na,0\n", "column:code=exit_code", "a:interrupted", exitCodes},
 		{"exit code 1", "key,exit_code\na,1\n", "column:code=exit_code", "", exitCodes + "|bad rows"},
 		{"exit codes, mapped", "key,exit_code\na,0\nb,1\n", "column:status=exit_code map:0=completed map:*=skip", "a", ""},
