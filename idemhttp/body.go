@@ -38,6 +38,8 @@ type spooled struct {
 	consumed bool
 	// unreadable stands in for a body whose first read has panicked, or is nil. Such a body is fingerprinted as empty.
 	unreadable io.Reader
+	// lenient means that the key was read with payload.ParseLenient, so the compared fields are too.
+	lenient bool
 }
 
 // mayHaveBody reports whether the body must be read. A ContentLength of 0 does not show that it is empty:

@@ -51,7 +51,7 @@ func (s *spooled) compared() *spooled {
 	if s.parsed == nil {
 		return s
 	}
-	return &spooled{memory: s.parsed, size: int64(len(s.parsed))}
+	return &spooled{memory: s.parsed, size: int64(len(s.parsed)), lenient: s.lenient}
 }
 
 // isRemainder reports whether body is known to be less than the client sent.

@@ -18,12 +18,21 @@ type loadedBody struct {
 	// undecoded means that Content-Encoding could not be undone, and plain is raw. Outer middleware may have
 	// decompressed the body and left the header.
 	undecoded bool
+	lenient   bool // see spooled
+}
+
+// parse returns the fields of the body.
+func (b loadedBody) parse(boundary string) (*fields.Field, error) {
+	if b.lenient {
+		return payload.ParseLenient(b.plain, boundary)
+	}
+	return payload.Parse(b.plain, boundary)
 }
 
 // withDocument calls f with the fields of the body.
 func (m *middleware) withDocument(ctx context.Context, h http.Header, body *spooled, f func(*fields.Field) error) error {
 	return m.withLoaded(ctx, h, body, func(loaded loadedBody) error {
-		doc, err := payload.Parse(loaded.plain, contentOf(h).boundary)
+		doc, err := loaded.parse(contentOf(h).boundary)
 		if err != nil {
 			return err
 		}
@@ -53,7 +62,7 @@ func (m *middleware) withLoaded(ctx context.Context, h http.Header, body *spoole
 	if err != nil {
 		plain = data
 	}
-	return f(loadedBody{raw: data, plain: plain, undecoded: err != nil})
+	return f(loadedBody{raw: data, plain: plain, undecoded: err != nil, lenient: body.lenient})
 }
 
 // load returns the whole body.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/protocol/payload"
 	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
 
@@ -68,6 +69,13 @@ func (m *middleware) readKey(ctx context.Context, r *http.Request, body *spooled
 	err = m.withLoaded(ctx, r.Header, body.compared(), func(loaded loadedBody) (err error) {
 		k.body = loaded
 		id, possible, err = k.read()
+		keyless := err != nil && len(possible) == 0 && !isAmbiguous(err)
+		if keyless && k.docErr != nil && payload.FormatOf(loaded.plain, "") == payload.AsXML {
+			// Only then: a request that has an id without leniency must keep it, and its fingerprint.
+			k.body.lenient, body.lenient = true, true
+			k.doc, k.docErr = nil, nil
+			id, possible, err = k.read()
+		}
 		return err
 	})
 	cut := k.docErr != nil && body.parsed == nil && body.size < r.ContentLength

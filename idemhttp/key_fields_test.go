@@ -62,6 +62,16 @@ func TestKeyFields(t *testing.T) {
 		"gzip":           {"id", gzipEvent(`{"id":"a"}`), "a", gzipped},
 		"decompressed":   {"id", `{"id":"a"}`, "a", gzipped},
 		"mislabeled":     {"id", `{"id":"a","t":"=&b=c"}`, "a", []string{"Content-Type", "application/x-www-form-urlencoded"}},
+
+		"XML control":           {"id", "<x><t a='\x01'>\x00\uffff<![CDATA[\x1d]]></t><id>a</id></x>", "a", nil},
+		"XML reference":         {"id", "<x><t a='&#1;'>&#x8;&#0027;</t><id>&#x61;</id></x>", "a", nil},
+		"XML control in GBK":    {"id", "<x><t>\xb2\xe2\x08</t><id>a</id></x>", "a", nil},
+		"XML control in the id": {"id", "<x><id>a\x08&#x8;&#8;</id></x>", hash("a\b\b\b"), nil},
+		"XML control in @id":    {"@id", "<x id='a\x08&#xB;'/>", hash("a\b\v"), nil},
+		"XML like a reference":  {"id", "<x><t>\x08</t><id>&amp;#8;<![CDATA[&#x8;&#]]></id></x>", "&#8;&#x8;&#", nil},
+		"XML like a mask":       {"id", "<x><t>\x08</t><id>\x7f08&#127;</id></x>", hash("\x7f08\x7f"), nil},
+		"XML with another key":  {"id|header:x-id", "<x><t>\x08</t><id>a</id></x>", "h%#2", []string{"X-Id", "h"}},
+
 		"multipart": {
 			"id", "--b\r\nContent-Disposition: form-data; name=id\r\n\r\na\r\n--b--\r\n", "a",
 			[]string{"Content-Type", "multipart/form-data; boundary=b"},
@@ -94,6 +104,7 @@ func TestMissingAndUnreadableKeyFields(t *testing.T) {
 	for i, body := range []string{
 		`{"id":1,"\u0069d":2}`, `{"id":1,"ID":2}`, `{"Id":1}`, `{"id":[1]}`, `{"id":"\ud800"}`, `{"id":1}{}`, "id=1&%69d=2", "text", "\xff\xfe{\x00=\x00",
 		"<x><id>1</id><id>2</id></x>", "<x><id>1<b/></id></x>", "<x/><x/>", "<x><id>1</id>", `<!DOCTYPE x [<!ENTITY e "1">]><x><id>&e;</id></x>`,
+		"<x><i\x08d>1</i\x08d></x>", "<x><id>1&#8</id></x>", "<x><id>1</id>\x08", "<\x00x\x00/\x00>\x00",
 		strings.Repeat("<a>", 129) + strings.Repeat("</a>", 129), strings.Repeat("a=&", 100_001),
 		"[" + strings.Repeat("0,", 100_000) + "0]", "<x>" + strings.Repeat("<a/>", 100_000) + "</x>",
 	} {
@@ -107,6 +118,23 @@ func TestMissingAndUnreadableKeyFields(t *testing.T) {
 	}
 	got := deliver(optional, "/", gzipEvent("id="+strings.Repeat("a", 1<<20)), "Content-Encoding", "gzip")
 	assert.Equal(t, idemhttp.ProblemBodyTooLarge, got.problem(t).Type)
+}
+
+// Releases stored the fingerprint of the whole body if the key did not depend on reading such XML.
+func TestXMLControlCharacterInFingerprint(t *testing.T) {
+	t.Parallel()
+	for key, want := range map[string]int{
+		"id": http.StatusOK, "header:x-id": http.StatusUnprocessableEntity, "id|header:x-id": http.StatusUnprocessableEntity,
+	} {
+		h := protect(t, newGuard(t), echoEvent, idemhttp.KeyFields(key), idemhttp.IgnoreFields("try"))
+		send := func(text string, try int) answer {
+			return deliver(h, "/", fmt.Sprintf("<x><id>a</id><t>%s</t><try>%d</try></x>", text, try), "X-Id", "a")
+		}
+		assert.Equal(t, idemhttp.StatusExecuted, send("\x08", 1).said(), key)
+		assert.Equal(t, idemhttp.StatusReplayed, send("\x08", 1).said(), key)
+		assert.Equal(t, want, send("\x08", 2).status, key)
+		assert.Equal(t, http.StatusUnprocessableEntity, send("\x1d", 1).status, key)
+	}
 }
 
 func TestChosenFields(t *testing.T) {

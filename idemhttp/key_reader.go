@@ -38,10 +38,10 @@ type keyReader struct {
 func (k *keyReader) document() (*fields.Field, error) {
 	if k.doc == nil && k.docErr == nil {
 		boundary := contentOf(k.r.Header).boundary
-		k.doc, k.docErr = payload.Parse(k.body.plain, boundary)
+		k.doc, k.docErr = k.body.parse(boundary)
 		if k.docErr != nil && boundary != "" && payload.FormatOf(k.body.plain, "") != "" {
 			k.notMultipart = k.docErr
-			k.doc, k.docErr = payload.Parse(k.body.plain, "")
+			k.doc, k.docErr = k.body.parse("")
 		}
 	}
 	return k.doc, k.docErr

@@ -19,6 +19,17 @@ const space = " \t\r\n"
 // Parse recognizes the format by content. Signatures do not cover Content-Type, so trusting it would let a relabeled
 // copy of a signed event yield another key. The boundary is that of a multipart body, otherwise "".
 func Parse(data []byte, boundary string) (*fields.Field, error) {
+	return parse(data, boundary, false)
+}
+
+// ParseLenient is Parse, except that XML values keep the characters that XML forbids, such as the
+// control characters that WeChat passes on. Parse must go on rejecting those, because stored keys
+// and fingerprints were derived from such a body's being unreadable.
+func ParseLenient(data []byte, boundary string) (*fields.Field, error) {
+	return parse(data, boundary, true)
+}
+
+func parse(data []byte, boundary string, lenient bool) (*fields.Field, error) {
 	format := FormatOf(data, boundary)
 	switch data = trim(data); {
 	case len(data) == 0:
@@ -30,7 +41,7 @@ func Parse(data []byte, boundary string) (*fields.Field, error) {
 	case format == AsJSON:
 		return fields.JSON(data)
 	case format == AsXML:
-		return parseXML(data)
+		return parseXML(data, lenient)
 	case format == AsForm:
 		return Form(string(data))
 	}

@@ -71,7 +71,7 @@ func (w *webhook) succeeded(status int, body []byte) bool {
 	if w.field == "" {
 		return sameText(string(body), w.body)
 	}
-	document, err := payload.Parse(body, "")
+	document, err := payload.ParseLenient(body, "")
 	if err != nil {
 		return false
 	}

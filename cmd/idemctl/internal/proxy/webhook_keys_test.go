@@ -61,6 +61,8 @@ func TestSendersWithCompositeKeys(t *testing.T) {
 			{"whatsapp", whatsapp(`"statuses":[{"id":"w","status":"read"}]`)},
 			{"wechat", wechat("<MsgId>1</MsgId>")},
 			{"wechat", wechat("<MsgId>2</MsgId>")},
+			{"wechat", wechat("<Content><![CDATA[a\x1db]]></Content><MsgId>3</MsgId>")},
+			{"wechat", wechat("<Content>a&#x8;b</Content><MsgId>4</MsgId>")},
 			{"wechat", wechat("<Event>subscribe</Event>")},
 			{"wechat", wechat("<Event>TEMPLATESENDJOBFINISH</Event><MsgID>1</MsgID>")},
 			{"wechat", wechat("<Event>TEMPLATESENDJOBFINISH</Event><MsgID>2</MsgID>")},
@@ -108,4 +110,11 @@ func TestSuccessFieldSpellings(t *testing.T) {
 		assert.True(t, w.succeeded(200, []byte(`{"a":[{"code":0}]}`)), path)
 		assert.False(t, w.succeeded(200, []byte(`{"a":[{"code":1}]}`)), path)
 	}
+}
+
+func TestSuccessFieldBesideControlCharacter(t *testing.T) {
+	t.Parallel()
+	var w webhook
+	require.NoError(t, w.setField("return_code=SUCCESS"))
+	assert.True(t, w.succeeded(200, []byte("<xml><return_code>SUCCESS</return_code><return_msg>\x1d</return_msg></xml>")))
 }
