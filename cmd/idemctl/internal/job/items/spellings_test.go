@@ -88,6 +88,23 @@ func TestShortDatesInEitherOrder(t *testing.T) {
 	}
 }
 
+// The limit on guesses must not hide a change of separators, whichever cells are ambiguous.
+func TestManyDatesChangeTheirSeparators(t *testing.T) {
+	dates := []string{"01/11/26", "26/11/26", "11/27/26"}
+	const cells, template = 3, "{a} {b} {c}"
+	for choice := range 27 {
+		for hyphens := range 1 << cells {
+			var a, b []string
+			for cell, rest := 0, choice; cell < cells; cell, rest = cell+1, rest/len(dates) {
+				pair := []string{dates[rest%len(dates)], strings.ReplaceAll(dates[rest%len(dates)], "/", "-")}
+				first := hyphens >> cell & 1
+				a, b = append(a, pair[first]), append(b, pair[1-first])
+			}
+			requireAlike(t, true, template, a, b)
+		}
+	}
+}
+
 func TestSpellingsBeyondMemory(t *testing.T) {
 	_, s := spellingsOf(t, "{id}")
 	id := func(n int) string { return fmt.Sprint(n, "@", strings.Repeat("X", 240)) }
