@@ -219,6 +219,64 @@ func TestCutOutputIsReported(t *testing.T) {
 	}
 }
 
+// The script of each case follows the advice of the call before it.
+func TestAdviceOnCutOutput(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	const (
+		daemon = ` -- sh -c 'echo run >>effects; (trap "" PIPE; yes 2>/dev/null) &'`
+		quiet  = ` -- sh -c 'echo run >>effects'`
+		run    = "idemctl run -q --key k "
+		each   = "echo 1 | idemctl each -q --scope s "
+	)
+	type call struct {
+		script string
+		code   int
+		says   string
+	}
+	for name, c := range map[string]struct {
+		calls []call
+		runs  int
+	}{
+		"accepted at once": {runs: 1, calls: []call{
+			{run + "--allow-incomplete" + daemon + " >/dev/null", 0, "^$"},
+			{run + "--allow-incomplete" + daemon + " >/dev/null", 0, "^$"},
+		}},
+		"accepted later": {runs: 1, calls: []call{
+			{run + daemon + " >/dev/null", 74, "daemon's log, pass --allow-incomplete\n"},
+			{run + daemon + " >/dev/null", 77, "pass --allow-incomplete to accept the record"},
+			{run + "--allow-incomplete" + daemon + " >/dev/null", 0, "^$"},
+		}},
+		"file": {runs: 2, calls: []call{
+			{run + "--allow-incomplete" + daemon + " >out", 74, "pass --force.*do not send standard output to a file or pipe"},
+			{run + "--force" + quiet, 0, "^$"},
+			{run + quiet, 0, "^$"},
+		}},
+		"pipe": {runs: 1, calls: []call{
+			{"set -o pipefail; " + run + "--allow-incomplete" + daemon + " | cat >/dev/null", 74, "file or pipe"},
+		}},
+		"each": {runs: 2, calls: []call{
+			{each + "--replay-output" + daemon + " {} >/dev/null", 74, "make the command wait"},
+			{each + "--replay-output" + daemon + " {} >/dev/null", 77, "omit --replay-output, or purge the key"},
+			{each + daemon + " {}", 0, "^$"},
+			{"idemctl purge -qy s/1 && " + each + "--replay-output" + quiet + " {}", 0, "^$"},
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWrapped(t, "bash", "bare")
+			var effects []string
+			for _, call := range c.calls {
+				got := w.script(call.script)
+				require.Equal(t, call.code, got.code, got.stderr)
+				require.Regexp(t, call.says, got.stderr)
+				effects = got.effects
+			}
+			require.Len(t, effects, c.runs)
+		})
+	}
+}
+
 // Whether Go overwrites a descriptor depends on which numbers the other items have just freed, so this test opens many.
 func TestEveryItemInheritsEveryDescriptor(t *testing.T) {
 	needs.Time(t)

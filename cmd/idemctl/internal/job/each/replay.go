@@ -61,7 +61,7 @@ func (o *itemOutput) printStored(ctx context.Context, rec *idem.Record) error {
 	case err != nil:
 		return err
 	case res.Cut:
-		return incompleteError{runner.ErrCut}
+		return incompleteError{fmt.Errorf("%w: omit --replay-output, or purge the key to run the item again", runner.ErrCut)}
 	case res.NotKept > 0:
 		return incompleteError{fmt.Errorf("the last %s were not stored", render.Bytes(res.NotKept))}
 	case res.Duration == 0 && res.OutputBytes() == 0:
