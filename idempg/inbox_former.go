@@ -28,7 +28,7 @@ func (in *Inbox) markedFormerly(ctx context.Context, tx pgx.Tx, messageID string
 		batch.Queue(inSchema(in.store.config.Schema, sql), []byte(key.String()))
 	}
 	var free bool
-	var data []byte
+	var data bytea
 	results := tx.SendBatch(ctx, &batch)
 	switch err := cmp.Or(results.QueryRow().Scan(&free), results.QueryRow().Scan(&data), results.Close()); {
 	case err != nil:

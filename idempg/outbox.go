@@ -129,21 +129,18 @@ func scanEvent(row pgx.CollectableRow) (e storedEvent, err error) {
 	var number int64
 	var headers []byte
 	var traceID, lastError *string
-	var parked *time.Time
-	err = row.Scan(&number, &e.Event.ID, &e.Event.AggregateType, &e.Event.AggregateID, &e.Event.Type, &e.Event.Payload, &headers, &traceID,
-		&e.Event.CreatedAt, &e.Attempts, &e.outages, &lastError, &e.suspect, &parked)
+	var parked time.Time
+	err = row.Scan(&number, &e.Event.ID, &e.Event.AggregateType, &e.Event.AggregateID, &e.Event.Type, (*bytea)(&e.Event.Payload), &headers, &traceID,
+		(*instant)(&e.Event.CreatedAt), &e.Attempts, &e.outages, &lastError, &e.suspect, (*instant)(&parked))
 	if err != nil {
 		return e, err
 	}
-	e.Number, e.Event.CreatedAt = uint64(number), e.Event.CreatedAt.UTC()
+	e.Number, e.Event.CreatedAt, e.ParkedAt = uint64(number), e.Event.CreatedAt.UTC(), parked.UTC()
 	if traceID != nil {
 		e.Event.TraceID = *traceID
 	}
 	if lastError != nil {
 		e.LastError = *lastError
-	}
-	if parked != nil {
-		e.ParkedAt = parked.UTC()
 	}
 	if headers != nil {
 		if err := json.Unmarshal(headers, &e.Event.Headers); err != nil { // written by somebody else
@@ -195,11 +192,11 @@ func (o *Outbox) read(ctx context.Context, sql string, args ...any) (entries []o
 func (o *Outbox) Stats(ctx context.Context) (s outbox.Stats, err error) {
 	err = o.store.ask(ctx, func(ctx context.Context, conn *pgxpool.Conn) error {
 		var depth, parked, published, failed int64
-		var oldest *time.Time
+		var oldest time.Time
 		var lag float64
-		err := conn.QueryRow(ctx, o.sql.stats).Scan(&depth, &oldest, &lag, &parked, &published, &failed)
+		err := conn.QueryRow(ctx, o.sql.stats).Scan(&depth, (*instant)(&oldest), &lag, &parked, &published, &failed)
 		s = outbox.Stats{Depth: uint64(depth), Parked: uint64(parked), Published: uint64(published), Failed: uint64(failed)}
-		if oldest != nil {
+		if depth > 0 {
 			s.Oldest, s.Lag = oldest.UTC(), time.Duration(lag*float64(time.Second))
 		}
 		return err

@@ -10,7 +10,8 @@ type outboxStatements struct {
 const (
 	waiting = ` published_at IS NULL AND parked_at IS NULL `
 	// columns are those of an outboxRow.
-	columns = ` number, id, aggregatetype, aggregateid, type, payload, headers, traceid, created, attempts, outages, last_error, suspect, parked_at `
+	columns = ` number, id, aggregatetype, aggregateid, type, payload, headers, traceid, timestamptz_send(created),
+	attempts, outages, last_error, suspect, timestamptz_send(parked_at) `
 	// listening is the lock of a relay that has nothing to do and wants to be told of new events.
 	listening = `('idem.outbox'::regclass::oid::bigint + 7234017283807600000)`
 )
@@ -39,7 +40,8 @@ SELECT id, aggregatetype, aggregateid, type, payload, headers::jsonb, traceid, c
 		list:       `SELECT` + columns + `FROM idem.outbox WHERE` + waiting + `AND number > $1::bigint ORDER BY number LIMIT $2::bigint`,
 		listParked: `SELECT` + columns + `FROM idem.outbox WHERE parked_at IS NOT NULL AND (id, number) > ($1::text, $2::bigint) ORDER BY id, number LIMIT $3::bigint`,
 
-		stats: `SELECT count(*), min(created), coalesce(greatest(extract(epoch FROM clock_timestamp() - min(created)), 0), 0)::float8,
+		stats: `SELECT count(*), timestamptz_send(min(created)),
+	coalesce(greatest(extract(epoch FROM clock_timestamp() - min(created)), 0), 0)::float8,
 	(SELECT count(*) FROM idem.outbox WHERE parked_at IS NOT NULL),
 	(SELECT coalesce(sum(published), 0)::bigint FROM idem.outbox_relays), (SELECT coalesce(sum(failed), 0)::bigint FROM idem.outbox_relays)
 FROM idem.outbox WHERE` + waiting,

@@ -67,6 +67,8 @@ func newBusyPool(t *testing.T) *busyPool {
 // serve accepts every write until the client closes the connection.
 func (b *busyPool) serve(conn net.Conn) {
 	defer func() { _ = conn.Close() }()
+	version, null := cell{pgtype.Int8OID, []byte("1")}, cell{pgtype.ByteaOID, nil}
+	start := cell{pgtype.ByteaOID, []byte(`\x0000000000000000`)} // 2000-01-01, as in synctest
 	backend := pgproto3.NewBackend(conn, conn)
 	if _, err := backend.ReceiveStartupMessage(); err != nil {
 		return
@@ -89,21 +91,25 @@ func (b *busyPool) serve(conn net.Conn) {
 			b.transactions = append(b.transactions, query.String)
 			b.mu.Unlock()
 			time.Sleep(time.Duration(b.delay.Swap(0)))
-			sendRow(backend, pgtype.TimestamptzOID, pgtype.ByteaOID)
+			sendRow(backend, start, null)
 		}
 		for range strings.Count(query.String, "write") {
-			sendRow(backend, pgtype.Int8OID, pgtype.ByteaOID, pgtype.TimestamptzOID)
+			sendRow(backend, version, null, start)
 		}
 	}
 }
 
-func sendRow(backend *pgproto3.Backend, types ...uint32) {
-	values := map[uint32][]byte{pgtype.Int8OID: []byte("1"), pgtype.TimestamptzOID: []byte("2000-01-01 00:00:00+00")}
+type cell struct {
+	oid  uint32
+	text []byte
+}
+
+func sendRow(backend *pgproto3.Backend, cells ...cell) {
 	var description pgproto3.RowDescription
 	var row pgproto3.DataRow
-	for _, oid := range types {
-		description.Fields = append(description.Fields, pgproto3.FieldDescription{DataTypeOID: oid})
-		row.Values = append(row.Values, values[oid])
+	for _, c := range cells {
+		description.Fields = append(description.Fields, pgproto3.FieldDescription{DataTypeOID: c.oid})
+		row.Values = append(row.Values, c.text)
 	}
 	backend.Send(&description)
 	backend.Send(&row)

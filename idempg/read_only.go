@@ -41,7 +41,7 @@ func (s *Store) orCurrent(ctx context.Context, key []byte, made outcome) outcome
 	var found outcome
 	err := s.ask(ctx, func(ctx context.Context, conn *pgxpool.Conn) error {
 		query := "SELECT version, data FROM (" + s.sql.get + ") AS found WHERE version IS NOT NULL AND NOT " + s.staleSQL()
-		return conn.QueryRow(ctx, query, key).Scan(&found.version, &found.current)
+		return conn.QueryRow(ctx, query, key).Scan(&found.version, (*bytea)(&found.current))
 	})
 	if err != nil {
 		return made

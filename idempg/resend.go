@@ -40,7 +40,7 @@ func (s *Store) writeRecord(ctx context.Context, rec *idem.Record, c *change) ou
 		return first
 	}
 	var version uint64
-	var data []byte
+	var data bytea
 	err := s.ask(limited, func(ctx context.Context, conn *pgxpool.Conn) error {
 		return conn.QueryRow(ctx, s.sql.settled, c.key).Scan(&version, &data) // its lock waits for the standbys
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path"
 	"strings"
 	"sync"
 	"syscall"
@@ -46,6 +47,9 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// substitutes maps the name of a test to the *pgxpool.Pool that sharedPool gives its subtests.
+var substitutes sync.Map
+
 // sharedPool returns a pool on the shared server.
 func sharedPool(t testing.TB) *pgxpool.Pool {
 	t.Helper()
@@ -56,6 +60,11 @@ func sharedPool(t testing.TB) *pgxpool.Pool {
 		}
 	})
 	require.NoError(t, shared.err)
+	for name := t.Name(); name != "."; name = path.Dir(name) {
+		if pool, ok := substitutes.Load(name); ok {
+			return pool.(*pgxpool.Pool)
+		}
+	}
 	return shared.pool
 }
 
