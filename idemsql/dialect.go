@@ -3,6 +3,7 @@ package idemsql
 import (
 	"context"
 	"database/sql"
+	"encoding/hex"
 	"fmt"
 	"strconv"
 	"strings"
@@ -43,6 +44,7 @@ type dialect struct {
 	schema   string
 	now      string // the database's time in seconds since 1970
 	numbered bool   // placeholders are $1, $2, …
+	hexBytes bool   // binary columns are read in hexadecimal
 	lockDDL  string // serializes CreateTable, where IF NOT EXISTS does not
 	verify   string // counts 1 if the table is transactional and its key unique and binary; "" where claim checks enough
 
@@ -53,7 +55,7 @@ type dialect struct {
 
 const (
 	insert  = "INSERT INTO idem_markers (idem_key, token, record, expires_at) VALUES (?, ?, ?, {now} + ?) "
-	columns = "token, record, expires_at, {now}"
+	columns = "{token}, {record}, expires_at, {now}"
 	upsert  = insert + "ON CONFLICT (idem_key) DO UPDATE SET token = idem_markers.token RETURNING " + columns
 )
 
@@ -63,6 +65,8 @@ var (
 	postgres = newDialect(dialect{
 		schema: PostgresSchema, now: "floor(extract(epoch FROM statement_timestamp()))::bigint", numbered: true, claim: upsert,
 		lockDDL: "SELECT pg_advisory_xact_lock(x'6964656d73716c'::bigint);",
+		// Where results arrive as text, as behind a pooler, pgx cannot read bytea_output = escape.
+		hexBytes: true,
 	})
 
 	// The number of affected rows cannot identify an insert, because it depends on the connection's CLIENT_FOUND_ROWS.
@@ -83,12 +87,39 @@ func newDialect(d dialect) *dialect {
 	return &d
 }
 
-// bind translates {now} and the placeholders of a statement.
+// bind translates {now}, the placeholders and the binary result columns of a statement. Those are
+// written in braces, and scanned through binary.
 func (d *dialect) bind(query string) string {
 	for n := 1; d.numbered && strings.Contains(query, "?"); n++ {
 		query = strings.Replace(query, "?", "$"+strconv.Itoa(n), 1)
 	}
+	for _, column := range []string{"idem_key", "token", "record"} {
+		result := column
+		if d.hexBytes {
+			result = "encode(" + column + ", 'hex')"
+		}
+		query = strings.ReplaceAll(query, "{"+column+"}", result)
+	}
 	return strings.ReplaceAll(query, "{now}", d.now)
+}
+
+// binary returns the scan target that stores a binary result column in value.
+func (d *dialect) binary(value *[]byte) sql.Scanner { return binaryColumn{value, d.hexBytes} }
+
+type binaryColumn struct {
+	value *[]byte
+	isHex bool
+}
+
+// Scan implements sql.Scanner.
+func (c binaryColumn) Scan(src any) error {
+	var column sql.Null[[]byte]
+	err := column.Scan(src)
+	if err == nil && c.isHex {
+		column.V, err = hex.AppendDecode(nil, column.V)
+	}
+	*c.value = column.V
+	return err
 }
 
 // detect asks the database what it is. Unlike the driver's type, that also works through wrappers for tracing.

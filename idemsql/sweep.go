@@ -80,7 +80,7 @@ func (t table) sweep(ctx context.Context, store idem.Store, after position) ([]p
 }
 
 func (t table) expired(ctx context.Context, d *dialect, after position) (batch []position, err error) {
-	rows, err := t.db.QueryContext(ctx, d.bind(`SELECT expires_at, idem_key FROM idem_markers
+	rows, err := t.db.QueryContext(ctx, d.bind(`SELECT expires_at, {idem_key} FROM idem_markers
 		WHERE expires_at <= {now} AND expires_at >= ? AND (expires_at > ? OR idem_key > ?)
 		ORDER BY expires_at, idem_key LIMIT `+strconv.Itoa(sweepBatch)), after.expires, after.expires, after.key)
 	if err != nil {
@@ -89,7 +89,7 @@ func (t table) expired(ctx context.Context, d *dialect, after position) (batch [
 	defer func() { _ = rows.Close() }() // rows.Err reports its error
 	for rows.Next() {
 		var p position
-		if err := rows.Scan(&p.expires, &p.key); err != nil {
+		if err := rows.Scan(&p.expires, d.binary(&p.key)); err != nil {
 			return nil, err
 		}
 		batch = append(batch, p)

@@ -21,6 +21,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemsql"
 	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 const sqliteSettings = "?_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)"
@@ -118,6 +119,16 @@ func onEach(t *testing.T, test func(*testing.T, *database)) {
 		t.Run(driver, func(t *testing.T) {
 			t.Parallel()
 			test(t, newDatabase(t, driver))
+		})
+	}
+	for _, mode := range []string{"exec", "simple_protocol"} { // in these, results arrive as text
+		t.Run("pgx_"+mode, func(t *testing.T) {
+			if mode != "exec" {
+				needs.Time(t)
+			}
+			t.Parallel()
+			settings := " bytea_output=escape DateStyle='SQL, DMY' default_query_exec_mode=" + mode
+			test(t, open(t, "pgx", newDatabase(t, "pgx").address+settings))
 		})
 	}
 }
