@@ -39,6 +39,8 @@ const statusLate = 1
 // every byte of a string that it makes. All changes of a script have the same version, since none of them can know that of another. Versions are
 // whole numbers below 2^53 until the year 2255, which Lua keeps exactly.
 //
+// The changes stand even if the user may not publish them, so that is no error: see channelWarning.
+//
 // A primary that rejects writes still shows the record that is in the way of a claim. A replica does not, because its copy may be stale.
 //
 // A server without memory refuses what takes some, until a script has written: new records come first, so that they are
@@ -126,6 +128,6 @@ for list, members in pairs(names) do
 end
 answers[2] = ARGV[1] .. digits .. lists
 redis.call('SET', KEYS[1], answers[2])
-redis.call(ARGV[2], KEYS[2], table.concat(changed, '\n'))
+redis.pcall(ARGV[2], KEYS[2], table.concat(changed, '\n'))
 return answers
 `)

@@ -16,12 +16,14 @@ import (
 // nothing, replicas that are behind, a memory that is almost full. idemctl doctor shows them.
 func (s *Store) Warnings(ctx context.Context) []string {
 	var found []string
+	answered := false
 	for address, node := range s.client.Nodes() {
 		info, err := s.infoOf(ctx, node)
 		if err != nil {
 			found = append(found, fmt.Sprintf("redis %s does not answer: %v", address, err))
 			continue
 		}
+		answered = true
 		for _, warning := range s.warningsOf(ctx, node, info) {
 			found = append(found, fmt.Sprintf("redis %s %s", address, warning))
 		}
@@ -29,11 +31,33 @@ func (s *Store) Warnings(ctx context.Context) []string {
 	if replica, _ := s.role(ctx); replica {
 		found = append(found, "redis "+replicaWarning)
 	}
+	if answered {
+		found = append(found, s.channelWarning(ctx)...)
+	}
 	slices.Sort(found) // the nodes come in any order
 	if s.unfit != nil {
 		found = append(found, inspecting.Unfit)
 	}
 	return found
+}
+
+// channelWarning returns a warning if the user may not publish changes. It publishes an empty
+// message, which names no key.
+func (s *Store) channelWarning(ctx context.Context) []string {
+	var answers []rueidis.RedisResult
+	_, err := s.within(ctx, func(ctx context.Context) error {
+		probes := make([]rueidis.Completed, len(s.parts))
+		for i := range s.parts {
+			probes[i] = s.read(s.publish, s.parts[i].changes, "")
+		}
+		answers = s.client.DoMulti(ctx, probes...)
+		return nil
+	})
+	if err != nil || !slices.ContainsFunc(answers, func(a rueidis.RedisResult) bool { return answerBegins(a.Error(), "NOPERM") }) {
+		return nil
+	}
+	return []string{fmt.Sprintf("redis does not let this user announce changes: waiting callers poll, and other processes can briefly "+
+		"replay a purged result. Add the ACL rules &{%s* +@pubsub", s.config.Prefix)}
 }
 
 // Notes returns the reasons why a failover can lose acknowledged work. Unlike Warnings, they may be a deliberate choice.

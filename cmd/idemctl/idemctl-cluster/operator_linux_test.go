@@ -64,6 +64,7 @@ func TestOperatorGetsIn(t *testing.T) {
 		{name: "redis/starting", enter: startingRedis(time.Hour, false), access: inaccessible, cause: "redis is starting", next: "try again", slow: true},
 		{name: "redis/starts in time", enter: startingRedis(2*time.Second, false), access: everything, slow: true},
 		{name: "redis/documented ACL", enter: restrictedRedis("", false), access: everything},
+		{name: "redis/no channels", enter: restrictedRedis("&{idem*", false), access: everything, finding: "ACL rules &{idem*"},
 		{name: "redis/too narrow an ACL", enter: restrictedRedis("~{idem*", false), access: inaccessible, cause: "NOPERM", next: "README"},
 
 		{name: "sentinel/starting", enter: startingRedis(time.Hour, true), access: inaccessible, cause: "redis is starting", next: "try again", slow: true},
