@@ -103,7 +103,7 @@ func create(path string, fill func(*bolt.Tx) error) error {
 		err = fmt.Errorf("directory %s: %w", filepath.Dir(path), at.Err) // the temporary name says nothing to anybody
 	}
 	if err != nil {
-		return fmt.Errorf("create %s: %w", path, explainMmap(err, temporary, false))
+		return fmt.Errorf("create %s: %w", path, explainUnsupported(err, temporary, false))
 	}
 	err = errors.Join(db.Update(fill), db.Close(), durable.SyncParents(filepath.Dir(path)))
 	if err == nil {

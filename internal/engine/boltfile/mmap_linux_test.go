@@ -71,3 +71,23 @@ func TestOpenExplainsRejectedMmap(t *testing.T) {
 		}
 	}
 }
+
+func TestOpenExplainsMissingLocks(t *testing.T) {
+	t.Parallel()
+	whole := content(t)
+	for _, errno := range []unix.Errno{unix.ENOSYS, unix.EOPNOTSUPP, unix.ENOLCK} {
+		for _, how := range []string{"create", "write", "visit", "read"} {
+			t.Run(unix.ErrnoName(errno)+"/"+how, func(t *testing.T) {
+				path, c := newPath(t), config()
+				c.ReadOnly, c.Visitor = how == "read", how == "visit"
+				if how != "create" {
+					require.NoError(t, os.WriteFile(path, whole, 0o600))
+				}
+				failCall(t, unix.SYS_FLOCK, errno)
+				_, err := boltfile.Open(t.Context(), path, c)
+				require.ErrorIs(t, err, errno)
+				require.ErrorContains(t, err, path+": the file system does not support locks (flock: "+errno.Error()+"); put the store")
+			})
+		}
+	}
+}

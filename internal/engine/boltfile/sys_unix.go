@@ -4,6 +4,7 @@ package boltfile
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"syscall"
@@ -25,14 +26,28 @@ const openNoFollow = syscall.O_NOFOLLOW
 // underLock calls fn while nobody else can write to the file, or returns bbolt's
 // error for a file that is locked. The lock is bbolt's own, which goes on with it.
 func underLock(f *os.File, fn func() error) error {
-	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return berrors.ErrTimeout
-	}
-	if err != nil {
+	if err := tryLock(f, syscall.LOCK_EX); err != nil {
 		return err
 	}
 	return fn()
+}
+
+// noLockErrnos are the answers of file systems without locks, such as Android's shared storage or
+// NFS without its lock service.
+var noLockErrnos = []error{syscall.ENOSYS, syscall.ENOLCK, syscall.ENOTSUP, syscall.EOPNOTSUPP}
+
+var errNoLocks = errors.New("the file system does not support locks")
+
+// tryLock takes a lock of the given kind without waiting.
+func tryLock(f *os.File, kind int) error {
+	err := syscall.Flock(int(f.Fd()), kind|syscall.LOCK_NB)
+	switch {
+	case errors.Is(err, syscall.EWOULDBLOCK):
+		return berrors.ErrTimeout
+	case isAny(err, noLockErrnos):
+		return fmt.Errorf("%w (flock: %w); put the store on a local file system that does, such as ext4", errNoLocks, err)
+	}
+	return err
 }
 
 // beginOpening does nothing, because an attempt to open the file takes the lock only once.
