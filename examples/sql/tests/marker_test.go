@@ -73,7 +73,11 @@ func TestStoredFormat(t *testing.T) {
 		_, err := d.do(host(t), "golden", func(context.Context, *sql.Tx) (string, error) { return "receipt", nil })
 		require.NoError(t, err)
 		var key, record []byte
-		require.NoError(t, d.QueryRow("SELECT idem_key, record FROM idem_markers").Scan(&key, &record))
+		reader := d
+		if d.driver == "pgx" { // unlike those of idemsql, this query needs the default
+			reader = open(t, d.driver, d.address+" bytea_output=hex")
+		}
+		require.NoError(t, reader.QueryRow("SELECT idem_key, record FROM idem_markers").Scan(&key, &record))
 		require.Equal(t, "order/golden", string(key))
 		mac := hmac.New(sha256.New, []byte("idem marker\x00order/golden"))
 		mac.Write([]byte("\x01\x06amount5"))
