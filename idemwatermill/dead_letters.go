@@ -23,7 +23,7 @@ type DeadLetter func(ctx context.Context, msg *message.Message, reason error) er
 func DeadLetters(publisher message.Publisher, topic string) DeadLetter {
 	return func(ctx context.Context, msg *message.Message, reason error) error {
 		whole := deadletter.New(ID(msg), message.SubscribeTopicFromCtx(ctx)+"/"+msg.UUID, reason, msg.Payload)
-		return whole.Publish(func(l deadletter.Letter) error {
+		publish := func(l deadletter.Letter) error {
 			// A new UUID fits every schema, and no broker drops it as a duplicate.
 			letter := message.NewMessage(watermill.NewUUID(), l.Payload)
 			if !l.Bare {
@@ -32,7 +32,20 @@ func DeadLetters(publisher message.Publisher, topic string) DeadLetter {
 			maps.Copy(letter.Metadata, l.Headers)
 			letter.SetContext(ctx)
 			return publisher.Publish(topic, letter)
+		}
+		var last deadletter.Letter
+		var lastErr error
+		err := whole.Publish(func(l deadletter.Letter) error {
+			last, lastErr = l, publish(l)
+			return lastErr
 		}, func(error) bool { return ctx.Err() == nil }) // Watermill does not classify errors
+		if err != nil || lastErr == nil {
+			return err
+		}
+		// The broker has the payload but refused the metadata. That was an outage, unless it
+		// accepts the same letter without the metadata.
+		last.Bare = true
+		return publish(last)
 	}
 }
 
