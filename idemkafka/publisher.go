@@ -18,6 +18,9 @@ import (
 //
 // An event that Kafka refuses is tried again and then parked. If the brokers or the topic are away events wait, in order, without being parked.
 // A missing topic fails the attempt immediately, so that events for other topics do not wait for it.
+//
+// The client must keep kgo.AllISRAcks, its default, and must not be transactional. Otherwise it
+// reports success for records that Kafka can still lose.
 func Publisher(client *kgo.Client, topic func(outbox.Event) string) func(context.Context, outbox.Event) error {
 	p := &producer{client: client}
 	return func(ctx context.Context, e outbox.Event) error {
