@@ -19,10 +19,11 @@ import (
 // hangLimit only ends a test that hangs. It exceeds the longest default backoff plus AckWait.
 const hangLimit = 5 * time.Minute
 
-// installedServer is a process of the system's nats-server, on loopback and otherwise with its defaults.
+// installedServer is a process of nats-server, on loopback and otherwise with its defaults.
 type installedServer struct {
 	binary, dir, port string
-	kill              func() // sends SIGKILL and waits
+	args              []string // additional flags
+	kill              func()   // sends SIGKILL and waits
 }
 
 func newInstalledServer(t *testing.T) *installedServer {
@@ -43,7 +44,8 @@ var serverReady = regexp.MustCompile(`(?s)client connections on 127\.0\.0\.1:(\d
 func (s *installedServer) start(t *testing.T) {
 	t.Helper()
 	logFile := filepath.Join(t.TempDir(), "log")
-	process := exec.Command(s.binary, "-js", "-sd", s.dir, "-a", "127.0.0.1", "-p", s.port, "-l", logFile)
+	args := []string{"-js", "-sd", s.dir, "-a", "127.0.0.1", "-p", s.port, "-l", logFile}
+	process := exec.Command(s.binary, append(args, s.args...)...)
 	require.NoError(t, process.Start())
 	s.kill = sync.OnceFunc(func() {
 		_ = process.Process.Kill()
