@@ -248,7 +248,7 @@ func TestAdviceOnCutOutput(t *testing.T) {
 			{run + "--allow-incomplete" + daemon + " >/dev/null", 0, "^$"},
 		}},
 		"file": {runs: 2, calls: []call{
-			{run + "--allow-incomplete" + daemon + " >out", 74, "pass --force.*do not send standard output to a file or pipe"},
+			{run + "--allow-incomplete" + daemon + " >out", 74, "pass --force.*log, do not send standard output to a file or pipe"},
 			{run + "--force" + quiet, 0, "^$"},
 			{run + quiet, 0, "^$"},
 		}},

@@ -1,30 +1,30 @@
 package run
 
 import (
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 )
 
-// errCutReplay is the error of a replay. Changing the command would not repair its record.
-var errCutReplay = fmt.Errorf("%w: pass --allow-incomplete to accept the record, or --force to run the command again", runner.ErrCut)
-
 // reportCut explains that this call lost the output of a background process. It returns the text
 // of the error, or "" if the user accepts the loss.
 func (r *onceRun) reportCut() string {
-	accept := "--allow-incomplete"
-	switch {
-	case isFileOrPipe(r.App.Out): // its reader would take the cut output for the whole
-		accept = "--allow-incomplete and do not send standard output to a file or pipe"
-	case r.flags.incomplete:
-		r.App.Note("idemctl: %v", runner.ErrCut)
+	var accept []string
+	if !r.flags.incomplete {
+		accept = append(accept, "pass --allow-incomplete")
+	}
+	if isFileOrPipe(r.App.Out) { // its reader would take the cut output for the whole
+		accept = append(accept, "do not send standard output to a file or pipe")
+	}
+	if len(accept) == 0 {
+		r.App.Note("idemctl: %v, which may terminate it: %s", runner.ErrCut, runner.CutAdvice)
 		return ""
 	}
-	return r.tell("%w: %s, and pass --force if it must run again now. If the output is only a daemon's log, pass %s",
-		runner.ErrCut, runner.CutAdvice, accept)
+	return r.tell("%w, which may terminate it: %s, and pass --force if it must run again now. To accept the loss of a daemon's log, %s",
+		runner.ErrCut, runner.CutAdvice, strings.Join(accept, " and "))
 }
 
 // isFileOrPipe also reports true for a writer that it cannot examine.
