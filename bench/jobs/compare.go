@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -91,9 +92,20 @@ func output(ctx context.Context, dir string, args ...string) (string, error) {
 	return finish(command(ctx, dir, args...))
 }
 
+// build compiles a program with the flags in .goreleaser.yaml, and installs a copy as binary. It
+// omits the version stamp, which a baseline's tree cannot provide.
 func build(ctx context.Context, tree, source, binary string) error {
-	_, err := output(ctx, tree, "env", "CGO_ENABLED=0", "go", "build", "-buildvcs=false", "-o", binary, source)
-	return err
+	linked := binary + ".linked"
+	_, err := output(ctx, tree, "env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", linked, source)
+	if err != nil {
+		return err
+	}
+	// A file as the linker leaves it in the page cache costs more to start than an installed one.
+	program, err := os.ReadFile(linked)
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(binary, program, 0o700), os.Remove(linked))
 }
 
 func installed(program string) bool {
