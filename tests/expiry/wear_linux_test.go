@@ -98,6 +98,7 @@ func BenchmarkWear(b *testing.B) {
 	perKey("shared-5000-keys", 1, 5000, shared)
 	measure("idle", "B/hour", idleHour)
 	b.Run("steady", steadyWear)
+	b.Run("size", diskSize)
 }
 
 // idleHour runs the 60 janitor rounds of an hour without the minutes between them.

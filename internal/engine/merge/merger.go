@@ -19,6 +19,7 @@ type Merger struct {
 	w *writer.Writer
 
 	stuck      atomic.Bool  // a flush has found no space, and has not succeeded since
+	grown      atomic.Bool  // see RunAdded
 	dropped    atomic.Int64 // items that were removed, and that TakeDropped has not returned
 	merging    sync.RWMutex // held by MergeAll, and shared by other merges
 	background *compactor   // nil unless it was started

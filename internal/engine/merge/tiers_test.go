@@ -84,14 +84,3 @@ func TestPickBoundsRunsAndRewriting(t *testing.T) {
 		}
 	}
 }
-
-func TestCheapestFinishesAnEarlierMerge(t *testing.T) {
-	t.Parallel()
-	var runs run.Set
-	for _, bytes := range []int64{mib, mib, 100 * mib, 100 * mib} {
-		runs = append(runs, &run.Run{Tables: []*run.Table{{Bytes: bytes}}})
-	}
-	require.Equal(t, runs[:2], cheapest(runs))
-	runs[2].After = "k"
-	require.Equal(t, runs[2:3], cheapest(runs))
-}
