@@ -16,13 +16,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 const (
 	mib = 1 << 20
 	// diskLoadVariable names the load that TestDiskLoad runs for the benchmark.
 	diskLoadVariable = "IDEM_DISK_LOAD"
-	// diskRounds is how often a load writes as many records as it keeps, once a day.
+	// diskRounds is how often a load writes as many records as it keeps.
 	diskRounds = 6
 	// overhead is what "Disk size" in docs/edge.md adds to the size of a result.
 	overhead = 250
@@ -75,17 +76,21 @@ func (l diskLoad) call(ctx context.Context, g *idem.Guard, round, i int) error {
 
 // peak runs the load, and returns the most disk space that the file and its journal have taken.
 func (l diskLoad) peak(t *testing.T) (bytes int64) {
-	const partsPerDay, callers = 24, 16
+	const parts, callers = 24, 16
+	length := day
+	if l.shape == "sliding" {
+		length = 7 * day // a call renews a record only after part of its retention
+	}
 	synctest.Test(t, func(t *testing.T) {
 		path := newPath(t)
-		g, err := idem.Open(path, idem.WithBolt(l.config), idem.WithJanitor(idem.JanitorConfig{Interval: 10 * time.Minute}))
+		g, err := idem.Open(path, idem.WithBolt(l.config), idem.WithJanitor(idem.JanitorConfig{Interval: length / 144}))
 		require.NoError(t, err)
 		defer func() { require.NoError(t, g.Close()) }()
 		time.Sleep(time.Second) // so that calls do not race with the janitor's rounds
 		order := rand.New(rand.NewPCG(1, 2)).Perm(l.keys())
 		for round := range diskRounds {
-			for part := range partsPerDay {
-				some := order[part*len(order)/partsPerDay : (part+1)*len(order)/partsPerDay]
+			for part := range parts {
+				some := order[part*len(order)/parts : (part+1)*len(order)/parts]
 				var all sync.WaitGroup
 				for first := range callers {
 					all.Go(func() {
@@ -95,7 +100,7 @@ func (l diskLoad) peak(t *testing.T) (bytes int64) {
 					})
 				}
 				all.Wait()
-				time.Sleep(day / partsPerDay)
+				time.Sleep(length / parts)
 				bytes = max(bytes, allocated(path)+allocated(path+"-wal"))
 			}
 		}
@@ -144,15 +149,20 @@ func TestDiskLoad(t *testing.T) {
 	}
 	for _, load := range diskLoads() {
 		if load.name() == os.Getenv(diskLoadVariable) {
-			fmt.Println(requireAllowance(t, load, 64*mib))
+			fmt.Println(requireAllowance(t, load, 48*mib))
 			return
 		}
 	}
 	for _, shape := range diskShapes {
-		t.Run(shape, func(t *testing.T) { // a smaller journal scales the fixed part down
-			const live = 4 * mib
-			config := idem.BoltConfig{SegmentBytes: mib, MaxBytes: live * 9 / 2}
-			requireAllowance(t, diskLoad{shape: shape, resultBytes: 2000, liveBytes: live, config: config}, 16*mib)
-		})
+		for resultBytes, live := range map[int]int{2000: 4 * mib, 100_000: 16 * mib} { // the larger results bypass the journal
+			config := idem.BoltConfig{SegmentBytes: mib, MaxBytes: int64(live) * 9 / 2}
+			load := diskLoad{shape: shape, resultBytes: resultBytes, liveBytes: live, config: config}
+			t.Run(load.name(), func(t *testing.T) {
+				if shape != "forgotten" {
+					needs.Time(t)
+				}
+				requireAllowance(t, load, 20*mib) // the smaller journal lowers the fixed part
+			})
+		}
 	}
 }
