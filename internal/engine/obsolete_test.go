@@ -33,7 +33,7 @@ func (v *bulkVisitor) runBytes() (n int64) {
 
 func TestReplacedAndRemovedItemsAreMerged(t *testing.T) {
 	t.Parallel()
-	const items, size = 2 * format.ShortCensus, 1500
+	const items, size = 2 * format.ShortCensus, 2500
 	for name, spacing := range map[string]time.Duration{"loaded census": 0, "long census": time.Minute} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
