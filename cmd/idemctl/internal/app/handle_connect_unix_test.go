@@ -27,7 +27,7 @@ func TestWaitingCallNoticesAService(t *testing.T) {
 	record.CreatedAt, record.UpdatedAt = time.Now(), time.Now()
 	calls := map[string]func(context.Context, *Handle) error{
 		"opening": func(ctx context.Context, h *Handle) error {
-			fresh := h.Patient(time.Hour)
+			fresh := h.WithLockTimeout(time.Hour)
 			defer fresh.Close()
 			_, err := fresh.Create(ctx, record)
 			return err
@@ -65,10 +65,10 @@ func TestWaitingCallNoticesAService(t *testing.T) {
 				results[fmt.Sprintf("%s, access %d, read-only %t", name, access, readOnly)] = result
 				go func() {
 					served := make(chan error)
-					time.AfterFunc(2*serviceLook, func() {
+					time.AfterFunc(2*serviceProbeInterval, func() {
 						err := os.Rename(socket+".later", socket)
 						if readOnly { // the call must keep its place until this service ends
-							time.Sleep(2 * serviceLook)
+							time.Sleep(2 * serviceProbeInterval)
 							err = errors.Join(err, service.Close())
 						}
 						served <- err
@@ -102,7 +102,7 @@ func TestOnlyAJobOutlastsAFullSocket(t *testing.T) {
 			defer func() { require.NoError(t, socket.Close()) }()
 			require.NoError(t, socket.SetDeadline(time.Now().Add(time.Minute)))
 
-			err = h.untilServed(t.Context(), func(context.Context) error {
+			err = h.untilServiceAnswers(t.Context(), func(context.Context) error {
 				for range 3 { // a later connection shows that the earlier failures were noticed
 					conn, err := socket.Accept()
 					require.NoError(t, err)

@@ -41,8 +41,9 @@ func (a *App) ExplainWaits(signalled context.Context) (stop func()) {
 	}
 }
 
-// explaining runs call for ExplainWaits. A job waits if a call is slow, or fails in a way that the guard retries.
-func (h *Handle) explaining(ctx context.Context, call func() error) error {
+// withWaitNote runs call for ExplainWaits. A job waits if a call is slow, or fails in a way that
+// the guard retries.
+func (h *Handle) withWaitNote(ctx context.Context, call func() error) error {
 	w := h.app.waits
 	if w == nil || !h.isLocalJob() {
 		return call()

@@ -29,7 +29,7 @@ func (r *Call) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *runn
 	defer context.AfterFunc(rest, func() { stop(context.Cause(rest)) })()
 	store := r.Store
 	if r.App.Flags.LockTimeout < HeldTime {
-		store = r.Store.Patient(HeldTime)
+		store = r.Store.WithLockTimeout(HeldTime)
 		defer store.Close()
 	}
 	err := r.announce(at, func(mark idem.Record) (idem.Record, error) { return chunks.Create(ctx, store.ForGuard(), mark) })

@@ -17,7 +17,7 @@ import (
 // dispatcher is the state of the items that a batch has taken.
 type dispatcher struct {
 	queue     *itemQueue
-	portion   portion
+	limits    callLimits
 	output    batchOutput
 	nextStart time.Time      // with --delay
 	working   sync.WaitGroup // the tasks that workers have
@@ -50,7 +50,7 @@ type task struct {
 // process works through the list. The end of ctx stops the running items.
 func (b *batch) process(ctx context.Context) {
 	b.taken = map[itemDigest]struct{}{}
-	b.portion.limit, b.portion.maxFailures = b.flags.limit, b.flags.maxFailures
+	b.limits.limit, b.limits.maxFailures = b.flags.limit, b.flags.maxFailures
 	defer b.openOutput()()
 	defer b.publishSize()()
 	if wantsProgress(b.app) {
@@ -80,7 +80,7 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 	defer workers.Wait()
 	work, slots := make(chan task), 0
 	defer close(work)
-	for b.starting.Err() == nil && !b.portion.full() {
+	for b.starting.Err() == nil && !b.limits.full() {
 		j, ok := next()
 		if !ok {
 			return
@@ -108,7 +108,7 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 		case o.status != itemPending:
 			b.finish(ctx, j, o)
 		case b.flags.dryRun:
-			b.portion.taken.Add(1)
+			b.limits.taken.Add(1)
 			j.out.preview()
 			b.finish(ctx, j, o)
 		default:
@@ -131,7 +131,7 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 // depends on it.
 func (b *batch) start(j task, work chan<- task) {
 	if b.flags.delay == 0 && !b.mayFailFast(j.item) {
-		b.hand(j, work)
+		b.sendToWorker(j, work)
 		return
 	}
 	if !app.Sleep(b.starting, time.Until(b.nextStart)) {
@@ -139,14 +139,14 @@ func (b *batch) start(j task, work chan<- task) {
 		return
 	}
 	j.started = make(chan bool, 1)
-	b.hand(j, work)
+	b.sendToWorker(j, work)
 	if <-j.started {
 		b.nextStart = time.Now().Add(b.flags.delay)
 	}
 }
 
-func (b *batch) hand(j task, work chan<- task) {
-	b.portion.reserve()
+func (b *batch) sendToWorker(j task, work chan<- task) {
+	b.limits.reserve()
 	b.working.Add(1)
 	work <- j
 }
@@ -157,7 +157,7 @@ func (b *batch) awaitPrevious(ctx context.Context) bool {
 	if b.awaitOthers(ctx); b.report.sum.InProgress > 0 {
 		b.stop(errFailFast)
 	}
-	return b.starting.Err() == nil && !b.portion.full()
+	return b.starting.Err() == nil && !b.limits.full()
 }
 
 // mayFailFast reports whether an earlier call may have left the item in a state that stops the batch. Other slots must not start
@@ -183,7 +183,7 @@ func (b *batch) work(ctx context.Context, j task, slot int) {
 			return
 		}
 		announced = true
-		if b.portion.decide(runs); started != nil {
+		if b.limits.decide(runs); started != nil {
 			started <- runs
 		}
 	}
@@ -235,7 +235,7 @@ func (b *batch) finish(ctx context.Context, j task, o itemOutcome) {
 	if b.flags.failFast && b.failsFast(o) {
 		b.stop(errFailFast)
 	}
-	if b.portion.exhausts(o) {
+	if b.limits.exhausts(o) {
 		b.stop(errMaxFailures)
 	}
 	b.mu.Lock()
@@ -268,7 +268,7 @@ func (b *batch) awaitOthers(ctx context.Context) {
 	const poll, quietRounds = 100 * time.Millisecond, 10
 	began := time.Now().Add(-b.waited)
 	defer func() { b.waited = time.Since(began) }()
-	for round := 0; len(b.elsewhere) > 0 && b.starting.Err() == nil && !b.portion.full(); round++ {
+	for round := 0; len(b.elsewhere) > 0 && b.starting.Err() == nil && !b.limits.full(); round++ {
 		if round > 0 && (b.flags.dryRun || b.flags.WaitSet && time.Since(began) >= b.flags.waitOthers || !app.Sleep(b.starting, poll)) {
 			break
 		}
@@ -287,7 +287,7 @@ func (b *batch) awaitOthers(ctx context.Context) {
 		b.elsewhere = append(b.elsewhere, again...)
 	}
 	for _, j := range b.elsewhere {
-		if b.portion.full() {
+		if b.limits.full() {
 			b.leave(j)
 		} else {
 			b.report.count(b.key(j.item), itemOutcome{status: itemElsewhere})

@@ -13,14 +13,15 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/placeholder"
 )
 
-// meaningPrefix starts the Note in which the record of a scope's command holds a digest of what the command meant. The fingerprint
-// cannot hold it, because earlier releases would take another part for a changed command.
-const meaningPrefix = "command lines "
+// commandDigestPrefix starts the Note in which the record of a scope's command holds a digest of
+// what the command meant. The fingerprint cannot hold it, because earlier releases would take
+// another part for a changed command.
+const commandDigestPrefix = "command lines "
 
-func (b *batch) meaningNote(t template) string {
+func (b *batch) commandDigestNote(t template) string {
 	mac := hmac.New(sha256.New, b.store.Secret())
-	mac.Write([]byte(meaningPrefix + t.meaning()))
-	return meaningPrefix + hex.EncodeToString(mac.Sum(nil)[:16])
+	mac.Write([]byte(commandDigestPrefix + t.meaning()))
+	return commandDigestPrefix + hex.EncodeToString(mac.Sum(nil)[:16])
 }
 
 func (t template) sameLines(other template) bool { return t.meaning() == other.meaning() }
@@ -46,7 +47,7 @@ func (t template) releasedReadings() (readings []template) {
 // had other arguments, and several if its records cannot tell. No two of them have the same meaning.
 func (b *batch) recordedReadings(ctx context.Context, old *idem.Record) (meant []template, err error) {
 	current := b.list.command
-	if old.Note == b.meaningNote(current) {
+	if old.Note == b.commandDigestNote(current) {
 		return []template{current}, nil
 	}
 	for _, reading := range current.releasedReadings() {
@@ -55,8 +56,8 @@ func (b *batch) recordedReadings(ctx context.Context, old *idem.Record) (meant [
 			return nil, err
 		}
 		matches := old.Fingerprint.Equal(fp)
-		if strings.HasPrefix(old.Note, meaningPrefix) {
-			matches = old.Note == b.meaningNote(reading)
+		if strings.HasPrefix(old.Note, commandDigestPrefix) {
+			matches = old.Note == b.commandDigestNote(reading)
 		}
 		if matches && !slices.ContainsFunc(meant, reading.sameLines) {
 			meant = append(meant, reading)

@@ -65,7 +65,7 @@ func newLedger(urged context.Context, store ledgerStore, s ledgerSettings) *ledg
 	l.watcher.Go(func() {
 		select {
 		case <-urged.Done():
-			app.Sleep(l.ctx, restTime)
+			app.Sleep(l.ctx, windDownTime)
 			l.cancel()
 		case <-l.ctx.Done():
 		}
@@ -109,8 +109,9 @@ func (l *ledger) scanHolders(ctx context.Context, visit func(*idem.Record) error
 	return nil
 }
 
-// fading reports whether the scope has records, all of which expire within half the retention. left is the time until the last does.
-func (l *ledger) fading() (left time.Duration, fading bool) {
+// expiresSoon reports whether the scope has records, all of which expire within half the retention.
+// left is the time until the last does.
+func (l *ledger) expiresSoon() (left time.Duration, expiresSoon bool) {
 	now, errLasts := idem.StoreNow(l.store), errors.New("a record lasts longer")
 	err := l.scanHolders(l.ctx, func(rec *idem.Record) error {
 		left = max(left, rec.ExpiresAt.Sub(now))

@@ -19,15 +19,17 @@ import (
 )
 
 const (
-	// turnScope holds a lock named SCOPE/RANDOM for each call of a calendar period that is in progress. This is a stored format.
-	turnScope = "each.call"
+	// periodLockScope holds a lock named SCOPE/RANDOM for each call of a calendar period that is in
+	// progress. This is a stored format.
+	periodLockScope = "each.call"
 	// renewalPoll is how often a call that was suspended checks whether its lock has been renewed.
 	renewalPoll = 20 * time.Millisecond
 )
 
-// turn keeps the calls of different periods of a job apart, while those of one period share the work. A call announces itself with
-// a lock and then looks for the others, so that of two calls that start together at least one yields.
-type turn struct {
+// periodLock keeps the calls of different periods of a job apart, while those of one period share
+// the work. A call announces itself with a lock and then looks for the others, so that of two calls
+// that start together at least one yields.
+type periodLock struct {
 	store  idem.Store
 	flags  *eachFlags
 	locks  *lock.Locks
@@ -42,7 +44,7 @@ type rival struct {
 	survivors string // describes a command that has outlived the call
 }
 
-func newTurn(store idem.Store, f *eachFlags) (*turn, error) {
+func newPeriodLock(store idem.Store, f *eachFlags) (*periodLock, error) {
 	guard, err := idem.New(store) // the guard of the items would keep a released lock, as it keeps failures
 	if err != nil {
 		return nil, err
@@ -51,20 +53,20 @@ func newTurn(store idem.Store, f *eachFlags) (*turn, error) {
 	if f.LeaseSet {
 		opts = append(opts, lock.WithTTL(f.Lease))
 	}
-	locks, err := lock.New(guard, turnScope, opts...)
-	return &turn{store: store, flags: f, locks: locks}, err
+	locks, err := lock.New(guard, periodLockScope, opts...)
+	return &periodLock{store: store, flags: f, locks: locks}, err
 }
 
-// await takes the turn. It waits until the period ends, or for --wait if that is given and shorter. A call that has not waited keeps
-// its period, so that one at the last moment is not lost.
-func (t *turn) await(ctx context.Context, note func(string)) error {
-	f, began := t.flags, time.Now()
+// await takes the lock. It waits until the period ends, or for --wait if that is given and shorter.
+// A call that has not waited keeps its period, so that one at the last moment is not lost.
+func (l *periodLock) await(ctx context.Context, note func(string)) error {
+	f, began := l.flags, time.Now()
 	limit := f.period.End
 	if deadline := began.Add(f.waitOthers); f.WaitSet && deadline.Before(limit) {
 		limit = deadline
 	}
 	for first := true; ; first = false {
-		other, err := t.take(ctx)
+		other, err := l.take(ctx)
 		if err != nil || other.scope == "" {
 			return err
 		}
@@ -79,31 +81,31 @@ func (t *turn) await(ctx context.Context, note func(string)) error {
 		if !onceper.Pause(ctx, left) {
 			return context.Cause(ctx)
 		}
-		t.waited = time.Since(began)
+		l.waited = time.Since(began)
 		if f.periodEnded() {
 			return app.Fail(app.ExitRunInProgress, currentPeriodAdvice, "%s did not run: %w, %s%s", f.Scope, onceper.ErrEnded, other.scope, other.survivors)
 		}
 	}
 }
 
-// take takes the turn unless there is a rival. It looks again after it has yielded: of two calls that yield to each other, the last
-// to withdraw must run even with --wait 0.
-func (t *turn) take(ctx context.Context) (rival, error) {
+// take takes the lock unless there is a rival. It looks again after it has yielded: of two calls
+// that yield to each other, the last to withdraw must run even with --wait 0.
+func (l *periodLock) take(ctx context.Context) (rival, error) {
 	for {
-		other, err := t.findRival(ctx)
+		other, err := l.findRival(ctx)
 		if err != nil || other.scope != "" {
 			return other, err
 		}
-		t.key = idem.Key{Scope: turnScope, ID: t.flags.Scope + "/" + rand.Text()}
-		t.held, err = t.locks.TryLock(ctx, t.key.ID)
+		l.key = idem.Key{Scope: periodLockScope, ID: l.flags.Scope + "/" + rand.Text()}
+		l.held, err = l.locks.TryLock(ctx, l.key.ID)
 		if err != nil {
 			return rival{}, err
 		}
-		other, err = t.findRival(ctx)
+		other, err = l.findRival(ctx)
 		if err == nil && other.scope == "" {
 			return rival{}, nil
 		}
-		t.release()
+		l.release()
 		if err != nil {
 			return rival{}, err
 		}
@@ -114,21 +116,21 @@ func (t *turn) take(ctx context.Context) (rival, error) {
 }
 
 // findRival reads the locks of the job, and removes those that killed calls have left.
-func (t *turn) findRival(ctx context.Context) (rival, error) {
-	calls := idem.Key{Scope: turnScope, ID: period.Scope(t.flags.jobName, "")}
-	for rec, err := range t.store.Scan(ctx, idem.Query{Prefix: calls.String()}) {
+func (l *periodLock) findRival(ctx context.Context) (rival, error) {
+	calls := idem.Key{Scope: periodLockScope, ID: period.Scope(l.flags.jobName, "")}
+	for rec, err := range l.store.Scan(ctx, idem.Query{Prefix: calls.String()}) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return rival{}, err
 		}
 		scope, _, _ := strings.Cut(rec.Key.ID, "/")
-		if err != nil || rec.BuiltinKind() != kind.Lock || !period.SameSchedule(scope, t.flags.Scope) {
+		if err != nil || rec.BuiltinKind() != kind.Lock || !period.SameSchedule(scope, l.flags.Scope) {
 			continue
 		}
 		other := rival{scope: scope}
-		if !onceper.Active(t.store, rec) {
-			other, err = t.removeAbandoned(ctx, rec, scope)
+		if !onceper.Active(l.store, rec) {
+			other, err = l.removeAbandoned(ctx, rec, scope)
 		}
-		if err != nil || other.scope != "" && scope != t.flags.Scope {
+		if err != nil || other.scope != "" && scope != l.flags.Scope {
 			return other, err
 		}
 	}
@@ -136,18 +138,18 @@ func (t *turn) findRival(ctx context.Context) (rival, error) {
 }
 
 // removeAbandoned removes the lock of a call that is gone, unless an item of its scope is still running.
-func (t *turn) removeAbandoned(ctx context.Context, abandoned idem.Record, scope string) (rival, error) {
-	for rec, err := range scanScope(ctx, t.store, scope) {
+func (l *periodLock) removeAbandoned(ctx context.Context, abandoned idem.Record, scope string) (rival, error) {
+	for rec, err := range scanScope(ctx, l.store, scope) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return rival{}, err
 		} else if err != nil {
 			continue
 		}
-		if survivors := resolve.StillRunning(&rec); survivors != "" || onceper.Active(t.store, rec) {
+		if survivors := resolve.StillRunning(&rec); survivors != "" || onceper.Active(l.store, rec) {
 			return rival{scope: scope, survivors: survivors}, nil
 		}
 	}
-	err := t.store.Delete(ctx, abandoned.Key, abandoned.Version)
+	err := l.store.Delete(ctx, abandoned.Key, abandoned.Version)
 	switch {
 	case errors.Is(err, idem.ErrConflict): // the call has resumed
 		return rival{scope: scope}, nil
@@ -157,15 +159,15 @@ func (t *turn) removeAbandoned(ctx context.Context, abandoned idem.Record, scope
 	return rival{}, err
 }
 
-// confirm returns an error if the call has lost its turn. It asks the store, because a call on another host cannot tell a suspended
-// call from a dead one.
-func (t *turn) confirm(ctx context.Context) error {
-	for t.held.Err() == nil {
-		rec, err := t.store.Get(ctx, t.key)
+// confirm returns an error if the call has lost its lock. It asks the store, because a call on
+// another host cannot tell a suspended call from a dead one.
+func (l *periodLock) confirm(ctx context.Context) error {
+	for l.held.Err() == nil {
+		rec, err := l.store.Get(ctx, l.key)
 		if errors.Is(err, idem.ErrNotFound) {
 			break
 		}
-		if err != nil || idem.Running(t.store, rec) {
+		if err != nil || idem.Running(l.store, rec) {
 			return err
 		}
 		if !app.Sleep(ctx, renewalPoll) {
@@ -173,9 +175,9 @@ func (t *turn) confirm(ctx context.Context) error {
 		}
 	}
 	return app.Fail(app.ExitRunFailure, "the same command again",
-		"the lock of %s was removed or could not be renewed, so a call of another period may be running", t.flags.Scope)
+		"the lock of %s was removed or could not be renewed, so a call of another period may be running", l.flags.Scope)
 }
 
-func (t *turn) release() {
-	_ = t.held.Unlock(context.Background()) // the next call removes a lock that remains
+func (l *periodLock) release() {
+	_ = l.held.Unlock(context.Background()) // the next call removes a lock that remains
 }

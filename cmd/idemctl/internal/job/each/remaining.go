@@ -11,14 +11,15 @@ import (
 )
 
 const (
-	// restTime bounds the counting of a pipe, which may never end, and all counting after a signal or an error.
-	restTime = time.Second
+	// windDownTime bounds the counting of a pipe, which may never end, and all counting after a
+	// signal or an error.
+	windDownTime = time.Second
 	// stallTime is how long the counting waits for the next item of a pipe.
 	stallTime = 200 * time.Millisecond
 )
 
-// rest counts the items that a call did not get to. It only reads the store.
-type rest struct {
+// remainingCounter counts the items that a call did not get to. It only reads the store.
+type remainingCounter struct {
 	probe *finder // of a dry run
 
 	seen                   int
@@ -26,8 +27,9 @@ type rest struct {
 	notStarted, unfinished []itemDigest
 }
 
-// countRest puts what remains of the list into the summary, as far as that can be known in time. signalled ends with a signal.
-func (b *batch) countRest(signalled context.Context) {
+// countRemaining puts what remains of the list into the summary, as far as that can be known in
+// time. signalled ends with a signal.
+func (b *batch) countRemaining(signalled context.Context) {
 	q, sum := b.queue, &b.report.sum
 	defer func() { sum.ListItems = q.size.Load() }()
 	if q.size.Load() == nil {
@@ -36,10 +38,10 @@ func (b *batch) countRest(signalled context.Context) {
 	ctx, cancel := context.WithCancel(signalled)
 	if cause := context.Cause(b.starting); signalled.Err() != nil || !q.isFile || cause != nil && !isPlanned(cause) {
 		cancel()
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(signalled), restTime)
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(signalled), windDownTime)
 	}
 	defer cancel()
-	r := rest{probe: newFinder(ctx, b)}
+	r := remainingCounter{probe: newFinder(ctx, b)}
 	r.probe.flags.dryRun = true
 	defer func() {
 		if sum.NotStarted == nil {
@@ -73,7 +75,7 @@ func (b *batch) countRest(signalled context.Context) {
 	sum.NotStarted, sum.Remaining = &notStarted, &remaining
 }
 
-func (r *rest) add(ctx context.Context, it item) error {
+func (r *remainingCounter) add(ctx context.Context, it item) error {
 	f, digest := r.probe, digestOf(it)
 	if _, done := f.ledger.completed(it, f.store.Secret); done {
 		return nil
@@ -102,7 +104,7 @@ func (r *rest) add(ctx context.Context, it item) error {
 }
 
 // scan sets recorded, unless it fails: reading the affected items then reports the error.
-func (r *rest) scan(ctx context.Context) {
+func (r *remainingCounter) scan(ctx context.Context) {
 	keys := []itemDigest{}
 	for rec, err := range scanScope(ctx, r.probe.store, r.probe.flags.Scope) {
 		if err != nil {

@@ -15,8 +15,8 @@ import (
 // shownRows is how many rows with a respelled key are named.
 const shownRows = 3
 
-// doubts collects the rows that are held back because their keys may be respelled.
-type doubts struct {
+// heldBackRows collects the rows whose keys may be respelled.
+type heldBackRows struct {
 	byCells  [cellsMatch + 1]int64
 	examples []string
 }
@@ -29,8 +29,8 @@ var likenessTexts = [...]string{
 }
 
 // add counts a row. It is an example if it is among the first, or the first whose cells compare in this way.
-func (d *doubts) add(id string, earlier *similarRecord) {
-	if d.byCells[earlier.cells]++; len(d.examples) >= shownRows && d.byCells[earlier.cells] > 1 {
+func (h *heldBackRows) add(id string, earlier *similarRecord) {
+	if h.byCells[earlier.cells]++; len(h.examples) >= shownRows && h.byCells[earlier.cells] > 1 {
 		return
 	}
 	quote, state := strconv.Quote, "unresolved"
@@ -42,7 +42,7 @@ func (d *doubts) add(id string, earlier *similarRecord) {
 	} else if job.Finished(&earlier.Record) {
 		state = "completed"
 	}
-	d.examples = append(d.examples, render.Printable(fmt.Sprintf("  %s may be a respelling of %s, which is %s; the other cells %s",
+	h.examples = append(h.examples, render.Printable(fmt.Sprintf("  %s may be a respelling of %s, which is %s; the other cells %s",
 		quote(id), quote(earlier.Key.ID), state, likenessTexts[earlier.cells])))
 }
 
@@ -63,11 +63,11 @@ func (b *batch) reportRespelled() {
 	if s.HeldBack > 1 {
 		title = render.Count(s.HeldBack) + " rows are held back, because each key"
 	}
-	lines := append([]string{title + " may be a respelling of one that is " + where + ":"}, s.doubts.examples...)
-	if s.HeldBack > int64(len(s.doubts.examples)) {
+	lines := append([]string{title + " may be a respelling of one that is " + where + ":"}, s.heldBackRows.examples...)
+	if s.HeldBack > int64(len(s.heldBackRows.examples)) {
 		var counts []string
 		for cells := cellsMatch; cells > otherRow; cells-- {
-			if n := s.doubts.byCells[cells]; n > 0 {
+			if n := s.heldBackRows.byCells[cells]; n > 0 {
 				counts = append(counts, likenessTexts[cells]+" in "+app.Plural(int(n), "row"))
 			}
 		}

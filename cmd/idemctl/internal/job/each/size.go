@@ -29,7 +29,7 @@ func (b *batch) publishSize() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var done sync.WaitGroup
 	done.Go(func() {
-		for started := false; !started; started = b.portion.taken.Load() > 0 {
+		for started := false; !started; started = b.limits.taken.Load() > 0 {
 			if b.flags.dryRun || !app.Sleep(ctx, sizeAfter) {
 				return
 			}
