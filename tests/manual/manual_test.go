@@ -42,7 +42,7 @@ func TestPages(t *testing.T) {
 
 	t.Run("last success", func(t *testing.T) { testLastSuccess(t, root, built) })
 	t.Run("list after a crash", func(t *testing.T) { testListAfterCrash(t, root) })
-	for _, name := range []string{"quickstart", "library", "library-reference", "jobs", "jobs-reference", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
+	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := "docs/" + name + ".md"
