@@ -55,7 +55,8 @@ var (
 	// ErrInvalidKey is returned for a key that breaks a rule. The error is a
 	// *KeyError.
 	ErrInvalidKey = storage.ErrInvalidKey
-	// ErrInvalidInput is returned when the input cannot be fingerprinted.
+	// ErrInvalidInput is returned for any invalid argument other than a key or a policy, such as
+	// an input that cannot be fingerprinted.
 	ErrInvalidInput = storage.ErrInvalidInput
 	// ErrInvalidPolicy is returned for a policy that breaks a rule. The error is
 	// a *PolicyError.
@@ -106,8 +107,8 @@ var (
 	// ErrFormat is returned when the file or a record was written in a format
 	// that this build does not know.
 	ErrFormat = storage.ErrFormat
-	// ErrElsewhere is returned by New, Open and Start for a store of which records are in another one, as package migrate has
-	// noted.
+	// ErrElsewhere is returned for a store whose records package migrate has begun to move to
+	// another one. New, Open and Start return it, and so do Do and Forget on an open guard.
 	ErrElsewhere = storage.ErrElsewhere
 	// ErrNotIdem is returned when the path holds something that is not an idem
 	// store. It is left untouched.

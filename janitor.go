@@ -48,7 +48,7 @@ func (c JanitorConfig) withDefaults() (JanitorConfig, error) {
 // finds nothing writes nothing. It leaves a file of an earlier format alone until a write has converted it.
 //
 // To spare the disk, it removes most records of a file in bulk, so a record can
-// stay for a day after it has expired, or longer in a large service. Its key is
+// stay for a day after it has expired, or for weeks in a running service. Its key is
 // free from its ExpiresAt regardless.
 type Janitor struct {
 	store  Store

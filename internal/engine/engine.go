@@ -4,6 +4,26 @@
 // This package opens and closes a store, and has the pipeline that commits its writes. It connects the packages below it: view
 // reads, merge flushes and merges, txn has transactions, recovery checks, repairs and salvages, and backup copies.
 // docs/architecture.md describes them all.
+//
+// # Terms
+//
+//   - An opening is one use of a file, from Open to Close, with the state that it read at the start.
+//     A process can make many in turn. See open.go.
+//   - A visitor is an opening that is not the service's, such as that of idemctl purge. It has no
+//     dedicated journal and no background work, and does not use up the service's grace period. See
+//     role.go.
+//   - A sharer is a visitor that keeps the file open but locks it only to write, as OpenShared, run
+//     and each do. It follows other sharers through their common journal, and makes a new opening
+//     after any other change. See sharer.go.
+//   - The holder is the process that has the lock of the file. The interface holder chooses how an
+//     opening reads: thisProcess has the lock, and otherProcess reads a file that a service holds.
+//     See holder.go.
+//   - A stray is a readable record of a key in a lost range, on a page whose place in the file is
+//     unknown. It may be outdated, so it replays only after an operator accepts the loss. See
+//     recovery/survey_loss.go.
+//   - The memo is unused space in a header page and after the last page, where a visitor leaves its
+//     counts without a commit or a sync. The next commit moves them to their buckets, and a crash may
+//     lose them. See memo/memo.go.
 package engine
 
 import (

@@ -12,6 +12,9 @@ import (
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
+// TestEncodingGuess pins how much GB18030 the check catches: 80% of the 930 GB2312 characters that
+// are valid UTF-8, and of the common ones, 73% alone and 96% in pairs. It does not catch rarer
+// characters that read as UTF-8 characters of three or four bytes.
 func TestEncodingGuess(t *testing.T) {
 	needs.Time(t)
 	inGB18030 := func(words string) []string {
