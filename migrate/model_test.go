@@ -97,7 +97,7 @@ func TestModel(t *testing.T) {
 		search(t, scenarios[2:3])
 		return
 	}
-	require.NoError(t, interleave.Documented(search(t, scenarios), "doc.go", "../docs/moving.md"))
+	require.NoError(t, interleave.Documented(search(t, scenarios), "doc.go"))
 }
 
 // TestTortureModel is TestModel with more that happens.
