@@ -59,6 +59,8 @@ groups:
         annotations:
           summary: Clients use keys again for something else
           description: More than 5 % of the calls come with a key that was used with other content. "idemctl report" names the keys.
+      # The severity is info, because a replay does no work twice. A few calls can make any share look
+      # large, so this rule and IdemMissingKeys need 100 calls in 15 minutes.
       - alert: IdemReplaySurge
         expr: >-
           sum without (outcome) (increase(idem_calls_total{outcome="replayed"}[15m]))
