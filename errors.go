@@ -55,8 +55,8 @@ var (
 	// ErrInvalidKey is returned for a key that breaks a rule. The error is a
 	// *KeyError.
 	ErrInvalidKey = storage.ErrInvalidKey
-	// ErrInvalidInput is returned for any invalid argument other than a key or a policy, such as
-	// an input that cannot be fingerprinted.
+	// ErrInvalidInput is returned for any invalid argument other than a key, a policy or a record,
+	// such as an input that cannot be fingerprinted.
 	ErrInvalidInput = storage.ErrInvalidInput
 	// ErrInvalidPolicy is returned for a policy that breaks a rule. The error is
 	// a *PolicyError.
@@ -107,8 +107,8 @@ var (
 	// ErrFormat is returned when the file or a record was written in a format
 	// that this build does not know.
 	ErrFormat = storage.ErrFormat
-	// ErrElsewhere is returned for a store whose records package migrate has begun to move to
-	// another one. New, Open and Start return it, and so do Do and Forget on an open guard.
+	// ErrElsewhere is returned for a store that lacks some of its records, because package migrate
+	// has moved them away or has yet to copy them in. New, Open, Start, Do and Forget return it.
 	ErrElsewhere = storage.ErrElsewhere
 	// ErrNotIdem is returned when the path holds something that is not an idem
 	// store. It is left untouched.
