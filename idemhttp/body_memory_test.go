@@ -82,6 +82,8 @@ func TestBodyParsersBoundMemory(t *testing.T) {
 		{"XML elements", xmlType, "", filled("<x>", "<a/>", "</x>"), false, 9},
 		{"XML nesting", xmlType, "", filled("", "<a>", ""), false, 2},
 		{"XML text, nested", xmlType, "", filled("<x><id>1</id>"+strings.Repeat("<a>", 120), "t", strings.Repeat("</a>", 120)+"</x>"), true, 9},
+		{"XML control characters", xmlType, "", filled("<x><id>1</id>", "\b", "</x>"), false, 9},
+		{"XML text with a control character", xmlType, "", filled("<x><id>1</id>\b", "t", "</x>"), true, 12},
 		{"XML text, Latin-1", xmlType, "", filled("<x><id>1</id>", "\xe9", "</x>"), true, 18},
 		{"JSON fields", jsonType, "", filled("{", `"#":0,`, `"id":1}`), false, 9},
 		{"JSON fields, repeated", jsonType, "", filled("{", `"":0,`, `"id":1}`), false, 10},

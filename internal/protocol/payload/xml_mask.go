@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/xml"
+	"iter"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -12,20 +13,44 @@ import (
 // marker encloses masked text. XML allows it in values, but not in names.
 const marker = '\x7f'
 
+// maxMasked bounds the memory of a masked document, which would otherwise be four times as large.
+const maxMasked = 100_000
+
 // mask hides the characters that encoding/xml rejects, and references to them, by writing them in
 // hexadecimal between two markers. It also masks the marker, so that unmask restores every value.
+// It returns nil if nothing needs a mask, or if more than maxMasked characters do.
 func mask(data []byte) []byte {
-	masked := make([]byte, 0, len(data))
-	for len(data) > 0 {
-		r, size := firstCharacter(data)
-		if r == marker || forbidden(r) {
-			masked = append(hex.AppendEncode(append(masked, marker), data[:size]), marker)
-		} else {
-			masked = append(masked, data[:size]...)
+	count, growth := 0, 0
+	for written, hidden := range characters(data) {
+		if hidden {
+			count, growth = count+1, growth+len(written)+2
 		}
-		data = data[size:]
+	}
+	if count == 0 || count > maxMasked {
+		return nil
+	}
+	masked := make([]byte, 0, len(data)+growth)
+	for written, hidden := range characters(data) {
+		if hidden {
+			masked = append(hex.AppendEncode(append(masked, marker), written), marker)
+		} else {
+			masked = append(masked, written...)
+		}
 	}
 	return masked
+}
+
+// characters yields each character or numeric reference as it is written, and whether it needs a mask.
+func characters(data []byte) iter.Seq2[[]byte, bool] {
+	return func(yield func([]byte, bool) bool) {
+		for rest := data; len(rest) > 0; {
+			r, size := firstCharacter(rest)
+			if !yield(rest[:size], r == marker || forbidden(r)) {
+				return
+			}
+			rest = rest[size:]
+		}
+	}
 }
 
 func forbidden(r rune) bool {
