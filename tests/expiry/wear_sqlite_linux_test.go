@@ -31,7 +31,7 @@ db.close()
 `
 
 // sqliteWear returns the bytes per key that SQLite writes in the steady state. Unlike those of idem's journal, the writes of
-// its log are not rounded up to blocks.
+// its log are not rounded up to blocks. SQLite uses WAL mode and an index on the expiry.
 func sqliteWear(b *testing.B, load wearLoad) float64 {
 	needs.Programs(b, "python3")
 	dir := b.TempDir()
