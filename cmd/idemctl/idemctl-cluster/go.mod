@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20261231234403-52642ba2929d
+	github.com/idembolt/idem v0.0.0-20270101100433-7c9d1a757a98
 	github.com/idembolt/idem/idempg v0.0.0-20261231234403-6049e4152184
 	github.com/idembolt/idem/idemredis v0.0.0-20261231234403-dd48c502f53e
 	github.com/jackc/pgx/v5 v5.12.0
