@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270101100433-7c9d1a757a98
-	github.com/idembolt/idem/idempg v0.0.0-20261231234403-6049e4152184
+	github.com/idembolt/idem/idempg v0.0.0-20270101100737-22595b34e514
 	github.com/idembolt/idem/idemredis v0.0.0-20270101100736-116660125af7
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
