@@ -122,6 +122,27 @@ func TestLongCensusStaysInFile(t *testing.T) {
 	})
 }
 
+// A flush moves the census of its segment to that of the file. Info and the limits must count it
+// in exactly one of them.
+func TestTotalsDuringFlushes(t *testing.T) {
+	t.Parallel()
+	db := openAged(t, filepath.Join(t.TempDir(), "idem.db"), Config{Hooks: Hooks{LogAfter: -1, Tap: withoutSyncs}})
+	f := &agedFile{first: time.Now().Add(time.Hour)}
+	for items := 1; items <= 50; items++ {
+		require.NoError(t, f.put(t, db, fmt.Sprint("k", items), 0))
+		require.True(t, db.Reader().Current().InLog(fmt.Append(nil, "k", items)))
+		flushed := make(chan error, 1)
+		go func() { flushed <- db.Flush(t.Context()) }()
+		for len(flushed) == 0 {
+			described, _, err := db.Reader().ReadTotals()
+			require.NoError(t, err)
+			require.EqualValues(t, items, described.Items, "for Info")
+			require.EqualValues(t, items, db.Reader().Totals().Items, "for the limits")
+		}
+		require.NoError(t, <-flushed)
+	}
+}
+
 func TestLimitsWithLongCensus(t *testing.T) {
 	t.Parallel()
 	f := newAgedFile(t)

@@ -17,10 +17,10 @@ func (r *Reader) Adopt(found *format.Stored, active, frozen *Segment) {
 		change[until] = format.Tally{Items: -t.Items, Bytes: -t.Bytes}
 	}
 	change.AddAll(found.Census)
-	r.census.AddAll(change)
-	r.hasCensus.Store(found.Census != nil)
 	r.SetStored(found.State)
 	r.Change(func(l *View) {
+		r.census.AddAll(change)
+		r.hasCensus.Store(found.Census != nil)
 		*l = View{Active: active, Frozen: frozen, Runs: found.Runs, Lost: found.Lost, unreconciled: r.Stored()}
 	})
 }
