@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270101100433-7c9d1a757a98
+	github.com/idembolt/idem v0.0.0-20270101122145-3f3879bf73cd
 	github.com/idembolt/idem/idempg v0.0.0-20270101100737-22595b34e514
 	github.com/idembolt/idem/idemredis v0.0.0-20270101100736-116660125af7
 	github.com/jackc/pgx/v5 v5.13.0

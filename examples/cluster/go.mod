@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270101100433-7c9d1a757a98
+	github.com/idembolt/idem v0.0.0-20270101122145-3f3879bf73cd
 	github.com/idembolt/idem/idempg v0.0.0-20270101100737-22595b34e514
 	github.com/idembolt/idem/idemredis v0.0.0-20270101100736-116660125af7
 	github.com/jackc/pgx/v5 v5.12.0
