@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270101122145-3f3879bf73cd
-	github.com/idembolt/idem/idempg v0.0.0-20270101100737-22595b34e514
+	github.com/idembolt/idem/idempg v0.0.0-20270101122146-02cc2e7c6c41
 	github.com/idembolt/idem/idemredis v0.0.0-20270101122146-7f2664e354fc
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
