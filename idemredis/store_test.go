@@ -15,11 +15,12 @@ import (
 	"github.com/idembolt/idem/idemtest"
 )
 
-// fresh makes stores that share a server and nothing else.
+// fresh makes stores that share a server and nothing else. Their timeout allows for the largest
+// value on a busy machine.
 func fresh(client rueidis.Client) func(t *testing.T) idem.Store {
 	var made atomic.Int64
 	return func(t *testing.T) idem.Store {
-		return open(t, client, idemredis.Config{Prefix: fmt.Sprintf("test-%d", made.Add(1))})
+		return open(t, client, idemredis.Config{Prefix: fmt.Sprintf("test-%d", made.Add(1)), Timeout: time.Minute})
 	}
 }
 

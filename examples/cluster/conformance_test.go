@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/rueidis"
@@ -52,6 +53,9 @@ func startStores(t *testing.T) *stores {
 
 var secret = []byte("0123456789abcdef0123456789abcdef")
 
+// largestWrite is a store's timeout that allows for the largest value on a busy machine.
+const largestWrite = time.Minute
+
 func (s *stores) file(t *testing.T) idem.Store {
 	store, err := idem.OpenBoltStore(t.Context(), filepath.Join(t.TempDir(), "idem.db"), idem.BoltConfig{Grace: -1, Secret: secret})
 	require.NoError(t, err)
@@ -62,14 +66,15 @@ func (s *stores) file(t *testing.T) idem.Store {
 func (s *stores) postgres(t *testing.T) idem.Store {
 	schema := fmt.Sprint("test_", s.made.Add(1))
 	require.NoError(t, idempg.Migrate(t.Context(), s.pool, schema))
-	store, err := idempg.Open(t.Context(), s.pool, idempg.Config{Schema: schema, Secret: secret})
+	store, err := idempg.Open(t.Context(), s.pool, idempg.Config{Schema: schema, Secret: secret, Timeout: largestWrite})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, store.Close()) })
 	return store
 }
 
 func (s *stores) redis(t *testing.T) idem.Store {
-	store, err := idemredis.Open(t.Context(), s.client, idemredis.Config{Prefix: fmt.Sprint("test-", s.made.Add(1)), Secret: secret})
+	config := idemredis.Config{Prefix: fmt.Sprint("test-", s.made.Add(1)), Secret: secret, Timeout: largestWrite}
+	store, err := idemredis.Open(t.Context(), s.client, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, store.Close()) })
 	return store
