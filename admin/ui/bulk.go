@@ -30,7 +30,7 @@ func (h *Handler) bulkOf(r *http.Request) (*bulk, error) {
 		return &problem{status: http.StatusBadRequest, title: "Invalid request", text: text}
 	}
 	if err := r.ParseForm(); err != nil {
-		return nil, invalid("The form is not readable: " + err.Error() + ".")
+		return nil, unreadableForm(err)
 	}
 	form := r.Form
 	b := &bulk{Remove: form.Get("do") == "remove", Verdict: form.Get("verdict"), Message: form.Get("message"), Reason: strings.TrimSpace(form.Get("reason"))}

@@ -110,7 +110,7 @@ func (h *Handler) applySome(r *http.Request, s idem.Store, a *applied, apply cha
 			a.Done++
 		default:
 			err = idem.ErrConflict
-			a.skip(t.Key, "it changed after the preview")
+			a.skip(t.Key, "it changed after the preview, or this form was already submitted")
 		}
 		h.tell(r, what, t.Key, err)
 	}

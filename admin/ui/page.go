@@ -127,6 +127,10 @@ var (
 	}
 )
 
+func unreadableForm(err error) error {
+	return &problem{status: http.StatusBadRequest, title: "Invalid request", text: "The form is not readable: " + err.Error() + "."}
+}
+
 // explain returns the page for an error.
 func explain(err error) answer {
 	p := (*problem)(nil)

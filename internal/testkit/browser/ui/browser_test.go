@@ -40,10 +40,15 @@ type tab struct {
 
 func newTab(t *testing.T) *tab {
 	t.Helper()
+	return newTabBehind(t, func(page http.Handler) http.Handler { return page })
+}
+
+func newTabBehind(t *testing.T, middleware func(http.Handler) http.Handler) *tab {
+	t.Helper()
 	guard, err := idem.Open(filepath.Join(t.TempDir(), "shop.db"))
 	require.NoError(t, err)
 	page := ui.New(guard, ui.Config{AllowWrites: true})
-	server := httptest.NewServer(http.StripPrefix("/idem", page))
+	server := httptest.NewServer(http.StripPrefix("/idem", middleware(page)))
 	t.Cleanup(func() { require.NoError(t, page.Close()); server.Close(); require.NoError(t, guard.Close()) })
 
 	b := &tab{guard: guard, url: server.URL + "/idem/"}
