@@ -3,6 +3,7 @@ package token
 import (
 	"errors"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/idembolt/idem/idemhttp"
@@ -25,6 +26,30 @@ const (
 // storeRetryAfter is when to try again while the store cannot be used: nobody knows
 // when it will be back.
 const storeRetryAfter = 5 * time.Second
+
+// WithProblem lets write answer the requests that Protect and Handler reject, for example with a
+// page for people. Problem.Status is the status to answer with. Cache-Control and Retry-After are
+// already set when write is called, which may happen concurrently. The default, or nil, is
+// Problem.WriteTo, which sends JSON.
+//
+// After a double click, the customer sees only the answer to ProblemUsed. That page must not
+// confirm the order, because the first submission may have failed or still be running. It must not
+// hold a new form either, which would order again.
+func WithProblem(write func(http.ResponseWriter, *http.Request, *idemhttp.Problem)) Option {
+	return func(t *Tokens) { t.writeProblem = &write }
+}
+
+func (t *Tokens) reject(w http.ResponseWriter, r *http.Request, p *idemhttp.Problem) {
+	if t.writeProblem == nil || *t.writeProblem == nil {
+		p.WriteTo(w)
+		return
+	}
+	w.Header().Set("Cache-Control", "no-store")
+	if p.RetryAfter > 0 {
+		w.Header().Set("Retry-After", strconv.Itoa(int(p.RetryAfter.Seconds())))
+	}
+	(*t.writeProblem)(w, r, p)
+}
 
 func usedProblem() *idemhttp.Problem {
 	return &idemhttp.Problem{
