@@ -25,6 +25,9 @@
 // together. For rows with more content than a state use package table. For work
 // of several steps by one caller a plain [idem.Do] is simpler.
 //
+// In an HTTP handler, use context.WithoutCancel(r.Context()) for Fire and for the work.
+// Otherwise a second click cancels the work, and then gets Already.
+//
 // # What Fire answers
 //
 //   - Applied: this call has made the transition;
