@@ -1,0 +1,129 @@
+package forms
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/browser"
+	"github.com/idembolt/idem/internal/testkit/needs"
+)
+
+// startWithoutBackCache starts Chromium through a script that disables the back/forward cache.
+// That cache hides a form that changes when Back loads it again.
+func startWithoutBackCache(t *testing.T) context.Context {
+	t.Helper()
+	needs.Programs(t, "chromium")
+	chromium, err := exec.LookPath("chromium")
+	require.NoError(t, err)
+	dir := t.TempDir()
+	script := fmt.Appendf(nil, "#!/bin/sh\nexec %q --disable-back-forward-cache \"$@\"\n", chromium)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "chromium"), script, 0o700))
+	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
+	return browser.Start(t)
+}
+
+// customer operates a tab.
+type customer struct {
+	t   *testing.T
+	tab context.Context
+}
+
+type point struct{ X, Y float64 }
+
+// visit opens url in a new tab of the browser.
+func visit(chromium context.Context, t *testing.T, url string) customer {
+	t.Helper()
+	tab, closeTab := chromedp.NewContext(chromium)
+	tab, cancel := context.WithTimeout(tab, 2*time.Minute)
+	t.Cleanup(cancel)
+	t.Cleanup(closeTab)
+	c := customer{t, tab}
+	c.do(chromedp.Navigate(url))
+	return c
+}
+
+func (c customer) do(action chromedp.Action[chromedp.Void]) {
+	c.t.Helper()
+	require.NoError(c.t, chromedp.Do(c.tab, action))
+}
+
+func evaluate[T any](c customer, script string) T {
+	c.t.Helper()
+	value, err := chromedp.Run(c.tab, chromedp.Evaluate[T](script))
+	require.NoError(c.t, err)
+	return value
+}
+
+func (c customer) run(script string) { evaluate[chromedp.Void](c, script) }
+
+func (c customer) wait(condition string) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool {
+		holds, err := chromedp.Run(c.tab, chromedp.Evaluate[bool](condition))
+		return err == nil && holds // a navigation can interrupt the script
+	}, time.Minute, 10*time.Millisecond, condition)
+}
+
+// navigate returns when act has led to a new document. One from the back/forward cache is not new.
+func (c customer) navigate(act func()) {
+	c.run(`window.seen = true`)
+	act()
+	c.wait(`!window.seen && document.readyState === "complete"`)
+}
+
+// button moves the mouse onto the button, until the page notices, and so is ready for
+// input. Call it before the first click, because scripts do not run while a navigation is pending.
+func (c customer) button() point {
+	c.run(`document.querySelector("button").onmousemove = () => { window.hovered = true }`)
+	at := evaluate[point](c, `{
+		const box = document.querySelector("button").getBoundingClientRect();
+		({ X: box.x + box.width / 2, Y: box.y + box.height / 2 });
+	}`)
+	for !evaluate[bool](c, `"hovered" in window`) { // the tab has a deadline
+		c.do(chromedp.MouseEvent(chromedp.MouseMoved, at.X, at.Y))
+	}
+	return at
+}
+
+// click sends the nth click of a series: 2 is the second half of a double click.
+func (c customer) click(at point, n int) {
+	c.do(chromedp.MouseClickXY(at.X, at.Y, chromedp.ClickCount(n)))
+}
+
+func (c customer) choose(item string) {
+	c.run(fmt.Sprintf(`document.querySelector("[name=item]").value = %q`, item))
+}
+
+// attach turns the form into an upload of size bytes.
+func (c customer) attach(size int) {
+	c.run(fmt.Sprintf(`
+		const chosen = new DataTransfer();
+		chosen.items.add(new File([new Uint8Array(%d)], "design.pdf"));
+		document.forms[0].enctype = "multipart/form-data";
+		document.forms[0].append(Object.assign(document.createElement("input"), { type: "file", name: "design", files: chosen.files }));
+	`, size))
+}
+
+func (c customer) submit() { c.navigate(func() { c.run(`document.forms[0].requestSubmit()`) }) }
+func (c customer) back()   { c.navigate(func() { c.run(`history.back()`) }) }
+func (c customer) reload() { c.do(chromedp.Reload()) }
+
+func (c customer) order(item string) {
+	c.choose(item)
+	c.submit()
+}
+
+// sees requires a page for people that contains text.
+func (c customer) sees(text string) {
+	c.t.Helper()
+	require.Contains(c.t, evaluate[string](c, `document.body.innerText`), text)
+	require.Equal(c.t, "text/html", evaluate[string](c, `document.contentType`))
+}
