@@ -73,6 +73,9 @@
 // A transition is one write: it was made or not. A caller who does not know
 // repeats the call, and is told Already if it was.
 //
+// If only the answer of a server is lost, Start and Fire find out whether their write took
+// effect, as package table describes. If they cannot, they return the store's error.
+//
 // # Limits
 //
 // An instance is kept for its retention after the last transition, at most and by

@@ -58,6 +58,17 @@
 // A call is done or not, and a repeat of it finds out. Index records that mean
 // nothing any more may stay until the value is used again or their retention is over.
 //
+// # After a lost answer
+//
+// On a server and during a migration, a write can take effect although its answer is lost.
+// The call then resends the write, and returns its true result. It keeps trying for 30
+// seconds, or twice the store's session timeout if that is longer, unless its context ends.
+//
+// The outcome stays unknown if the store does not answer by then, or if the row has meanwhile
+// been deleted or written 42 times. Update then returns an error marked with [idem.Unknown],
+// so that an enclosing [idem.Do] does not change the row again. Insert and Delete are safe to
+// repeat, and leave their errors unmarked.
+//
 // # Limits
 //
 // A row is kept for its retention after it was last written, at most and by default

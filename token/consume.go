@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/retry"
 )
 
 // Consume uses the token up. Of all calls for one token exactly one gets nil; for
@@ -48,7 +49,7 @@ func (t *Tokens) consume(ctx context.Context, key idem.Key, subject string) erro
 			err = nil // somebody was faster: see who
 		case errors.Is(err, idem.ErrConflict):
 			err = idem.ErrNotFound
-		case t.isConsumer(ctx, key, consumer):
+		case t.isConsumer(ctx, used):
 			return nil
 		}
 	}
@@ -79,9 +80,17 @@ func (t *Tokens) use(rec idem.Record, subject, consumer string) (idem.Record, er
 // isConsumer looks, after a write with an open outcome, whether it was made. A
 // caller who is told of an error although it has consumed the token would be told
 // next that somebody else did.
-func (t *Tokens) isConsumer(ctx context.Context, key idem.Key, consumer string) bool {
+func (t *Tokens) isConsumer(ctx context.Context, used idem.Record) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	rec, err := t.store.Get(ctx, key)
-	return err == nil && rec.Owner == consumer
+	rec, err := t.store.Get(ctx, used.Key)
+	if err != nil || rec.Owner != used.Owner {
+		return false
+	}
+	if !retry.OnServer(t.store) {
+		return true
+	}
+	// A read can show a write that a failover would undo. A resent write waits for the standbys.
+	rec, err = t.store.Swap(ctx, used.Version, used)
+	return (err == nil || errors.Is(err, idem.ErrConflict)) && rec.Owner == used.Owner
 }
