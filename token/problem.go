@@ -28,7 +28,7 @@ const (
 const storeRetryAfter = 5 * time.Second
 
 // WithProblem lets write answer the requests that Protect and Handler reject, for example with a
-// page for people. Problem.Status is the status to answer with. Cache-Control and Retry-After are
+// page for people. It must pass Problem.Status to WriteHeader. Cache-Control and Retry-After are
 // already set when write is called, which may happen concurrently. The default, or nil, is
 // Problem.WriteTo, which sends JSON.
 //
