@@ -15,12 +15,13 @@ import (
 const starts = 3
 
 // Start starts a browser with an empty tab, for chromedp, until the test ends.
-func Start(t *testing.T) context.Context {
+func Start(t *testing.T, opts ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
 	needs.Programs(t, "chromium")
+	opts = append(opts, chromedp.Headless, chromedp.NoSandbox, chromedp.ExecPath("chromium"))
 	var err error
 	for range starts {
-		ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox, chromedp.ExecPath("chromium")))
+		ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(opts...))
 		if err = chromedp.Do(ctx, chromedp.Navigate("about:blank")); err == nil {
 			t.Cleanup(cancel)
 			return ctx

@@ -3,9 +3,6 @@ package forms
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -13,21 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/internal/testkit/browser"
-	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
-// startWithoutBackCache starts Chromium through a script that disables the back/forward cache.
+// startWithoutBackCache starts Chromium without the back/forward cache.
 // That cache hides a form that changes when Back loads it again.
 func startWithoutBackCache(t *testing.T) context.Context {
 	t.Helper()
-	needs.Programs(t, "chromium")
-	chromium, err := exec.LookPath("chromium")
-	require.NoError(t, err)
-	dir := t.TempDir()
-	script := fmt.Appendf(nil, "#!/bin/sh\nexec %q --disable-back-forward-cache \"$@\"\n", chromium)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "chromium"), script, 0o700))
-	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
-	return browser.Start(t)
+	return browser.Start(t, chromedp.Flag("disable-back-forward-cache", true))
 }
 
 // customer operates a tab.
