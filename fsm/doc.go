@@ -25,6 +25,9 @@
 // together. For rows with more content than a state use package table. For work
 // of several steps by one caller a plain [idem.Do] is simpler.
 //
+// A machine cannot join an SQL transaction, such as that of idempg.DoTx: its transitions
+// survive the rollback.
+//
 // In an HTTP handler, use context.WithoutCancel(r.Context()) for Fire and for the work.
 // Otherwise a second click cancels the work, and then gets Already.
 //
@@ -42,8 +45,10 @@
 //
 // A transition that is declared is made before it is asked whether it was made
 // earlier. So where states can be reached again (OPEN to CLOSED and back) a late
-// repeat of the first closing closes again. Where that matters make the call once
-// per intent, in an [idem.DoTx].
+// repeat of the first closing closes again, and a reopening that arrives before its
+// closing gets Already and is lost. An [idem.DoTx] per event prevents only the first.
+// If events can arrive out of order, keep the status and the sender's sequence number
+// in a row of package table: see "A status with cycles" in docs/choosing.md.
 //
 // A state can not follow itself: it would look like a repeat.
 //

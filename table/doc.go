@@ -16,6 +16,9 @@
 // many rows that are read by anything but their numbers use buckets of your own in
 // an [idem.DoTx], or a database: there are no other indexes, and no joins.
 //
+// A table cannot join an SQL transaction, such as that of idempg.DoTx: its writes survive
+// the rollback.
+//
 // # What a call finds
 //
 //   - Insert: no row: it is added. A row of that id: that one, with Existing set,
@@ -68,6 +71,11 @@
 // been deleted or written 42 times. Update then returns an error marked with [idem.Unknown],
 // so that an enclosing [idem.Do] does not change the row again. Insert and Delete are safe to
 // repeat, and leave their errors unmarked.
+//
+// # Changing a row's type
+//
+// Update replaces the whole value, so an older program erases the fields that it does not
+// know. Deploy a new field to every writer before any of them sets it.
 //
 // # Limits
 //
