@@ -39,7 +39,7 @@ func Block(e *Entry, pr app.Printer, now time.Time, format string) *app.Block {
 	b.Moment("Lease", e.LeaseUntil)
 	b.Moment("Expires", e.ExpiresAt)
 	b.Line("Grace", graceText(e))
-	b.Line("Owner", e.Owner)
+	b.Line("Owner", shown.Owner(&e.Record))
 	b.Line("Trace", e.TraceID)
 	b.Line("Fingerprint", fingerprintText(e.Fingerprint))
 	if e.Mismatches > 0 {
