@@ -55,6 +55,7 @@ type Summary struct {
 	met   map[string]bool            // those of its scopes in which a record was counted
 	scope Scope                      // being counted: key order keeps a scope's records together
 	batch Batch                      // of that scope
+	data  ExpiringData               // likewise
 	entry Entry                      // reused, so that Add does not allocate
 
 	failing map[string]uint64 // the candidates for Attention.Failing

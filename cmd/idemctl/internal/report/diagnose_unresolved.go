@@ -3,27 +3,15 @@ package report
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/period"
 )
 
-// unresolvedShown is how long the finding outlasts the removal of the last such key.
-const unresolvedShown = 14 * 24 * time.Hour
-
 // diagnoseUnresolved reports interrupted keys that have expired, whether or not their records still exist.
 func diagnoseUnresolved(f *findings, s *statistics) {
-	count := s.Unresolved.Count
-	var keys []string
-	for _, e := range s.Unresolved.First {
-		keys = append(keys, e.Key().String())
-	}
-	if removed := s.info.ExpiredUnresolved; s.now().Sub(removed.LastAt) < unresolvedShown && !s.narrowed() {
-		count += int64(removed.Count)
-		keys = append(keys, removed.Keys...)
-	}
+	count, keys := s.ExpiredUnresolved(&s.info)
 	if count == 0 {
 		return
 	}

@@ -57,6 +57,7 @@ func diagnose(a *app.App, s *statistics) []finding {
 	diagnoseBatches(a, &f, s)
 	diagnoseFailingScopes(a, &f, s)
 	diagnoseUnresolved(&f, s)
+	diagnoseExpiringData(a, &f, s)
 	diagnoseClients(a, &f, s)
 	if s.narrowed() {
 		diagnoseDamage(a, &f, s)
