@@ -57,3 +57,23 @@ func TestOpenDataIsNoAttempt(t *testing.T) {
 		})
 	}
 }
+
+func TestStoredDataIsNoResult(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, ui.Config{})
+	marks, now := "w:MarkedMarked", time.Now()
+	for _, kind := range []string{"table", "table.unique", "fsm", "debounce", "token", "func"} {
+		_, err := s.guard.Store().Create(t.Context(), idem.Record{
+			Key: key(kind), State: idem.Completed, Kind: kind, Owner: marks,
+			CreatedAt: now.Add(-time.Hour), UpdatedAt: now, ExpiresAt: now.Add(time.Hour),
+		})
+		require.NoError(t, err)
+		page := s.page(t, "record?key=order%2F"+kind)
+		if kind == "func" { // a store may give its processes any name
+			require.Contains(t, page, marks)
+			continue
+		}
+		require.Regexp(t, "(?s)This record is data.*Created.*Last changed.*Record expires", page)
+		require.NotRegexp(t, "Duplicates|claimed|Attempt|Result|"+marks, page)
+	}
+}

@@ -111,6 +111,9 @@ type overview struct {
 	Filter  filter         // none, for links
 
 	Outboxes []admin.OutboxStats // that have something to show
+
+	UnresolvedCount int64    // keys that expired unresolved
+	UnresolvedKeys  []string // some of them
 }
 
 // ListsPeriodicKey reports whether one of the interrupted keys on the page has a period.
@@ -125,9 +128,11 @@ func (h *Handler) overview(r *http.Request) (answer, error) {
 		return answer{}, err
 	}
 	o := overview{tally: counted, Now: idem.StoreNow(h.guard.Store())}
-	if info, err := h.info(ctx); err == nil && info.ID != "" {
+	info, err := h.info(ctx)
+	if err == nil && info.ID != "" {
 		o.Info = &info
 	}
+	o.UnresolvedCount, o.UnresolvedKeys = counted.ExpiredUnresolved(&info)
 	if o.Outboxes, err = h.usedOutboxes(ctx); err != nil {
 		return answer{}, err
 	}

@@ -6,6 +6,8 @@ import (
 	"html"
 	"net/http"
 	"net/url"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -80,4 +82,47 @@ func TestPagesDescribeSteps(t *testing.T) {
 		require.True(t, after.Resume)
 		require.Equal(t, before.ExpiresAt, after.ExpiresAt)
 	}
+}
+
+func TestOverviewNamesStoppedOperations(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		steps              []string
+		overview, timeline string
+	}{
+		{[]string{"<b>seat"}, "11 operations stopped between steps.*remaining steps", "Step &lt;b&gt;seat finished"},
+		{[]string{"seat", "saga: undo"}, "11 sagas stopped while undoing.*remaining compensations", "Undoing began"},
+		{[]string{"seat", "pay", "saga: undo", "saga: undo pay"}, "11 sagas stopped while undoing", "Step pay undone"},
+	} {
+		s := newSite(t, ui.Config{HideValues: true})
+		for i := range 11 {
+			rec := idem.Record{
+				Key: key(strconv.Itoa(i)), State: idem.Interrupted, Resume: true,
+				ExpiresAt: time.Now().Add(time.Duration(20-i) * time.Hour),
+			}
+			for _, name := range c.steps {
+				rec.Steps = append(rec.Steps, idem.StepResult{Name: name})
+			}
+			_, err := s.guard.Store().Create(t.Context(), rec)
+			require.NoError(t, err)
+		}
+		overview := s.page(t, "")
+		require.Regexp(t, "(?s)"+c.overview+".*>order/10<.*>order/1<.*These 10 expire first", overview)
+		require.Equal(t, 1, strings.Count(overview, "nothing continues by itself"))
+		record := s.page(t, "record?key=order%2F1")
+		require.Contains(t, record, c.timeline)
+		require.NotContains(t, record, "Step saga:")
+	}
+}
+
+func TestOverviewNamesASagaThatExpiredWhileUndoing(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, ui.Config{})
+	rec := s.stopAfter(t, "seat", "saga: undo")
+	rec.Resume, rec.ExpiresAt = true, rec.UpdatedAt
+	_, err := s.guard.Store().Swap(t.Context(), rec.Version, rec)
+	require.NoError(t, err)
+	overview := s.page(t, "")
+	require.Regexp(t, "1 interrupted key expired unresolved.*order/7", overview)
+	require.NotContains(t, overview, "has a known outcome")
 }
