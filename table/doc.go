@@ -65,7 +65,8 @@
 //
 // On a server and during a migration, a write can take effect although its answer is lost.
 // The call then resends the write, and returns its true result. It keeps trying for 30
-// seconds, or twice the store's session timeout if that is longer, unless its context ends.
+// seconds, or twice the store's session timeout if that is longer. If its context ends, it
+// tries once more, for at most a second.
 //
 // The outcome stays unknown if the store does not answer by then, or if the row has meanwhile
 // been deleted or written 42 times. Update then returns an error marked with [idem.Unknown],
