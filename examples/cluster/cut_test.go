@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -12,7 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/debounce"
 	"github.com/idembolt/idem/idempg"
+	"github.com/idembolt/idem/internal/confirm"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/migrate"
@@ -160,4 +163,26 @@ func TestRejectedUpdate(t *testing.T) {
 	require.Equal(t, healthyRequests["Update"].first, requests)
 	require.NoError(t, far.order(t.Context()))
 	require.Equal(t, 1, near.effects(t))
+}
+
+// A write that has reached no server is not in doubt, so a deadline ends it without a resend.
+func TestUnsentWriteIsNotInDoubt(t *testing.T) {
+	needs.Time(t)
+	for _, name := range []string{"postgresql", "redis"} {
+		t.Run(name, func(t *testing.T) {
+			pair := startPair(t, name)
+			store := pair.open(t)
+			mails, err := debounce.New(store, "mail", time.Hour)
+			require.NoError(t, err)
+			pair.leader().end()
+			_, err = store.Get(t.Context(), idem.Key{Scope: "mail", ID: "ada"}) // it uses up the dead connections
+			require.Error(t, err)
+
+			ctx, cancel := context.WithTimeout(t.Context(), storeTimeout/2)
+			defer cancel()
+			_, err = mails.Allow(ctx, "ada")
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			require.NotErrorIs(t, err, confirm.ErrUnconfirmed)
+		})
+	}
 }
