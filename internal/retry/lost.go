@@ -6,7 +6,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
-// Rejected marks an error with which a server has answered a write, so nothing was written. The
+// Rejected marks the error of a write that the server has rejected, or that was never sent. The
 // error's text and what it matches are unchanged.
 func Rejected(err error) error { return &rejectedError{err} }
 
