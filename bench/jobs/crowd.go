@@ -6,11 +6,15 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os/exec"
 	"strconv"
 )
 
-// smallBatch is the number of keys of each process in a crowd of batches or sharers.
-const smallBatch = 10
+// The numbers of keys of each process in a crowd of batches or sharers.
+const (
+	smallBatch = 10
+	busyBatch  = 100
+)
 
 // crowdJob runs process number n of a crowd on the store at path. Number -1 runs first and alone, and creates the store.
 type crowdJob func(path string, n int) error
@@ -21,6 +25,10 @@ func (b *bench) crowd(ctx context.Context, size int) error {
 		_, err := output(ctx, b.dir, b.runOnce(path, n)...)
 		return err
 	}
+	program, err := exec.LookPath("true") // sqlite3 starts a shell, in which true is built in
+	if err != nil {
+		return err
+	}
 	var sqlite crowdJob
 	if installed("sqlite3") {
 		sqlite = func(path string, n int) error {
@@ -28,7 +36,7 @@ func (b *bench) crowd(ctx context.Context, size int) error {
 				"pragma journal_mode=wal; pragma synchronous=full",
 				"create table if not exists jobs(key text primary key, status text) without rowid",
 				fmt.Sprintf("insert into jobs values('%s', 'running')", item(n)),
-				".system true",
+				".system "+program,
 				fmt.Sprintf("update jobs set status = 'completed' where key = '%s'", item(n)))
 			return err
 		}
@@ -47,11 +55,14 @@ func (b *bench) crowdEach(ctx context.Context, size int) error {
 	return b.compareCrowds("each", size, each, nil)
 }
 
-func (b *bench) crowdShared(ctx context.Context, size int) error {
-	sharer := func(store string) crowdJob {
-		return func(path string, n int) error { return runSharer(ctx, store, path, n*smallBatch, smallBatch, "new") }
+// crowdShared returns the row in which each process adds so many keys through the library.
+func crowdShared(keys int) func(*bench, context.Context, int) error {
+	return func(b *bench, ctx context.Context, size int) error {
+		sharer := func(store string) crowdJob {
+			return func(path string, n int) error { return runSharer(ctx, store, path, n*keys, keys, "new") }
+		}
+		return b.compareCrowds(fmt.Sprintf("OpenShared with %d keys", keys), size, sharer("idem"), sharer("sqlite"))
 	}
-	return b.compareCrowds("OpenShared", size, sharer("idem"), sharer("sqlite"))
 }
 
 // crowdWait gives all processes of a round one key. One of them works for a second, and the others replay its result.

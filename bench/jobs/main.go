@@ -39,10 +39,11 @@ var rows = map[string]struct {
 	"run-io":       {(*bench).runIO, []int{20}},
 	"run-large":    {(*bench).runLarge, []int{1_000_000}},
 	"run-start":    {(*bench).runStart, []int{50}},
-	"crowd":        {(*bench).crowd, []int{40, 400}},
-	"crowd-each":   {(*bench).crowdEach, []int{40, 160}},
-	"crowd-shared": {(*bench).crowdShared, []int{40, 160}},
-	"crowd-wait":   {(*bench).crowdWait, []int{40, 160}},
+	"crowd":        {(*bench).crowd, []int{32, 400}},
+	"crowd-each":   {(*bench).crowdEach, []int{32, 160}},
+	"crowd-shared": {crowdShared(smallBatch), []int{8, 32, 160}},
+	"crowd-busy":   {crowdShared(busyBatch), []int{4, 16}},
+	"crowd-wait":   {(*bench).crowdWait, []int{32, 160}},
 	"service":      {(*bench).service, []int{500}},
 	"maintenance":  {(*bench).maintenance, []int{100_000}},
 }
@@ -58,7 +59,7 @@ func run() (err error) {
 	if task := os.Getenv(sharerEnv); task != "" {
 		return share(task)
 	}
-	const all = "shared,each-new,each-sync,each-done,each-large,run-io,run-large,run-start,crowd,crowd-each,crowd-shared,crowd-wait,service,maintenance"
+	const all = "shared,each-new,each-sync,each-done,each-large,run-io,run-large,run-start,crowd,crowd-each,crowd-shared,crowd-busy,crowd-wait,service,maintenance"
 	var b bench
 	only := flag.String("only", all, "`rows` to measure")
 	flag.IntVar(&b.size, "n", 0, "override each row's `size`: keys per process or caller, items, runs, processes or records")
