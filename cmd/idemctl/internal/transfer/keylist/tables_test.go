@@ -81,6 +81,8 @@ func TestRealTables(t *testing.T) {
 		{"recovery points", "id,idempotency_key,recovery_point\n1,a,finished\n2,b,charge_created\n", "", "a b", `line 3: the column "recovery_point"`},
 		{"rate limited", "key,status_code\na,402\nb,429\n", "", "a b", "line 3: the HTTP status asks for a retry"},
 		{"business expiry", "key,expiry\na,2020-01-01T00:00:00Z\n", "", "a", "--column expires="},
+		{"unrelated creation date", "key,Created\na,03/Feb/26 9:05 AM\n", "", "", "--column created=|bad rows"},
+		{"unrelated expiry", "key,Expires\na,12/28\n", "", "", "--column expires=|bad rows"},
 
 		{"processed flag", "event_id,processed\na,t\nb,f\n", "", "a b", `line 3: the column "processed"` + unfinished},
 		{"processed flag in JSON", `{"event_id":"a","isProcessed":false}`, "", "a", unfinished},
