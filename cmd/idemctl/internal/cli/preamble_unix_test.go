@@ -1,0 +1,90 @@
+//go:build unix
+
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+)
+
+const statement = "order,item,amount\nA1,book,5\nA2,lamp,7\n"
+
+func preamble(lines int) string { return strings.Repeat("Note\n", lines) }
+
+// dryRun returns the exit code and the output of a command whose argument FILE holds the text.
+func dryRun(t *testing.T, text, line string) (code int, stdout, stderr string) {
+	t.Helper()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "rows.csv")
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	words := strings.Fields(line)
+	args := []string{words[0], "--dry-run", "--scope", "s", "--db", filepath.Join(dir, "idem.db")}
+	for _, word := range words[1:] {
+		args = append(args, strings.ReplaceAll(word, "FILE", file))
+	}
+	var out, errOut strings.Builder
+	code = Run(t.Context(), args, strings.NewReader(""), &out, &errOut, func(string) string { return "" })
+	return code, out.String(), errOut.String()
+}
+
+func TestEachAndImportFindTheSameHeader(t *testing.T) {
+	t.Parallel()
+	const skipped = "the lines above this header were skipped"
+	for _, command := range []struct {
+		name, line, twoRows string
+		rejection           int
+	}{
+		{"each", "each -q --format csv --key {order} --file FILE -- echo {item}", "echo book\necho lamp\n", app.ExitUsage},
+		{"import", "import FILE -q -o json --column key=order,body=item", `"records":2,`, app.ExitFailure},
+	} {
+		for _, c := range []struct{ name, text, warning, problem string }{
+			{name: "line 20", text: preamble(19) + statement},
+			{name: "line 21", text: preamble(20) + statement, warning: "line 21: " + skipped},
+			{name: "line 100", text: preamble(99) + statement, warning: "line 100: " + skipped},
+			{name: "line 101", text: preamble(100) + statement, problem: "below line 100, remove the lines above it"},
+			{name: "semicolons", text: preamble(24) + strings.ReplaceAll(statement, ",", ";"), warning: skipped},
+			{name: "title like the key", text: "Order,,\n" + preamble(24) + statement, warning: "line 26: " + skipped},
+			{name: "short row above", text: "A0\n" + preamble(24) + statement, warning: skipped},
+			{name: "early row above", text: "A0,pen,1\n" + preamble(24) + statement, problem: "line 1, which looks like a row"},
+			{name: "late row above", text: preamble(24) + "A0,pen,1\n" + statement, problem: "line 25, which looks like a row"},
+			{name: "another table above", text: "order,amount\nA0,1\n" + statement, problem: "line 1, which looks like a row"},
+			{name: "missing column", text: preamble(24) + "order,amount\nA1,5\n", problem: `line 25: there is no column "item"`},
+			{name: "repeated header", text: statement + strings.Repeat("\n", 24) + "order,item,amount\n"},
+		} {
+			t.Run(command.name+"/"+c.name, func(t *testing.T) {
+				code, stdout, stderr := dryRun(t, c.text, command.line)
+				if c.problem != "" {
+					require.Equal(t, command.rejection, code, stderr)
+					require.Contains(t, stderr, c.problem)
+					return
+				}
+				require.Zero(t, code, stderr)
+				require.Contains(t, stdout, command.twoRows)
+				if c.warning == "" {
+					require.Empty(t, stderr)
+				} else {
+					require.Equal(t, 1, strings.Count(stderr, c.warning), stderr)
+				}
+			})
+		}
+	}
+}
+
+func TestLateLinesDoNotChangeAnAcceptedFile(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ text, line, want string }{
+		{"Order\n" + preamble(24) + "order;item\n", "each --format csv --key {order} --file FILE -- echo {order}", "echo Note\n"},
+		{preamble(24) + statement, "each --file FILE -- echo {item}", "A2,lamp,7"},
+		{preamble(24) + "id\nA1\n", "import FILE -o json", `"records":3,`},
+	} {
+		code, stdout, stderr := dryRun(t, c.text, c.line)
+		require.Zero(t, code, stderr)
+		require.Contains(t, stdout, c.want)
+	}
+}
