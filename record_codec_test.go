@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sampleRecord has something in every stored field.
+// sampleRecord is a failed record. TestCodecKeepsEveryField adds the stored fields that it lacks.
 func sampleRecord() Record {
 	at := time.Date(2026, 11, 30, 12, 34, 56, 789_123_000, time.UTC)
 	return Record{

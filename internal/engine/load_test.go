@@ -19,16 +19,18 @@ import (
 	"github.com/idembolt/idem/internal/engine/batch"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/wal"
+	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
-const (
-	loadGroups = 48
-	// boundedCommit is the load of a transaction, the leaves of its first and last change, and its other pages.
-	boundedCommit = 11 << 20
-)
+// boundedCommit is the load of a transaction, the leaves of its first and last change, and its other pages.
+const boundedCommit = 11 << 20
 
-// loaded is a store of 24 MiB. Each group of keys has a leaf of two large items, "a" and "b", and then one of two small items, "c"
-// and "d". The item "c" expires first, and its removal merges the two leaves.
+// loadGroups is enough at either size for one commit of all groups to exceed boundedCommit.
+func loadGroups() int { return torture.Size(48, 24) }
+
+// loaded is a store of half a MiB per group of keys. Each group has a leaf of two large items, "a"
+// and "b", and then one of two small items, "c" and "d".
+// The item "c" expires first, and its removal merges the two leaves.
 type loaded struct {
 	*DB
 	t       *testing.T
@@ -45,7 +47,7 @@ func newLoaded(t *testing.T) *loaded {
 	l := &loaded{t: t, path: filepath.Join(t.TempDir(), "idem.db"), after: func() {}}
 	l.open(Config{Visitor: true})
 	var ops []Op
-	for g := range loadGroups {
+	for g := range loadGroups() {
 		ops = append(ops, loadOp(g, "a", 256<<10, time.Hour), loadOp(g, "b", 256<<10, time.Hour), loadOp(g, "c", 50, time.Minute), loadOp(g, "d", 50, time.Hour))
 	}
 	l.transact(ops)
@@ -101,7 +103,7 @@ func (l *loaded) get(group int) (version uint64, size int) {
 
 // changes replace the item "c" of every group with one of the given size, or remove it if that is 0.
 func (l *loaded) changes(size int) (ops []Op) {
-	for g := range loadGroups {
+	for g := range loadGroups() {
 		op := loadOp(g, "c", max(size, 50), time.Hour)
 		version, _ := l.get(g)
 		op.If = At(version)
@@ -149,7 +151,7 @@ func (l *loaded) killed() *loaded {
 // requireChanged opens the store, and finds the result of changes.
 func (l *loaded) requireChanged(size int) {
 	l.open(Config{Visitor: true})
-	for g := range loadGroups {
+	for g := range loadGroups() {
 		_, found := l.get(g)
 		require.InDelta(l.t, size, found, item.HeadBytes, g)
 	}
@@ -181,7 +183,7 @@ func TestTransactionsKeepToTheirLoad(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			removed, err := l.Expire(l.t.Context(), 256)
 			require.NoError(l.t, err)
-			require.Equal(l.t, loadGroups, removed)
+			require.Equal(l.t, loadGroups(), removed)
 		}},
 		"Close into the tree":    {service, 0, (*loaded).concurrently},
 		"Close into a run":       {service, inRun, (*loaded).concurrently},

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
 // Store is how a test reaches a store.
@@ -25,7 +26,7 @@ type Store struct {
 
 // Check runs every program, killed before and after each effect. The operator either follows the
 // advice directly, or first makes a mistake and corrects it. newStore may return the same store
-// again.
+// again. Under -short, each effect gets only one of its four cases, in rotation.
 func Check(t *testing.T, newStore func(*testing.T) Store) {
 	programs := []struct {
 		name    string
@@ -36,20 +37,20 @@ func Check(t *testing.T, newStore func(*testing.T) Store) {
 		{"saga", Job{Saga: true}, []string{"seat", "charge", "ship"}},
 		{"declined saga", Job{Saga: true, Decline: "ship"}, []string{"seat", "charge", "undo charge", "undo seat"}},
 	}
-	for _, p := range programs {
+	cases := []struct{ tookEffect, mistaken bool }{{false, false}, {true, false}, {false, true}, {true, true}}
+	for n, p := range programs {
 		for i, effect := range p.effects {
-			for _, tookEffect := range []bool{false, true} {
-				for _, mistaken := range []bool{false, true} {
-					name := fmt.Sprintf("%s,%s,took effect=%t,mistaken=%t", p.name, effect, tookEffect, mistaken)
-					t.Run(name, func(t *testing.T) {
-						o := &operation{t: t, store: newStore(t), job: p.job, stopsAt: effect, first: i == 0}
-						o.job.DB, o.job.Key = o.store.DB, idem.Key{Scope: "book", ID: strings.ReplaceAll(name, " ", "-")}
-						o.crash(tookEffect)
-						t.Parallel() // only now, so that the sessions of all killed programs expire together
-						o.recover(tookEffect, mistaken)
-						require.Equal(t, p.effects, o.effects)
-					})
-				}
+			sample := (n + i) % len(cases)
+			for _, c := range torture.Size(cases, cases[sample:sample+1]) {
+				name := fmt.Sprintf("%s,%s,took effect=%t,mistaken=%t", p.name, effect, c.tookEffect, c.mistaken)
+				t.Run(name, func(t *testing.T) {
+					o := &operation{t: t, store: newStore(t), job: p.job, stopsAt: effect, first: i == 0}
+					o.job.DB, o.job.Key = o.store.DB, idem.Key{Scope: "book", ID: strings.ReplaceAll(name, " ", "-")}
+					o.crash(c.tookEffect)
+					t.Parallel() // only now, so that the sessions of all killed programs expire together
+					o.recover(c.tookEffect, c.mistaken)
+					require.Equal(t, p.effects, o.effects)
+				})
 			}
 		}
 	}
