@@ -9,7 +9,7 @@ type outboxStatements struct {
 
 const (
 	waiting = ` published_at IS NULL AND parked_at IS NULL `
-	// columns are those of an outboxRow.
+	// columns are those that scanEvent reads.
 	columns = ` number, id, aggregatetype, aggregateid, type, payload, headers, traceid, timestamptz_send(created),
 	attempts, outages, last_error, suspect, timestamptz_send(parked_at) `
 	// listening is the lock of a relay that has nothing to do and wants to be told of new events.

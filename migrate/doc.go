@@ -37,6 +37,6 @@
 //
 // They are checked on a model, see TestModel: the code of this package over two small stores, with two processes that run functions and purge
 // their results in every order of their calls, while one of them switches and copies, calls fail before or after they are done, and a process
-// crashes and starts again. Those are 326,430 states, and more in the longer scenarios of TestTortureModel. Without any one of the
+// crashes and starts again. TestTortureModel has longer scenarios. Without any one of the
 // rules it finds a function that runs twice, a fence that goes back, or a record that should not be there.
 package migrate

@@ -41,6 +41,7 @@
 //
 // The rules are checked on a model, see TestModel: the code of this package over two small stores, with two processes that
 // run, purge and correct two keys in every order of their calls, while the front store forgets or is restored from a dump, calls fail
-// before or after they are done, and processes crash and start again. Those are 197,018 states, and 6,010,704 more in the
-// longer scenarios of TestTortureModel. Without any one of the three rules it finds a result that should not have been returned.
+// before or after they are done, and processes crash and start again. TestTortureModel has
+// longer scenarios. Without any one of the three rules it finds a result
+// that should not have been returned.
 package tiered
