@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/admin/ui"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/stepstest"
 	"github.com/idembolt/idem/internal/verdict"
 )
 
@@ -127,4 +129,25 @@ func TestAPIAndPageSeeTheGracePeriod(t *testing.T) {
 			fetch(page, "/record?key="+gone.Key, http.StatusNotFound)
 		}
 	})
+}
+
+func TestDeadlineOfStepsIncludesTheGracePeriod(t *testing.T) {
+	for _, flags := range []string{"--retry", "--retry --retention 1s", "--retry --step seat"} {
+		t.Run(flags, func(t *testing.T) {
+			m := newMachine(t)
+			m.virtually(func() {
+				g := m.open(idem.Open, 0)
+				job := stepstest.Job{Key: idem.Key{Scope: "book", ID: "1"}, Lose: "charge"}
+				require.ErrorContains(m.t, job.Call(m.t.Context(), g, func(string) {}), "no answer")
+				m.sleep(tick)
+				require.NoError(m.t, g.Close())
+			})
+			m.now = m.now.Add(24 * time.Hour)
+			m.virtually(func() {
+				p := m.idemctl(nil, "", strings.Fields("resolve book/1 --reason r --yes "+flags)...)
+				require.Zero(m.t, p.code, p.err)
+				require.Contains(m.t, p.err, m.now.Add(defaultGrace).UTC().Format(time.RFC3339))
+			})
+		})
+	}
 }
