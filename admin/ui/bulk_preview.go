@@ -47,7 +47,11 @@ func (p *preview) Steps() []string {
 	if p.Remove {
 		return p.Operations.Describe(shown.Progress.IfRemoved)
 	}
-	return p.Operations.Describe(p.resolution.Choice())
+	lines := p.Operations.Describe(p.resolution.Choice())
+	if p.Verdict == verdictRetry && p.Operations.Ended {
+		lines = append(lines, shown.AddedTime)
+	}
+	return lines
 }
 
 // Confirmation returns the fields that apply the preview: its targets, whatever the filter matches by then.

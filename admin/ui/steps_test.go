@@ -71,7 +71,7 @@ func TestPagesDescribeSteps(t *testing.T) {
 		says(bulk("resolve", "completed"))(c.ended)
 		says(bulk("resolve", "failed"))(c.ended)
 		says(bulk("resolve", "retry"))(c.resumed, deadline)
-		form := says(s.get(t, "settle?key=order%2F7"))(c.ended, c.resumed, "resolve --step")
+		form := says(s.get(t, "settle?key=order%2F7"))(c.ended, c.resumed, "resolve --step", "work outside idem.Step")
 		says(s.fill(t, form, "settle", "verdict", "completed", "reason", "r"))(c.ended)
 		says(s.fill(t, form, "settle", "verdict", "failed", "message", "no", "reason", "r"))(c.ended)
 		confirm := says(s.fill(t, form, "settle", "verdict", "retry", "reason", "r"))(c.resumed, deadline)
@@ -81,6 +81,15 @@ func TestPagesDescribeSteps(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, after.Resume)
 		require.Equal(t, before.ExpiresAt, after.ExpiresAt)
+
+		const addedTime = "also applies to the result"
+		require.NotContains(t, confirm, addedTime)
+		_, err = s.guard.Settle(t.Context(), key("7"), idem.DoneNotKept(), "a mistake")
+		require.NoError(t, err)
+		says(s.fill(t, s.page(t, "settle?key=order%2F7"), "settle", "verdict", "retry", "reason", "r"))(addedTime)
+		says(s.send(t, http.MethodPost, "bulk", url.Values{
+			"do": {"resolve"}, "all": {"yes"}, "state": {"completed"}, "verdict": {"retry"}, "reason": {"r"},
+		}))(addedTime)
 	}
 }
 

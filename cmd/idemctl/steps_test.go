@@ -110,6 +110,60 @@ func TestAdviceFitsTheSteps(t *testing.T) {
 	}
 }
 
+func TestWarningsAboutSteps(t *testing.T) {
+	t.Parallel()
+	const (
+		resolve = "resolve book/1 --reason r "
+		record  = resolve + "--completed --step next --value-file - "
+	)
+	for _, c := range []struct {
+		job                stepstest.Job
+		before, command    string
+		outside, addedTime bool
+	}{
+		{job: lostFirst, command: "get book/1", outside: true},
+		{job: lostSecond, command: "get book/1", outside: true},
+		{job: lostUndo, command: "get book/1", outside: true, addedTime: true},
+		{job: failedThird, command: "get book/1", outside: true, addedTime: true},
+		{job: lostFirst, command: record, outside: true},
+		{job: lostSecond, command: record, outside: true},
+		{job: lostSecond, command: record + "--retention 7d -n", outside: true, addedTime: true},
+		{job: lostSecond, command: resolve + "--retry --step seat --retention 7d -y", addedTime: true},
+		{job: lostSecond, command: resolve + "--completed", outside: true},
+		{job: lostSecond, command: resolve + "--retry"},
+		{job: lostFirst, command: resolve + "--retry --retention 7d"},
+		{job: lostSecond, command: resolve + "--retry --retention 7d", addedTime: true},
+		{job: lostSecond, command: "resolve --scope book --reason r --retry --retention 7d -y", addedTime: true},
+		{job: lostSecond, before: resolve + "--failed no", command: resolve + "--retry", addedTime: true},
+		{job: lostSecond, before: resolve + "--completed", command: resolve + "--retry -n", addedTime: true},
+		{job: lostSecond, command: "extend book/1 --retention 7d -y", addedTime: true},
+		{job: lostSecond, command: "extend book/1 --retention 7d -n", addedTime: true},
+	} {
+		t.Run(c.command, func(t *testing.T) {
+			t.Parallel()
+			s := stepsStore(t, false)
+			callJob(t, s.DB, c.job)
+			if c.before != "" {
+				s.Run("", strings.Fields(c.before)...)
+			}
+			_, out := s.Run("7", strings.Fields(c.command)...)
+			require.Equal(t, c.outside, strings.Contains(out, "work outside idem.Step"), out)
+			require.Equal(t, c.addedTime, strings.Contains(out, "also applies to the result"), out)
+		})
+	}
+}
+
+func TestDoctorAfterAStepError(t *testing.T) {
+	t.Parallel()
+	s := stepsStore(t, false)
+	callJob(t, s.DB, lostSecond)
+	s.Run("7", strings.Fields("resolve book/1 --completed --step typo --value-file - --reason r")...)
+	require.Contains(t, callJob(t, s.DB, stepstest.Job{}).Error, "typo")
+	_, out := s.Run("", "doctor")
+	require.Contains(t, out, "If an error recurs")
+	require.NotContains(t, out, "without an operator")
+}
+
 func TestStepIsRejected(t *testing.T) {
 	t.Parallel()
 	const record = "book/1,--completed,--value-file,-,--step,"

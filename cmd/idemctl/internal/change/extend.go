@@ -32,6 +32,7 @@ that need them. extend shows a summary and prompts first. Use --yes in scripts.
 
 Running attempts are skipped, because their retention begins when they end.
 A record in a grace period is extended. An expired one is not revived.
+Time added to an unfinished operation with steps also applies to its result.
 
 Conditions select idempotency keys only. Table rows, state machines and other
 data are extended only if --kind names their kind, and their next write sets
@@ -116,7 +117,7 @@ func (c *extendCommand) summary(plan *extendPlan) {
 	case plan.Matched > 0 && c.dryRun:
 		c.Note("%s", plan.describe())
 	case plan.Matched > 0:
-		c.Note("Extended %s until %s.", app.Plural(plan.Extended, "record"), plan.date)
+		c.Note("Extended %s until %s.%s", app.Plural(plan.Extended, "record"), plan.date, plan.addedTime())
 	case plan.Sufficient+plan.InUse+len(plan.Spared)+len(c.keys) == 0:
 		c.noteNoMatch()
 	}

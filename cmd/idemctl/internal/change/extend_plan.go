@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/verdict"
 )
 
@@ -91,7 +92,15 @@ func (p *extendPlan) lasts(rec *idem.Record) bool {
 }
 
 func (p *extendPlan) describe() string {
-	return fmt.Sprintf("%s in %s would be kept until %s.%s", app.Plural(p.Matched, "record"), render.Escape(p.name), p.date, p.details())
+	return fmt.Sprintf("%s in %s would be kept until %s.%s", app.Plural(p.Matched, "record"), render.Escape(p.name), p.date, p.details()+p.addedTime())
+}
+
+// addedTime returns the consequence for any operations with finished steps, after a line break.
+func (p *extendPlan) addedTime() string {
+	if p.operations.Count == 0 {
+		return ""
+	}
+	return "\n" + shown.AddedTime
 }
 
 // stopped adds the progress to the error that ended the command early.
