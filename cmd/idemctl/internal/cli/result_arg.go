@@ -21,6 +21,8 @@ func resultFileArg(root *cobra.Command, args []string) (name string) {
 	}
 	flags := cmd.Flags()
 	flags.ParseErrorsAllowlist.UnknownFlags = true
+	// Before an explicit "--", a word is a stray value, and not the start of the command.
+	flags.SetInterspersed(slices.Contains(rest, "--"))
 	for {
 		err := flags.ParseAll(rest, func(flag *pflag.Flag, value string) error {
 			if flag.Name == "result-file" && value != "" {

@@ -20,6 +20,8 @@ func TestUsageErrorRemovesTheOldResult(t *testing.T) {
 		"run --retension 30d -Z --result-file r -- true":  true,
 		"run ---key k --=k --result-file r -- true":       true,
 		"run --result-file r --result-file= -- true":      true,
+		"run --wait --key k --result-file r -- true":      true,
+		"run --timeout 30 s --result-file r -- true":      true,
 		"run --nope --result-file r --key":                true,
 		"--lock-timeout 3 run -q --result-file r -- true": true,
 		"--nope=1 --result-file r run -- true":            true,
