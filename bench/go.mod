@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270101122145-3f3879bf73cd
+	github.com/idembolt/idem v0.0.0-20270101194056-2434dfeb41a6
 	github.com/idembolt/idem/idempg v0.0.0-20270101122146-02cc2e7c6c41
 	github.com/idembolt/idem/idemredis v0.0.0-20270101122146-7f2664e354fc
 	github.com/jackc/pgx/v5 v5.13.0

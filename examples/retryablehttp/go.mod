@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/hashicorp/go-retryablehttp v0.7.8
-	github.com/idembolt/idem v0.0.0-20270101122145-3f3879bf73cd
+	github.com/idembolt/idem v0.0.0-20270101194056-2434dfeb41a6
 	github.com/stretchr/testify v1.12.1
 )
 

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270101122145-3f3879bf73cd
+	github.com/idembolt/idem v0.0.0-20270101194056-2434dfeb41a6
 	github.com/idembolt/idem/idempg v0.0.0-20270101122146-02cc2e7c6c41
 	github.com/idembolt/idem/idemredis v0.0.0-20270101122146-7f2664e354fc
 	github.com/jackc/pgx/v5 v5.12.0
