@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270101194056-2434dfeb41a6
-	github.com/idembolt/idem/idempg v0.0.0-20270101122146-02cc2e7c6c41
+	github.com/idembolt/idem/idempg v0.0.0-20270101195943-b1329279386a
 	github.com/idembolt/idem/idemredis v0.0.0-20270101195943-9d1a9c21c9a8
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
