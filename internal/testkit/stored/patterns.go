@@ -3,6 +3,7 @@ package stored
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -14,7 +15,10 @@ import (
 )
 
 func patterns() Cases {
-	return Cases{"token": tokens, "table": rows, "state-machine": machine, "debounce": debounced, "intent": intent}
+	return Cases{
+		"token": tokens, "table": rows, "state-machine": machine, "debounce": debounced, "intent": intent,
+		"write-marks": writeMarks,
+	}
 }
 
 // remember returns what generate returned when the store was written.
@@ -51,6 +55,30 @@ func rows(r *Run) {
 	row.Value.Cents++
 	row, err = orders.Update(r.Context(), row.ID, row.Version, row.Value)
 	r.Observe(row.Value, err)
+}
+
+// remote makes the patterns mark their writes to any store.
+type remote struct{ idem.Store }
+
+func (remote) Remote() bool { return true }
+
+func (s remote) Now() time.Time { return idem.StoreNow(s.Store) }
+
+// writeMarks updates a marked row, which must gain one mark and keep the stored ones.
+func writeMarks(r *Run) {
+	stock, err := table.New[int](remote{r.Guard.Store()}, "marked")
+	Check(r.T, err)
+	marks := func() string {
+		rec, err := r.Guard.Store().Get(r.Context(), idem.Key{Scope: "marked", ID: "book"})
+		Check(r.T, err)
+		return strings.TrimPrefix(rec.Owner, "w:")
+	}
+	row, err := stock.Insert(r.Context(), "book", 0)
+	Check(r.T, err)
+	before := marks()
+	row, err = stock.Update(r.Context(), row.ID, row.Version, row.Value+1)
+	added, kept := strings.CutSuffix(marks(), before)
+	r.Observe(row.Value, "stored marks:", before, "kept:", kept, "added bytes:", len(added), err)
 }
 
 func machine(r *Run) {
