@@ -22,10 +22,23 @@ func outliveClient(r *http.Request) (ctx context.Context, done func()) {
 	if acceptsEventStream(r) { // its client disconnects to stop it
 		return request, func() {}
 	}
-	ended, end := context.WithCancelCause(context.Background())
+	if request.Done() == nil {
+		return request, func() {}
+	}
+	d := joinDelay(request)
 	returned := make(chan struct{})
-	context.AfterFunc(request, func() { end(awaitGrace(request, returned)) })
-	return &delayedContext{Context: request, ended: ended}, func() { close(returned) }
+	watching := make(chan struct{})
+	go func() {
+		defer close(watching)
+		if err := awaitGrace(request, returned); err != nil {
+			d.end(err)
+		}
+	}()
+	return &delayedContext{Context: request, ended: d.ended}, func() {
+		close(returned)
+		<-watching // Fiber reuses the context for its next request
+		d.handlers.Done()
+	}
 }
 
 func acceptsEventStream(r *http.Request) bool {
@@ -33,9 +46,14 @@ func acceptsEventStream(r *http.Request) bool {
 	return strings.Contains(strings.ToLower(accepted), "text/event-stream")
 }
 
-// awaitGrace waits for as long as a handler may outlive the ended context of its request, and
-// returns the error for the handler's context.
+// awaitGrace waits until a handler may no longer outlive the context of its request, and returns
+// the error for the handler's context. It returns nil if the handler returns first.
 func awaitGrace(request context.Context, returned <-chan struct{}) error {
+	select {
+	case <-returned:
+		return nil
+	case <-request.Done():
+	}
 	// net/http gives a disconnect no cause. errors.Is would also match the cause of a signal.
 	if context.Cause(request) != context.Canceled { //nolint:errorlint // see above
 		return request.Err()
@@ -46,7 +64,7 @@ func awaitGrace(request context.Context, returned <-chan struct{}) error {
 	}
 	select {
 	case <-returned:
-		return context.Canceled
+		return nil
 	case <-time.After(grace):
 		return err
 	}

@@ -104,3 +104,17 @@ func TestOuterMiddlewareSeesTheAdmittedRequest(t *testing.T) {
 		require.Error(t, kept.Err())
 	})
 }
+
+func TestHandlersThatShareAContextKeepTheirGrace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, shutDown := context.WithCancel(t.Context())
+		var earlier <-chan struct{}
+		serveProtected(server, t, "", func(_ http.ResponseWriter, r *http.Request) { earlier = r.Context().Done() })
+		serveProtected(server, t, "", func(_ http.ResponseWriter, r *http.Request) {
+			serveProtected(server, t, "", func(http.ResponseWriter, *http.Request) { shutDown() })
+			synctest.Wait()
+			require.NoError(t, r.Context().Err(), "another handler has returned")
+		})
+		<-earlier
+	})
+}
