@@ -1,0 +1,123 @@
+package confirm_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/debounce"
+	"github.com/idembolt/idem/fsm"
+	"github.com/idembolt/idem/table"
+)
+
+const lifetime = 5 * time.Second
+
+// firstCalls report whether the caller is the first within a lifetime.
+var firstCalls = map[string]func(*testing.T, idem.Store) (bool, error){
+	"debounce": func(t *testing.T, s idem.Store) (bool, error) {
+		clicks, err := debounce.New(s, "clicks", lifetime)
+		assert.NoError(t, err)
+		decision, err := clicks.Allow(t.Context(), "ada")
+		return decision.Allowed, err
+	},
+	"table": func(t *testing.T, s idem.Store) (bool, error) {
+		rows, err := table.New[int](s, "rows", table.WithRetention(lifetime))
+		assert.NoError(t, err)
+		row, err := rows.Insert(t.Context(), "ada", 1)
+		return !row.Existing, err
+	},
+	"fsm": func(t *testing.T, s idem.Store) (bool, error) {
+		states := fsm.Definition{Initial: "new", Transitions: map[string][]string{"new": {"paid"}, "paid": nil}}
+		orders, err := fsm.New(s, "orders", states, fsm.WithRetention(lifetime))
+		assert.NoError(t, err)
+		instance, err := orders.Start(t.Context(), "ada")
+		return !instance.Existing, err
+	},
+}
+
+// hindered is a remote store that calls hinder before each Create.
+type hindered struct {
+	*idem.MemoryStore
+	hinder func() error
+}
+
+func (hindered) Remote() bool { return true }
+
+func (s hindered) Create(ctx context.Context, rec idem.Record) (idem.Record, error) {
+	if err := s.hinder(); err != nil {
+		return idem.Record{}, err
+	}
+	return s.MemoryStore.Create(ctx, rec)
+}
+
+func newOutage(length time.Duration, stalls bool) hindered {
+	back := time.Now().Add(length)
+	return hindered{idem.NewMemoryStore(idem.MemoryConfig{}), func() error {
+		if !stalls && time.Now().Before(back) {
+			return io.EOF
+		}
+		time.Sleep(time.Until(back))
+		return nil
+	}}
+}
+
+func TestOneCallIsFirstAfterAnOutage(t *testing.T) {
+	for name, isFirst := range firstCalls {
+		for _, stalls := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s,stalls=%t", name, stalls), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					store := newOutage(2*lifetime, stalls)
+					var firsts atomic.Int32
+					var calls sync.WaitGroup
+					for range 4 {
+						calls.Go(func() {
+							first, err := isFirst(t, store)
+							if assert.NoError(t, err) && first {
+								firsts.Add(1)
+							}
+						})
+						time.Sleep(time.Second)
+					}
+					calls.Wait()
+					require.EqualValues(t, 1, firsts.Load())
+				})
+			})
+		}
+	}
+}
+
+func TestLoneCallIsFirstIfEveryWriteOutlastsItsRecord(t *testing.T) {
+	for name, isFirst := range firstCalls {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				first, err := isFirst(t, hindered{idem.NewMemoryStore(idem.MemoryConfig{}), func() error {
+					time.Sleep(2 * lifetime)
+					return nil
+				}})
+				require.NoError(t, err)
+				require.True(t, first)
+			})
+		})
+	}
+}
+
+func TestIntervalBeginsAfterAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newOutage(lifetime-time.Millisecond, true)
+		for _, want := range []bool{true, false, true} {
+			allowed, err := firstCalls["debounce"](t, store)
+			require.NoError(t, err)
+			require.Equal(t, want, allowed)
+			time.Sleep(lifetime - time.Millisecond)
+		}
+	})
+}
