@@ -53,7 +53,7 @@ func (j *journal) freeze(generation uint64) *flush {
 
 // createLog makes the log and says in the file that there is one, before it holds anything: without it the file would look
 // whole and lack the newest items.
-func (j *journal) createLog() error {
+func (j *journal) createLog(segmentBytes int64) error {
 	if _, err := j.finishFlush(false); err != nil {
 		return fmt.Errorf("flush the previous journal: %w", err)
 	}
@@ -62,7 +62,7 @@ func (j *journal) createLog() error {
 	}
 	j.w.File.ProtectJournal()
 	config := j.w.Config.Log
-	config.Admit = j.admit
+	config.Admit, config.SegmentBytes = j.admit, segmentBytes
 	log, err := wal.Create(j.w.LogPath(), config, j.w.Stored().Flushed)
 	if err != nil {
 		return err

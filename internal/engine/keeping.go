@@ -43,8 +43,8 @@ func (k keeping) successor() role {
 	return k.role
 }
 
-func (keeping) wantsLog() bool  { return false }
-func (keeping) flushLog() error { return nil }
+func (keeping) wantsLog() (int64, bool) { return 0, false }
+func (keeping) flushLog() error         { return nil }
 
 func (k keeping) saveCounts(counts format.Counts) error {
 	return k.save(counts, k.serves || !k.p.w.ClockIsSaved())

@@ -21,10 +21,11 @@ type role interface {
 
 	// checkIdentity poisons the store if its path names another file, or none. It precedes every batch.
 	checkIdentity() error
-	// wantsLog counts a commit without a log, and reports whether it is time to begin one.
-	wantsLog() bool
+	// wantsLog counts a commit without a log, and reports whether it is time to begin one, and
+	// with what size of segment.
+	wantsLog() (segmentBytes int64, wanted bool)
 	// beginLog reports whether there is a log now. Without one, writes are only slower.
-	beginLog() bool
+	beginLog(segmentBytes int64) bool
 	// segmentFull makes room in the log, or ends it. The previous flush is complete.
 	segmentFull() error
 	// appendFailed poisons the store after a batch could not be added to the log.
@@ -61,8 +62,8 @@ type direct struct{ *pipeline }
 func (direct) join(*writer.Found) error { return nil }
 func (direct) successor() role          { return nil }
 func (d direct) checkIdentity() error   { return d.w.CheckIdentity() }
-func (direct) wantsLog() bool           { return false }
-func (direct) beginLog() bool           { return false }
+func (direct) wantsLog() (int64, bool)  { return 0, false }
+func (direct) beginLog(int64) bool      { return false }
 func (direct) segmentFull() error       { return nil }
 
 func (d direct) appendFailed(cause error) error { return d.w.Health.Poison(cause) }
@@ -99,14 +100,14 @@ func (s *service) join(*writer.Found) error {
 	return nil
 }
 
-func (s *service) wantsLog() bool {
+func (s *service) wantsLog() (segmentBytes int64, wanted bool) {
 	s.logAfter--
-	return s.logAfter < 0
+	return s.w.Config.Log.SegmentBytes, s.logAfter < 0
 }
 
 // beginLog notes a failure in the file, and tries again after as many commits.
-func (s *service) beginLog() bool {
-	err := s.createLog()
+func (s *service) beginLog(segmentBytes int64) bool {
+	err := s.createLog(segmentBytes)
 	if err != nil {
 		s.w.Note(format.MetaNoLog, []byte(boltfile.Explain(err).Error()))
 		s.logAfter = logAfter
