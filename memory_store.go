@@ -2,7 +2,6 @@ package idem
 
 import (
 	"bytes"
-	"cmp"
 	"container/heap"
 	"context"
 	"fmt"
@@ -203,8 +202,7 @@ func (s *MemoryStore) Get(ctx context.Context, key Key) (Record, error) {
 	return rec.clone(), nil
 }
 
-// Scan implements Store. It holds the store only while it lists the keys and
-// while it reads each record.
+// Scan implements Store. It holds the store only while it reads one key or one record.
 func (s *MemoryStore) Scan(ctx context.Context, q Query) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		keys, err := s.keys(ctx, q)
@@ -231,18 +229,43 @@ func (s *MemoryStore) Scan(ctx context.Context, q Query) iter.Seq2[Record, error
 	}
 }
 
+// keys returns the keys that q selects, in the order of their texts. It builds and sorts those
+// without the lock, for which every other call waits.
 func (s *MemoryStore) keys(ctx context.Context, q Query) ([]Key, error) {
+	keys, err := s.candidates(ctx, q.Prefix)
+	if err != nil {
+		return nil, err
+	}
+	texts := make([]string, 0, len(keys))
+	for _, key := range keys {
+		if text := key.String(); strings.HasPrefix(text, q.Prefix) && text > q.After {
+			texts = append(texts, text)
+		}
+	}
+	slices.Sort(texts)
+	texts = slices.Compact(texts)
+	for i, text := range texts {
+		keys[i].Scope, keys[i].ID, _ = strings.Cut(text, "/")
+	}
+	return keys[:len(texts)], nil
+}
+
+// candidates returns at least the keys whose text has the prefix. It lets other calls in after
+// each key, so it may return a key twice if that is deleted and created again meanwhile.
+func (s *MemoryStore) candidates(ctx context.Context, prefix string) ([]Key, error) {
 	if err := s.lock(ctx); err != nil {
 		return nil, err
 	}
 	defer s.mu.Unlock()
+	scope, id, _ := strings.Cut(prefix, "/")
 	var keys []Key
 	for key := range s.records {
-		if text := key.String(); strings.HasPrefix(text, q.Prefix) && text > q.After {
+		s.mu.Unlock() // a map may change between the steps of a loop over it
+		if strings.HasPrefix(key.Scope, scope) && strings.HasPrefix(key.ID, id) {
 			keys = append(keys, key)
 		}
+		s.mu.Lock()
 	}
-	slices.SortFunc(keys, func(a, b Key) int { return cmp.Compare(a.String(), b.String()) })
 	return keys, nil
 }
 
