@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -86,5 +87,51 @@ func TestLateLinesDoNotChangeAnAcceptedFile(t *testing.T) {
 		code, stdout, stderr := dryRun(t, c.text, c.line)
 		require.Zero(t, code, stderr)
 		require.Contains(t, stdout, c.want)
+	}
+}
+
+func TestEachAndImportReportATitleTakenForTheHeader(t *testing.T) {
+	t.Parallel()
+	const warning, advice = "looks like a header", "is a title, remove the lines above"
+	for _, line := range []string{
+		"each -q --format csv --key {order} --file FILE -- echo {order}",
+		"import FILE -q --column key=order",
+	} {
+		for _, c := range []struct {
+			name, text  string
+			second      int // the line that looks like a header
+			wrongLength bool
+		}{
+			{name: "name in the key column", text: "Order,12345,x\n" + statement, second: 2},
+			{name: "fuller row", text: "order,,\nitem,order,amount\nbook,A1,5\n", second: 2},
+			{name: "row after a gap", text: "order,shop\nA0,x\n,\nitem,order\nbook,A1\n", second: 4},
+			{name: "three headers", text: "order,a\nOrder,b\nORDER,c\n", second: 2},
+			{name: "control character", text: "order\x1b,a\nOrder,b\n", second: 2},
+			{name: "line 100", text: "order,a" + strings.Repeat("\n", 99) + "Order,b\n", second: 100},
+			{name: "line 101", text: "order,a" + strings.Repeat("\n", 100) + "Order,b\n"},
+			{name: "short title", text: "order\n" + statement, second: 2, wrongLength: true},
+			{name: "long title", text: "a,b,c,order\n\n" + statement, second: 3, wrongLength: true},
+			{name: "years as names", text: "order\norder,2025\nA1,5\n", wrongLength: true},
+			{name: "name as a value", text: "order,type\nfirst,order\n"},
+			{name: "id after a gap", text: "order,type\n\nA1,order\n\na@b,order\n"},
+			{name: "row with a number", text: "order,count\norder,2\n"},
+			{name: "cell with two lines", text: "order,type\nfirst,\"a\nb\"\nlast,order\n"},
+			{name: "joined files", text: "order,type\nfirst,a\n\norder,type\nlast,order\n"},
+		} {
+			t.Run(strings.Fields(line)[0]+"/"+c.name, func(t *testing.T) {
+				code, _, stderr := dryRun(t, c.text, line)
+				require.NotContains(t, stderr, "\x1b")
+				require.Equal(t, c.wrongLength, code != 0, stderr)
+				if c.wrongLength {
+					require.Equal(t, 1, strings.Count(stderr, "if line 1 "+advice), stderr)
+				}
+				if c.second == 0 {
+					require.NotContains(t, stderr, warning)
+					return
+				}
+				require.Equal(t, 1, strings.Count(stderr, warning), stderr)
+				require.Regexp(t, fmt.Sprintf("^idemctl: line %d %s.* line 1 ", c.second, warning), stderr)
+			})
+		}
 	}
 }

@@ -63,9 +63,9 @@ func required(c placeholder.Column) bool {
 	return c.Use == placeholder.Required || c.Use == placeholder.InKey
 }
 
-// keyColumn returns the first column of the key.
-func (t *Table) keyColumn() string {
-	return t.Columns[slices.IndexFunc(t.Columns, func(c placeholder.Column) bool { return c.Use == placeholder.InKey })].Name
+// keyColumn returns the index in Columns of the key's first column.
+func (t *Table) keyColumn() int {
+	return slices.IndexFunc(t.Columns, func(c placeholder.Column) bool { return c.Use == placeholder.InKey })
 }
 
 // fit ranks a possible header: by the required columns that it lacks, negated, then by its names, then by its cells.

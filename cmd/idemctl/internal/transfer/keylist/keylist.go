@@ -89,6 +89,9 @@ func Check(from io.Reader, o Options, progress func(rows int) error) (*File, err
 		}
 		return progress(rows)
 	})
+	if p.secondHeader != "" { // it comes first, because it may be why rows are bad
+		f.Messages = slices.Insert(f.Messages, 0, p.secondHeader)
+	}
 	doubts, wrong := p.doubts()
 	if wrong != nil && (err == nil || bad == maxBad) { // it may be why rows are bad
 		return f, wrong
@@ -179,6 +182,8 @@ type parser struct {
 	skipped    int // rows, by Statuses
 	layout     string
 	warnings   []warning
+
+	secondHeader string // the warning of a row that looks like a header
 }
 
 type warning struct {
