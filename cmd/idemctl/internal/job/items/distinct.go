@@ -16,6 +16,7 @@ type firstRow struct {
 }
 
 // Distinct ends rows with an error at one that has the key of an earlier row but other values, since only one of them would run.
+// If the values are equal too, it sets SameAs.
 func Distinct(rows iter.Seq2[Row, error]) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		seen := make([][]firstRow, 4096) // sorted by key; a map takes twice the memory
@@ -33,6 +34,8 @@ func Distinct(rows iter.Seq2[Row, error]) iter.Seq2[Row, error] {
 			} else if earlier := (*shard)[i]; err == nil && earlier.values != this.values {
 				err = fmt.Errorf("%w: line %d: the key %.60q is also in line %d, with other values: remove one of the rows, or add a column to --key",
 					ErrInvalid, row.Line, row.Key, earlier.line)
+			} else if err == nil {
+				row.SameAs = int(earlier.line)
 			}
 			if !yield(row, err) || err != nil {
 				return
