@@ -1,0 +1,141 @@
+//go:build linux
+
+package manual_test
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+)
+
+// deliver is a script that runs the office until the till has no events left.
+const deliver = `
+	bin/office &
+	until bin/flush; do sleep 0.1; done
+	kill $!; wait`
+
+// testForwarding runs "Forwarding events" of Edge devices as printed. It then subjects the same
+// programs to faults, and counts the sales in the office's file.
+func testForwarding(t *testing.T, root, bin string) {
+	t.Helper()
+	t.Parallel()
+	text, err := os.ReadFile(filepath.Join(root, "docs/edge.md"))
+	require.NoError(t, err)
+	section := regexp.MustCompile(`(?s)\n## Forwarding events\n.*?\n## `).FindString(string(text))
+	port, module := freePort(t), t.TempDir()
+	env := []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "GOSUMDB=off"}
+	helloModule(t, root, module)
+	require.NoError(t, execute(t, strings.ReplaceAll(section, "8080", port), module, env))
+	require.ElementsMatch(t, []string{"tea", "milk"}, bookedItems(t, module))
+
+	buildMortalOffice(t, module)
+	env = append(env, "OFFICE_URL=http://127.0.0.1:"+port+"/sales", "OFFICE_TOKEN=secret")
+	for name, script := range map[string]string{
+		"rerun after delivery": `
+			echo 1 tea | bin/till` + deliver + `
+			printf '1 tea\n2 milk\n' | bin/till
+			echo 1 coffee | bin/till # exit status 1`,
+		"reset till": `
+			echo 1 tea | bin/till` + deliver + `
+			rm till.db*
+			echo 1 milk | bin/till`,
+		"killed office": `
+			printf '1 tea\n2 milk\n' | bin/till
+			for moment in before after; do
+				DIE=$moment bin/mortal &
+				until [ -e died-$moment ]; do bin/flush; done
+				wait
+			done`,
+		"wrong token": `
+			OFFICE_TOKEN= bin/office # exit status 1
+			OFFICE_TOKEN=other bin/office &
+			{ printf '1 tea\n2 milk\n'; until grep -q '401 Unauth' log; do sleep 0.1; done; } | bin/till 2>log
+			kill $!; wait
+			idemctl ls --db office.db | grep completed # exit status 1`,
+		"sale during a hanging flush": `
+			echo 1 tea | bin/till
+			until [ -e hanging ]; do OFFICE_URL=$SILENT_URL bin/flush; done &
+			until [ -e hanging ]; do sleep 0.1; done
+			echo 2 milk | bin/till
+			wait`,
+	} {
+		t.Run(name, func(t *testing.T) { // These share the office's port, so they run serially.
+			dir := t.TempDir()
+			require.NoError(t, os.Symlink(filepath.Join(module, "bin"), filepath.Join(dir, "bin")))
+			page := "```sh\nSILENT_URL=" + silentServer(t, dir) + script + deliver + "\n```"
+			require.NoError(t, execute(t, page, dir, env))
+			require.ElementsMatch(t, []string{"tea", "milk"}, bookedItems(t, dir))
+		})
+	}
+}
+
+// buildMortalOffice builds bin/mortal, an office that dies inside its handler. DIE specifies
+// whether that happens before or after the sale commits.
+func buildMortalOffice(t *testing.T, module string) {
+	t.Helper()
+	file := filepath.Join(module, "office/main.go")
+	printed, err := os.ReadFile(file)
+	require.NoError(t, err)
+	const read = "sale, err := io.ReadAll(r.Body)"
+	require.Contains(t, string(printed), read)
+	mortal := strings.NewReplacer(`"io"`, `"io"; "os"`, read, `
+		die := func(moment string) {
+			if os.Getenv("DIE") == moment {
+				os.WriteFile("died-"+moment, nil, 0o600)
+				os.Exit(9)
+			}
+		}
+		die("before")
+		defer die("after")
+		`+read).Replace(string(printed))
+	require.NoError(t, os.WriteFile(file, []byte(mortal), 0o600))
+	goCommand(t, module, "build", "-o", "bin/mortal", "./office")
+}
+
+// silentServer returns the URL of a server that creates the file "hanging" and never answers.
+func silentServer(t *testing.T, dir string) string {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // The server notices a disconnect only after the body.
+		assert.NoError(t, os.WriteFile(filepath.Join(dir, "hanging"), nil, 0o600))
+		<-r.Context().Done()
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// bookedItems returns the item of every sale in the office's file.
+func bookedItems(t *testing.T, dir string) (items []string) {
+	t.Helper()
+	guard, err := idem.Open(filepath.Join(dir, "office.db"))
+	require.NoError(t, err)
+	defer func() { require.NoError(t, guard.Close()) }()
+	store, err := guard.BoltStore()
+	require.NoError(t, err)
+	require.NoError(t, store.View(t.Context(), func(tx *idem.Tx) error {
+		for pair, err := range tx.Bucket("sales").Range(nil, nil) {
+			require.NoError(t, err)
+			var sale struct {
+				Item string    `json:"item"`
+				Sold time.Time `json:"sold"`
+			}
+			require.NoError(t, json.Unmarshal(pair.Value, &sale))
+			require.NotZero(t, sale.Sold)
+			items = append(items, sale.Item)
+		}
+		return nil
+	}))
+	return items
+}
