@@ -23,12 +23,12 @@ const (
 // NewHandler forwards requests to the service, those of the routes under the
 // protection of g. It writes a line to log for each that was refused or went wrong.
 // The configuration must be valid.
-func NewHandler(g *idem.Guard, c *Config, log *slog.Logger) (http.Handler, error) {
+func NewHandler(g *idem.Guard, c *Config, log *slog.Logger, opts ...idemhttp.ProxyOption) (http.Handler, error) {
 	writeProblem := c.writeProblem()
-	opts := []idemhttp.ProxyOption{
+	opts = append(opts,
 		idemhttp.ProxyLogger(log),
 		idemhttp.ProxyErrorHandler(func(w http.ResponseWriter, r *http.Request, p *idemhttp.Problem, _ error) { writeProblem(w, r, p) }),
-	}
+	)
 	pages := newCrossOrigin(c.Origins)
 	opts = append(opts, idemhttp.ProxyModifyResponse(func(res *http.Response) error {
 		noteStream(res)
