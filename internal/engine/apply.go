@@ -147,7 +147,7 @@ func (db *DB) writeDirect(ctx context.Context, size int, plan func(*batch.Batch)
 		return err
 	}
 	defer db.w.Health.Leave()
-	return db.write(ctx, &write{size: size, direct: true, plan: plan})
+	return db.write(ctx, &write{size: size, direct: true, housekeeping: housekeeping.Marked(ctx), plan: plan})
 }
 
 // postpones reports whether the writes of ctx must wait for the conversion.

@@ -208,7 +208,12 @@ func (b *Batch) reserve(tx *format.Tx, changes []format.Change) error {
 			size += format.TreeBytes(c.Key, c.Value)
 		}
 	}
-	if err := b.w.File.Reserve(tx.Raw, size); err == nil || b.grows() {
+	switch err := b.w.File.Reserve(tx.Raw, size); {
+	case err == nil:
+		return nil
+	case b.Housekeeping && len(changes) == 0:
+		return b.reserveForHousekeeping(tx.Raw)
+	case b.grows():
 		return err
 	}
 	for _, c := range changes {

@@ -16,14 +16,16 @@ const (
 	maxReserve = 8 << 20
 )
 
-// Leave is how much of the reserve a transaction must leave, in halves.
+// Leave is how much of the reserve a transaction must leave, in eighths.
 type Leave int64
 
 // The more a write matters, the more of the reserve it may use.
 const (
-	LeaveNone Leave = iota // it releases more space than it takes
-	LeaveHalf              // it records the outcome of work that has started
-	LeaveAll               // it can be rejected or postponed
+	LeaveNone      Leave = 0 // it releases more space than it takes
+	LeaveHalf      Leave = 4 // it records the outcome of work that has started
+	LeaveMost      Leave = 6 // it is housekeeping that moves pairs between buckets
+	LeaveNearlyAll Leave = 7 // it is housekeeping that adds to buckets
+	LeaveAll       Leave = 8 // it can be rejected or postponed
 )
 
 // Reserve is Allocate for adding that many bytes to half-filled pages, leaving the whole reserve.
@@ -41,7 +43,7 @@ func (f *File) allocate(tx *bolt.Tx, bytes int64, leave Leave, slack int64) erro
 	if leave == LeaveAll {
 		free = max(0, free-min(f.scattered, used))
 	}
-	err := f.extend(tx.Size(), bytes+min(minReserve+used/4, maxReserve)*int64(leave)/2-free, slack)
+	err := f.extend(tx.Size(), bytes+min(minReserve+used/4, maxReserve)*int64(leave)/int64(LeaveAll)-free, slack)
 	if leave == LeaveAll {
 		f.short.Store(err != nil)
 	}
