@@ -3,6 +3,8 @@ package outbox
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,6 +38,9 @@ func TestFullDisk(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				s := newSession(&Relay{settings: Settings{MinBackoff: time.Second, MaxBackoff: time.Minute}}, "")
+				var log strings.Builder
+				WithLogger(slog.NewTextHandler(&log, nil))(s.Relay)
+				s.publishing = t.Context()
 				stop := time.AfterFunc(tt.stopAt, func() { close(s.stopped) })
 				defer stop.Stop()
 				began, tries := time.Now(), 0
@@ -45,6 +50,7 @@ func TestFullDisk(t *testing.T) {
 				})
 				require.ErrorIs(t, err, tt.want)
 				require.Equal(t, tt.tries, tries)
+				require.Equal(t, tt.errs[0] != nil, strings.Contains(log.String(), full.Error()))
 				require.GreaterOrEqual(t, time.Since(began), tt.least)
 			})
 		})

@@ -32,12 +32,17 @@ type line struct {
 }
 
 // Warn logs a failure if WithLogger has asked for it. What is a constant text, and id that of the event or the message.
+// An empty id is left out.
 func (s Settings) Warn(ctx context.Context, what, id, failure string) {
 	if s.log == nil {
 		return
 	}
 	if leftOut, due := s.log.due(what); due {
-		s.log.to.LogAttrs(ctx, slog.LevelWarn, what, slog.Attr{Value: idem.Key{ID: id}.LogValue()}, slog.String("error", failure), slog.Int("left_out", leftOut))
+		var key slog.Attr
+		if id != "" {
+			key.Value = idem.Key{ID: id}.LogValue()
+		}
+		s.log.to.LogAttrs(ctx, slog.LevelWarn, what, key, slog.String("error", failure), slog.Int("left_out", leftOut))
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/idembolt/idem"
 )
@@ -22,6 +21,9 @@ type marks struct {
 	list      []uint64 // of what is announced; nil: as it was
 	state     relayState
 	err       error // of the commit
+
+	removed  int      // how many of done a full disk has let earlier commits remove
+	unparked []parked // what a full disk had no space to park
 }
 
 // done is a published event.
@@ -80,56 +82,38 @@ func (s *session) takeMarks() marks {
 	return m
 }
 
-// patiently writes again while the disk is full, until the relay is to stop.
-func (s *session) patiently(write func() error) error {
-	for failures := 0; ; failures++ {
-		err := write()
-		if !errors.Is(err, idem.ErrFull) {
-			return err
-		}
-		again := time.NewTimer(s.settings.Backoff(failures))
-		select {
-		case <-again.C:
-		case <-s.stopped:
-			again.Stop()
+// stage writes the marks to a transaction.
+func (s *session) stage(tx *idem.Tx, m *marks) error {
+	o := s.outbox
+	events, attempts := tx.Bucket(o.name), tx.Bucket(o.attemptsBucket())
+	for number, note := range m.notes {
+		if err := putJSON(attempts, numberKey(number), note); err != nil {
 			return err
 		}
 	}
-}
-
-func (s *session) write(ctx context.Context, m *marks) error {
-	o := s.outbox
-	return o.store.Update(ctx, func(tx *idem.Tx) error {
-		events, attempts := tx.Bucket(o.name), tx.Bucket(o.attemptsBucket())
-		for number, note := range m.notes {
-			if err := putJSON(attempts, numberKey(number), note); err != nil {
-				return err
-			}
+	for _, d := range m.done {
+		if err := events.Delete(numberKey(d.number)); err != nil {
+			return err
 		}
-		for _, d := range m.done {
-			if err := events.Delete(numberKey(d.number)); err != nil {
-				return err
-			}
-			if !d.noted {
-				continue
-			}
-			if err := attempts.Delete(numberKey(d.number)); err != nil {
-				return err
-			}
+		if !d.noted {
+			continue
 		}
-		for i := range m.parked {
-			if err := s.park(tx, &m.parked[i].entry); err != nil {
-				return err
-			}
+		if err := attempts.Delete(numberKey(d.number)); err != nil {
+			return err
 		}
-		relay := tx.Bucket(o.relayBucket())
-		if m.list != nil {
-			if err := putJSON(relay, keyInFlight, boxed[[]uint64]{m.list}); err != nil {
-				return err
-			}
+	}
+	for i := range m.parked {
+		if err := s.park(tx, &m.parked[i].entry); err != nil {
+			return err
 		}
-		return putJSON(relay, keyState, m.state)
-	})
+	}
+	relay := tx.Bucket(o.relayBucket())
+	if m.list != nil {
+		if err := putJSON(relay, keyInFlight, boxed[[]uint64]{m.list}); err != nil {
+			return err
+		}
+	}
+	return putJSON(relay, keyState, m.state)
 }
 
 // park moves an event.
@@ -173,6 +157,11 @@ func (s *session) endMark(m marks) error {
 		s.held--
 		s.goOn(p.of)
 		s.forget(p.of)
+	}
+	s.state.undoParking(len(m.unparked))
+	for _, p := range m.unparked {
+		s.wait(p.of, p.entry.Attempts+p.of.outages)
+		p.of.outages++
 	}
 	for _, a := range m.announced {
 		if s.stopping {

@@ -95,6 +95,7 @@ func (o *Outbox) ListParked(ctx context.Context, after Entry, limit int) (entrie
 // Retry puts a parked event back, at the end of the outbox and without failed
 // attempts: it is published after what was appended before Retry. It returns
 // ErrNotParked if there is none of this id, and ErrInvalidEvent if that is none.
+// On a full disk it may return ErrFull until the relay has published the events retried before.
 func (o *Outbox) Retry(ctx context.Context, id string) error {
 	return o.unpark(ctx, "retry", id, func(tx *idem.Tx, p idem.Pair) error {
 		parked := decodeParked(p)
@@ -112,7 +113,7 @@ func (o *Outbox) Drop(ctx context.Context, id string) error {
 }
 
 func (o *Outbox) unpark(ctx context.Context, op, id string, each func(*idem.Tx, idem.Pair) error) error {
-	err := o.store.Update(ctx, func(tx *idem.Tx) error {
+	err := o.maintain(ctx, func(tx *idem.Tx) error {
 		if nameFault(id) != "" {
 			return ErrNotParked
 		}

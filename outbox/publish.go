@@ -54,6 +54,10 @@ func (s *session) dispatch() {
 		a := s.ready[0]
 		s.ready[0] = nil
 		s.ready = s.ready[1:]
+		if a.queue[0].Err != nil { // a full disk had no space to park it
+			s.parkUndecodable(a)
+			continue
+		}
 		if s.left == 0 {
 			s.busy++
 			s.launch(a)

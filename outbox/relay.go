@@ -24,15 +24,16 @@ const processEnded = "the process ended while it was published"
 // second, or ErrAbandoned if a publisher had not returned.
 //
 // Other errors: ErrRunning if the outbox has a relay; ErrClosed, ErrReadOnly,
-// ErrPoisoned and what else the store says. On a full disk the relay goes on
-// publishing what it may keep in memory, and waits for room to mark it; if it has
-// to stop before, Run returns ErrFull, and what is not marked is published again.
+// ErrPoisoned and what else the store says. On a full disk the relay uses the file's reserve.
+// Where there is none, it publishes what it may keep in memory, and waits for room to mark it; if
+// it has to stop before, Run returns ErrFull, and what is not marked is published again.
 // Run may be called again after it has returned.
 func (r *Relay) Run(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return nil
 	}
 	if err := r.run(ctx); err != nil {
+		r.settings.Warn(ctx, "outbox: the relay has stopped", "", err.Error())
 		return fmt.Errorf("relay of outbox %q: %w", r.outbox.name, err)
 	}
 	return nil
@@ -56,7 +57,7 @@ func (r *Relay) run(ctx context.Context) error {
 	if err := s.stop(s.work(ctx)); err != nil {
 		return err
 	}
-	return r.outbox.store.Update(lasting, func(tx *idem.Tx) error {
+	return r.outbox.maintain(lasting, func(tx *idem.Tx) error {
 		relay := tx.Bucket(r.outbox.relayBucket())
 		return errors.Join(relay.Delete(keyInFlight), relay.Delete(keyRun))
 	})
@@ -79,7 +80,7 @@ func (s *session) begin(ctx context.Context) (crashed bool, err error) {
 	ended := o.lastRun
 	o.mu.Unlock()
 	own := runMark{Owner: o.store.Owner(), ID: s.id}
-	err = o.store.Update(ctx, func(tx *idem.Tx) error {
+	err = o.maintain(ctx, func(tx *idem.Tx) error {
 		relay := tx.Bucket(o.relayBucket())
 		enc, err := relay.Get(keyRun)
 		if err != nil {
@@ -131,6 +132,7 @@ func (s *session) blame(ctx context.Context) error {
 		if err := s.write(ctx, &m); err != nil {
 			return err
 		}
+		s.state.undoParking(len(m.unparked))
 	}
 	return nil
 }

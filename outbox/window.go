@@ -190,13 +190,19 @@ func (s *session) placeUndecodable(e *Entry) {
 		return
 	}
 	s.undecodable[e.Number] = true
-	e.Event, e.LastError = undecodable(e), cutText(e.Err.Error())
-	a := &aggregate{name: aggregateName{id: e.Event.ID}, status: parking} // no event has a type without a name
+	a := &aggregate{name: aggregateName{id: undecodable(e).ID}} // no event has a type without a name
 	s.aggregates[a.name] = a
 	a.queue, a.bytes = []*Entry{e}, e.size
 	s.held++
 	s.heldBytes += e.size
-	s.next.parked = append(s.next.parked, parked{a, *e})
+	s.parkUndecodable(a)
+}
+
+func (s *session) parkUndecodable(a *aggregate) {
+	e := *a.queue[0]
+	e.Event, e.LastError = undecodable(&e), cutText(e.Err.Error())
+	a.status = parking
+	s.next.parked = append(s.next.parked, parked{a, e})
 }
 
 func (s *session) load(a *aggregate, e *Entry) {
