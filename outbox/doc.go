@@ -15,9 +15,18 @@
 //		return events.Append(tx, outbox.Event{AggregateType: "order", AggregateID: "o-1", Type: "OrderPlaced", Payload: order})
 //	})
 //	...
-//	relay, err := outbox.NewRelay(events, publish)
+//	relay, err := outbox.NewRelay(events, func(ctx context.Context, e outbox.Event) error {
+//		err := broker.Send(ctx, e.ID, e.Payload)
+//		if errors.Is(err, broker.ErrRejected) {
+//			return err // counts towards parking the event
+//		}
+//		return outbox.Unavailable(err) // nil stays nil
+//	})
 //	...
 //	err = relay.Run(ctx)
+//
+// A publisher must mark an outage with [Unavailable], or a long one parks its events. For HTTP, use
+// [github.com/idembolt/idem/idemhttp.Publisher], which does that.
 //
 // Use it where the data is in buckets of the store's file. Use idem.Do with
 // Attempt.ChildKey where one call to another system is all that follows from the
@@ -36,6 +45,7 @@
 //   - An event that fails holds back its own aggregate only. After WithMaxAttempts
 //     it is parked, that is moved out of the way, and its aggregate goes on
 //     without it: for consumers that must not miss one, turn parking off.
+//     An error that is marked [Unavailable] never parks an event.
 //   - A publisher that panics has failed. One that never returns holds back its
 //     aggregate and keeps a worker; it should obey its context and have a timeout.
 //

@@ -68,7 +68,7 @@ func ExampleOutbox_Append() {
 	// 1 OrderPlaced o-1 {"amount":120}
 }
 
-// A relay hands events to a broker until its context ends.
+// A relay hands events to a broker until its context ends. For HTTP, use idemhttp.Publisher.
 func ExampleRelay_Run() {
 	store, closeStore := exampleStore()
 	defer closeStore()
@@ -143,7 +143,7 @@ func ExampleOutbox_Retry() {
 		defer stop()
 		relay, err := outbox.NewRelay(events, func(_ context.Context, e outbox.Event) error {
 			if e.ID == "e-1" && !mended {
-				return errors.New("no route")
+				return errors.New("unknown type") // for an outage, return outbox.Unavailable(err)
 			}
 			fmt.Println("publish", e.ID)
 			stop() // there is no more
@@ -172,6 +172,6 @@ func ExampleOutbox_Retry() {
 
 	// Output:
 	// publish e-2
-	// parked e-1 after 1 attempt: no route
+	// parked e-1 after 1 attempt: unknown type
 	// publish e-1
 }

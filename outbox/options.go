@@ -51,7 +51,7 @@ func WithBackoff(shortest, longest time.Duration) RelayOption {
 
 // WithMaxAttempts sets after how many failed attempts an event is parked. 0 parks
 // none: the aggregate of a failing event waits until it succeeds. The default is
-// DefaultMaxAttempts.
+// DefaultMaxAttempts. Errors that are marked [Unavailable] do not count.
 func WithMaxAttempts(n int) RelayOption { return func(r *Relay) { r.settings.MaxAttempts = n } }
 
 // WithGrace sets how long publishes that run may go on when Run is to stop. After
@@ -72,6 +72,8 @@ type Relay struct {
 // events at a time, never for two of one aggregate, and must not change the event's
 // payload or headers. Its context has the values of Run's and ends when Run has to
 // stop and the grace period is over. Errors match ErrInvalidConfig.
+//
+// publish must mark an outage with [Unavailable], as idemhttp.Publisher does.
 func NewRelay(o *Outbox, publish func(context.Context, Event) error, opts ...RelayOption) (*Relay, error) {
 	r := &Relay{outbox: o, publish: publish, limits: defaultLimits}
 	if o == nil || publish == nil {
