@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
@@ -144,6 +145,9 @@ func (c *outboxRetryCommand) retry(ctx context.Context, args []string) error {
 		c.Note("No events are parked in %s.", render.Escape(c.bucket))
 	case len(r.Retried) > 0:
 		c.Note("Requeued %s at the end of %s.", app.Plural(len(r.Retried), "event"), render.Escape(c.bucket))
+	}
+	if errors.Is(err, idem.ErrFull) {
+		c.Note("The remaining events stay parked. Let the relay publish the waiting ones, then repeat this command.")
 	}
 	if err != nil {
 		return err

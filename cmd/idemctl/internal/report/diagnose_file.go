@@ -78,10 +78,14 @@ func diagnoseSpace(a *app.App, f *findings, s *statistics) {
 		if l.used >= l.total || known && left < 24*time.Hour {
 			level = severityProblem
 		}
-		f.add(level, "limit", seen, advice{
+		given := advice{
 			why: "When it is full, new keys are rejected. Running attempts can still finish.", fix: "Free some space, raise the limit, or shorten the retention.",
 			commands: []string{a.Hint("purge --expired"), a.Hint("ls --sort size --limit 10")},
-		})
+		}
+		if l.name != recordLimit { // events are not records
+			given = s.withBacklog(a, given)
+		}
+		f.add(level, "limit", seen, given)
 	}
 	if n := s.Count(admin.StateExpired); n >= manyExpired && n*5 > s.Records {
 		f.add(severityNote, "expired-records", app.IsAre(n, "record")+" expired but not yet deleted", advice{

@@ -15,14 +15,11 @@ const longLag = 10 * time.Minute
 // diagnoseOutboxes looks at events that nobody is told of.
 func diagnoseOutboxes(a *app.App, f *findings, s *statistics) {
 	for _, o := range s.outboxes {
-		where, flag := "", ""
-		if o.Bucket != outbox.DefaultBucket {
-			where, flag = " in "+render.ShellQuote(o.Bucket), " "+app.FlagHint("--bucket", o.Bucket)
-		}
+		where, flag := outboxPlace(o.Bucket)
 		if o.Parked > 0 {
 			f.add(severityProblem, "parked-events", app.IsAre(int64(o.Parked), "event")+" parked"+where+": publishing failed too often", advice{
-				why: "The relay does not retry parked events.", fix: "Fix the cause, then retry them by id.",
-				commands: []string{a.Hint("outbox ls --parked" + flag), a.Hint("outbox retry" + flag + " ID")},
+				why: "The relay does not retry parked events.", fix: "Fix the cause, then retry them all, which keeps their order.",
+				commands: []string{a.Hint("outbox ls --parked" + flag), a.Hint("outbox retry --all" + flag)},
 			})
 		}
 		if o.LagMS != nil && time.Duration(*o.LagMS)*time.Millisecond > longLag {
@@ -33,4 +30,12 @@ func diagnoseOutboxes(a *app.App, f *findings, s *statistics) {
 			})
 		}
 	}
+}
+
+// outboxPlace names an outbox in a sentence and in a command, unless it is the default one.
+func outboxPlace(bucket string) (where, flag string) {
+	if bucket == outbox.DefaultBucket {
+		return "", ""
+	}
+	return " in " + render.ShellQuote(bucket), " " + app.FlagHint("--bucket", bucket)
 }

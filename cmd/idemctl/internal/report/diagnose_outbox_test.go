@@ -23,8 +23,23 @@ func TestDiagnoseOutboxes(t *testing.T) {
 	require.Equal(t, severityProblem, names["parked-events"].Severity)
 	require.Equal(t, `2 events are parked in 'it'\''s': publishing failed too often`, names["parked-events"].Seen)
 	require.Contains(t, names["parked-events"].Commands, `idemctl outbox ls --parked --bucket 'it'\''s'`)
+	require.Contains(t, names["parked-events"].Commands, `idemctl outbox retry --all --bucket 'it'\''s'`)
 	require.Equal(t, severityWarning, names["outbox-lag"].Severity)
 	require.Equal(t, `3 events are not published in 'it'\''s'; the oldest was created 1h ago`, names["outbox-lag"].Seen)
 
 	require.Empty(t, outboxes(admin.OutboxStats{Bucket: "outbox", Waiting: 1}, time.Minute))
+}
+
+func TestFullDiskNamesALargeBacklog(t *testing.T) {
+	t.Parallel()
+	for command, b := range map[string]backlog{
+		"idemctl purge --expired":                 {admin.OutboxStats{Bucket: "outbox", Waiting: 3}, 1 << 10},
+		"idemctl outbox ls":                       {admin.OutboxStats{Bucket: "outbox", Waiting: 900}, 1 << 19},
+		"idemctl outbox ls --parked --bucket out": {admin.OutboxStats{Bucket: "out", Parked: 900}, 1 << 19},
+	} {
+		names := found(t, func(s *statistics) {
+			s.volume, s.info.UsedBytes, s.backlog = volume{total: 2 << 20}, 1<<20, b
+		})
+		require.Equal(t, command, names["limit"].Commands[0])
+	}
 }

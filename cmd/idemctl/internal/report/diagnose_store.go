@@ -30,6 +30,7 @@ func diagnoseStoreErrors(a *app.App, f *findings, s *statistics) {
 	default:
 		title += " because it was full: it reached MaxBytes, MaxRecords or the end of its disk space"
 		given.fix, given.commands = makeRoom, []string{a.Hint("stats")}
+		given = s.withBacklog(a, given)
 	}
 	f.add(severityWarning, "store-errors", title, given)
 }
