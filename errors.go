@@ -300,7 +300,8 @@ func (e *LockedError) Error() string {
 		b.WriteString(" by another process")
 	}
 	if e.shareable && e.PID != os.Getpid() {
-		b.WriteString("; to share the file, use idem.OpenShared in every process")
+		b.WriteString("; to share the file, use idem.OpenShared in every process" +
+			" (transactions and outboxes need idem.Open: use one process, or close the file between uses)")
 	}
 	return b.String()
 }

@@ -250,6 +250,7 @@ func TestDoTxRefuses(t *testing.T) {
 	_, err = idem.DoTx(t.Context(), shared, txKey("1"), nil, fn)
 	require.ErrorIs(t, err, idem.ErrNoTransactions)
 	require.ErrorContains(t, err, "idem.Open instead of idem.OpenShared")
+	require.ErrorContains(t, err, "close the file between uses")
 	require.NoError(t, shared.Close())
 
 	g := openTxGuard(t)

@@ -231,4 +231,5 @@ func TestLockedOpenSuggestsOpenShared(t *testing.T) {
 	require.ErrorAs(t, err, &locked)
 	locked.PID = 0 // as for another process
 	require.ErrorContains(t, locked, "idem.OpenShared")
+	require.ErrorContains(t, locked, "outboxes need idem.Open")
 }
