@@ -19,11 +19,11 @@ import (
 // loopDisk is an ext4 image and its mount point.
 type loopDisk struct{ image, dir string }
 
-func newLoopDisk(t *testing.T, dir string) loopDisk {
+func newLoopDisk(t *testing.T, dir, size string) loopDisk {
 	needs.Programs(t, "mkfs.ext4", "mount")
 	d := loopDisk{dir + ".img", dir}
 	require.NoError(t, os.Mkdir(dir, 0o700))
-	out, err := exec.Command("mkfs.ext4", "-q", d.image, "128M").CombinedOutput()
+	out, err := exec.Command("mkfs.ext4", "-q", d.image, size).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	if err := d.mount(); err != nil {
 		needs.Missing(t, "this test needs root and a loop device: %v", err)
@@ -55,7 +55,7 @@ func (d loopDisk) reboot(t *testing.T) {
 func lostInCuts(t *testing.T, flags ...string) (lost []string) {
 	const cuts, jobs, width = 12, 4, 20_000
 	s, random := newShop(t), rand.New(rand.NewPCG(1, 1))
-	disk := newLoopDisk(t, filepath.Join(s.dir, "disk"))
+	disk := newLoopDisk(t, filepath.Join(s.dir, "disk"), "128M")
 	for cut := range cuts {
 		scope := fmt.Sprint("cut", cut)
 		script := fmt.Sprintf(`echo $1 >>log; printf %%%ds $1 >disk/%s-$1`, width, scope)
