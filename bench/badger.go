@@ -14,12 +14,12 @@ func (s *badgerStore) Setup(t target) (err error) {
 	if err != nil {
 		return err
 	}
-	value := make([]byte, resultBytes)
 	err = load(t.Records, func(keys []string) error {
 		b := s.db.NewWriteBatch()
 		defer b.Cancel()
 		for _, key := range keys {
-			if err := b.Set([]byte(key), value); err != nil {
+			err := b.Set([]byte(key), newValue(resultBytes))
+			if err != nil {
 				return err
 			}
 		}

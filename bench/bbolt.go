@@ -3,12 +3,13 @@ package main
 import (
 	"bytes"
 	"path/filepath"
+	"time"
 
 	bolt "go.etcd.io/bbolt"
 )
 
-// bboltStore is idem's storage engine used plainly, a synced transaction for
-// each write, or with Batch, which gathers concurrent ones for up to 10 ms.
+// bboltStore is plain bbolt, with a transaction for each write, or with Batch, which shares one
+// among concurrent writes.
 type bboltStore struct {
 	batch bool
 	db    *bolt.DB
@@ -20,21 +21,24 @@ func (s *bboltStore) bucket() []byte { return []byte("records") }
 func (s *bboltStore) Setup(t target) (err error) {
 	options := *bolt.DefaultOptions
 	options.FreelistType = bolt.FreelistMapType // the default gets slow with many free pages
+	// Like idem, it does not write a long list of free pages in every commit.
+	options.NoFreelistSync = true
 	if s.db, err = bolt.Open(filepath.Join(t.Dir, "bbolt.db"), 0o600, &options); err != nil {
 		return err
 	}
 	s.write = s.db.Update
 	if s.batch {
+		// The callers could never fill the default batch, so every write would wait for 10 ms.
+		s.db.MaxBatchSize, s.db.MaxBatchDelay = t.Callers, time.Millisecond
 		s.write = s.db.Batch
 	}
 	s.db.NoSync = true // while nothing is measured
 	defer func() { s.db.NoSync = false }()
-	value := make([]byte, resultBytes)
 	err = load(t.Records, func(keys []string) error {
 		return s.db.Update(func(tx *bolt.Tx) error {
 			b, err := tx.CreateBucketIfNotExists(s.bucket())
 			for i := 0; i < len(keys) && err == nil; i++ {
-				err = b.Put([]byte(keys[i]), value)
+				err = b.Put([]byte(keys[i]), newValue(resultBytes))
 			}
 			return err
 		})

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -43,17 +45,17 @@ func deviceBytes(dir string) (int64, error) {
 	return sectors * 512, err
 }
 
-// treeWrites returns a number that stays the same while a process and its
-// descendants write nothing.
-func treeWrites(root int) int64 {
+// treeUsage adds up what a process and its descendants use.
+func treeUsage(root int) (total usage) {
 	parents, err := processParents()
 	if err != nil {
-		return 0
+		return usage{}
 	}
-	var total int64
 	for pid := range parents {
 		if descends(parents, pid, root) {
-			total += writeBytes(pid)
+			total.cpu += cpuTime(pid)
+			total.written += sumCounters(pid, "io", "write_bytes:")
+			total.memory += sumCounters(pid, "smaps_rollup", "Pss_Anon:", "Pss_Shmem:") << 10
 		}
 	}
 	return total
@@ -88,17 +90,29 @@ func descends(parents map[int]int, pid, root int) bool {
 	return false
 }
 
-// writeBytes returns 0 for a process that has just ended or may not be looked at.
-func writeBytes(pid int) int64 {
-	counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-	if err != nil {
+// cpuTime includes the children that have ended. It is 0 if the process itself has.
+func cpuTime(pid int) (total time.Duration) {
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	if len(fields) < 15 {
 		return 0
 	}
-	for line := range strings.Lines(string(counters)) {
-		if text, found := strings.CutPrefix(line, "write_bytes: "); found {
-			n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
-			return n
+	for _, field := range fields[11:15] { // These are utime, stime, cutime and cstime.
+		ticks, _ := strconv.Atoi(field)
+		total += time.Duration(ticks) * cpuTick
+	}
+	return total
+}
+
+// sumCounters adds up the labelled lines of a file in /proc. It is 0 for an unreadable file.
+func sumCounters(pid int, file string, labels ...string) (total int64) {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Fields(line)
+		if len(fields) > 1 && slices.Contains(labels, fields[0]) {
+			n, _ := strconv.ParseInt(fields[1], 10, 64)
+			total += n
 		}
 	}
-	return 0
+	return total
 }

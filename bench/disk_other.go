@@ -11,4 +11,4 @@ func syncDisks() {}
 // deviceBytes is not known here: the column shows 0.
 func deviceBytes(string) (int64, error) { return 0, nil }
 
-func treeWrites(int) int64 { return 0 }
+func treeUsage(int) usage { return usage{} }

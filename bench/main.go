@@ -14,16 +14,19 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/idembolt/idem/bench/internal/sqlitebuild"
 )
 
 type flags struct {
 	callers, stores, dir, svg, profile, worker string
 	records, rounds                            int
-	length                                     time.Duration
-	quick, json                                bool
+	long, short                                time.Duration
+	quick, json, repeats                       bool
 }
 
 func parseFlags() flags {
@@ -31,9 +34,11 @@ func parseFlags() flags {
 	flag.StringVar(&f.callers, "callers", "1,32,128", "numbers of `callers`")
 	flag.StringVar(&f.stores, "stores", "", "only these `stores`: "+storeNames())
 	flag.IntVar(&f.records, "records", 200_000, "`records` in the store from the start")
-	flag.IntVar(&f.rounds, "rounds", 15, "`rounds` for each store and number of callers")
-	flag.DurationVar(&f.length, "round", 800*time.Millisecond, "`length` of a round")
-	flag.BoolVar(&f.quick, "quick", false, "20000 records, 3 rounds of 200ms: under a minute, and rough")
+	flag.IntVar(&f.rounds, "rounds", 3, "`rounds` for each store and number of callers")
+	flag.DurationVar(&f.long, "round", 6*time.Second, "`length` of a round of idem, pebble and redis, which work in the background")
+	flag.DurationVar(&f.short, "short-round", time.Second, "`length` of a round of the other stores")
+	flag.BoolVar(&f.repeats, "repeats", false, "also measure idem's replays")
+	flag.BoolVar(&f.quick, "quick", false, "20000 records, 3 rounds of 200ms: about a minute, and rough")
 	flag.BoolVar(&f.json, "json", false, "print the report as JSON")
 	flag.StringVar(&f.svg, "svg", "", "write a chart to `file`")
 	flag.StringVar(&f.dir, "dir", "", "make the stores in a new folder in `dir`, on the disk to measure")
@@ -41,7 +46,7 @@ func parseFlags() flags {
 	flag.StringVar(&f.worker, "worker", "", "used by the program itself")
 	flag.Parse()
 	if f.quick {
-		f.records, f.rounds, f.length = 20_000, 3, 200*time.Millisecond
+		f.records, f.rounds, f.long, f.short = 20_000, 3, 200*time.Millisecond, 200*time.Millisecond
 	}
 	return f
 }
@@ -83,8 +88,11 @@ func run(ctx context.Context, f flags, out io.Writer) (err error) {
 			return err
 		}
 	}
-	if err := p.measureRepeats(ctx, rep); err != nil {
-		return err
+	if f.repeats {
+		err = p.measureRepeats(ctx, rep)
+		if err != nil {
+			return err
+		}
 	}
 	rep.compare()
 	if f.svg != "" {
@@ -100,8 +108,8 @@ func run(ctx context.Context, f flags, out io.Writer) (err error) {
 
 // plan checks the flags and makes the folder of the stores.
 func (f flags) plan() (*plan, error) {
-	p := &plan{records: f.records, rounds: f.rounds, length: f.length, profile: f.profile, log: os.Stderr}
-	if f.records < 1 || f.rounds < 1 || f.length <= 0 {
+	p := &plan{records: f.records, rounds: f.rounds, long: f.long, short: f.short, profile: f.profile, log: os.Stderr}
+	if f.records < 1 || f.rounds < 1 || f.long <= 0 || f.short <= 0 {
 		return nil, errors.New("records, rounds and their length must be positive")
 	}
 	for text := range strings.SplitSeq(f.callers, ",") {
@@ -114,6 +122,12 @@ func (f flags) plan() (*plan, error) {
 	var err error
 	if p.stores, err = chosen(f.stores); err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(p.stores, func(c candidate) bool { return strings.HasPrefix(c.name, "sqlite") }) {
+		err = sqlitebuild.Check()
+		if err != nil {
+			return nil, err
+		}
 	}
 	if p.dir, err = os.MkdirTemp(f.dir, "idem-bench-"); err != nil {
 		return nil, err

@@ -15,34 +15,43 @@ import (
 
 // plan is what is measured.
 type plan struct {
-	stores  []candidate
-	callers []int
-	records int
-	rounds  int
-	length  time.Duration // of a round
-	dir     string
-	profile string
-	log     io.Writer
+	stores      []candidate
+	callers     []int
+	records     int
+	rounds      int
+	long, short time.Duration // The lengths of rounds.
+	dir         string
+	profile     string
+	log         io.Writer
 }
 
 // result is how one store did with one number of callers.
 type result struct {
 	Store      string        `json:"store"`
+	Title      string        `json:"title"`
 	Callers    int           `json:"callers"`
 	Rate       float64       `json:"ops_per_second"`
 	P50        time.Duration `json:"p50_ns"`
 	P99        time.Duration `json:"p99_ns"`
 	BytesPerOp float64       `json:"bytes_per_op"`
-	Ratio      float64       `json:"idem_ratio"` // rate of idem by rate of this store
+	Ratio      float64       `json:"idem_ratio"`        // rate of idem by rate of this store
+	CPUPerOp   time.Duration `json:"cpu_ns_per_op"`     // During and between the rounds.
+	Untimed    float64       `json:"untimed_cpu_share"` // The share between the rounds.
+	Memory     int64         `json:"memory_bytes"`      // The most at the end of a round.
 	Rounds     []round       `json:"rounds"`
 }
 
 // runner is one store in the interleaved rounds.
 type runner struct {
 	*process
-	dir     string
-	written int64 // by the disk, in its turns
-	rounds  []round
+	dir      string
+	written  int64 // by the disk, in its turns
+	rounds   []round
+	title    string
+	length   time.Duration // Of a round.
+	warmCPU  time.Duration // Before the first round.
+	timedCPU time.Duration // During the rounds.
+	memory   int64
 }
 
 // measure runs all rounds of one number of callers: every store begins with the
@@ -55,7 +64,7 @@ func (p *plan) measure(ctx context.Context, callers int, rep *report) (err error
 		}
 	}()
 	for _, c := range p.stores {
-		r, err := p.start(ctx, c.name, callers)
+		r, err := p.start(ctx, c, callers)
 		if r != nil {
 			runners = append(runners, r)
 		}
@@ -90,7 +99,8 @@ func (p *plan) measure(ctx context.Context, callers int, rep *report) (err error
 
 // start fills a store and warms it up: what it does once, like making its log,
 // is not measured.
-func (p *plan) start(ctx context.Context, name string, callers int) (*runner, error) {
+func (p *plan) start(ctx context.Context, c candidate, callers int) (*runner, error) {
+	name := c.name
 	fmt.Fprintf(p.log, "%d callers: fill %s\n", callers, name)
 	dir := filepath.Join(p.dir, name+"-"+strconv.Itoa(callers))
 	if err := os.Mkdir(dir, 0o755); err != nil {
@@ -100,7 +110,10 @@ func (p *plan) start(ctx context.Context, name string, callers int) (*runner, er
 	if err != nil {
 		return nil, err
 	}
-	r := &runner{process: process, dir: dir}
+	r := &runner{process: process, dir: dir, title: c.title, length: p.short}
+	if c.longRounds {
+		r.length = p.long
+	}
 	setup := request{Op: "setup", Target: target{Dir: dir, Records: p.records, Callers: callers}}
 	if p.profile != "" {
 		setup.Profile = filepath.Join(p.profile, fmt.Sprintf("%s-%d.pprof", name, callers))
@@ -108,22 +121,22 @@ func (p *plan) start(ctx context.Context, name string, callers int) (*runner, er
 	if _, err := r.ask(setup); err != nil {
 		return r, err
 	}
-	if _, err := r.ask(request{Op: "round", Length: p.length / 2}); err != nil {
+	if _, err := r.ask(request{Op: "round", Length: p.short / 2}); err != nil {
 		return r, err
 	}
-	r.settle(p.pause())
+	r.settle(r.pause())
 	r.rounds = make([]round, 0, p.rounds)
 	return r, nil
 }
 
-// pause is how long a store must have written nothing to be at rest.
-func (p *plan) pause() time.Duration { return p.length / 10 }
+// pause is how long a store must have been idle to be at rest.
+func (r *runner) pause() time.Duration { return min(r.length/10, 250*time.Millisecond) }
 
 func (p *plan) turn(r *runner, callers, n int) error {
 	if r.rounds == nil {
 		return nil // left out
 	}
-	got, err := p.counted(r, request{Op: "round", Length: p.length})
+	got, err := p.counted(r, request{Op: "round", Length: r.length})
 	if err != nil {
 		return err
 	}
@@ -139,11 +152,18 @@ func (p *plan) counted(r *runner, req request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	began := r.usage()
 	got, err := r.ask(req)
 	if err != nil {
 		return reply{}, err
 	}
-	r.settle(p.pause())
+	ended := r.usage()
+	if len(r.rounds) == 0 {
+		r.warmCPU = began.cpu
+	}
+	r.timedCPU += ended.cpu - began.cpu
+	r.memory = max(r.memory, ended.memory)
+	r.settle(r.pause())
 	after, err := deviceBytes(r.dir)
 	r.written += after - before
 	return got, err
@@ -155,15 +175,17 @@ func (p *plan) watchIdle(rep *report) error {
 	if err != nil {
 		return err
 	}
-	time.Sleep(p.length)
+	time.Sleep(p.short)
 	after, err := deviceBytes(p.dir)
-	rep.OthersWrite = append(rep.OthersWrite, float64(after-before)/p.length.Seconds())
+	rep.OthersWrite = append(rep.OthersWrite, float64(after-before)/p.short.Seconds())
 	return err
 }
 
 // finish closes a store and counts what that writes as well: it is work that was
 // put off.
 func (p *plan) finish(r *runner, callers int, rep *report) error {
+	cpu := r.usage().cpu - r.warmCPU
+	untimed, memory := cpu-r.timedCPU, r.memory
 	if _, err := p.counted(r, request{Op: "close"}); err != nil {
 		return err
 	}
@@ -172,11 +194,14 @@ func (p *plan) finish(r *runner, callers int, rep *report) error {
 		ops += round.Ops
 	}
 	rep.Results = append(rep.Results, result{
-		Store: r.name, Callers: callers, Rounds: r.rounds,
+		Store: r.name, Title: r.title, Callers: callers, Rounds: r.rounds,
 		Rate:       median(r.rounds, round.rate),
 		P50:        median(r.rounds, func(r round) time.Duration { return r.P50 }),
 		P99:        median(r.rounds, func(r round) time.Duration { return r.P99 }),
 		BytesPerOp: float64(r.written) / float64(ops),
+		CPUPerOp:   cpu / time.Duration(ops),
+		Untimed:    float64(untimed) / float64(max(cpu, 1)),
+		Memory:     memory,
 	})
 	return nil
 }

@@ -3,57 +3,81 @@ package main
 import (
 	"bytes"
 	"errors"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
 )
 
-// pebbleStore is CockroachDB's LSM tree with its defaults. It has no
-// transactions: a lock by key keeps two callers from claiming the same one.
+// pebbleStore is CockroachDB's LSM tree, configured for keys that are mostly absent.
 type pebbleStore struct {
-	db    *pebble.DB
-	locks *keyLocks
+	db *pebble.DB
+	// Pebble has no transactions, so this set keeps two callers from claiming the same key.
+	running sync.Map
 }
 
-func (s *pebbleStore) Setup(t target) (err error) {
-	s.locks = newKeyLocks()
-	if s.db, err = pebble.Open(t.Dir, &pebble.Options{Logger: quiet{}}); err != nil {
-		return err
+func pebbleOptions() *pebble.Options {
+	options := &pebble.Options{
+		// Two memtables are charged to the cache, which leaves the 32 MiB of idem's for blocks.
+		CacheSize:          64 << 20,
+		MemTableSize:       16 << 20,
+		FormatMajorVersion: pebble.FormatNewest,
+		Logger:             quiet{},
 	}
-	value := make([]byte, resultBytes)
-	err = load(t.Records, func(keys []string) error {
-		b := s.db.NewBatch()
-		for _, key := range keys {
-			if err := b.Set([]byte(key), value, nil); err != nil {
-				return err
-			}
-		}
-		return b.Commit(pebble.NoSync)
-	})
+	// These two are from Pebble's own benchmark, cmd/pebble. The other levels inherit them.
+	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
+	options.Levels[0].IndexBlockSize = 256 << 10
+	options.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+	return options
+}
+
+// Setup loads one record at a time. That leaves logs of full size to recycle, as in a store that
+// grew in service.
+func (s *pebbleStore) Setup(t target) (err error) {
+	s.db, err = pebble.Open(t.Dir, pebbleOptions())
 	if err != nil {
 		return err
 	}
-	return s.db.Flush()
+	return load(t.Records, func(keys []string) error {
+		for _, key := range keys {
+			err := s.db.Set([]byte(key), newValue(resultBytes), pebble.NoSync)
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 func (s *pebbleStore) Do(key string, claim, result []byte) error {
-	if err := s.claim(key, claim); err != nil {
+	_, running := s.running.LoadOrStore(key, nil)
+	if running {
+		return errTaken
+	}
+	defer s.running.Delete(key)
+	k := []byte(key)
+	err := s.checkAbsent(k)
+	if err != nil {
 		return err
 	}
-	return s.db.Set([]byte(key), result, pebble.Sync)
+	err = s.db.Set(k, claim, pebble.Sync)
+	if err != nil {
+		return err
+	}
+	return s.db.Set(k, result, pebble.Sync)
 }
 
-func (s *pebbleStore) claim(key string, claim []byte) error {
-	lock := s.locks.of(key)
-	lock.Lock()
-	defer lock.Unlock()
-	_, closer, err := s.db.Get([]byte(key))
-	if err == nil {
-		return errors.Join(errTaken, closer.Close())
-	}
-	if !errors.Is(err, pebble.ErrNotFound) {
+// checkAbsent avoids Get, which ignores the filters of the last level, where most records are.
+func (s *pebbleStore) checkAbsent(key []byte) error {
+	iter, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	if err != nil {
 		return err
 	}
-	return s.db.Set([]byte(key), claim, pebble.Sync)
+	found := iter.SeekPrefixGE(key)
+	if found {
+		err = errTaken
+	}
+	return errors.Join(err, iter.Close())
 }
 
 func (s *pebbleStore) Read(key string) ([]byte, error) {

@@ -50,9 +50,8 @@ func (s *postgresStore) load(records int) error {
 	if err != nil {
 		return err
 	}
-	value := make([]byte, resultBytes)
 	err = load(records, func(keys []string) error {
-		rows := pgx.CopyFromSlice(len(keys), func(i int) ([]any, error) { return []any{keys[i], value}, nil })
+		rows := pgx.CopyFromSlice(len(keys), func(i int) ([]any, error) { return []any{keys[i], newValue(resultBytes)}, nil })
 		_, err := s.pool.CopyFrom(ctx, pgx.Identifier{"records"}, []string{"key", "result"}, rows)
 		return err
 	})

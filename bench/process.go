@@ -63,13 +63,26 @@ func (p *process) ask(req request) (reply, error) {
 	return r, nil
 }
 
-// settle waits until the store has done what it puts off, but not for long.
+// usage is what a worker and its server have used. It is known only on Linux.
+type usage struct {
+	cpu     time.Duration
+	written int64 // Shows only whether they write: see deviceBytes.
+	memory  int64 // The anonymous and shared bytes that are resident now.
+}
+
+// cpuTick is the resolution of CPU times.
+const cpuTick = 10 * time.Millisecond
+
+func (p *process) usage() usage { return treeUsage(p.cmd.Process.Pid) }
+
+// settle waits until the store has been idle for a pause, so that its background work does not
+// slow the next store. It gives up after 50 pauses.
 func (p *process) settle(pause time.Duration) {
-	before := treeWrites(p.cmd.Process.Pid)
-	for range 20 {
+	before := p.usage()
+	for range 50 {
 		time.Sleep(pause)
-		now := treeWrites(p.cmd.Process.Pid)
-		if now == before {
+		now := p.usage()
+		if now.written == before.written && now.cpu-before.cpu <= cpuTick {
 			break
 		}
 		before = now

@@ -6,16 +6,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/redis/rueidis"
 
 	"github.com/idembolt/idem/internal/testkit/dbserver"
 )
 
-// redisStore is a redis-server of its own on a unix socket, with the append-only
-// file synced before every answer.
+// redisStore is a private redis-server on a Unix socket, which syncs its append-only file before
+// it answers. The client is that of idemredis, and pipelines the commands of concurrent callers.
 type redisStore struct {
 	server *dbserver.Server
-	client *redis.Client
+	client rueidis.Client
 }
 
 func (s *redisStore) Setup(t target) (err error) {
@@ -24,9 +24,6 @@ func (s *redisStore) Setup(t target) (err error) {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	s.client = redis.NewClient(&redis.Options{
-		Network: "unix", Addr: dbserver.RedisSocket(t.Dir), PoolSize: t.Callers, MaxRetries: -1,
-	})
 	s.server = dbserver.Redis(t.Dir)
 	// appendfsync is no while loading only.
 	if err := dbserver.InitRedis(t.Dir, "appendonly yes", "appendfsync no"); err != nil {
@@ -35,28 +32,33 @@ func (s *redisStore) Setup(t target) (err error) {
 	if err := s.server.Start(); err != nil {
 		return err
 	}
+	options := rueidis.MustParseURL("unix://" + dbserver.RedisSocket(t.Dir))
+	options.DisableCache = true
+	client, err := rueidis.NewClient(options)
+	if err != nil {
+		return err
+	}
+	s.client = client
 	if err := s.load(t.Records); err != nil {
 		return err
 	}
-	return s.client.ConfigSet(context.Background(), "appendfsync", "always").Err()
+	durable := client.B().ConfigSet().ParameterValue().ParameterValue("appendfsync", "always").Build()
+	return client.Do(context.Background(), durable).Error()
 }
 
 // load fills the server and waits until it has compacted its file.
 func (s *redisStore) load(records int) error {
 	ctx := context.Background()
-	value := make([]byte, resultBytes)
 	err := load(records, func(keys []string) error {
-		_, err := s.client.Pipelined(ctx, func(p redis.Pipeliner) error {
-			for _, key := range keys {
-				p.Set(ctx, key, value, 0)
-			}
-			return nil
-		})
-		return err
+		set := s.client.B().Mset().KeyValue()
+		for _, key := range keys {
+			set = set.KeyValue(key, rueidis.BinaryString(newValue(resultBytes)))
+		}
+		return s.client.Do(ctx, set.Build()).Error()
 	})
 	for err == nil {
 		var info string
-		info, err = s.client.Info(ctx, "persistence").Result()
+		info, err = s.client.Do(ctx, s.client.B().Info().Section("persistence").Build()).ToString()
 		if strings.Contains(info, "aof_rewrite_in_progress:0") && strings.Contains(info, "aof_rewrite_scheduled:0") {
 			break
 		}
@@ -67,25 +69,26 @@ func (s *redisStore) load(records int) error {
 
 func (s *redisStore) Do(key string, claim, result []byte) error {
 	ctx := context.Background()
-	claimed, err := s.client.SetNX(ctx, key, claim, 0).Result()
+	err := s.client.Do(ctx, s.client.B().Set().Key(key).Value(rueidis.BinaryString(claim)).Nx().Build()).Error()
+	if rueidis.IsRedisNil(err) {
+		return errTaken
+	}
 	if err != nil {
 		return err
 	}
-	if !claimed {
-		return errTaken
-	}
-	return s.client.SetXX(ctx, key, result, 0).Err()
+	return s.client.Do(ctx, s.client.B().Set().Key(key).Value(rueidis.BinaryString(result)).Xx().Build()).Error()
 }
 
 func (s *redisStore) Read(key string) ([]byte, error) {
-	return s.client.Get(context.Background(), key).Bytes()
+	return s.client.Do(context.Background(), s.client.B().Get().Key(key).Build()).AsBytes()
 }
 
 func (s *redisStore) Close() error {
-	if s.server == nil {
-		return nil
+	if s.client != nil {
+		s.client.Close()
 	}
-	err := s.client.Close()
-	s.server.Stop()
-	return err
+	if s.server != nil {
+		s.server.Stop()
+	}
+	return nil
 }

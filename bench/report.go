@@ -6,6 +6,8 @@ import (
 	"io"
 	"runtime"
 	"slices"
+	"strconv"
+	"strings"
 	"text/tabwriter"
 	"time"
 )
@@ -19,6 +21,7 @@ type report struct {
 	Records int           `json:"records"`
 	Rounds  int           `json:"rounds"`
 	Length  time.Duration `json:"round_ns"`
+	Short   time.Duration `json:"short_round_ns"`
 	// OthersWrite is the rate at which the disk wrote while nothing was measured,
 	// before the rounds of each number of callers. BytesPerOp includes as much.
 	OthersWrite []float64 `json:"others_bytes_per_second"`
@@ -26,6 +29,9 @@ type report struct {
 	Repeats     []repeat  `json:"repeats,omitempty"`
 	LeftOut     []leftOut `json:"left_out,omitempty"`
 }
+
+// maxUntimed is the share of CPU time between the rounds above which a rate flatters its store.
+const maxUntimed = 0.1
 
 type leftOut struct {
 	Store string `json:"store"`
@@ -35,7 +41,7 @@ type leftOut struct {
 func newReport(p *plan) *report {
 	return &report{
 		Time: time.Now().UTC().Truncate(time.Second), System: runtime.GOOS + "/" + runtime.GOARCH, CPUs: runtime.NumCPU(),
-		Go: runtime.Version(), Records: p.records, Rounds: p.rounds, Length: p.length,
+		Go: runtime.Version(), Records: p.records, Rounds: p.rounds, Length: p.long, Short: p.short,
 	}
 }
 
@@ -85,24 +91,26 @@ func (r *report) writeJSON(w io.Writer) error {
 }
 
 func (r *report) writeText(w io.Writer) error {
-	fmt.Fprintf(w, "%s, %d CPUs, %s; %d records in the store, %d rounds of %s, medians of rounds\n",
-		r.System, r.CPUs, r.Go, r.Records, r.Rounds, r.Length)
+	fmt.Fprintf(w, "%s, %d CPUs, %s; %d records in the store, %d rounds of %s or %s, medians of rounds\n",
+		r.System, r.CPUs, r.Go, r.Records, r.Rounds, r.Length, r.Short)
 	for _, callers := range r.callers() {
 		fmt.Fprintf(w, "\n%s\n\n", inWords(callers))
 		t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-		fmt.Fprintln(t, "store\tops/s\tp50\tp99\tbytes/op\tidem/store\t")
+		fmt.Fprintln(t, "store\tops/s\tp50\tp99\tbytes/op\tCPU/op\tuntimed CPU\tmemory\tidem ÷ store\t")
 		for _, res := range r.of(callers) {
 			ratio := "-"
 			if res.Ratio > 0 {
 				ratio = fmt.Sprintf("%.2f", res.Ratio)
 			}
-			fmt.Fprintf(t, "%s\t%.0f\t%s\t%s\t%.0f\t%s\t\n",
-				res.Store, res.Rate, milliseconds(res.P50), milliseconds(res.P99), res.BytesPerOp, ratio)
+			fmt.Fprintf(t, "%s\t%.0f\t%s\t%s\t%.0f\t%d µs\t%.0f%%\t%d MiB\t%s\t\n",
+				res.Store, res.Rate, milliseconds(res.P50), milliseconds(res.P99), res.BytesPerOp,
+				res.CPUPerOp.Microseconds(), 100*res.Untimed, res.Memory>>20, ratio)
 		}
 		if err := t.Flush(); err != nil {
 			return err
 		}
 	}
+	r.writeSummary(w)
 	for _, rep := range r.Repeats {
 		fmt.Fprintf(w, "\nrepeat from %s: %d ns, %.1f allocations", rep.From, rep.Took.Nanoseconds(), rep.Allocs)
 	}
@@ -111,10 +119,38 @@ func (r *report) writeText(w io.Writer) error {
 		fmt.Fprintf(w, "before the rounds of %s the disk wrote %.0f KiB/s for others; bytes/op include that\n",
 			inWords(callers), r.OthersWrite[i]/1024)
 	}
+	for _, res := range r.Results {
+		if res.Untimed > maxUntimed {
+			fmt.Fprintf(w, "rounds too short: %s, %s: %.0f%% of the CPU time is untimed\n", res.Store, inWords(res.Callers), 100*res.Untimed)
+		}
+	}
 	for _, l := range r.LeftOut {
 		fmt.Fprintf(w, "left out: %s: %s\n", l.Store, l.Why)
 	}
 	return nil
+}
+
+// writeSummary writes idem's throughput and its ratios as a Markdown table.
+func (r *report) writeSummary(w io.Writer) {
+	for i, callers := range r.callers() {
+		head, row := []string{"Callers"}, []string{strconv.Itoa(callers)}
+		for _, res := range r.of(callers) {
+			switch {
+			case res.Ratio == 0:
+				return // idem was not measured.
+			case res.Store == "idem":
+				head = append(head, "idem, keys/s", "p99")
+				row = append(row, fmt.Sprintf("%.0f", res.Rate), milliseconds(res.P99))
+			default:
+				head = append(head, "idem ÷ "+res.Title)
+				row = append(row, fmt.Sprintf("%.2f", res.Ratio))
+			}
+		}
+		if i == 0 {
+			fmt.Fprintf(w, "\n| %s |\n|%s\n", strings.Join(head, " | "), strings.Repeat("---:|", len(head)))
+		}
+		fmt.Fprintf(w, "| %s |\n", strings.Join(row, " | "))
+	}
 }
 
 func milliseconds(d time.Duration) string {

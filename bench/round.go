@@ -22,7 +22,6 @@ func runRound(s store, callers int, length time.Duration) (round, error) {
 	if limit, ok := s.(limiter); ok {
 		return limitRound(limit, callers, length)
 	}
-	claim, result := make([]byte, claimBytes), make([]byte, resultBytes)
 	took := make([][]time.Duration, callers)
 	failed := make([]error, callers)
 	var wg sync.WaitGroup
@@ -30,7 +29,7 @@ func runRound(s store, callers int, length time.Duration) (round, error) {
 	for c := range callers {
 		wg.Go(func() {
 			for now := began; now.Sub(began) < length && failed[c] == nil; {
-				failed[c] = s.Do(newKey(), claim, result)
+				failed[c] = s.Do(newKey(), newValue(claimBytes), newValue(resultBytes))
 				done := time.Now()
 				took[c] = append(took[c], done.Sub(now))
 				now = done

@@ -16,22 +16,25 @@ type sqliteStore struct {
 }
 
 func (s *sqliteStore) Setup(t target) (err error) {
-	s.db, err = sql.Open("sqlite3", "file:"+filepath.Join(t.Dir, "sqlite.db")+"?_journal_mode=WAL&_synchronous=OFF")
+	// Like idem.Open, it owns the file and caches 32 MiB. Syncs begin after the load.
+	const options = "?_journal_mode=WAL&_locking_mode=EXCLUSIVE&_mutex=no&_cache_size=-32768&_synchronous=OFF"
+	s.db, err = sql.Open("sqlite3", "file:"+filepath.Join(t.Dir, "sqlite.db")+options)
 	if err != nil {
 		return err
 	}
 	s.db.SetMaxOpenConns(1)
-	_, err = s.db.Exec("CREATE TABLE records (key TEXT PRIMARY KEY, claim BLOB, result BLOB) WITHOUT ROWID")
+	// WITHOUT ROWID suits only smaller rows than these.
+	_, err = s.db.Exec("CREATE TABLE records (key TEXT PRIMARY KEY, claim BLOB, result BLOB)")
 	if err != nil {
 		return err
 	}
 	if err := load(t.Records, s.loadChunk); err != nil {
 		return err
 	}
-	for _, statement := range []string{"PRAGMA wal_checkpoint(TRUNCATE)", "PRAGMA synchronous=FULL"} {
-		if _, err := s.db.Exec(statement); err != nil {
-			return err
-		}
+	// Like idem, it overwrites a log of 16 MiB, which syncs faster than one that grows.
+	_, err = s.db.Exec("PRAGMA synchronous=FULL; PRAGMA wal_checkpoint(RESTART); PRAGMA wal_autocheckpoint=4000")
+	if err != nil {
+		return err
 	}
 	s.insert, err = s.db.Prepare("INSERT INTO records (key, claim) VALUES (?, ?) ON CONFLICT DO NOTHING")
 	if err != nil {
@@ -51,9 +54,9 @@ func (s *sqliteStore) loadChunk(keys []string) error {
 	if err != nil {
 		return err
 	}
-	value := make([]byte, resultBytes)
 	for _, key := range keys {
-		if _, err := insert.Exec(key, value); err != nil {
+		_, err := insert.Exec(key, newValue(resultBytes))
+		if err != nil {
 			return err
 		}
 	}
@@ -61,14 +64,27 @@ func (s *sqliteStore) loadChunk(keys []string) error {
 }
 
 func (s *sqliteStore) Do(key string, claim, result []byte) error {
+	err := s.claim(key, claim)
+	if err != nil {
+		return err
+	}
+	return s.complete(key, result)
+}
+
+func (s *sqliteStore) claim(key string, claim []byte) error {
 	done, err := s.insert.Exec(key, claim)
 	if err != nil {
 		return err
 	}
-	if n, err := done.RowsAffected(); err != nil || n == 0 {
+	inserted, err := done.RowsAffected()
+	if err == nil && inserted == 0 {
 		return errTaken
 	}
-	_, err = s.update.Exec(result, key)
+	return err
+}
+
+func (s *sqliteStore) complete(key string, result []byte) error {
+	_, err := s.update.Exec(result, key)
 	return err
 }
 

@@ -4,11 +4,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 )
 
 const (
@@ -51,21 +49,25 @@ type limiter interface {
 
 // candidate is a store by name. The first one is what the others are held against.
 type candidate struct {
-	name string
-	open func() store
+	name  string
+	title string // For the summary and the chart.
+	open  func() store
+	// A store needs long rounds if it leaves much work, such as merging, to the background.
+	longRounds bool
 }
 
 func candidates() []candidate {
 	return []candidate{
-		{"idem", func() store { return &idemStore{} }},
-		{"bbolt-update", func() store { return &bboltStore{} }},
-		{"bbolt-batch", func() store { return &bboltStore{batch: true} }},
-		{"sqlite", func() store { return &sqliteStore{} }},
-		{"pebble", func() store { return &pebbleStore{} }},
-		{"badger", func() store { return &badgerStore{} }},
-		{"redis", func() store { return &redisStore{} }},
-		{"postgres", func() store { return &postgresStore{} }},
-		{"raw-limit", func() store { return &rawLimit{} }},
+		{name: "idem", title: "idem", open: func() store { return &idemStore{} }, longRounds: true},
+		{name: "pebble", title: "Pebble", open: func() store { return &pebbleStore{} }, longRounds: true},
+		{name: "redis", title: "Redis", open: func() store { return &redisStore{} }, longRounds: true},
+		{name: "sqlite", title: "SQLite", open: func() store { return &sqliteStore{} }},
+		{name: "sqlite-group", title: "SQLite, group commit", open: func() store { return &sqliteGroup{} }},
+		{name: "postgres", title: "PostgreSQL", open: func() store { return &postgresStore{} }},
+		{name: "badger", title: "Badger", open: func() store { return &badgerStore{} }},
+		{name: "bbolt-update", title: "bbolt Update", open: func() store { return &bboltStore{} }},
+		{name: "bbolt-batch", title: "bbolt Batch", open: func() store { return &bboltStore{batch: true} }},
+		{name: "raw-limit", title: "raw writes", open: func() store { return &rawLimit{} }},
 	}
 }
 
@@ -98,6 +100,18 @@ func newKey() string {
 
 const keyScope = "bench"
 
+// noise is what values are cut from, so that no store can compress them.
+var noise = func() []byte {
+	random := make([]byte, 1<<20)
+	for i := range random {
+		random[i] = byte(rand.Uint32())
+	}
+	return random
+}()
+
+// newValue returns random bytes, which the caller must not change.
+func newValue(size int) []byte { return noise[rand.IntN(len(noise)-size):][:size:size] }
+
 // load hands the keys of records that are in the store from the start to put, in
 // random order, in chunks that are sorted as bulk loading likes them.
 func load(records int, put func(keys []string) error) error {
@@ -114,16 +128,4 @@ func load(records int, put func(keys []string) error) error {
 		records -= len(keys)
 	}
 	return nil
-}
-
-// keyLocks makes check-then-write safe in stores without transactions.
-type keyLocks struct {
-	seed  maphash.Seed
-	locks [1024]sync.Mutex
-}
-
-func newKeyLocks() *keyLocks { return &keyLocks{seed: maphash.MakeSeed()} }
-
-func (l *keyLocks) of(key string) *sync.Mutex {
-	return &l.locks[maphash.String(l.seed, key)%uint64(len(l.locks))]
 }

@@ -1,0 +1,5 @@
+//go:build !cgo
+
+package sqlitebuild
+
+const hasFdatasync = false
