@@ -49,7 +49,7 @@ type runner struct {
 	rounds   []round
 	title    string
 	length   time.Duration // Of a round.
-	warmCPU  time.Duration // Before the first round.
+	cpu      time.Duration // During the rounds, and until it was at rest after each.
 	timedCPU time.Duration // During the rounds.
 	memory   int64
 }
@@ -121,13 +121,16 @@ func (p *plan) start(ctx context.Context, c candidate, callers int) (*runner, er
 	if _, err := r.ask(setup); err != nil {
 		return r, err
 	}
-	if _, err := r.ask(request{Op: "round", Length: p.short / 2}); err != nil {
+	if _, err := r.ask(request{Op: "round", Length: p.brief()}); err != nil {
 		return r, err
 	}
 	r.settle(r.pause())
 	r.rounds = make([]round, 0, p.rounds)
 	return r, nil
 }
+
+// brief is the length of a warm-up, and of the watch for other writers.
+func (p *plan) brief() time.Duration { return min(p.short, time.Second) / 2 }
 
 // pause is how long a store must have been idle to be at rest.
 func (r *runner) pause() time.Duration { return min(r.length/10, 250*time.Millisecond) }
@@ -158,12 +161,10 @@ func (p *plan) counted(r *runner, req request) (reply, error) {
 		return reply{}, err
 	}
 	ended := r.usage()
-	if len(r.rounds) == 0 {
-		r.warmCPU = began.cpu
-	}
 	r.timedCPU += ended.cpu - began.cpu
 	r.memory = max(r.memory, ended.memory)
 	r.settle(r.pause())
+	r.cpu += r.usage().cpu - began.cpu
 	after, err := deviceBytes(r.dir)
 	r.written += after - before
 	return got, err
@@ -175,17 +176,16 @@ func (p *plan) watchIdle(rep *report) error {
 	if err != nil {
 		return err
 	}
-	time.Sleep(p.short)
+	time.Sleep(p.brief())
 	after, err := deviceBytes(p.dir)
-	rep.OthersWrite = append(rep.OthersWrite, float64(after-before)/p.short.Seconds())
+	rep.OthersWrite = append(rep.OthersWrite, float64(after-before)/p.brief().Seconds())
 	return err
 }
 
 // finish closes a store and counts what that writes as well: it is work that was
 // put off.
 func (p *plan) finish(r *runner, callers int, rep *report) error {
-	cpu := r.usage().cpu - r.warmCPU
-	untimed, memory := cpu-r.timedCPU, r.memory
+	cpu, untimed, memory := r.cpu, r.cpu-r.timedCPU, r.memory // These exclude the close.
 	if _, err := p.counted(r, request{Op: "close"}); err != nil {
 		return err
 	}

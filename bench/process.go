@@ -76,10 +76,10 @@ const cpuTick = 10 * time.Millisecond
 func (p *process) usage() usage { return treeUsage(p.cmd.Process.Pid) }
 
 // settle waits until the store has been idle for a pause, so that its background work does not
-// slow the next store. It gives up after 50 pauses.
+// slow the next store. It gives up after 240 pauses.
 func (p *process) settle(pause time.Duration) {
 	before := p.usage()
-	for range 50 {
+	for range 240 {
 		time.Sleep(pause)
 		now := p.usage()
 		if now.written == before.written && now.cpu-before.cpu <= cpuTick {

@@ -68,13 +68,12 @@ func summarize(took []time.Duration, elapsed time.Duration) round {
 	return round{Ops: len(took), Elapsed: elapsed, P50: at(0.50), P99: at(0.99)}
 }
 
-// median returns the middle of what of yields for each round; of an even number
-// the lower one.
+// median returns the median of a figure of the rounds.
 func median[T int | float64 | time.Duration](rounds []round, of func(round) T) T {
 	values := make([]T, len(rounds))
 	for i, r := range rounds {
 		values[i] = of(r)
 	}
 	slices.Sort(values)
-	return values[(len(values)-1)/2]
+	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }

@@ -60,7 +60,7 @@ func candidates() []candidate {
 	return []candidate{
 		{name: "idem", title: "idem", open: func() store { return &idemStore{} }, longRounds: true},
 		{name: "pebble", title: "Pebble", open: func() store { return &pebbleStore{} }, longRounds: true},
-		{name: "redis", title: "Redis", open: func() store { return &redisStore{} }, longRounds: true},
+		{name: "redis", title: "Redis", open: func() store { return &redisStore{} }},
 		{name: "sqlite", title: "SQLite", open: func() store { return &sqliteStore{} }},
 		{name: "sqlite-group", title: "SQLite, group commit", open: func() store { return &sqliteGroup{} }},
 		{name: "postgres", title: "PostgreSQL", open: func() store { return &postgresStore{} }},
