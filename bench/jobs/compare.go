@@ -45,8 +45,8 @@ func compare(title string, rounds int, contenders ...contender) error {
 			for round := range ratios {
 				ratios[round] = wall[i][round] / wall[0][round]
 			}
-			fmt.Printf("   %s has %.2f× the throughput (%.2f–%.2f)", contenders[0].name, median(ratios), slices.Min(ratios), slices.Max(ratios))
-			fmt.Printf(", %.2f× in all rounds together", sum(wall[i])/sum(wall[0]))
+			fmt.Printf("   throughput of %s ÷ %s: %.2f (%.2f–%.2f)", contenders[0].name, c.name, median(ratios), slices.Min(ratios), slices.Max(ratios))
+			fmt.Printf(", %.2f in all rounds together", sum(wall[i])/sum(wall[0]))
 		}
 		fmt.Println()
 	}

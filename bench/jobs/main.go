@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/idembolt/idem/bench/internal/sqlitebuild"
 )
 
 type bench struct {
@@ -26,6 +28,9 @@ type bench struct {
 	size     int // 0 selects each row's default sizes
 	rounds   int
 }
+
+const allRows = "shared,each-new,each-sync,each-done,each-large,run-io,run-large,run-start," +
+	"crowd,crowd-each,crowd-shared,crowd-busy,crowd-wait,service,maintenance"
 
 var rows = map[string]struct {
 	measure func(b *bench, ctx context.Context, size int) error
@@ -48,6 +53,9 @@ var rows = map[string]struct {
 	"maintenance":  {(*bench).maintenance, []int{100_000}},
 }
 
+// driverRows use the SQLite that is compiled into this program.
+var driverRows = []string{"shared", "crowd-shared", "crowd-busy"}
+
 func main() {
 	log.SetFlags(0)
 	if err := run(); err != nil {
@@ -59,9 +67,8 @@ func run() (err error) {
 	if task := os.Getenv(sharerEnv); task != "" {
 		return share(task)
 	}
-	const all = "shared,each-new,each-sync,each-done,each-large,run-io,run-large,run-start,crowd,crowd-each,crowd-shared,crowd-busy,crowd-wait,service,maintenance"
 	var b bench
-	only := flag.String("only", all, "`rows` to measure")
+	only := flag.String("only", allRows, "`rows` to measure")
 	flag.IntVar(&b.size, "n", 0, "override each row's `size`: keys per process or caller, items, runs, processes or records")
 	flag.IntVar(&b.rounds, "rounds", 3, "`number` of rounds; short measurements take three times as many")
 	flag.StringVar(&b.dir, "dir", "", "`directory` on the disk to measure")
@@ -72,10 +79,9 @@ func run() (err error) {
 		return errors.New("-n and -rounds must be positive")
 	}
 	names := strings.Split(*only, ",")
-	for _, name := range names {
-		if _, ok := rows[name]; !ok {
-			return fmt.Errorf("unknown row %q: choose from %s", name, all)
-		}
+	err = checkRows(names)
+	if err != nil {
+		return err
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -104,6 +110,20 @@ func run() (err error) {
 			if err := row.measure(&b, ctx, size); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
+		}
+	}
+	return nil
+}
+
+// checkRows rejects the rows that are unknown, or that this build cannot measure fairly.
+func checkRows(names []string) error {
+	unfair := sqlitebuild.Check()
+	for _, name := range names {
+		if _, ok := rows[name]; !ok {
+			return fmt.Errorf("unknown row %q: choose from %s", name, allRows)
+		}
+		if unfair != nil && slices.Contains(driverRows, name) {
+			return fmt.Errorf("%s: %w", name, unfair)
 		}
 	}
 	return nil

@@ -39,7 +39,7 @@ func tasks(results, outputs pair) []task {
 		{"export", results, "export out.jsonl", []string{".once out.jsonl", export}},
 		{"import", pair{}, "import ../results.csv --scope " + scope, []string{schema, ".import --csv --skip 1 ../results.csv records"}},
 		{"import, an export", pair{}, "import ../results.jsonl", []string{".read ../results.sql"}},
-		{"snapshot", results, "snapshot copy", []string{".backup copy", ".open copy", "pragma integrity_check"}},
+		{"snapshot", results, "snapshot copy", []string{".backup copy", ".open copy", sqliteMemory, "pragma integrity_check"}},
 		{"compact", results, "compact", []string{"vacuum"}},
 		{"extend", results, "extend --retention 800d --yes --scope " + scope, []string{extend}},
 		{"each --keep-listed", results, "each --keep-listed --retention 800d -a ../list --scope " + scope + " -- false {}",
@@ -90,7 +90,7 @@ func (b *bench) compareCPU(ctx context.Context, t task) error {
 		}
 		seconds, ratios = append(seconds, ours.Seconds()), append(ratios, ours.Seconds()/theirs.Seconds())
 	}
-	fmt.Printf("  %-20s %7.3f s %6.1f× SQLite's (%.1f–%.1f), %s", t.name, median(seconds), median(ratios), slices.Min(ratios), slices.Max(ratios), peak)
+	fmt.Printf("  %-20s %7.3f s   idem ÷ SQLite: %4.1f (%.1f–%.1f), %s", t.name, median(seconds), median(ratios), slices.Min(ratios), slices.Max(ratios), peak)
 	return nil
 }
 

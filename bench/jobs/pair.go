@@ -21,8 +21,11 @@ const schema = `create table records(key text primary key, status text, created_
 	create index expiry on records(expires_at);
 	create table outputs(key text primary key, data blob)`
 
+// sqliteMemory maps the file, as idemctl does, and caches 64 MiB, which is about its peak memory.
+const sqliteMemory = "pragma mmap_size=2000000000; pragma cache_size=-65536"
+
 func sqliteCommand(path string, statements ...string) []string {
-	return append([]string{"sqlite3", "-bail", path, "pragma journal_mode=wal; pragma synchronous=full"}, statements...)
+	return append([]string{"sqlite3", "-bail", path, "pragma journal_mode=wal; pragma synchronous=full", sqliteMemory}, statements...)
 }
 
 // pairs makes stores of small results, whose ids it writes to the file "list" and which it exports, and stores of a hundredth as many large outputs.

@@ -9,6 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -96,6 +99,7 @@ func share(task string) (err error) {
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	result := make([]byte, 400)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(result) // Every process gets the same random bytes.
 	key := item(first)
 	for n := range count {
 		if work != "hot" {
@@ -122,14 +126,15 @@ func openIdem(path string) (once, io.Closer, error) {
 	}, g, err
 }
 
-// openSQLite reads before it claims, so a replay takes no write lock.
+// openSQLite reads before it claims, so a replay takes no write lock. It caches 32 MiB like idem.
+// Its rows are too large for WITHOUT ROWID.
 func openSQLite(path string) (once, *sql.DB, error) {
-	db, err := sql.Open("sqlite3", "file:"+path+"?_journal_mode=WAL&_synchronous=FULL&_busy_timeout=600000")
+	db, err := sql.Open("sqlite3", "file:"+path+"?_journal_mode=WAL&_synchronous=FULL&_mutex=no&_cache_size=-32768&_busy_timeout=600000")
 	if err != nil {
 		return nil, nil, err
 	}
 	db.SetMaxOpenConns(1)
-	_, err = db.Exec("CREATE TABLE IF NOT EXISTS records (key TEXT PRIMARY KEY, claim BLOB, result BLOB) WITHOUT ROWID")
+	_, err = db.Exec("CREATE TABLE IF NOT EXISTS records (key TEXT PRIMARY KEY, claim BLOB, result BLOB)")
 	prepare := func(query string) (stmt *sql.Stmt) {
 		if err == nil {
 			stmt, err = db.Prepare(query)
@@ -137,7 +142,7 @@ func openSQLite(path string) (once, *sql.DB, error) {
 		return stmt
 	}
 	read := prepare("SELECT result FROM records WHERE key = ?")
-	claim := prepare("INSERT INTO records (key, claim) VALUES (?, zeroblob(120))")
+	claim := prepare("INSERT INTO records (key, claim) VALUES (?, randomblob(120))")
 	complete := prepare("UPDATE records SET claim = NULL, result = ? WHERE key = ?")
 	if err != nil {
 		return nil, nil, errors.Join(err, db.Close())
@@ -191,8 +196,10 @@ func (c replayCounts) Close() (err error) {
 	if err != nil {
 		return errors.Join(err, tx.Rollback())
 	}
-	for key, n := range c.keys {
-		if _, err := add.Exec(key, n, time.Now().UnixMicro()); err != nil {
+	now := time.Now().UnixMicro()
+	for _, key := range slices.Sorted(maps.Keys(c.keys)) { // A B-tree is fastest in key order.
+		_, err = add.Exec(key, c.keys[key], now)
+		if err != nil {
 			return errors.Join(err, tx.Rollback())
 		}
 	}
