@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strconv"
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/idembolt/idem"
@@ -20,8 +22,8 @@ const postgresConns = 32
 func postgresWays() []way {
 	return []way{
 		{"idempg", "*interrupted* within 10 s, the policy decides", idemPostgres},
-		{"`INSERT … ON CONFLICT`, then `UPDATE`: pgx", "the key stays taken", pgxByHand},
-		{"dbos, the key as id of a workflow", "runs again when its process is back", dbosWorkflow},
+		{"handwritten pgx", "the key stays taken", pgxByHand},
+		{"DBOS", "runs again when its process is back", dbosWorkflow},
 	}
 }
 
@@ -49,6 +51,11 @@ func idemPostgres(ctx context.Context, s *site) (do, error) {
 	return guarded(s, store)
 }
 
+// claimOrRead takes one round trip, and its LIMIT spares a new key the second lookup. It returns
+// no row if another caller claims the key during the statement.
+const claimOrRead = `WITH claim AS (INSERT INTO results (key) VALUES ($1) ON CONFLICT DO NOTHING RETURNING result)
+	SELECT true, result FROM claim UNION ALL SELECT false, result FROM results WHERE key = $1 LIMIT 1`
+
 func pgxByHand(ctx context.Context, s *site) (do, error) {
 	pool, err := newPool(ctx, s)
 	if err != nil {
@@ -58,16 +65,15 @@ func pgxByHand(ctx context.Context, s *site) (do, error) {
 		return nil, err
 	}
 	return func(ctx context.Context, key string) (result []byte, err error) {
-		claim, err := pool.Exec(ctx, "INSERT INTO results (key) VALUES ($1) ON CONFLICT DO NOTHING", key)
-		if err != nil {
+		var isNew bool
+		err = pool.QueryRow(ctx, claimOrRead, key).Scan(&isNew, &result)
+		switch {
+		case err != nil && !errors.Is(err, pgx.ErrNoRows):
 			return nil, err
-		}
-		if claim.RowsAffected() == 0 {
-			err = pool.QueryRow(ctx, "SELECT result FROM results WHERE key = $1", key).Scan(&result)
-			if err == nil && result == nil {
-				err = idem.ErrInProgress
-			}
-			return result, err
+		case result != nil:
+			return result, nil
+		case !isNew:
+			return nil, idem.ErrInProgress
 		}
 		result = s.work()
 		_, err = pool.Exec(ctx, "UPDATE results SET result = $2 WHERE key = $1", key, result)

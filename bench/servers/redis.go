@@ -25,9 +25,9 @@ const (
 func redisWays() []way {
 	return []way{
 		{"idemredis", "*interrupted* within 10 s, the policy decides", idemRedis},
-		{"`SET NX`, then `SET`: go-redis", "runs again when the claim has expired", goRedisByHand},
-		{"`SET NX`, then `SET`: rueidis", "runs again when the claim has expired", rueidisByHand},
-		{"redsync around `GET` and `SET`", "runs again when the lock has expired, after 8 s", redsyncLock},
+		{"handwritten go-redis", "runs again when the claim has expired", goRedisByHand},
+		{"handwritten rueidis", "runs again when the claim has expired", rueidisByHand},
+		{"redsync", "runs again when the lock has expired, after 8 s", redsyncLock},
 		{"rueidisaside", "runs again within 10 s; at once, beside work that goes on, if only its connection broke", aside},
 	}
 }
@@ -68,21 +68,22 @@ func finished(value []byte, err error) ([]byte, error) {
 	return value, err
 }
 
-func newGoRedis(s *site) *redis.Client {
-	client := redis.NewClient(&redis.Options{Network: "unix", Addr: dbserver.RedisSocket(s.dir), PoolSize: 128})
+// newGoRedis pipelines the commands of concurrent callers, as rueidis does by default.
+func newGoRedis(s *site) (*redis.AutoPipeliner, error) {
+	client := redis.NewClient(&redis.Options{Network: "unix", Addr: dbserver.RedisSocket(s.dir)})
 	s.atEnd(func() { _ = client.Close() })
-	return client
+	return client.AutoPipeline()
 }
 
 func goRedisByHand(_ context.Context, s *site) (do, error) {
-	client := newGoRedis(s)
+	client, err := newGoRedis(s)
+	if err != nil {
+		return nil, err
+	}
 	return func(ctx context.Context, key string) ([]byte, error) {
-		isNew, err := client.SetNX(ctx, key, claimed, claimExpiry).Result()
-		if err != nil {
-			return nil, err
-		}
-		if !isNew {
-			return finished(client.Get(ctx, key).Bytes())
+		stored, err := client.SetArgs(ctx, key, claimed, redis.SetArgs{Mode: "NX", Get: true, TTL: claimExpiry}).Bytes()
+		if !errors.Is(err, redis.Nil) {
+			return finished(stored, err)
 		}
 		result := s.work()
 		return result, client.Set(ctx, key, result, resultExpiry).Err()
@@ -96,12 +97,9 @@ func rueidisByHand(_ context.Context, s *site) (do, error) {
 	}
 	s.atEnd(client.Close)
 	return func(ctx context.Context, key string) ([]byte, error) {
-		err := client.Do(ctx, client.B().Set().Key(key).Value(claimed).Nx().Ex(claimExpiry).Build()).Error()
-		if rueidis.IsRedisNil(err) { // the key was there
-			return finished(client.Do(ctx, client.B().Get().Key(key).Build()).AsBytes())
-		}
-		if err != nil {
-			return nil, err
+		stored, err := client.Do(ctx, client.B().Set().Key(key).Value(claimed).Nx().Get().Ex(claimExpiry).Build()).AsBytes()
+		if !rueidis.IsRedisNil(err) {
+			return finished(stored, err)
 		}
 		result := s.work()
 		return result, client.Do(ctx, client.B().Set().Key(key).Value(rueidis.BinaryString(result)).Ex(resultExpiry).Build()).Error()
@@ -110,7 +108,10 @@ func rueidisByHand(_ context.Context, s *site) (do, error) {
 
 // redsyncLock looks for the result before it takes the lock, so that repeats need none, and again when it has it.
 func redsyncLock(_ context.Context, s *site) (do, error) {
-	client := newGoRedis(s)
+	client, err := newGoRedis(s)
+	if err != nil {
+		return nil, err
+	}
 	locks := redsync.New(goredis.NewPool(client))
 	return func(ctx context.Context, key string) (result []byte, err error) {
 		if result, err = client.Get(ctx, key).Bytes(); !errors.Is(err, redis.Nil) {

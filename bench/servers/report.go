@@ -11,7 +11,7 @@ import (
 
 // report writes a table for each server, in Markdown.
 func (p *plan) report(w io.Writer, all []*runner) error {
-	fmt.Fprintf(w, "%s/%s, %d CPUs, %s; calls per second, medians of %d rounds of %s; in brackets how many times as many idem makes\n",
+	fmt.Fprintf(w, "%s/%s, %d CPUs, %s; calls per second, medians of %d rounds of %s; in parentheses, idem ÷ the row\n",
 		runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.Version(), p.rounds, p.length)
 	turns := make([]turn, 0, 2*len(p.callers))
 	for _, repeats := range []bool{false, true} {

@@ -1,8 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"context"
+	"crypto/rand"
+	"encoding/base64"
 	"slices"
 	"sync/atomic"
 )
@@ -27,7 +28,10 @@ type site struct {
 }
 
 func newSite(dir string) *site {
-	return &site{dir: dir, result: bytes.Repeat([]byte("x"), 400)} // of the same length in JSON, but for the quotes
+	// The result is 400 random characters that JSON need not escape, because DBOS stores JSON.
+	random := make([]byte, 300)
+	_, _ = rand.Read(random) // It never fails.
+	return &site{dir: dir, result: base64.URLEncoding.AppendEncode(nil, random)}
 }
 
 // work is what has to be done once per key.

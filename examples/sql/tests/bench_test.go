@@ -12,6 +12,9 @@ import (
 func BenchmarkSQLite(b *testing.B) {
 	d, plain, g := newDatabase(b, "sqlite"), newDatabase(b, "sqlite"), host(b)
 	plain.exec("CREATE TABLE markers (id TEXT PRIMARY KEY, result TEXT) WITHOUT ROWID")
+	mark, err := plain.PrepareContext(b.Context(), "INSERT INTO markers VALUES (?, ?)")
+	require.NoError(b, err)
+	defer mark.Close()
 	var guarded, byHand time.Duration
 	for b.Loop() {
 		id, began := rand.Text(), time.Now()
@@ -23,7 +26,7 @@ func BenchmarkSQLite(b *testing.B) {
 		require.NoError(b, err)
 		receipt, err := insert(id)(b.Context(), tx)
 		require.NoError(b, err)
-		_, err = tx.ExecContext(b.Context(), "INSERT INTO markers VALUES (?, ?)", id, receipt)
+		_, err = tx.StmtContext(b.Context(), mark).ExecContext(b.Context(), id, receipt)
 		require.NoError(b, err)
 		require.NoError(b, tx.Commit())
 		byHand += time.Since(began)
