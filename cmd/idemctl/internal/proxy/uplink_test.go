@@ -151,7 +151,9 @@ func (d device) sell(t *testing.T, badHeader string) {
 
 func (c uplinkCase) run(t *testing.T, start startReceiver) {
 	end := time.Now().Add(time.Hour)
-	affects := func(r *http.Request) bool { return time.Now().Before(end) && (!c.one || r.Header.Get("id") == badEvent) }
+	affects := func(r *http.Request) bool {
+		return time.Now().Before(end) && (!c.one || r.Header.Get("id") == badEvent)
+	}
 	books := &bookings{byAggregate: map[string]string{}}
 	receiver := start(t, func(r *http.Request) int {
 		if affects(r) && c.status != 0 {
