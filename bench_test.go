@@ -5,16 +5,19 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/capability"
 )
 
 // The benchmarks compare ways of doing the same work, so read them as ratios
@@ -209,8 +212,20 @@ func repeatsAgainstJSON[T any](b *testing.B, g *idem.Guard, input any, work func
 // repeats completes the keys of a store, and measures their replays in turn. They are then in the journal and in several runs.
 func repeats[T any](b *testing.B, store repeatStore, input any, work func(context.Context, *idem.Attempt) (T, error)) {
 	b.Helper()
+	ctx, g := b.Context(), benchGuard(b, store.config)
+	keys := completeKeys(b, g, store.keys, input, work)
+	b.ReportAllocs()
+	for n := 0; b.Loop(); n++ {
+		if res, err := idem.Do(ctx, g, keys[n%len(keys)], input, work); err != nil || !res.Replayed {
+			b.Fatal(res.Replayed, err)
+		}
+	}
+}
+
+func completeKeys[T any](b *testing.B, g *idem.Guard, count int, input any, work func(context.Context, *idem.Attempt) (T, error)) []idem.Key {
+	b.Helper()
 	const callers = 128
-	ctx, g, keys := b.Context(), benchGuard(b, store.config), make([]idem.Key, store.keys)
+	ctx, keys := b.Context(), make([]idem.Key, count)
 	var filling sync.WaitGroup
 	for first := range callers {
 		filling.Go(func() {
@@ -224,12 +239,90 @@ func repeats[T any](b *testing.B, store repeatStore, input any, work func(contex
 		})
 	}
 	filling.Wait()
-	b.ReportAllocs()
-	for n := 0; b.Loop(); n++ {
-		if res, err := idem.Do(ctx, g, keys[n%len(keys)], input, work); err != nil || !res.Replayed {
+	return keys
+}
+
+// BenchmarkHotKeys replays keys by Zipf's law in a service that writes one new key per 100 calls.
+// It reports the share of replays that the cache has served, and that of an ideal LRU of its size.
+// Use -benchtime 300000x: as many calls again precede the measured ones.
+func BenchmarkHotKeys(b *testing.B) {
+	openers := []struct {
+		name       string
+		open       func(string, ...idem.Option) (*idem.Guard, error)
+		cacheBytes int64
+	}{{"uncached", idem.Open, -1}, {"cached", idem.Open, hotCacheBytes}, {"shared", idem.OpenShared, hotCacheBytes}}
+	for _, size := range []struct{ keys, bytes int }{{20_000, 200}, {300_000, 200}, {5_000, 20_000}} {
+		b.Run(fmt.Sprintf("keys=%d/bytes=%d", size.keys, size.bytes), func(b *testing.B) {
+			load := hotLoad{result: make([]byte, size.bytes)}
+			path := filepath.Join(b.TempDir(), "idem.db")
+			g, err := idem.Open(path)
+			require.NoError(b, err)
+			load.keys = completeKeys(b, g, size.keys, nil, load.work)
+			require.NoError(b, g.Close())
+			for _, o := range openers {
+				b.Run(o.name, func(b *testing.B) {
+					g, err := o.open(path, idem.WithBolt(idem.BoltConfig{CacheBytes: o.cacheBytes}))
+					require.NoError(b, err)
+					load.measure(b, g)
+					require.NoError(b, g.Close())
+				})
+			}
+		})
+	}
+}
+
+const hotCacheBytes = 32 << 20
+
+// hotLoad is the workload of BenchmarkHotKeys on one file.
+type hotLoad struct {
+	keys    []idem.Key
+	result  []byte
+	written int64
+}
+
+func (l *hotLoad) work(context.Context, *idem.Attempt) ([]byte, error) { return l.result, nil }
+
+func (l *hotLoad) measure(b *testing.B, g *idem.Guard) {
+	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, uint64(l.written))), 1.01, 1, uint64(len(l.keys)-1))
+	ranks := make([]uint64, 2*b.N)
+	for i := range ranks {
+		ranks[i] = zipf.Uint64()
+	}
+	before := l.replay(b, g, ranks[:b.N])
+	b.ResetTimer()
+	after := l.replay(b, g, ranks[b.N:])
+	b.StopTimer()
+	b.ReportMetric(100*float64(after-before)/float64(b.N), "%hits")
+
+	const recordOverhead = 600
+	ideal, err := simplelru.NewLRU[uint64, bool](hotCacheBytes/(recordOverhead+len(l.result)), nil)
+	require.NoError(b, err)
+	hits := 0
+	for i, rank := range ranks {
+		if ideal.Contains(rank) && i >= b.N {
+			hits++
+		}
+		ideal.Add(rank, true)
+	}
+	b.ReportMetric(100*float64(hits)/float64(b.N), "%ideal")
+}
+
+// replay returns the hits of the store so far.
+func (l *hotLoad) replay(b *testing.B, g *idem.Guard, ranks []uint64) int64 {
+	ctx := b.Context()
+	for i, rank := range ranks {
+		if res, err := idem.Do(ctx, g, l.keys[rank], nil, l.work); err != nil || !res.Replayed {
 			b.Fatal(res.Replayed, err)
 		}
+		if i%100 == 0 {
+			l.written++
+			_, err := idem.Do(ctx, g, benchKey(-l.written), nil, l.work)
+			require.NoError(b, err)
+		}
 	}
+	info, err := g.Store().(capability.Informer).Info(ctx)
+	require.NoError(b, err)
+	return info.CacheHits
 }
 
 // TestRepeatFromCacheAllocates guards the cheapest and most frequent answer.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/idembolt/idem/internal/convention/routecount"
@@ -31,7 +32,9 @@ type eventCounts struct {
 	keys      map[Key]*keyCounts
 	hours     map[int64]hourCounts // by hours since 1970
 	lastTaken time.Time
-	taken     []Key // whose counts are on their way into the file
+
+	// These are never saved. They are here because a shared file is reopened with a new cache.
+	cacheHits, cacheMisses atomic.Int64
 }
 
 // keyCounts are kept beside a record, and dropped with it.
@@ -108,25 +111,14 @@ func (c *eventCounts) Take(all bool) format.Counts {
 		return format.Counts{}
 	}
 	taken := format.Counts{Keys: make(map[string][]byte, len(c.keys)), Hours: make(map[int64]format.HourCounts, len(c.hours))}
-	c.taken = slices.Grow(c.taken, len(c.keys))
 	for key, n := range c.keys {
 		taken.Keys[key.String()] = n.encode()
-		c.taken = append(c.taken, key)
 	}
 	for hour, counts := range c.hours {
 		taken.Hours[hour] = counts.encode()
 	}
 	c.keys, c.hours, c.lastTaken = nil, nil, time.Now()
 	return taken
-}
-
-// settled returns the keys whose counts have got into the file, or are lost.
-func (c *eventCounts) settled() []Key {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	keys := c.taken
-	c.taken = nil
-	return keys
 }
 
 // addHoursTo adds to the counts of hours what no commit has taken along yet.

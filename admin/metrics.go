@@ -110,6 +110,9 @@ var metrics = []metric{
 	{"idem_outbox_parked_events", MetricGauge, "bucket", "Events parked after repeated publishing failures.", ofOutboxes(func(s *OutboxStats) float64 { return float64(s.Parked) })},
 	{"idem_outbox_published_events_total", MetricCounter, "bucket", "Events that were published.", ofOutboxes(func(s *OutboxStats) float64 { return float64(s.Published) })},
 	{"idem_outbox_failed_attempts_total", MetricCounter, "bucket", "Failed attempts to publish an event.", ofOutboxes(func(s *OutboxStats) float64 { return float64(s.FailedAttempts) })},
+	{"idem_cache_hits_total", MetricCounter, "", "Finished records that were read from the cache.", ofCache(func(i *idem.BoltInfo) int64 { return i.CacheHits })},
+	{"idem_cache_misses_total", MetricCounter, "", "Finished records that the cache lacked.", ofCache(func(i *idem.BoltInfo) int64 { return i.CacheMisses })},
+	{"idem_cache_used_bytes", MetricGauge, "", "Estimated size of the cached records.", ofCache(func(i *idem.BoltInfo) int64 { return i.CacheUsedBytes })},
 }
 
 // All returns every metric that there is, in the order in which they are written. Those of which nothing is known have no
@@ -159,6 +162,17 @@ func ofFile(f func(*idem.BoltInfo) float64) func(*Metrics) []Sample {
 			return nil
 		}
 		return one(f(m.Info))
+	}
+}
+
+// ofCache has no sample before the first miss, because an earlier service, a server and a file at
+// rest would show false zeroes.
+func ofCache(f func(*idem.BoltInfo) int64) func(*Metrics) []Sample {
+	return func(m *Metrics) []Sample {
+		if m.Info == nil || m.Info.CacheMisses == 0 {
+			return nil
+		}
+		return one(float64(f(m.Info)))
 	}
 }
 

@@ -44,6 +44,8 @@ func TestPrometheusFiles(t *testing.T) {
 	require.NoError(t, err)
 	defer g.Close()
 	call(t, g, "order", "1", idem.Unknown(errors.New("no answer")))
+	call(t, g, "order", "2", nil)
+	call(t, g, "order", "2", nil) // misses the cache
 	appendEvents(t, g, "outbox", "e-1")
 	h := admin.New(g, admin.Config{})
 	defer h.Close()
@@ -94,4 +96,18 @@ func TestPrometheusFiles(t *testing.T) {
 	for name := range outcomes {
 		require.Contains(t, string(read("README.md")), name)
 	}
+}
+
+func TestCacheMetricsHaveNoFalseZeroes(t *testing.T) {
+	t.Parallel()
+	ofCache := func(info idem.BoltInfo) (samples []admin.Sample) {
+		for _, m := range (&admin.Metrics{Info: &info}).All() {
+			if strings.HasPrefix(m.Name, "idem_cache_") {
+				samples = append(samples, m.Samples...)
+			}
+		}
+		return samples
+	}
+	require.Empty(t, ofCache(idem.BoltInfo{Records: 5}), "an earlier service")
+	require.Equal(t, []admin.Sample{{Value: 0}, {Value: 1}, {Value: 700}}, ofCache(idem.BoltInfo{CacheMisses: 1, CacheUsedBytes: 700}))
 }

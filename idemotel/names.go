@@ -20,7 +20,7 @@ func nameOf(m *admin.Metric) (name, unit string) {
 			unit = "{" + thing + "}"
 		}
 	}
-	for _, namespace := range []string{"file", "function", "outbox", "store"} {
+	for _, namespace := range []string{"cache", "file", "function", "outbox", "store"} {
 		if rest, ok := strings.CutPrefix(name, namespace+"_"); ok {
 			name = namespace + "." + rest
 		}

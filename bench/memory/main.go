@@ -50,6 +50,7 @@ func rows(self string) []row {
 	return []row{
 		{"poller, defaults", steps("poll")},
 		{"poller, small settings", steps("poll-small")},
+		{"hot keys, small settings", steps("replay-small")},
 		{"storing, 1 caller", steps("store")},
 		{"storing, 32 callers", steps("store-concurrently")},
 		{"expiry", steps("store-expiring", "expire")},

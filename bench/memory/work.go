@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 	"time"
 
@@ -19,7 +20,7 @@ const (
 // work runs one step on the store in the current directory. The guard has no janitor, so only the steps expire records.
 func work(step string) error {
 	ctx, config := context.Background(), idem.BoltConfig{Grace: -1}
-	if step == "poll-small" {
+	if step == "poll-small" || step == "replay-small" {
 		config.CacheBytes, config.SegmentBytes = 4<<20, 1<<20
 	}
 	store, err := idem.OpenBoltStore(ctx, path, config)
@@ -37,6 +38,8 @@ func work(step string) error {
 		for range 5 {
 			err = errors.Join(err, results{count: polledItems, size: smallResult, callers: 8}.store(ctx, g))
 		}
+	case "replay-small":
+		err = replayAll(ctx, g)
 	case "store":
 		err = large.store(ctx, g)
 	case "store-concurrently":
@@ -58,6 +61,20 @@ func work(step string) error {
 		err = fmt.Errorf("unknown step %q", step)
 	}
 	return errors.Join(err, g.Close(), store.Close())
+}
+
+// replayAll replays every key twelve times, across several saves of its counts, so that all become
+// hot and fill the cache.
+func replayAll(ctx context.Context, g *idem.Guard) (err error) {
+	const groups, calls = 60, 13
+	for newest := range groups {
+		for group := max(0, newest-calls+1); group <= newest; group++ {
+			keys := results{suffix: strconv.Itoa(group), count: 250, size: smallResult, callers: 8}
+			err = errors.Join(err, keys.store(ctx, g))
+		}
+		time.Sleep(time.Second)
+	}
+	return err
 }
 
 func expire(ctx context.Context, store idem.Store) error {

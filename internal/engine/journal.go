@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -217,11 +218,11 @@ func (j *journal) retireLog() error {
 
 // finalCommit says in the file that it needs no log any more, and takes along the time and counts that no other commit has.
 func (j *journal) finalCommit() error {
-	counts := j.w.TakeCounts(true)
+	counts := sync.OnceValue(func() format.Counts { return j.w.TakeCounts(true) }) // a repair repeats the transaction
 	return boltfile.AsFull(j.w.Update(writer.Bulk, func(tx *format.Tx) error {
 		tx.State.Time = j.w.TimeState(tx.Now)
 		tx.Meta.Set(format.MetaLog, nil)
-		return j.w.ApplyCounts(tx, counts)
+		return j.w.ApplyCounts(tx, counts())
 	}, nil))
 }
 

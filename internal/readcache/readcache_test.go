@@ -115,11 +115,11 @@ func TestNone(t *testing.T) {
 
 func TestAdmitsKeysThatAreOfferedAgain(t *testing.T) {
 	t.Parallel()
-	require.False(t, newCache(0).Admits("k"))
+	require.False(t, newCache(0).Admits("k", 1))
 	c := newCache(1 << 20)
 	offer := func(from, to int) (admitted int) {
 		for n := from; n < to; n++ {
-			if key := strconv.Itoa(n); c.Admits(key) {
+			if key := strconv.Itoa(n); c.Admits(key, 1) {
 				c.Fill(c.Mark(key), key, "v")
 				admitted++
 			}

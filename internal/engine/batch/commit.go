@@ -28,12 +28,14 @@ func (b *Batch) Append(log *wal.Log) error {
 		return err
 	}
 	w := b.w
+	w.CountMoves.Begin()
 	active, counts := w.Current().Active, w.TakeCounts(false)
 	record := wal.Batch{State: format.EncodeBatchState(w.Stored().Version, b.State, b.census, counts), Entries: b.entries()}
 	if record.Size() >= log.Room() { // counts are best effort: these are lost in a crash
 		record.State = format.EncodeBatchState(w.Stored().Version, b.State, b.census, format.Counts{})
 	}
 	active.Counts.Add(counts, w.Counter)
+	w.CountMoves.End()
 	if err := log.Append(record); err != nil {
 		return err
 	}

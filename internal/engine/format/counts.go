@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/checked"
 )
 
@@ -28,11 +26,12 @@ type Counts struct {
 func (c Counts) Empty() bool { return len(c.Keys)+len(c.Hours) == 0 }
 
 // Apply adds the counts to those in the file. Those of items that are gone are dropped.
-func (c Counts) Apply(tx *bolt.Tx, counter Counter, exists func(key []byte) bool) error {
+func (c Counts) Apply(tx *Tx, counter Counter, exists func(key []byte) bool) error {
 	if c.Empty() {
 		return nil
 	}
-	counts := openNotes(tx)
+	tx.HasKeyCounts = tx.HasKeyCounts || len(c.Keys) > 0
+	counts := openNotes(tx.Raw)
 	for _, key := range slices.Sorted(maps.Keys(c.Keys)) { // bbolt splits no page before the commit, so random inserts are quadratic
 		k, delta := []byte(key), c.Keys[key]
 		if !exists(k) {
@@ -42,7 +41,7 @@ func (c Counts) Apply(tx *bolt.Tx, counter Counter, exists func(key []byte) bool
 			return err
 		}
 	}
-	hours := checked.Open(tx, BucketHours)
+	hours := checked.Open(tx.Raw, BucketHours)
 	for hour, delta := range c.Hours {
 		k := binary.BigEndian.AppendUint64(nil, uint64(hour))
 		if err := hours.Put(k, sealStatistic(k, counter.AddHour(StoredHours.Open(k, hours.Get(k)), delta))); err != nil {

@@ -20,6 +20,8 @@ type Tx struct {
 	// State and Meta are stored when the transaction's function has returned.
 	State *State
 	Meta  Meta
+	// HasKeyCounts is set once the transaction has added to the counts of keys.
+	HasKeyCounts bool
 }
 
 // NewTx opens the tree for writing. keys learns of every key that is put there.

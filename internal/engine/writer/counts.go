@@ -30,7 +30,7 @@ func (w *Writer) foldAppendices() error {
 // ApplyCounts adds counts to the file, except those of items that are gone.
 func (w *Writer) ApplyCounts(tx *format.Tx, c format.Counts) error {
 	l := w.Current()
-	return w.Affordable(tx.Raw, c).Apply(tx.Raw, w.Counter, func(key []byte) bool { return l.Hides(key) || tx.Tree.Items.Get(key) != nil })
+	return w.Affordable(tx.Raw, c).Apply(tx, w.Counter, func(key []byte) bool { return l.Hides(key) || tx.Tree.Items.Get(key) != nil })
 }
 
 // Affordable returns the counts, or none if they would use up the reserve. They are best effort.

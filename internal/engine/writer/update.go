@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"maps"
+	"sync"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -55,6 +56,9 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 	var machine *clock.Machine
 	var rewrites uint32
 	notes := w.notes.take()
+	w.CountMoves.Begin()
+	endMove := sync.OnceFunc(w.CountMoves.End)
+	defer endMove()
 	err := w.File.Update(kind == Bulk, func(raw *bolt.Tx) error {
 		if next = *w.Stored(); next.Version < w.resumed {
 			w.writeFence()
@@ -71,8 +75,12 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 			return err
 		}
 		machine = w.putMachine(meta)
-		if err := fn(format.NewTx(raw, &next, meta, w.Current().Runs, w.TreeKeys(), w.Clock.Now())); err != nil {
+		tx := format.NewTx(raw, &next, meta, w.Current().Runs, w.TreeKeys(), w.Clock.Now())
+		if err := fn(tx); err != nil {
 			return err
+		}
+		if !tx.HasKeyCounts { // or a store that commits without a pause could cache nothing
+			endMove()
 		}
 		meta.Set(format.MetaState, next.Encode())
 		maps.Copy(meta, notes)
