@@ -76,20 +76,23 @@ func BenchmarkNewKey(b *testing.B) {
 			})
 		})
 		b.Run(fmt.Sprintf("store=bbolt-update/callers=%d", callers), func(b *testing.B) {
-			db := benchBolt(b)
+			db := benchBolt(b, callers)
 			shared(b, callers, func(n int64) error { return twoPuts(db.Update, n) })
 		})
 		b.Run(fmt.Sprintf("store=bbolt-batch/callers=%d", callers), func(b *testing.B) {
-			db := benchBolt(b)
+			db := benchBolt(b, callers)
 			shared(b, callers, func(n int64) error { return twoPuts(db.Batch, n) })
 		})
 	}
 }
 
-func benchBolt(b *testing.B) *bolt.DB {
+// benchBolt opens plain bbolt with batches that its callers can fill. With the default size, every
+// call of Batch would wait for 10 ms.
+func benchBolt(b *testing.B, callers int) *bolt.DB {
 	b.Helper()
-	db, err := bolt.Open(filepath.Join(b.TempDir(), "plain.db"), 0o600, &bolt.Options{FreelistType: bolt.FreelistMapType})
+	db, err := bolt.Open(filepath.Join(b.TempDir(), "plain.db"), 0o600, &bolt.Options{FreelistType: bolt.FreelistMapType, NoFreelistSync: true})
 	require.NoError(b, err)
+	db.MaxBatchSize, db.MaxBatchDelay = callers, time.Millisecond
 	b.Cleanup(func() { require.NoError(b, db.Close()) })
 	require.NoError(b, db.Update(func(tx *bolt.Tx) error {
 		_, err := tx.CreateBucket([]byte("records"))
@@ -363,20 +366,22 @@ func BenchmarkDoTx(b *testing.B) {
 	}
 }
 
-// BenchmarkBoltUpdate does by hand, one transaction each, what DoTx does.
+// BenchmarkBoltUpdate does by hand what DoTx does. Concurrent callers share commits in both.
 func BenchmarkBoltUpdate(b *testing.B) {
 	for _, n := range []int{1, 32} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			db, err := bolt.Open(filepath.Join(b.TempDir(), "plain.db"), 0o600, nil)
-			require.NoError(b, err)
-			defer db.Close()
-			shared(b, n, func(i int64) error { return plainOrder(db, fmt.Sprint(i)) })
+			db := benchBolt(b, n)
+			write := db.Update
+			if n > 1 {
+				write = db.Batch
+			}
+			shared(b, n, func(i int64) error { return plainOrder(write, fmt.Sprint(i)) })
 		})
 	}
 }
 
-func plainOrder(db *bolt.DB, id string) error {
-	return db.Update(func(tx *bolt.Tx) error {
+func plainOrder(write func(func(*bolt.Tx) error) error, id string) error {
+	return write(func(tx *bolt.Tx) error {
 		for _, name := range []string{"records", "orders", "events"} {
 			bucket, err := tx.CreateBucketIfNotExists([]byte(name))
 			if err != nil {
