@@ -8,7 +8,12 @@ import (
 	"strings"
 )
 
-const acceptedFile = "tests/compat/accepted.txt"
+const (
+	acceptedFile   = "tests/compat/accepted.txt"
+	guideFile      = "docs/upgrading.md"
+	olderGuideFile = "docs/upgrading-older.md"
+	guideName      = "the upgrade guide (" + guideFile + " and " + olderGuideFile + ")"
+)
 
 // A difference is something that a release does and the working tree does not.
 type difference struct {
@@ -38,7 +43,7 @@ func (a accepted) matches(d difference) bool {
 
 var acceptedLine = regexp.MustCompile(`^(\S+) +(.+?)(?: :: (.+?))? => (corrected|changed|conflict): (.+)$`)
 
-// parseAccepted reads acceptedFile. guide is docs/upgrading.md, which its lines cite.
+// parseAccepted reads acceptedFile. guide is the text of guideFile and olderGuideFile, which its lines cite.
 func parseAccepted(text, guide string, releases []string) (known []accepted, err error) {
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
@@ -89,7 +94,7 @@ func parseAcceptedLine(line, guide string, releases []string) (a accepted, err e
 func section(guide, heading string) (string, error) {
 	_, rest, found := strings.Cut(guide, "# "+heading+"\n")
 	if !found {
-		return "", fmt.Errorf("docs/upgrading.md has no heading %q", heading)
+		return "", fmt.Errorf("%s has no heading %q", guideName, heading)
 	}
 	text, _, _ := strings.Cut(rest, "\n#")
 	return text, nil
@@ -100,11 +105,11 @@ func checkCitation(guide, citation string) error {
 	heading, words, _ := strings.Cut(citation, `, "`)
 	words, quoted := strings.CutSuffix(words, `"`)
 	if !quoted || words == "" {
-		return errors.New(`cite the entry in docs/upgrading.md: changed: HEADING, "WORDS OF THE ENTRY"`)
+		return fmt.Errorf(`cite the entry in %s: changed: HEADING, "WORDS OF THE ENTRY"`, guideName)
 	}
 	text, err := section(guide, heading)
 	if err == nil && !strings.Contains(oneLine(text), words) {
-		return fmt.Errorf("docs/upgrading.md has no entry %q under %q", words, heading)
+		return fmt.Errorf("%s has no entry %q under %q", guideName, words, heading)
 	}
 	return err
 }

@@ -35,7 +35,7 @@ func main() {
 
 func check(root string, commits []string) error {
 	files := make(map[string]string)
-	for _, name := range []string{".ci/releases", "docs/upgrading.md", acceptedFile} {
+	for _, name := range []string{".ci/releases", guideFile, olderGuideFile, acceptedFile} {
 		text, err := os.ReadFile(filepath.Join(root, name))
 		if err != nil {
 			return err
@@ -51,7 +51,7 @@ func check(root string, commits []string) error {
 			return fmt.Errorf("%s is not in .ci/releases: choose from %s", commit, strings.Join(releases, ", "))
 		}
 	}
-	known, err := parseAccepted(files[acceptedFile], files["docs/upgrading.md"], releases)
+	known, err := parseAccepted(files[acceptedFile], files[guideFile]+files[olderGuideFile], releases)
 	if err != nil {
 		return err
 	}

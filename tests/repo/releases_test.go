@@ -27,9 +27,11 @@ func TestReleasesHaveNumbers(t *testing.T) {
 	}
 
 	const upgrading = "docs/upgrading.md"
-	for _, cited := range []string{"47a5a46c", "4e3fd3a2", "ecaa7e8e"} { // by released pages
-		before, after, found := strings.Cut(pages[upgrading], `<a id="from-`+cited+`">`)
-		require.True(t, found, "%s lacks the anchor from-%s", upgrading, cited)
+	for _, cited := range []string{ // by released pages
+		"from-47a5a46c", "from-4e3fd3a2", "from-ecaa7e8e", "from-release-6", "rolling-upgrades", "copied-commands-and-programs",
+	} {
+		before, after, found := strings.Cut(pages[upgrading], `<a id="`+cited+`">`)
+		require.True(t, found, "%s lacks the anchor %s", upgrading, cited)
 		pages[upgrading] = before + after
 	}
 	for i, commit := range strings.Fields(string(releases)) {
