@@ -97,6 +97,7 @@ type service struct {
 
 func (s *service) join(*writer.Found) error {
 	durable.RemoveLeftovers(s.w.LogPath())
+	s.w.RememberAbsent()
 	return nil
 }
 
