@@ -106,7 +106,10 @@ func TestMissingTable(t *testing.T) {
 	require.NoError(t, err)
 	inRun.fill(t, db, 20, time.Now().Add(time.Hour))
 	table := db.w.Current().Runs[0].Tables[0]
-	require.NoError(t, db.w.Update(writer.Bulk, func(tx *format.Tx) error { return table.Drop(tx.Raw) }, nil))
+	require.NoError(t, db.w.Update(writer.Bulk, func(tx *format.Tx) error {
+		_, err := table.Drop(tx.Raw)
+		return err
+	}, nil))
 	require.ErrorIs(t, get(t, db, "k00010"), storage.ErrCorrupt)
 	var found []error
 	_, err = db.Check(t.Context(), recovery.Checker{

@@ -9,17 +9,20 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
-// Discard removes a nested bucket even if it is corrupt. first and owns, as in pagewalk.Bucket, keep it from freeing the pages
-// of another bucket.
-func (b *Bucket) Discard(name, first []byte, owns pagewalk.Owner) error {
-	if b.IsSound(name, first, owns) {
-		return b.DeleteBucket(name)
+// Discard removes a nested bucket even if it is corrupt, and reports whether it was sound, so that
+// its pages are freed. first and owns, as in pagewalk.Bucket, keep it from freeing the pages of
+// another bucket.
+func (b *Bucket) Discard(name, first []byte, owns pagewalk.Owner) (freed bool, err error) {
+	if !b.isSound(name, first, owns) {
+		return false, b.abandon(name)
 	}
-	return b.abandon(name)
+	if err := b.verified.Around(b.Committed, name); err != nil {
+		return false, err
+	}
+	return true, b.Raw.DeleteBucket(name)
 }
 
-// IsSound reports whether Discard would free the pages of a nested bucket.
-func (b *Bucket) IsSound(name, first []byte, owns pagewalk.Owner) bool {
+func (b *Bucket) isSound(name, first []byte, owns pagewalk.Owner) bool {
 	defer func() { _ = recover() }() // an unreadable sector faults
 	nested, err := b.Committed.Bucket(name)
 	nested.First, nested.Owns = first, owns

@@ -55,7 +55,10 @@ func TestAbandonNeitherReadsNorFreesPages(t *testing.T) {
 		"top-level": {checked.Top, func(tx *bolt.Tx) error { _, err := checked.Replace(tx, victim); return err }, []string{"outer", "victim"}},
 		"nested": {
 			func(tx *bolt.Tx) *checked.Bucket { return checked.Open(tx, outer) },
-			func(tx *bolt.Tx) error { return checked.Open(tx, outer).Discard(victim, nil, nil) }, nil,
+			func(tx *bolt.Tx) error {
+				_, err := checked.Open(tx, outer).Discard(victim, nil, nil)
+				return err
+			}, nil,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

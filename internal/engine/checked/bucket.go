@@ -62,19 +62,6 @@ func (b *Bucket) CreateBucketIfNotExists(name []byte) (*Bucket, error) {
 	return &Bucket{Raw: raw}, err
 }
 
-// DeleteBucket removes a nested bucket if all of its pages are sound.
-func (b *Bucket) DeleteBucket(name []byte) error {
-	if err := b.verified.Around(b.Committed, name); err != nil {
-		return err
-	}
-	if nested := b.Bucket(name); nested != nil {
-		if err := nested.Committed.Verify(); err != nil {
-			return err
-		}
-	}
-	return b.Raw.DeleteBucket(name)
-}
-
 // Get returns the value of a key, or nil.
 func (b *Bucket) Get(key []byte) []byte {
 	must(b.verified.Path(b.Committed, key))

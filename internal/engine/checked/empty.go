@@ -7,7 +7,7 @@ func Empty(tx *bolt.Tx, name []byte) (*bolt.Bucket, error) {
 	var sequence uint64
 	if old := Open(tx, name); old != nil {
 		sequence = old.Raw.Sequence()
-		if err := Top(tx).Discard(name, nil, nil); err != nil {
+		if _, err := Top(tx).Discard(name, nil, nil); err != nil {
 			return nil, err
 		}
 	}

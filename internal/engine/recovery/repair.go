@@ -265,9 +265,15 @@ func (r *rebuild) corruptTables() error {
 	for _, old := range before {
 		out := &run.Appender{Tx: r.tx.Raw, Run: &run.Run{ID: old.ID, After: old.After}}
 		for _, t := range old.Tables {
-			if p := corrupt[t.ID]; p == nil {
+			p := corrupt[t.ID]
+			if p == nil {
 				out.Run.Tables = append(out.Run.Tables, t)
-			} else if err := errors.Join(writeTable(out, r.itemsOf(p)), t.Drop(r.tx.Raw)); err != nil {
+				continue
+			}
+			if err := writeTable(out, r.itemsOf(p)); err != nil {
+				return err
+			}
+			if _, err := t.Drop(r.tx.Raw); err != nil {
 				return err
 			}
 		}

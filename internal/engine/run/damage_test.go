@@ -118,7 +118,8 @@ func TestOverlap(t *testing.T) {
 		require.ErrorContains(t, s.Save(tx), "overlap")
 		s[0].Tables = s[0].Tables[1:]
 		require.NoError(t, s.Save(tx), "a table of the same transaction")
-		require.NoError(t, table.Drop(tx))
+		_, dropErr := table.Drop(tx)
+		require.NoError(t, dropErr)
 		require.ErrorIs(t, s.Save(tx), storage.ErrCorrupt, "a dropped table")
 		return run.Set{}.Save(tx)
 	}))

@@ -155,7 +155,7 @@ func TestAfter(t *testing.T) {
 	}))
 	moved := run.Set{{ID: r.ID, After: first.Last, Tables: r.Tables[1:]}}
 	require.NoError(t, db.Update(func(tx *bolt.Tx) error {
-		if err := first.Drop(tx); err != nil {
+		if _, err := first.Drop(tx); err != nil {
 			return err
 		}
 		return moved.Save(tx)
@@ -200,7 +200,8 @@ func TestUnfinished(t *testing.T) {
 		left := run.Unfinished(checked.Root(tx), s)
 		require.Len(t, left, 1)
 		require.Equal(t, "l", left[0].First)
-		return left[0].Drop(tx)
+		_, dropErr := left[0].Drop(tx)
+		return dropErr
 	}))
 	require.NoError(t, db.View(func(tx *bolt.Tx) error {
 		require.Empty(t, run.Unfinished(checked.Root(tx), s))
