@@ -48,7 +48,7 @@
 // repeat of the first closing closes again, and a reopening that arrives before its
 // closing gets Already and is lost. An [idem.DoTx] per event prevents only the first.
 // If events can arrive out of order, keep the status and the sender's sequence number
-// in a row of package table: see "A status with cycles" in docs/choosing.md.
+// in a row of package table: see "A status with cycles" in docs/library-reference.md.
 //
 // A state can not follow itself: it would look like a repeat.
 //

@@ -66,7 +66,7 @@ func WithRetention(d time.Duration) Option { return func(o *options) { o.retenti
 //
 // The function must always give the same answer for the same value, also in later
 // builds of the program. A column that is added to a table with rows covers each of
-// them from its next Update: see "Adding a unique column" in docs/choosing.md.
+// them from its next Update: see "Adding a unique column" in docs/library-reference.md.
 func WithUnique[T any](name string, of func(T) string) Option {
 	return func(o *options) { o.columns, o.of = append(o.columns, name), of }
 }
