@@ -103,7 +103,7 @@ groups:
           summary: Events are not published
           description: >-
             Publishing them has failed too often, and the relay does not try them again by itself. "idemctl outbox ls --parked" says why;
-            "idemctl outbox retry --all" puts them back in order.
+            "idemctl outbox retry --all" puts them back in order, behind any newer events.
       - alert: IdemOutboxLag
         expr: idem_outbox_lag_seconds > 600
         for: 5m

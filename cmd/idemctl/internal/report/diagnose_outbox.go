@@ -18,7 +18,7 @@ func diagnoseOutboxes(a *app.App, f *findings, s *statistics) {
 		where, flag := outboxPlace(o.Bucket)
 		if o.Parked > 0 {
 			f.add(severityProblem, "parked-events", app.IsAre(int64(o.Parked), "event")+" parked"+where+": publishing failed too often", advice{
-				why: "The relay does not retry parked events.", fix: "Fix the cause, then retry them all, which keeps their order.",
+				why: "The relay does not retry parked events.", fix: "Fix the cause, then retry them all. They return in order, behind any newer events.",
 				commands: []string{a.Hint("outbox ls --parked" + flag), a.Hint("outbox retry --all" + flag)},
 			})
 		}
