@@ -165,11 +165,11 @@ func ofFile(f func(*idem.BoltInfo) float64) func(*Metrics) []Sample {
 	}
 }
 
-// ofCache has no sample before the first miss, because an earlier service, a server and a file at
-// rest would show false zeroes.
+// ofCache reports zeroes only for a running guard. Those of an earlier service, or of a file at
+// rest, would be false.
 func ofCache(f func(*idem.BoltInfo) int64) func(*Metrics) []Sample {
 	return func(m *Metrics) []Sample {
-		if m.Info == nil || m.Info.CacheMisses == 0 {
+		if m.Info == nil || m.Counters == nil && m.Info.CacheMisses == 0 {
 			return nil
 		}
 		return one(float64(f(m.Info)))

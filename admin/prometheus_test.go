@@ -44,8 +44,6 @@ func TestPrometheusFiles(t *testing.T) {
 	require.NoError(t, err)
 	defer g.Close()
 	call(t, g, "order", "1", idem.Unknown(errors.New("no answer")))
-	call(t, g, "order", "2", nil)
-	call(t, g, "order", "2", nil) // misses the cache
 	appendEvents(t, g, "outbox", "e-1")
 	h := admin.New(g, admin.Config{})
 	defer h.Close()
