@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270101194056-2434dfeb41a6
+	github.com/idembolt/idem v0.0.0-20270102031839-4b0e7a35685a
 	github.com/idembolt/idem/idempg v0.0.0-20270101195943-b1329279386a
 	github.com/idembolt/idem/idemredis v0.0.0-20270101195943-9d1a9c21c9a8
 	github.com/jackc/pgx/v5 v5.12.0
