@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270102031839-4b0e7a35685a
-	github.com/idembolt/idem/idempg v0.0.0-20270101195943-b1329279386a
+	github.com/idembolt/idem/idempg v0.0.0-20270102031840-24ba33282601
 	github.com/idembolt/idem/idemredis v0.0.0-20270102031839-2ff5564fd894
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
