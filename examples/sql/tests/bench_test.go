@@ -14,7 +14,7 @@ func BenchmarkSQLite(b *testing.B) {
 	plain.exec("CREATE TABLE markers (id TEXT PRIMARY KEY, result TEXT) WITHOUT ROWID")
 	mark, err := plain.PrepareContext(b.Context(), "INSERT INTO markers VALUES (?, ?)")
 	require.NoError(b, err)
-	defer mark.Close()
+	defer func() { require.NoError(b, mark.Close()) }()
 	var guarded, byHand time.Duration
 	for b.Loop() {
 		id, began := rand.Text(), time.Now()
