@@ -214,8 +214,12 @@ func TestCountsReadDuringAFlushAreNotCached(t *testing.T) {
 		s.call(0, 1)
 		reader.Store(store)
 		defer reader.Store(nil)
-		for round := range uint64(40) {
+		for round := range uint64(20) {
 			s.call(0, 1)
+			// Several flushes are needed: the first has the record itself, and cannot count twice.
+			_, err := s.do(1+int(round), 0, 10_000)
+			require.NoError(t, err)
+			synctest.Wait()
 			rec, err := store.Get(t.Context(), cachedKey(0))
 			require.NoError(t, err)
 			require.Equal(t, round+1, rec.Replays)
