@@ -121,3 +121,21 @@ func TestIntervalBeginsAfterAnOutage(t *testing.T) {
 		}
 	})
 }
+
+// redating moves the dates of a new record forward, as a shared file can after a boot.
+type redating struct{ *idem.MemoryStore }
+
+func (s redating) Create(ctx context.Context, rec idem.Record) (idem.Record, error) {
+	for _, date := range []*time.Time{&rec.CreatedAt, &rec.StartedAt, &rec.UpdatedAt, &rec.ExpiresAt} {
+		*date = date.Add(time.Hour)
+	}
+	return s.MemoryStore.Create(ctx, rec)
+}
+
+func TestLoneCallIsFirstIfTheStoreRedatesItsRecord(t *testing.T) {
+	for name, isFirst := range firstCalls {
+		first, err := isFirst(t, redating{idem.NewMemoryStore(idem.MemoryConfig{})})
+		require.NoError(t, err, name)
+		require.True(t, first, name)
+	}
+}
