@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270102031839-4b0e7a35685a
+	github.com/idembolt/idem v0.0.0-20270102034643-9c774a6dfe0b
 	github.com/idembolt/idem/idempg v0.0.0-20270102031840-24ba33282601
 	github.com/idembolt/idem/idemredis v0.0.0-20270102031839-2ff5564fd894
 	github.com/jackc/pgx/v5 v5.12.0
