@@ -9,7 +9,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270102034643-9c774a6dfe0b
 	github.com/idembolt/idem/idempg v0.0.0-20270102031840-24ba33282601
-	github.com/idembolt/idem/idemredis v0.0.0-20270102031839-2ff5564fd894
+	github.com/idembolt/idem/idemredis v0.0.0-20270102034643-17247f8863ce
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
