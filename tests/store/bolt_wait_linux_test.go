@@ -204,7 +204,7 @@ func TestBusyIsNotHeld(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		require.Eventually(t, func() bool { return lastInLine(t, first) > i }, time.Minute, time.Millisecond)
+		awaitWaiters(t, path, i+1)
 	}
 	require.NoError(t, first.Close())
 	waiting.Wait()
@@ -231,7 +231,7 @@ func TestReplacedWhileWaiting(t *testing.T) {
 	path, other := faultFile(t, 1, 10), faultFile(t, 2, 10)
 	holder := openFault(t, path, idem.BoltConfig{})
 	var waiting sync.WaitGroup
-	for range 2 {
+	for i := range int64(2) {
 		waiting.Go(func() {
 			s, err := idem.OpenTransient(t.Context(), path, idem.BoltConfig{LockTimeout: time.Minute})
 			if err != nil {
@@ -242,18 +242,19 @@ func TestReplacedWhileWaiting(t *testing.T) {
 				t.Errorf("it is not the new file: %v", err)
 			}
 		})
+		awaitWaiters(t, path, i+1)
 	}
-	require.Eventually(t, func() bool { return lastInLine(t, holder) > 1 }, time.Minute, time.Millisecond)
 	require.NoError(t, os.Rename(other, path))
 	waiting.Wait()
 	_ = holder.Close() // its file has no name any more
 }
 
-// lastInLine is the number of who came last to wait for the store's file.
-func lastInLine(t *testing.T, s *idem.BoltStore) int64 {
+// awaitWaiters returns when the line for the file has so many places. Call it after starting each
+// waiter, because readers that arrive in the same moment share one place.
+func awaitWaiters(t *testing.T, path string, places int64) {
 	t.Helper()
-	place, err := waitline.Join(s.Path(), false)
+	file, err := os.Open(path)
 	require.NoError(t, err)
-	defer place.Leave()
-	return place.Behind(0) - 1
+	defer file.Close()
+	require.Eventually(t, func() bool { return waitline.Spans(file, places) }, time.Minute, time.Millisecond)
 }
