@@ -132,10 +132,109 @@ func (s redating) Create(ctx context.Context, rec idem.Record) (idem.Record, err
 	return s.MemoryStore.Create(ctx, rec)
 }
 
+// migrating gets marked writes, like a migration from such a file.
+type migrating struct{ redating }
+
+func (migrating) Remote() bool { return false }
+
 func TestLoneCallIsFirstIfTheStoreRedatesItsRecord(t *testing.T) {
 	for name, isFirst := range firstCalls {
-		first, err := isFirst(t, redating{idem.NewMemoryStore(idem.MemoryConfig{})})
-		require.NoError(t, err, name)
-		require.True(t, first, name)
+		for _, store := range []idem.Store{
+			redating{idem.NewMemoryStore(idem.MemoryConfig{})},
+			migrating{redating{idem.NewMemoryStore(idem.MemoryConfig{})}},
+		} {
+			first, err := isFirst(t, store)
+			require.NoError(t, err, "%s on %T", name, store)
+			require.True(t, first, "%s on %T", name, store)
+		}
+	}
+}
+
+func TestFailedSecondWriteLeavesTheWorkToARetry(t *testing.T) {
+	for name, isFirst := range firstCalls {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				writes := 0
+				store := hindered{idem.NewMemoryStore(idem.MemoryConfig{}), func() error {
+					writes++
+					switch writes {
+					case 1:
+						time.Sleep(2 * lifetime)
+					case 2:
+						return idem.ErrFull
+					}
+					return nil
+				}}
+				_, err := isFirst(t, store)
+				require.ErrorIs(t, err, idem.ErrFull)
+				first, err := isFirst(t, store)
+				require.NoError(t, err)
+				require.True(t, first)
+			})
+		})
+	}
+}
+
+// keeping is a remote store that keeps expired records. A successful Create takes two lifetimes by
+// its clock, and then returns the error of answer.
+type keeping struct {
+	*idem.MemoryStore
+	answer func() error
+	ahead  time.Duration
+}
+
+func newKeeping() *keeping {
+	return &keeping{MemoryStore: idem.NewMemoryStore(idem.MemoryConfig{}), answer: func() error { return nil }}
+}
+
+func (*keeping) Remote() bool     { return true }
+func (s *keeping) Now() time.Time { return time.Now().Add(s.ahead) }
+
+func (s *keeping) Create(ctx context.Context, rec idem.Record) (idem.Record, error) {
+	stored, err := s.MemoryStore.Create(ctx, rec)
+	if err != nil {
+		return stored, err
+	}
+	s.ahead += 2 * lifetime
+	return stored, s.answer()
+}
+
+func TestLoneCallIsFirstIfTheStoreKeepsItsExpiredRecord(t *testing.T) {
+	for name, isFirst := range firstCalls {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := newKeeping()
+				for _, want := range []bool{true, false} {
+					first, err := isFirst(t, store)
+					require.NoError(t, err)
+					require.Equal(t, want, first)
+				}
+			})
+		})
+	}
+}
+
+func TestCallIsRefusedIfAnotherHasBegunTheNextInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newKeeping()
+		store.answer = func() error {
+			allowed, err := firstCalls["debounce"](t, store)
+			require.NoError(t, err)
+			require.True(t, allowed)
+			return io.EOF
+		}
+		allowed, err := firstCalls["debounce"](t, store)
+		require.NoError(t, err)
+		require.False(t, allowed)
+	})
+}
+
+func TestEveryIntervalIsAllowedWhenOldMarksAreDropped(t *testing.T) {
+	store := newKeeping()
+	for i := range 100 {
+		allowed, err := firstCalls["debounce"](t, store)
+		require.NoError(t, err)
+		require.True(t, allowed, "interval %d", i)
+		store.ahead += lifetime
 	}
 }

@@ -44,5 +44,11 @@ func (m Marks) Include(write Marks) bool {
 	return false
 }
 
+// Follow reports whether m has exactly one mark that is newer than those of old.
+func (m Marks) Follow(old Marks) bool {
+	list := m.list()
+	return list != "" && strings.HasPrefix(old.list(), list[markLength:])
+}
+
 // Full reports whether older marks may have been dropped from m.
 func (m Marks) Full() bool { return len(m.list()) >= mostMarks*markLength }
