@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/glebarez/sqlite v1.11.0
 	github.com/go-sql-driver/mysql v1.11.0
-	github.com/idembolt/idem v0.0.0-20270102034643-9c774a6dfe0b
+	github.com/idembolt/idem v0.0.0-20270102035526-a01e5f527373
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/stretchr/testify v1.12.1
 	gorm.io/gorm v1.31.2
