@@ -8,7 +8,7 @@ require (
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270102035526-a01e5f527373
-	github.com/idembolt/idem/idempg v0.0.0-20270102034643-57ecb01e3269
+	github.com/idembolt/idem/idempg v0.0.0-20270102035538-889035969997
 	github.com/idembolt/idem/idemredis v0.0.0-20270102035538-aa7dc2459905
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53

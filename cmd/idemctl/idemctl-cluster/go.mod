@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270102035526-a01e5f527373
-	github.com/idembolt/idem/idempg v0.0.0-20270102034643-57ecb01e3269
+	github.com/idembolt/idem/idempg v0.0.0-20270102035538-889035969997
 	github.com/idembolt/idem/idemredis v0.0.0-20270102035538-aa7dc2459905
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
