@@ -52,12 +52,12 @@ func TestPrintedCopiesSurviveFailures(t *testing.T) {
 			map[string]string{"tar": half, "gzip": half, "mv": ""},
 		},
 		"growing logs": {
-			printedFrom(t, "jobs-reference.md", "idemctl run --key live-logs", "```"),
+			printedFrom(t, "jobs.md", "idemctl run --key live-logs", "```"),
 			"tar -xzOf logs.tgz",
 			map[string]string{"tar": half + "; exit 2", "gzip": half, "mv": ""},
 		},
 		"each": {
-			"echo shop | idemctl each --scope dump --once-per day -- " + fromGuide(t, "jobs-reference.md", "needs `pipefail`: `", "`"),
+			"echo shop | idemctl each --scope dump --once-per day -- " + fromGuide(t, "jobs.md", "With a pipe, that becomes `", "`"),
 			"gzip -dc shop.gz",
 			map[string]string{"pg_dump": half, "gzip": half, "mv": ""},
 		},
