@@ -35,7 +35,7 @@ func parseFlags() flags {
 	flag.StringVar(&f.stores, "stores", "", "only these `stores`: "+storeNames())
 	flag.IntVar(&f.records, "records", 200_000, "`records` in the store from the start")
 	flag.IntVar(&f.rounds, "rounds", 3, "`rounds` for each store and number of callers")
-	flag.DurationVar(&f.long, "round", 30*time.Second, "`length` of a round of idem and pebble, which merge in the background")
+	flag.DurationVar(&f.long, "round", 90*time.Second, "`length` of a round of idem and pebble, which merge in the background")
 	flag.DurationVar(&f.short, "short-round", 3*time.Second, "`length` of a round of the other stores")
 	flag.BoolVar(&f.repeats, "repeats", false, "also measure idem's replays")
 	flag.BoolVar(&f.quick, "quick", false, "20000 records, 3 rounds of 200ms: about a minute, and rough")
