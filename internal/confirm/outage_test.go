@@ -175,6 +175,24 @@ func TestFailedSecondWriteLeavesTheWorkToARetry(t *testing.T) {
 	}
 }
 
+// unswappable has no room for a second write of a record.
+type unswappable struct{ hindered }
+
+func (unswappable) Swap(context.Context, uint64, idem.Record) (idem.Record, error) {
+	return idem.Record{}, idem.ErrFull
+}
+
+func TestCallIsAllowedIfItsRunningIntervalCannotBeRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := unswappable{newOutage(lifetime/2, true)}
+		for _, want := range []bool{true, false} {
+			allowed, err := firstCalls["debounce"](t, store)
+			require.NoError(t, err)
+			require.Equal(t, want, allowed)
+		}
+	})
+}
+
 // keeping is a remote store that keeps expired records. A successful Create takes two lifetimes by
 // its clock, and then returns the error of answer.
 type keeping struct {
