@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -58,6 +61,60 @@ func TestCorruptEventIsParked(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An event may be loaded, known only by its number, passed over, or not read yet. The relay must
+// publish an intact copy or park the corrupt one, and never both.
+func TestEventCorruptedWhileItWaits(t *testing.T) {
+	t.Parallel()
+	const aggregates, total = 4, 24
+	for _, window := range []int{4, 16, 32, 256} {
+		for victim := range total {
+			t.Run(fmt.Sprintf("window=%d,event=%d", window, victim), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s, o := newOutbox(t)
+					var events []outbox.Event
+					var want []string
+					for i := range total {
+						events = append(events, event(fmt.Sprint(i%aggregates), i))
+						want = append(want, events[i].ID)
+					}
+					appendEvents(t, s, o, events...)
+					back := time.Now().Add(time.Minute)
+					p := newPublisher(total, func(outbox.Event, int) error {
+						if time.Now().Before(back) {
+							return outbox.Unavailable(errors.New("no route"))
+						}
+						return nil
+					})
+					relay := start(t, o, p.publish, outbox.WithWorkers(4), outbox.WithWindow(window, 1<<20, 100, 3))
+					synctest.Wait()
+					corruptEvent(t, s, uint64(victim+1))
+					time.Sleep(time.Hour)
+					relay.stop(t)
+
+					parked := parkedEvents(t, o)
+					if len(parked) > 0 {
+						require.Contains(t, string(parked[0].Event.Payload), want[victim])
+						want = slices.Delete(want, victim, victim+1)
+					}
+					require.ElementsMatch(t, want, p.seen)
+					require.Equal(t, outbox.Stats{Published: uint64(len(want)), Parked: uint64(total - len(want))}, stats(t, o))
+				})
+			})
+		}
+	}
+}
+
+func corruptEvent(t *testing.T, s *idem.BoltStore, number uint64) {
+	t.Helper()
+	require.NoError(t, s.Update(t.Context(), func(tx *idem.Tx) error {
+		key := binary.BigEndian.AppendUint64(nil, number)
+		value, err := tx.Bucket("outbox").Get(key)
+		require.NoError(t, err)
+		flipPayload(idem.Pair{Value: value})
+		return tx.Bucket("outbox").Put(key, value)
+	}))
 }
 
 func TestCorruptParkedEventIsNotRetried(t *testing.T) {
