@@ -1,10 +1,12 @@
 package store_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"strconv"
 	"sync/atomic"
@@ -139,6 +141,45 @@ func TestCloseEmptiesTheCache(t *testing.T) {
 	})
 }
 
+// onFile calls use with the store of the file, whether or not that is shared.
+func (s *cachedService) onFile(use func(*idem.BoltStore) error) {
+	if shared, ok := s.Store().(*idem.TransientStore); ok {
+		require.NoError(s.t, shared.Use(s.t.Context(), use))
+		return
+	}
+	require.NoError(s.t, use(s.Store().(*idem.BoltStore)))
+}
+
+// corruptAndRepair makes the file lose a key's record while it is hot in the cache of reader.
+func (s *cachedService) corruptAndRepair(n int, reader *cachedService) {
+	ctx, marker := s.t.Context(), fmt.Sprint("corrupt this result ", s.written, reader.written)
+	_, err := idem.Do(ctx, s.Guard, cachedKey(n), 0, func(context.Context, *idem.Attempt) ([]byte, error) {
+		return []byte(marker), nil
+	}, idem.WithForce())
+	require.NoError(s.t, err)
+	for range 12 {
+		reader.call(n, n+1)
+	}
+	s.onFile(hook.WaitForMerge)
+	synctest.Wait()
+	rec, err := reader.Store().Get(ctx, cachedKey(n))
+	require.NoError(s.t, err)
+
+	content, err := os.ReadFile(s.path)
+	require.NoError(s.t, err)
+	file, err := os.OpenFile(s.path, os.O_WRONLY, 0)
+	require.NoError(s.t, err)
+	_, err = file.WriteAt(bytes.ReplaceAll(content, rec.Value, make([]byte, len(rec.Value))), 0)
+	require.NoError(s.t, errors.Join(err, file.Close()))
+	s.onFile(func(store *idem.BoltStore) error { return hook.Repair(ctx, store) })
+}
+
+func (s *cachedService) acceptLoss() {
+	loss, err := idem.ParseKey(s.info().Loss)
+	require.NoError(s.t, err)
+	s.onFile(func(store *idem.BoltStore) error { return store.Discard(s.t.Context(), loss) })
+}
+
 // seededAnswers returns every answer to a series of calls, and the hits. On a shared file, a second
 // opening stands for another process, because locks and caches belong to an opening.
 func seededAnswers(t *testing.T, open cacheOpener, shared bool, seed uint64, cacheBytes int64) (answers []string, hits int64) {
@@ -160,6 +201,10 @@ func seededAnswers(t *testing.T, open cacheOpener, shared bool, seed uint64, cac
 		var res idem.Result[[]byte]
 		var err error
 		switch action := random.IntN(100); {
+		case step%500 == 300:
+			other.corruptAndRepair(n, s)
+		case step%500 == 330:
+			other.acceptLoss()
 		case action < 1:
 			res.Record, err = other.Store().Get(t.Context(), cachedKey(n))
 			err = errors.Join(err, other.Store().Delete(t.Context(), cachedKey(n), res.Record.Version))
@@ -188,6 +233,44 @@ func TestCacheChangesNoAnswer(t *testing.T) {
 			require.Greater(t, hits, int64(1000))
 		}
 	})
+}
+
+// Nothing is known to leave a stale entry, so the test plants one.
+func TestStaleCacheEntryDoesNotOutliveAWrite(t *testing.T) {
+	t.Parallel()
+	for name, write := range map[string]func(*testing.T, *idem.Guard, idem.Record){
+		"Forget": func(t *testing.T, g *idem.Guard, stale idem.Record) {
+			require.NoError(t, g.Forget(t.Context(), stale.Key))
+		},
+		"Swap": func(t *testing.T, g *idem.Guard, stale idem.Record) {
+			_, err := g.Store().Swap(t.Context(), stale.Version, stale)
+			require.ErrorIs(t, err, idem.ErrConflict)
+		},
+		"DoTx": func(t *testing.T, g *idem.Guard, stale idem.Record) {
+			runs := 0
+			_, err := idem.DoTx(t.Context(), g, stale.Key, 0, func(context.Context, *idem.Tx) (int, error) {
+				runs++
+				require.Equal(t, 1, runs)
+				return 0, nil
+			}, idem.WithForce())
+			require.NoError(t, err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := startCached(t, idem.Open, idem.BoltConfig{})
+				res, err := s.do(1, 0, 10)
+				require.NoError(t, err)
+				stale, cache := res.Record, hook.Cache(s.Store().(*idem.BoltStore))
+				require.NoError(t, s.Forget(t.Context(), stale.Key))
+				cache.Fill(cache.Mark(stale.Key), stale.Key, &stale)
+				require.Positive(t, cache.Used())
+				write(t, s.Guard, stale)
+				rec, _ := s.Store().Get(t.Context(), stale.Key)
+				require.NotEqual(t, stale.Version, rec.Version)
+			})
+		})
+	}
 }
 
 // At the end of a flush, both the file and the journal's segment have the counts.

@@ -173,7 +173,7 @@ func repairItems(ctx context.Context, db *writer.Writer, doubtful uint64) error 
 		tx.Meta.Set(format.MetaLost, lost.Encode())
 		tx.MarkAbandoned()
 		return nil
-	}, func() { db.Change(func(l *view.View) { l.Runs, l.Lost = r.runs, lost }) })
+	}, func() { db.ChangeAnswers(func(l *view.View) { l.Runs, l.Lost = r.runs, lost }) })
 }
 
 // journalOf returns the items that the file does not have yet.

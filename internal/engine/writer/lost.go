@@ -77,5 +77,13 @@ func (w *Writer) changeLost(change func(pagewalk.Bucket, *view.View) (format.Los
 		next = next.Without(format.LostRange.IsEmpty)
 		tx.Meta.Set(format.MetaLost, next.Encode())
 		return nil
-	}, func() { w.Change(func(l *view.View) { l.Lost = next }) })))
+	}, func() { w.ChangeAnswers(func(l *view.View) { l.Lost = next }) })))
+}
+
+// ChangeAnswers is Change for a commit that affects keys which it cannot name.
+func (w *Writer) ChangeAnswers(change func(*view.View)) {
+	w.Change(change)
+	if w.Config.Invalidate != nil {
+		w.Config.Invalidate()
+	}
 }
