@@ -25,9 +25,10 @@ const (
 // names, which are ID, AggregateType, AggregateID, Type and the names of headers,
 // have 1 to 255 bytes without control characters.
 type Event struct {
-	// ID is the event's own, by which receivers drop repeats. If it is empty Append
-	// makes a UUID (version 7). It stays the same however often the event is
-	// published, also after Retry. Two events should not share one.
+	// ID is the event's own, by which receivers drop repeats. Derive it from a value that is never
+	// reused, even after a restore, so that they also drop a late duplicate of the work. Leave it
+	// empty only if there is no such value: Append then makes a UUID (version 7). It stays the same
+	// however often the event is published, also after Retry.
 	ID string
 	// AggregateType and AggregateID name what the event is about. Events of one
 	// aggregate are published in order. Debezium takes the topic from the type and

@@ -49,7 +49,7 @@ func ExampleOutbox_Append() {
 				return "", err
 			}
 			return "o-1", events.Append(tx, outbox.Event{
-				AggregateType: "order", AggregateID: "o-1", Type: "OrderPlaced", Payload: []byte(`{"amount":120}`),
+				ID: "o-1-placed", AggregateType: "order", AggregateID: "o-1", Type: "OrderPlaced", Payload: []byte(`{"amount":120}`),
 			})
 		})
 		if err != nil {

@@ -128,11 +128,13 @@ func bookedItems(t *testing.T, dir string) (items []string) {
 		for pair, err := range tx.Bucket("sales").Range(nil, nil) {
 			require.NoError(t, err)
 			var sale struct {
-				Item string    `json:"item"`
-				Sold time.Time `json:"sold"`
+				Receipt string    `json:"receipt"`
+				Item    string    `json:"item"`
+				Sold    time.Time `json:"sold"`
 			}
 			require.NoError(t, json.Unmarshal(pair.Value, &sale))
 			require.NotZero(t, sale.Sold)
+			require.NotEmpty(t, sale.Receipt)
 			items = append(items, sale.Item)
 		}
 		return nil
