@@ -1,0 +1,7 @@
+//go:build record
+
+package upgrade_test
+
+import "testing"
+
+func TestRecordPublisher(t *testing.T) { publisherKeys().Record(t, nil, "publisher.json") }
