@@ -2,9 +2,7 @@ package corruption_test
 
 import (
 	"bytes"
-	"compress/gzip"
 	"fmt"
-	"io"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,18 +10,10 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/recovery"
+	"github.com/idembolt/idem/internal/testkit/stored"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
-
-func unpack(t *testing.T, path string) []byte {
-	t.Helper()
-	r, err := gzip.NewReader(bytes.NewReader(readFile(t, path+".gz")))
-	require.NoError(t, err)
-	b, err := io.ReadAll(r)
-	require.NoError(t, err)
-	return b
-}
 
 // TestSalvageEarlierFormats salvages files of formats 1 and 2, whole and with a page zeroed.
 func TestSalvageEarlierFormats(t *testing.T) {
@@ -31,7 +21,8 @@ func TestSalvageEarlierFormats(t *testing.T) {
 	for _, name := range []string{
 		"store/testdata/killed-v1/idem.db", "store/testdata/merging-v1/idem.db", "upgrade/testdata/eda1c37/killed.db", "upgrade/testdata/ad5e184/killed.db",
 	} {
-		m, c := image{file: unpack(t, "../"+name), journal: unpack(t, "../"+name+"-wal")}, config()
+		m := image{file: stored.Fixture(t, "../"+name+".gz"), journal: stored.Fixture(t, "../"+name+"-wal.gz")}
+		c := config()
 		c.ReadOnly = true
 		old, err := idem.OpenBoltStore(t.Context(), m.write(t, hook.MemoryDir(t)), c)
 		require.NoError(t, err)

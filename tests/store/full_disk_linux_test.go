@@ -1,13 +1,10 @@
 package store_test
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -22,6 +19,7 @@ import (
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/testkit/needs"
+	"github.com/idembolt/idem/internal/testkit/stored"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -111,13 +109,9 @@ func (d *smallDisk) unpack(fixture string) {
 	base := "../upgrade/testdata/" + fixture + ".db"
 	names, err := filepath.Glob(base + "*.gz")
 	require.NoError(d.t, err)
+	require.NotEmpty(d.t, names, "%s.gz is missing", base)
 	for _, name := range names {
-		packed, err := os.ReadFile(name)
-		require.NoError(d.t, err)
-		r, err := gzip.NewReader(bytes.NewReader(packed))
-		require.NoError(d.t, err)
-		data, err := io.ReadAll(r)
-		require.NoError(d.t, err)
+		data := stored.Fixture(d.t, name)
 		require.NoError(d.t, os.WriteFile(d.path+name[len(base):len(name)-len(".gz")], data, 0o600))
 	}
 }
@@ -330,23 +324,6 @@ func TestFullDiskMaintenance(t *testing.T) {
 		time.Sleep(13 * time.Hour)
 		require.Equal(t, 50, d.add(50, time.Hour))
 	})
-	for _, fixture := range []string{"eda1c37/closed", "eda1c37/killed", "ad5e184/closed", "ad5e184/killed"} {
-		onSmallDisk(t, "release "+fixture, 24, 100, func(t *testing.T, d *smallDisk) {
-			d.unpack(fixture)
-			d.occupy()
-			reader := openFault(t, d.path, idem.BoltConfig{ReadOnly: true})
-			want := contents(t, reader)
-			require.NotEmpty(t, want)
-			require.NoError(t, reader.Close())
-			d.hold()
-			require.Equal(t, want, contents(t, d.held))
-			d.close()
-			d.hold()
-			require.NoError(t, os.Remove(d.path+".other"))
-			require.Equal(t, 50, d.add(50, time.Hour))
-			require.Subset(t, contents(t, d.held), want)
-		})
-	}
 	onSmallDisk(t, "compact keeps the reserve", 4, 2000, func(t *testing.T, d *smallDisk) {
 		d.hold()
 		require.Equal(t, 20, d.add(20, time.Hour))
@@ -383,6 +360,33 @@ func TestFullDiskMaintenance(t *testing.T) {
 		_, err = d.store.Get(t.Context(), rec.Key)
 		require.ErrorIs(t, err, idem.ErrNotFound)
 	})
+}
+
+func TestFullDiskWithAnEarlierFormat(t *testing.T) {
+	if !isFaultChild(t) {
+		needs.Time(t)
+		stored.SkipIfOmitted(t, "../upgrade/testdata") // A skip in the child would not be reported.
+		t.Parallel()
+		runDiskFull(t)
+		return
+	}
+	for _, fixture := range []string{"eda1c37/closed", "eda1c37/killed", "ad5e184/closed", "ad5e184/killed"} {
+		onSmallDisk(t, "release "+fixture, 24, 100, func(t *testing.T, d *smallDisk) {
+			d.unpack(fixture)
+			d.occupy()
+			reader := openFault(t, d.path, idem.BoltConfig{ReadOnly: true})
+			want := contents(t, reader)
+			require.NotEmpty(t, want)
+			require.NoError(t, reader.Close())
+			d.hold()
+			require.Equal(t, want, contents(t, d.held))
+			d.close()
+			d.hold()
+			require.NoError(t, os.Remove(d.path+".other"))
+			require.Equal(t, 50, d.add(50, time.Hour))
+			require.Subset(t, contents(t, d.held), want)
+		})
+	}
 }
 
 func TestFullDiskWithASharedJournal(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,10 +16,12 @@ import (
 )
 
 // Fixture returns the content of a recorded file, decompressed if its name ends in .gz.
+// It skips the test in a downloaded module, if that omits the file.
 func Fixture(t *testing.T, file string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(file)
 	if err != nil {
+		SkipIfOmitted(t, file)
 		t.Fatalf("%v: run tests/upgrade/record for this release", err)
 	}
 	if filepath.Ext(file) != ".gz" {
@@ -29,6 +32,22 @@ func Fixture(t *testing.T, file string) []byte {
 	data, err = io.ReadAll(z)
 	Check(t, err)
 	return data
+}
+
+// SkipIfOmitted skips the test if path lies in tests/upgrade/testdata of a downloaded module.
+// A download has no nested modules, which tells it from a checkout that has lost its fixtures.
+func SkipIfOmitted(t *testing.T, path string) {
+	t.Helper()
+	path, err := filepath.Abs(path)
+	Check(t, err)
+	root, _, found := strings.Cut(filepath.ToSlash(path), "/tests/upgrade/testdata")
+	if !found {
+		return
+	}
+	_, err = os.Stat(filepath.Join(root, "tests", "compat", "go.mod"))
+	if os.IsNotExist(err) {
+		t.Skip("the downloaded module omits tests/upgrade/testdata: run this test in a git clone")
+	}
 }
 
 // Unpack copies the recorded store name.gz and its journal, if any, to a temporary directory and returns its path.
