@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -81,9 +80,9 @@ func alignedStore(t *testing.T, stride int) image {
 }
 
 // TestCrossLinks redirects every pointer to every other live page with the same first key, and a table's root pointer to the
-// root of every bucket.
+// root of every bucket. The first store is also tested under -short, because no other test notices
+// if dropping a table frees a leaf that it does not own.
 func TestCrossLinks(t *testing.T) {
-	needs.Time(t)
 	t.Parallel()
 	killed, closed := usedStore(t)
 	twins := alignedStore(t, 1)
