@@ -19,8 +19,8 @@ func (o *Outbox) maintain(ctx context.Context, fn func(*idem.Tx) error) error {
 	return o.store.Update(housekeeping.Mark(ctx), fn)
 }
 
-// patiently writes again while the disk is full, until the relay is to stop.
-func (s *session) patiently(write func() error) error {
+// patiently writes again while the disk is full, until stop is closed.
+func (s *session) patiently(stop <-chan struct{}, write func() error) error {
 	for failures := 0; ; failures++ {
 		err := write()
 		if !errors.Is(err, idem.ErrFull) {
@@ -30,7 +30,7 @@ func (s *session) patiently(write func() error) error {
 		again := time.NewTimer(s.settings.Backoff(failures))
 		select {
 		case <-again.C:
-		case <-s.stopped:
+		case <-stop:
 			again.Stop()
 			return err
 		}

@@ -44,7 +44,7 @@ func TestFullDisk(t *testing.T) {
 				stop := time.AfterFunc(tt.stopAt, func() { close(s.stopped) })
 				defer stop.Stop()
 				began, tries := time.Now(), 0
-				err := s.patiently(func() error {
+				err := s.patiently(s.stopped, func() error {
 					tries++
 					return tt.errs[min(tries, len(tt.errs))-1]
 				})

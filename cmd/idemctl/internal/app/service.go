@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/platform/diskspace"
 )
 
 // DialService connects to the service that has the store open. Without one there is nothing to see for commands that show
@@ -47,7 +48,21 @@ func (a *App) unwatchable(locked *idem.LockedError) error {
 		return Fail(ExitLocked, a.Hint("ls --state processing"),
 			"%s is in use by a job such as idemctl each: this command requires a running service", locked.Path)
 	}
-	return Fail(ExitLocked, "open the store with admin.Socket in that service, see docs/admin-api.md", "%w, which has no admin socket", locked)
+	try := "open the store with admin.Socket in that service, see docs/admin-api.md"
+	if socketLacksSpace(locked.Path) {
+		try = freeSpaceForSocket
+	}
+	return Fail(ExitLocked, try, "%w, which has no admin socket", locked)
+}
+
+const freeSpaceForSocket = "free some disk space: a service cannot create its admin socket on a full disk"
+
+// socketLacksSpace reports whether a store's volume may be too full for a new socket. XFS and btrfs
+// reject new files while they still report some free space.
+func socketLacksSpace(path string) bool {
+	const margin = 2 << 20
+	total, free := diskspace.Of(path)
+	return total > 0 && free < margin
 }
 
 // ServiceError is the error of a call to a service that was there.
