@@ -2,6 +2,8 @@ package store_test
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"os"
 	"slices"
 	"sync"
@@ -77,8 +79,9 @@ func (p *pageCache) file(f *os.File) *cachedFile {
 	var id []byte
 	if f.Name() != p.path {
 		id = make([]byte, 48)
-		_, err := f.ReadAt(id, 0)
-		assert.NoError(p.t, err)
+		if _, err := f.ReadAt(id, 0); !errors.Is(err, io.EOF) { // a full disk can leave less
+			assert.NoError(p.t, err)
+		}
 	}
 	if p.files[string(id)] == nil {
 		p.files[string(id)] = &cachedFile{written: map[int]bool{}}

@@ -8,6 +8,9 @@ const erasedAtOnce = 1 << 20
 // Erase zeroes the next part of what remains of the generations up to flushed. The caller starts at 0, and passes the result to
 // the next call until it is 0 again. It may append and switch in between.
 func (l *Log) Erase(at int64, flushed uint64) (next int64, err error) {
+	if err := l.voidTorn(); err != nil {
+		return at, fmt.Errorf("erase journal: %w", err)
+	}
 	size := l.config.SegmentBytes
 	index, from := int(at/size), at%size
 	switch {
