@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,11 +15,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/testkit/needs"
+	"github.com/idembolt/idem/internal/testkit/volume"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -30,7 +29,7 @@ const scatteredIDs = 0x9e3779b9
 // till is a program with an outbox on a small volume. Time is simulated.
 type till struct {
 	*shop
-	disk   *loopDisk // nil on tmpfs
+	disk   *volume.Volume // nil on tmpfs
 	guard  *idem.Guard
 	store  *idem.BoltStore
 	events *outbox.Outbox
@@ -49,14 +48,9 @@ func onSmallVolumes(t *testing.T, test func(*testing.T, *till)) {
 			dir := filepath.Join(needs.SocketDir(t), "disk")
 			p := till{stride: 1}
 			if system == "ext4" {
-				disk := newLoopDisk(t, dir, "4M")
-				p.disk = &disk
+				p.disk = volume.Mount(t, system, dir, 4<<20)
 			} else {
-				require.NoError(t, os.Mkdir(dir, 0o700))
-				if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=900k,mode=0700"); err != nil {
-					needs.Missing(t, "this test needs permission to mount: %v", err)
-				}
-				t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
+				volume.Mount(t, system, dir, 900<<10)
 			}
 			synctest.Test(t, func(t *testing.T) {
 				p.shop = &shop{t: t, dir: dir}
@@ -105,19 +99,20 @@ func (p *till) sell(count, aggregates int) error {
 	return err
 }
 
+func untilFull(t *testing.T, write func() error) {
+	err := write()
+	for err == nil {
+		err = write()
+	}
+	require.ErrorIs(t, err, idem.ErrFull)
+}
+
 // fill appends events until the volume is full, and then takes the room for even the smallest pair.
 func (p *till) fill(aggregates int) {
-	untilFull := func(write func() error) {
-		err := write()
-		for err == nil {
-			err = write()
-		}
-		require.ErrorIs(p.t, err, idem.ErrFull)
-	}
-	untilFull(func() error { return p.sell(32, aggregates) })
-	untilFull(func() error { return p.sell(1, aggregates) })
+	untilFull(p.t, func() error { return p.sell(32, aggregates) })
+	untilFull(p.t, func() error { return p.sell(1, aggregates) })
 	n := 0
-	untilFull(func() error {
+	untilFull(p.t, func() error {
 		n++
 		return p.store.Update(p.t.Context(), func(tx *idem.Tx) error { return tx.Bucket("log").Put(fmt.Append(nil, n), []byte("x")) })
 	})
@@ -187,13 +182,13 @@ func TestFullOutboxDrainsAfterACrash(t *testing.T) {
 		for range 2 {
 			crash := sync.OnceFunc(func() {
 				if p.disk != nil {
-					p.disk.cut(t)
+					p.disk.CutPower(t)
 				}
 				_ = p.guard.Close() // it fails after a cut
 			})
 			require.Error(t, p.relay(time.Minute, func(outbox.Event) bool { crash(); return true }))
 			if p.disk != nil {
-				p.disk.reboot(t)
+				p.disk.Reboot(t)
 			}
 			p.open()
 		}
@@ -249,6 +244,40 @@ func (p *till) pay(meanwhile func()) {
 		return make([]byte, 40_000), nil
 	})
 	require.NoError(p.t, err)
+}
+
+// Both kinds of housekeeping continue until they are rejected. Moving every fourth pair empties no
+// page, so it takes space although the buckets do not grow.
+func TestFullVolumeKeepsRoomAfterHousekeeping(t *testing.T) {
+	for name, moves := range map[string]bool{"adding": false, "moving": true} {
+		t.Run(name, func(t *testing.T) {
+			onSmallVolumes(t, func(t *testing.T, p *till) {
+				key, value := func(n int) []byte { return fmt.Appendf(nil, "%08d", n) }, make([]byte, 200)
+				p.pay(func() {
+					pairs := 0
+					untilFull(t, func() error {
+						return p.store.Update(t.Context(), func(tx *idem.Tx) (err error) {
+							for range 32 {
+								err = errors.Join(err, tx.Bucket("from").Put(key(pairs), value))
+								pairs++
+							}
+							return err
+						})
+					})
+					n := 0
+					untilFull(t, func() error {
+						n += 4
+						return p.store.Update(housekeeping.Mark(t.Context()), func(tx *idem.Tx) (err error) {
+							if moves {
+								err = tx.Bucket("from").Delete(key(n))
+							}
+							return errors.Join(err, tx.Bucket("to").Put(key(n), value))
+						})
+					})
+				})
+			})
+		})
+	}
 }
 
 // Retrying scattered ids fills new pages long before it empties any.

@@ -73,3 +73,13 @@ func Missing(t testing.TB, format string, args ...any) {
 	}
 	t.Skipf(format, args...)
 }
+
+// Kernel is Missing for what CI cannot install, such as a file system. Only IDEM_NEEDS_ALL makes
+// that a failure.
+func Kernel(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if os.Getenv("IDEM_NEEDS_ALL") != "" {
+		t.Fatalf(format, args...)
+	}
+	t.Skipf(format, args...)
+}
