@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // deliver is a script that runs the office until the till has no events left.
@@ -31,17 +32,8 @@ const deliver = `
 func testForwarding(t *testing.T, root, bin string) {
 	t.Helper()
 	t.Parallel()
-	text, err := os.ReadFile(filepath.Join(root, "docs/edge.md"))
-	require.NoError(t, err)
-	section := regexp.MustCompile(`(?s)\n## Forwarding events\n.*?\n## `).FindString(string(text))
-	port, module := freePort(t), t.TempDir()
-	env := []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "GOSUMDB=off"}
-	helloModule(t, root, module)
-	require.NoError(t, execute(t, strings.ReplaceAll(section, "8080", port), module, env))
-	require.ElementsMatch(t, []string{"tea", "milk"}, bookedItems(t, module))
-
+	module, env := runForwarding(t, root, bin)
 	buildMortalOffice(t, module)
-	env = append(env, "OFFICE_URL=http://127.0.0.1:"+port+"/sales", "OFFICE_TOKEN=secret")
 	for name, script := range map[string]string{
 		"rerun after delivery": `
 			echo 1 tea | bin/till` + deliver + `
@@ -79,6 +71,21 @@ func testForwarding(t *testing.T, root, bin string) {
 			require.ElementsMatch(t, []string{"tea", "milk"}, bookedItems(t, dir))
 		})
 	}
+}
+
+// runForwarding runs the printed section. It returns the module, whose programs are in bin, and the
+// environment in which they find each other.
+func runForwarding(t *testing.T, root, bin string) (module string, env []string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, "docs/edge.md"))
+	require.NoError(t, err)
+	section := regexp.MustCompile(`(?s)\n## Forwarding events\n.*?\n## `).FindString(string(text))
+	port, module := needs.Port(t), t.TempDir()
+	env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "GOSUMDB=off"}
+	helloModule(t, root, module)
+	require.NoError(t, execute(t, strings.ReplaceAll(section, "8080", port), module, env))
+	require.ElementsMatch(t, []string{"tea", "milk"}, bookedItems(t, module))
+	return module, append(env, "OFFICE_URL=http://127.0.0.1:"+port+"/sales", "OFFICE_TOKEN=secret")
 }
 
 // buildMortalOffice builds bin/mortal, an office that dies inside its handler. DIE specifies
