@@ -145,6 +145,64 @@ func TestPublisherRetriesOnAConnectionThatItCloses(t *testing.T) {
 	require.Equal(t, []bool{false, true}, closes)
 }
 
+func TestPublisherKeepsAConnectionUntilAnOutageLasts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var closes []bool
+		send := eventSender(t, trustedLink(func(r *http.Request) (*http.Response, error) {
+			closes = append(closes, r.Close)
+			return &http.Response{StatusCode: http.StatusTooManyRequests, Body: http.NoBody}, nil
+		}))
+		for _, pause := range []time.Duration{0, time.Second, time.Minute} {
+			time.Sleep(pause)
+			require.Equal(t, "waits", send(saleEvent("1")))
+		}
+		require.Equal(t, []bool{false, false, true}, closes)
+	})
+}
+
+func TestPublisherTimeout(t *testing.T) {
+	const short, long = 30 * time.Second, 180 * time.Second
+	for _, tt := range []struct {
+		earlier       string
+		timeout, want time.Duration
+	}{
+		{"hangs", 0, short},
+		{"hangs hangs", 0, long},
+		{"hangs hangs", short, short},
+		{"hangs arrives hangs", 0, short},
+		{"hangs hangs arrives", 0, short},
+		{"hangs small hangs small", 0, long},
+		{"hangs hangs pause", 0, short},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var got time.Duration
+			config := trustedLink(func(r *http.Request) (*http.Response, error) {
+				deadline, _ := r.Context().Deadline()
+				got = time.Until(deadline)
+				if r.Header.Get("id") == "hangs" {
+					<-r.Context().Done()
+					return nil, r.Context().Err()
+				}
+				return httptest.NewRecorder().Result(), nil
+			})
+			config.Timeout = tt.timeout
+			send := eventSender(t, config)
+			for step := range strings.FieldsSeq(tt.earlier + " arrives") {
+				e := saleEvent(step)
+				if step != "small" {
+					e.Payload = make([]byte, 100_000)
+				}
+				if step == "pause" {
+					time.Sleep(time.Hour)
+				} else {
+					send(e)
+				}
+			}
+			require.Equal(t, tt.want, got, tt.earlier)
+		})
+	}
+}
+
 func TestPublisherPacesAnHourOffline(t *testing.T) {
 	const date = "Fri, 01 Jan 2027 10:00:00 GMT" // the simulated clock shows 2000
 	for _, tt := range []struct {
