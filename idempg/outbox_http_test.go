@@ -1,10 +1,13 @@
 package idempg_test
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -89,4 +92,24 @@ func withOutage(receiver http.Handler) http.HandlerFunc {
 			receiver.ServeHTTP(w, r)
 		}
 	}
+}
+
+// During an outage, a new publisher sends only its first events. These must vary between runs.
+func TestShortRunsVaryTheOrderOfFailingAggregates(t *testing.T) {
+	const aggregates = 40
+	o := freshOutbox(t)
+	for n := range aggregates {
+		appendEvents(t, o, event(fmt.Sprintf("%02d", n), 0))
+	}
+	offered := make(chan string, aggregates)
+	stop := startRelay(t, o, func(_ context.Context, e outbox.Event) error {
+		offered <- e.AggregateID
+		return outbox.Unavailable(io.EOF)
+	}, outbox.WithWorkers(1), outbox.WithBackoff(time.Hour, time.Hour))
+	defer stop()
+	var first []string
+	for range aggregates / 2 {
+		first = append(first, <-offered)
+	}
+	require.Greater(t, slices.Max(first), "21") // chance fails this once in 300 million runs
 }

@@ -31,6 +31,7 @@ type relayRun struct {
 	suspect *aggregate           // whose event a process has died of, perhaps; a worker has it
 
 	lastResult time.Time
+	failing    bool // the last publish has failed
 
 	unsaid
 	search
@@ -137,7 +138,7 @@ func isClosed(c <-chan struct{}) bool {
 
 func (r *relayRun) takeResults() {
 	for _, res := range r.results.take() {
-		r.lastResult = time.Now()
+		r.lastResult, r.failing = time.Now(), res.failure != nil
 		a := res.of
 		first := &a.events[0]
 		f := failure{number: int64(first.Number), attempts: first.Attempts, outages: first.outages, text: first.LastError}

@@ -3,6 +3,7 @@ package idempg
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -72,6 +73,11 @@ func (r *relayRun) claim() error {
 			if err := r.look(); err != nil {
 				return err
 			}
+		}
+		if r.failing { // or every short run would be spent on the same aggregates
+			rand.Shuffle(len(r.candidates), func(i, j int) {
+				r.candidates[i], r.candidates[j] = r.candidates[j], r.candidates[i]
+			})
 		}
 		n := min(room, len(r.candidates))
 		some := r.candidates[:n]

@@ -100,6 +100,8 @@ const (
 	badEvent         = "0-a"
 )
 
+const uplinkTimeout = 15 * time.Second
+
 // device is a program that forwards its outbox.
 type device struct {
 	guard  *idem.Guard
@@ -108,7 +110,7 @@ type device struct {
 	cut    func() // closes the store under the relay, which leaves its marks as a power cut does
 }
 
-func bootDevice(t *testing.T, path string, link http.RoundTripper) (d device) {
+func bootDevice(t *testing.T, path string, link http.RoundTripper, timeout time.Duration) (d device) {
 	var err error
 	d.guard, err = idem.Open(path)
 	require.NoError(t, err)
@@ -117,7 +119,7 @@ func bootDevice(t *testing.T, path string, link http.RoundTripper) (d device) {
 	d.events, err = outbox.New(d.store)
 	require.NoError(t, err)
 	publish, err := idemhttp.Publisher(idemhttp.PublisherConfig{
-		URL: "http://receiver.test/events", Transport: link, Timeout: 15 * time.Second,
+		URL: "http://receiver.test/events", Transport: link, Timeout: timeout,
 	})
 	require.NoError(t, err)
 	relay, err := outbox.NewRelay(d.events, publish, outbox.WithGrace(0))
@@ -146,6 +148,10 @@ func (d device) sell(t *testing.T, badHeader string) {
 		}
 	}
 	events[0].Headers = map[string]string{"note": badHeader}
+	d.append(t, events)
+}
+
+func (d device) append(t *testing.T, events []outbox.Event) {
 	require.NoError(t, d.store.Update(t.Context(), func(tx *idem.Tx) error { return d.events.Append(tx, events...) }))
 }
 
@@ -172,7 +178,7 @@ func (c uplinkCase) run(t *testing.T, start startReceiver) {
 	})
 
 	path := filepath.Join(t.TempDir(), "device.db")
-	d := bootDevice(t, path, link)
+	d := bootDevice(t, path, link, uplinkTimeout)
 	defer func() { d.cut() }()
 	d.sell(t, c.header)
 	time.Sleep(time.Second)
@@ -181,7 +187,7 @@ func (c uplinkCase) run(t *testing.T, start startReceiver) {
 	}
 	for range c.powerCuts {
 		d.cut()
-		d = bootDevice(t, path, link)
+		d = bootDevice(t, path, link, uplinkTimeout)
 	}
 	time.Sleep(time.Until(end))
 	require.LessOrEqual(t, requests.Load(), int32(300))
@@ -203,10 +209,14 @@ func (c uplinkCase) run(t *testing.T, start startReceiver) {
 func TestPublishedEventsArriveOnceAndInOrder(t *testing.T) {
 	t.Parallel()
 	for receiver, start := range map[string]startReceiver{"idemhttp": startMiddleware, "proxy": startWebhookRoute, "inbox": startInbox} {
+		cases := limitedLinkCases()
 		for name, c := range uplinkCases() {
+			cases[name] = c.run
+		}
+		for name, run := range cases {
 			t.Run(receiver+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				synctest.Test(t, func(t *testing.T) { c.run(t, start) })
+				synctest.Test(t, func(t *testing.T) { run(t, start) })
 			})
 		}
 	}
