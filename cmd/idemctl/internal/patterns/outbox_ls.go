@@ -67,8 +67,12 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 		return app.Usage("--after applies only to waiting events: parked events are ordered by id")
 	}
 	var now time.Time
-	if err := c.read(ctx, func(s app.Store, _ admin.Outboxes) error {
+	var parked uint64
+	if err := c.read(ctx, func(s app.Store, o admin.Outboxes) error {
 		now, pr.Offset = s.Now(), walltime.OfStore(ctx, s)
+		if stats, err := o.OutboxStats(ctx, c.bucket); err == nil { // a note must not fail the list
+			parked = stats[0].Parked
+		}
 		return nil
 	}); err != nil {
 		return err // before anything is printed
@@ -86,6 +90,9 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 		return err
 	}
 	c.footer(out.Count(), found)
+	if !c.parked {
+		c.noteBacklog(out.Count(), parked)
+	}
 	if found.Damaged > 0 {
 		return app.Fail(app.ExitFailure, "", "%s cannot be read", app.Plural(found.Damaged, "event"))
 	}
@@ -127,6 +134,16 @@ func (c *outboxLsCommand) footer(count int, found records.Listed) {
 		c.Note("first %s parked in %s; --limit 0 lists all", app.Plural(count, "event"), render.Escape(c.bucket))
 	case found.Cut:
 		c.Note("first %s waiting in %s; continue with --after %s", app.Plural(count, "event"), render.Escape(c.bucket), found.Last)
+	}
+}
+
+// noteBacklog points to what a list of waiting events does not show.
+func (c *outboxLsCommand) noteBacklog(listed int, parked uint64) {
+	if listed > 0 {
+		c.Note("The relay's log explains why events wait.")
+	}
+	if parked > 0 {
+		c.Note("%s has %s, which --parked lists.", render.Escape(c.bucket), app.Plural(int(parked), "parked event"))
 	}
 }
 
