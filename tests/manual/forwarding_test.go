@@ -27,6 +27,13 @@ const deliver = `
 	until bin/flush; do sleep 0.1; done
 	kill $!; wait`
 
+// parkSales is a script that has a receiver reject two sales until they are parked.
+const parkSales = `
+	printf '1 tea\n2 milk\n' | bin/till
+	idemctl outbox ls --db till.db 2>&1 >/dev/null | grep "relay's log"
+	while idemctl outbox ls --db till.db | grep Sold; do sleep 0.2 | OFFICE_URL=$REFUSING_URL bin/till; done
+	idemctl outbox ls --db till.db 2>&1 >/dev/null | grep 'has 2 parked events'`
+
 // testForwarding runs "Forwarding events" of Edge devices as printed. It then subjects the same
 // programs to faults, and counts the sales in the office's file.
 func testForwarding(t *testing.T, root, bin string) {
@@ -34,6 +41,11 @@ func testForwarding(t *testing.T, root, bin string) {
 	t.Parallel()
 	module, env := runForwarding(t, root, bin)
 	buildMortalOffice(t, module)
+	text, err := os.ReadFile(filepath.Join(root, "docs/edge.md"))
+	require.NoError(t, err)
+	retry := regexp.MustCompile(`\nidemctl outbox retry .*`).FindString(string(text))
+	require.NotEmpty(t, retry)
+	env = append(env, "REFUSING_URL="+refusingServer(t))
 	for name, script := range map[string]string{
 		"rerun after delivery": `
 			echo 1 tea | bin/till` + deliver + `
@@ -43,6 +55,21 @@ func testForwarding(t *testing.T, root, bin string) {
 			echo 1 tea | bin/till` + deliver + `
 			rm till.db*
 			echo 1 milk | bin/till`,
+		"daily retry, till stopped": parkSales + retry + retry,
+		"daily retry, till running": parkSales + `
+			bin/office &
+			office=$!
+			until [ -e closing ]; do sleep 0.1; done | bin/till &
+			until [ -S till.db.sock ]; do sleep 0.1; done` + retry + `
+			while idemctl outbox ls --db till.db | grep Sold; do sleep 0.1; done` + retry + `
+			touch closing; kill $office; wait`,
+		"sale without an item": `
+			printf '1 tea\n2\n3 milk\n' | bin/till
+			bin/office &
+			until idemctl outbox ls --db till.db | grep 'was 422'; do bin/flush; done
+			until idemctl outbox ls --parked --db till.db | grep Sold; do sleep 0.2 | bin/till; done
+			kill $!; wait
+			idemctl outbox drop --yes --db till.db $(idemctl outbox ls --parked -o name --db till.db)`,
 		"killed office": `
 			printf '1 tea\n2 milk\n' | bin/till
 			for moment in before after; do
@@ -109,6 +136,17 @@ func buildMortalOffice(t *testing.T, module string) {
 		`+read).Replace(string(printed))
 	require.NoError(t, os.WriteFile(file, []byte(mortal), 0o600))
 	goCommand(t, module, "build", "-o", "bin/mortal", "./office")
+}
+
+// refusingServer returns the URL of a server that answers 400. Its header stands for verified TLS.
+func refusingServer(t *testing.T) string {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Idempotency-Status", "ignored")
+		w.WriteHeader(http.StatusBadRequest)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
 }
 
 // silentServer returns the URL of a server that creates the file "hanging" and never answers.
