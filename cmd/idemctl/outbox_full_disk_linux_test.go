@@ -285,8 +285,10 @@ func TestFullOutboxRetriesLeaveRoomForOutcomes(t *testing.T) {
 	onSmallVolumes(t, func(t *testing.T, p *till) {
 		p.stride = scatteredIDs
 		p.pay(func() {
-			p.fill(64)
-			require.NoError(t, p.relay(time.Second, everyEvent, outbox.WithMaxAttempts(1)))
+			untilFull(t, func() error { // a parked event takes more room than a waiting one
+				require.NoError(t, p.relay(time.Second, everyEvent, outbox.WithMaxAttempts(1)))
+				return p.sell(128, 64)
+			})
 			p.fill(64)
 			for _, id := range p.sold {
 				if err := p.events.Retry(t.Context(), id); err != nil && !errors.Is(err, outbox.ErrNotParked) {

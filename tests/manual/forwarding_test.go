@@ -66,8 +66,7 @@ func testForwarding(t *testing.T, root, bin string) {
 		"sale without an item": `
 			printf '1 tea\n2\n3 milk\n' | bin/till
 			bin/office &
-			until idemctl outbox ls --db till.db | grep 'was 422'; do bin/flush; done
-			until idemctl outbox ls --parked --db till.db | grep Sold; do sleep 0.2 | bin/till; done
+			until idemctl outbox ls --parked --db till.db | grep 'was 422'; do sleep 0.2 | bin/till; done
 			kill $!; wait
 			idemctl outbox drop --yes --db till.db $(idemctl outbox ls --parked -o name --db till.db)`,
 		"killed office": `
