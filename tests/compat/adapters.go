@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -22,7 +23,10 @@ func compileAdapters(root, release string) (found []difference, err error) {
 	adapters := slices.Sorted(maps.Keys(public))
 	name := func(adapter string) string { return strings.TrimPrefix(adapter, release+"/") }
 	for _, adapter := range adapters {
-		replacements := []string{"-replace=" + modulePath + "=" + root}
+		replacements, err := useRoot(root, adapters)
+		if err != nil {
+			return nil, err
+		}
 		for _, other := range adapters {
 			if other != adapter {
 				replacements = append(replacements, "-replace="+path.Join(modulePath, name(other))+"="+other)
@@ -37,6 +41,25 @@ func compileAdapters(root, release string) (found []difference, err error) {
 		}
 	}
 	return found, nil
+}
+
+// rootRequirement matches the version of the root module in a go.mod file.
+var rootRequirement = regexp.MustCompile(regexp.QuoteMeta(modulePath) + ` (v\S+)`)
+
+// useRoot returns the flags of go work edit that give modules the root module in that directory.
+// With a replacement alone, Go would compile it again for each version that a release requires.
+func useRoot(root string, modules []string) ([]string, error) {
+	edits := []string{"-use=" + root}
+	for _, module := range modules {
+		text, err := os.ReadFile(filepath.Join(module, "go.mod"))
+		if err != nil {
+			return nil, err
+		}
+		if required := rootRequirement.FindSubmatch(text); required != nil {
+			edits = append(edits, "-replace="+modulePath+"@"+string(required[1])+"="+root)
+		}
+	}
+	return edits, nil
 }
 
 // compileErrors builds packages of a module in a temporary workspace with the given flags of go work edit.
