@@ -33,9 +33,12 @@ func TestOtherUsers(t *testing.T) {
 		return string(out), err
 	}
 	const nobody = 65534
+	require.NoError(t, os.Chmod(filepath.Dir(path), 0o755))
+	look := exec.CommandContext(t.Context(), "test", "-S", path+admin.SocketSuffix)
+	look.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	require.NoError(t, look.Run(), "the other user must reach the directory")
 	_, err = ask(nobody)
 	require.Error(t, err)
-	require.NoError(t, os.Chmod(filepath.Dir(path), 0o755))
 	require.NoError(t, os.Chmod(path+admin.SocketSuffix, 0o666))
 	out, err := ask(nobody)
 	require.Error(t, err, "%s", out)
@@ -51,6 +54,7 @@ const knock = `
 import os, select, socket, sys
 folder = sys.argv[1]
 os.setgroups([]); os.setgid(65534); os.setuid(65534)
+os.listdir(folder)  # a refusal proves nothing unless this user can reach the folder
 print("begun", flush=True)
 while not select.select([sys.stdin], [], [], 0)[0]:
     for name in ["idem.db.sock"] + [made + "/s" for made in os.listdir(folder)]:

@@ -16,6 +16,7 @@ import (
 
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // server is a PostgreSQL of the tests' own, on a unix socket in a temporary folder.
@@ -82,7 +83,7 @@ func initPrimary(dir string) error { return dbserver.InitPostgres(dir, "") }
 
 // newServer starts a small server on the data that initialize creates. The tests crash no machine: fsync is off.
 func newServer(initialize func(dir string) error, settings ...string) (*server, error) {
-	dir, err := os.MkdirTemp("", "idempg") // the shared server outlives every test
+	dir, err := os.MkdirTemp(needs.ReachableTemp(), "idempg") // the shared server outlives every test
 	if err != nil {
 		return nil, err
 	}

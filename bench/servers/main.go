@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/testkit/dbserver"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // engine is a server and the ways to use it. The first one is idem's.
@@ -80,7 +82,7 @@ func main() {
 
 // run measures on the given servers, and writes the report.
 func run(ctx context.Context, p plan, engines []engine, dir string, out io.Writer) (err error) {
-	if dir, err = os.MkdirTemp(dir, "idem-servers-"); err != nil {
+	if dir, err = os.MkdirTemp(cmp.Or(dir, needs.ReachableTemp()), "idem-servers-"); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()

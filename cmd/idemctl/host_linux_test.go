@@ -30,19 +30,18 @@ func TestAnotherUserBesideAService(t *testing.T) {
 	needs.Root(t)
 	needs.Programs(t, "setpriv")
 	t.Parallel()
-	dir, err := os.MkdirTemp("/tmp", "idem") // another user cannot enter t.TempDir
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
-	s := &shop{t: t, dir: dir}
+	s := newShop(t)
 	s.shell(t, `cp "$(command -v idemctl)" . && idemctl run --key first -- true && chgrp 61010 idem.db && chmod 660 idem.db && chmod 755 . idemctl`)
 	service, _ := s.beginJournal(t, func(path string, _ ...idem.Option) (*idem.Guard, error) {
 		return idem.Open(path, admin.Socket(admin.Config{}))
 	}, "go")
 	defer func() { require.NoError(t, service.Close()) }()
+	const other = "setpriv --reuid 61002 --regid 61010 --clear-groups"
+	s.shell(t, other+` test -S "$PWD/idem.db.sock"`) // the other user can reach the directory
 	for command, want := range map[string]int{
 		"get go/29": 0, "metrics": 0, "tail": app.ExitLocked, "purge go/1 --yes": app.ExitLocked, "run --key k -- true": app.ExitLocked,
 	} {
-		c := s.startProgram("sh", "-c", "exec setpriv --reuid 61002 --regid 61010 --clear-groups ./idemctl --lock-timeout 50ms "+command)
+		c := s.startProgram("sh", "-c", "exec "+other+" ./idemctl --lock-timeout 50ms "+command)
 		code, _ := c.end(t)
 		require.Equal(t, want, code, "%s: %s", command, c.err)
 		if want != 0 {

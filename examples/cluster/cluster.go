@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // cluster is three services that share their records, the servers that these are in, and the address of their provider.
@@ -55,7 +57,7 @@ func startCluster(ctx context.Context, engineNames []string, port int) (*cluster
 }
 
 func newCluster() (*cluster, error) {
-	dir, err := os.MkdirTemp("", "cluster")
+	dir, err := os.MkdirTemp(needs.ReachableTemp(), "cluster")
 	if err != nil {
 		return nil, err
 	}

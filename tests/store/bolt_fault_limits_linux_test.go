@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // mapped is the size of this process's address space.
@@ -219,7 +220,7 @@ func openFiles(t *testing.T) int {
 func TestNotWritable(t *testing.T) {
 	if !isFaultChild(t) {
 		t.Parallel()
-		runFaultChild(t, "IDEM_FAULT_PATH="+t.TempDir())
+		runFaultChild(t, "IDEM_FAULT_PATH="+needs.SocketDir(t))
 		return
 	}
 	dir := os.Getenv("IDEM_FAULT_PATH")
@@ -230,7 +231,6 @@ func TestNotWritable(t *testing.T) {
 	require.NoError(t, s.Close())
 	const other = 65534
 	if os.Geteuid() == 0 { // root may write anything: become somebody else for good
-		require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
 		require.NoError(t, os.Chown(path, other, other))
 		require.NoError(t, os.Chown(dir, other, other))
 		require.NoError(t, syscall.Setgroups(nil))
@@ -251,6 +251,7 @@ func TestNotWritable(t *testing.T) {
 		require.Zero(t, report.Problems)
 		require.NoError(t, s.Close())
 	}
+	read() // this user can reach the directory
 	require.NoError(t, os.Chmod(path, 0o400))
 	same := untouched(t, path)
 	_, err = idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})

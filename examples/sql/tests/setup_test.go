@@ -56,7 +56,7 @@ var (
 func (s *server) dir(t testing.TB) string {
 	s.once.Do(func() {
 		var dir string
-		if dir, s.err = os.MkdirTemp("", "idem"); s.err != nil {
+		if dir, s.err = os.MkdirTemp(needs.ReachableTemp(), "idem"); s.err != nil {
 			return
 		}
 		s.running = s.make(dir)

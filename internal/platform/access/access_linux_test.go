@@ -69,7 +69,7 @@ func TestCopy(t *testing.T) {
 	require.NoError(t, err)
 	for name, c := range copyCases {
 		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
+			dir := needs.SocketDir(t)
 			old, made := filepath.Join(dir, "old"), filepath.Join(dir, "new")
 			require.NoError(t, os.Chmod(dir, 0o777))
 			create(t, old, c.old)

@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/writer"
 	"github.com/idembolt/idem/internal/readcache"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // MinSegmentBytes is the smallest BoltConfig.SegmentBytes.
@@ -86,7 +87,7 @@ func MemoryDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "idem-test-")
 	if err != nil {
-		return t.TempDir()
+		return needs.SocketDir(t) // some callers become another user
 	}
 	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
 	return dir
