@@ -29,12 +29,13 @@ const scatteredIDs = 0x9e3779b9
 // till is a program with an outbox on a small volume. Time is simulated.
 type till struct {
 	*shop
-	disk   *volume.Volume // nil on tmpfs
-	guard  *idem.Guard
-	store  *idem.BoltStore
-	events *outbox.Outbox
-	sold   []string // ids in commit order
-	stride uint32   // from one id to the next
+	disk    *volume.Volume // nil on tmpfs
+	guard   *idem.Guard
+	store   *idem.BoltStore
+	events  *outbox.Outbox
+	sold    []string // ids in commit order
+	stride  uint32   // from one id to the next
+	failure string   // why the receiver rejects an event
 
 	mu        sync.Mutex
 	published []string
@@ -46,7 +47,7 @@ func onSmallVolumes(t *testing.T, test func(*testing.T, *till)) {
 	for _, system := range []string{"tmpfs", "ext4"} {
 		t.Run(system, func(t *testing.T) {
 			dir := filepath.Join(needs.SocketDir(t), "disk")
-			p := till{stride: 1}
+			p := till{stride: 1, failure: strings.Repeat("an error page ", 100)}
 			if system == "ext4" {
 				p.disk = volume.Mount(t, system, dir, 4<<20)
 			} else {
@@ -118,13 +119,13 @@ func (p *till) fill(aggregates int) {
 	})
 }
 
-// relay publishes for a while. The receiver rejects some events with a long error.
+// relay publishes for a while. The receiver rejects some events.
 func (p *till) relay(d time.Duration, rejects func(outbox.Event) bool, opts ...outbox.RelayOption) error {
 	ctx, stop := context.WithTimeout(p.t.Context(), d)
 	defer stop()
 	relay, err := outbox.NewRelay(p.events, func(_ context.Context, e outbox.Event) error {
 		if rejects(e) {
-			return errors.New(strings.Repeat("an error page ", 100))
+			return errors.New(p.failure)
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -283,7 +284,7 @@ func TestFullVolumeKeepsRoomAfterHousekeeping(t *testing.T) {
 // Retrying scattered ids fills new pages long before it empties any.
 func TestFullOutboxRetriesLeaveRoomForOutcomes(t *testing.T) {
 	onSmallVolumes(t, func(t *testing.T, p *till) {
-		p.stride = scatteredIDs
+		p.stride, p.failure = scatteredIDs, "no"
 		p.pay(func() {
 			untilFull(t, func() error { // a parked event takes more room than a waiting one
 				require.NoError(t, p.relay(time.Second, everyEvent, outbox.WithMaxAttempts(1)))
