@@ -81,6 +81,7 @@ func TestGuessesGetAHint(t *testing.T) {
 		"get backup":                        "Try: idemctl ls --id backup\n",
 		"purge backup --db jobs.db":         "Try: idemctl --db jobs.db ls --id backup\n",
 		"purge /":                           "Try: idemctl help keys\n",
+		"report --format html":              "Try: idemctl report --html FILE\n",
 		"report -o html":                    "Try: idemctl report --html FILE\n",
 		"ls --since today":                  "12h or 30d, or a date, such as 2026-11-30 or 2026-11-30T14:05:00Z\n",
 	} {
