@@ -18,6 +18,22 @@
 //
 // docs/library.md builds a service and a resumable CLI. docs/concepts.md defines the terms.
 //
+// # The TTL, the cache and the janitor
+//
+// A record's TTL is called its retention. The package's example runs these calls:
+//
+//	g, err := idem.Open("mail.db",
+//		idem.WithRetention(time.Hour),
+//		idem.WithBolt(idem.BoltConfig{CacheBytes: 8 << 20}),
+//		idem.WithJanitor(idem.JanitorConfig{Interval: 5 * time.Minute}),
+//	)
+//	...
+//	rec, err := g.Store().Get(ctx, key) // reads a record, or returns ErrNotFound
+//	...
+//	err = g.Forget(ctx, key) // deletes it, so that the key runs again
+//
+// An expired or deleted record can stay in the file until [BoltStore.Compact] erases it.
+//
 // # Opening a store
 //
 //   - [Open] is for a service. It locks the file until [Guard.Close] and supports

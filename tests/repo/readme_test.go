@@ -14,20 +14,28 @@ import (
 	"github.com/idembolt/idem/internal/testkit/readme"
 )
 
-// TestReadmeProgram runs the program that the README shows, twice.
+// TestReadmeProgram runs each program that the README shows, twice.
 func TestReadmeProgram(t *testing.T) {
 	needs.Programs(t, "go")
 	t.Parallel()
-	dir := t.TempDir()
-	program := strings.Replace(readme.Block(t, "go"), `"payments.db"`, "`"+filepath.Join(dir, "payments.db")+"`", 1)
-	source, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "main.exe")
-	require.NoError(t, os.WriteFile(source, []byte(program), 0o600))
-	out, err := exec.Command("go", "build", "-o", binary, source).CombinedOutput()
-	require.NoError(t, err, string(out))
-	for _, want := range []string{" false <nil>\n", " true <nil>\n"} {
-		out, err := exec.Command(binary).CombinedOutput()
+	const core = `^completed "sent" 1h0m0s <nil>\n<nil>\n$`
+	outputs := [][]string{{`^charged under .* false <nil>\n$`, `^charged under .* true <nil>\n$`}, {core, core}}
+	blocks := strings.Split(readme.Text(t), "```go\n")[1:]
+	require.Len(t, blocks, len(outputs))
+	for i, block := range blocks {
+		dir := t.TempDir()
+		program, _, _ := strings.Cut(block, "```")
+		source, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "main.exe")
+		require.NoError(t, os.WriteFile(source, []byte(program), 0o600))
+		out, err := exec.Command("go", "build", "-o", binary, source).CombinedOutput()
 		require.NoError(t, err, string(out))
-		require.True(t, strings.HasPrefix(string(out), "charged under ") && strings.HasSuffix(string(out), want), string(out))
+		for _, want := range outputs[i] {
+			run := exec.Command(binary)
+			run.Dir = dir
+			out, err := run.CombinedOutput()
+			require.NoError(t, err, string(out))
+			require.Regexp(t, want, string(out))
+		}
 	}
 }
 
