@@ -28,7 +28,8 @@ type Event struct {
 	// ID is the event's own, by which receivers drop repeats. Derive it from a value that is never
 	// reused, even after a restore, so that they also drop a late duplicate of the work. Leave it
 	// empty only if there is no such value: Append then makes a UUID (version 7). It stays the same
-	// however often the event is published, also after Retry.
+	// however often the event is published, also after Retry. A receiver that uses idemhttp
+	// answers 422 to a known ID with another payload.
 	ID string
 	// AggregateType and AggregateID name what the event is about. Events of one
 	// aggregate are published in order. Debezium takes the topic from the type and
