@@ -13,7 +13,7 @@ const (
 	chartWidth  = 720
 	chartMargin = 16
 	labelWidth  = 140
-	valueWidth  = 70
+	valueWidth  = 190
 	barHeight   = 18
 	barGap      = 6
 	titleHeight = 34
@@ -54,18 +54,20 @@ func (r *report) charted(callers int) []result {
 
 func drawPanel(out io.Writer, y, callers int, results []result) int {
 	slices.SortFunc(results, func(a, b result) int { return cmp.Compare(b.Rate, a.Rate) })
-	fmt.Fprintf(out, "<text class=\"title\" x=\"%d\" y=\"%d\">%s, new keys per second</text>\n", chartMargin, y+20, inWords(callers))
+	fmt.Fprintf(out, "<text class=\"title\" x=\"%d\" y=\"%d\">%s, new keys per second; idem ÷ store, with its range</text>\n", chartMargin, y+20, inWords(callers))
 	y += titleHeight
 	const left = chartMargin + labelWidth + 8
 	for _, res := range results {
 		width := res.Rate / results[0].Rate * (chartWidth - left - valueWidth - chartMargin)
-		class := "bar"
+		class, label := "bar", fmt.Sprintf("%.0f", res.Rate)
 		if res.Store == "idem" {
 			class = "idem"
+		} else {
+			label += "; " + res.ratioText()
 		}
 		fmt.Fprintf(out, "<text class=\"name\" x=\"%d\" y=\"%d\">%s</text>", chartMargin+labelWidth, y+14, res.Title)
 		fmt.Fprintf(out, "<rect class=\"%s\" x=\"%d\" y=\"%d\" width=\"%.1f\" height=\"%d\"/>", class, left, y, width, barHeight)
-		fmt.Fprintf(out, "<text x=\"%.1f\" y=\"%d\">%.0f</text>\n", left+width+8, y+14, res.Rate)
+		fmt.Fprintf(out, "<text x=\"%.1f\" y=\"%d\">%s</text>\n", left+width+8, y+14, label)
 		y += barHeight + barGap
 	}
 	return y

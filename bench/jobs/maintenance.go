@@ -22,7 +22,7 @@ type task struct {
 func tasks(results, outputs pair) []task {
 	const (
 		listing = "select key, status, created_at, expires_at, length(body) from records order by key"
-		export  = `select json_object('key', key, 'status', status, 'created_at', created_at, 'expires_at', expires_at, 'body', body)
+		export  = `select json_object('key', key, 'status', status, 'created_at', created_at, 'expires_at', expires_at, 'body', cast(body as text))
 			from records order by key`
 		summary = "select status, count(*), sum(length(body)), min(created_at), min(expires_at) from records group by status"
 		extend  = "update records set expires_at = unixepoch() + 800*86400"

@@ -65,7 +65,9 @@ func (b *bench) writePair(ctx context.Context, name string, contents aged.Store,
 	if err := writeCSV(b.path(name+".csv"), contents); err != nil {
 		return pair{}, err
 	}
-	load := sqliteCommand(p.sqlite, schema, ".import --csv --skip 1 "+name+".csv records")
+	// The import stores text, whose length SQLite finds only by a scan.
+	load := sqliteCommand(p.sqlite, schema, ".import --csv --skip 1 "+name+".csv records",
+		"update records set body = cast(body as blob)")
 	return p, b.feed(ctx, nil, append(load, statements...)...)
 }
 
