@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270102035526-a01e5f527373
+	github.com/idembolt/idem v0.0.0-20270102201636-9a7279b1f658
 	github.com/idembolt/idem/idempg v0.0.0-20270102035538-889035969997
 	github.com/idembolt/idem/idemredis v0.0.0-20270102035538-aa7dc2459905
 	github.com/jackc/pgx/v5 v5.13.0
