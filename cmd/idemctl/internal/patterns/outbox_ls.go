@@ -90,7 +90,8 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 		return err
 	}
 	c.footer(out.Count(), found)
-	if !c.parked {
+	forPeople := pr.Format == render.FormatTable || pr.Format == render.FormatWide
+	if forPeople && !c.parked {
 		c.noteBacklog(out.Count(), parked)
 	}
 	if found.Damaged > 0 {
