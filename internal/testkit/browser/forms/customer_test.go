@@ -101,9 +101,24 @@ func (c customer) attach(size int) {
 	`, size))
 }
 
-func (c customer) submit() { c.navigate(func() { c.run(`document.forms[0].requestSubmit()`) }) }
-func (c customer) back()   { c.navigate(func() { c.run(`history.back()`) }) }
-func (c customer) reload() { c.do(chromedp.Reload()) }
+// leave runs a script that leads to a new document, which can arrive before the script's result.
+func (c customer) leave(script string) {
+	c.navigate(func() {
+		if _, err := chromedp.Run(c.tab, chromedp.Evaluate[chromedp.Void](script)); err != nil {
+			require.ErrorContains(c.t, err, "target navigated")
+		}
+	})
+}
+
+func (c customer) submit() { c.leave(`document.forms[0].requestSubmit()`) }
+func (c customer) back()   { c.leave(`history.back()`) }
+
+// reload is an act for navigate. chromedp can report the end of the request that it replaces.
+func (c customer) reload() {
+	if err := chromedp.Do(c.tab, chromedp.Reload()); err != nil {
+		require.ErrorContains(c.t, err, "ERR_ABORTED")
+	}
+}
 
 func (c customer) order(item string) {
 	c.choose(item)

@@ -31,9 +31,11 @@ var gestures = []struct {
 	}},
 	{"reload before the answer and submit", thanks, func(c customer, s server) {
 		s.raise("hold-work")
-		c.click(c.button(), 1)
-		s.await("working")
-		c.reload()
+		c.navigate(func() {
+			c.click(c.button(), 1)
+			s.await("working")
+			c.reload()
+		})
 		s.await("dropped-1")
 		s.raise("release")
 		require.Equal(c.t, "1", s.orders(), "the dropped request must finish")
@@ -41,7 +43,7 @@ var gestures = []struct {
 	}},
 	{"503 and reload the POST", thanks, func(c customer, s server) {
 		failOnce(c, s)
-		c.reload()
+		c.navigate(c.reload)
 	}},
 	{"503 and use the returned form", thanks, func(c customer, s server) {
 		failOnce(c, s)
@@ -128,7 +130,7 @@ func TestGestures(t *testing.T) {
 					require.Equal(t, "1", s.orders())
 					c.sees(gesture.page)
 
-					c.navigate(func() { c.run(`document.links[0].click()`) })
+					c.leave(`document.links[0].click()`)
 					c.order("lamp")
 					require.Equal(t, "2", s.orders(), "the page must lead to another order")
 				})
