@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270102201636-9a7279b1f658
+	github.com/idembolt/idem v0.0.0-20270102203841-8f2f03260964
 	github.com/idembolt/idem/idempg v0.0.0-20270102201637-1b8976245ca6
 	github.com/idembolt/idem/idemredis v0.0.0-20270102201637-30dce50987d8
 	github.com/jackc/pgx/v5 v5.12.0
