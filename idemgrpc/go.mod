@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270102203841-8f2f03260964
-	github.com/idembolt/idem/idemrpc v0.0.0-20270102201637-19d738a72c6b
+	github.com/idembolt/idem/idemrpc v0.0.0-20270102203842-9676503ddf10
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260921155816-b14227669459
 	google.golang.org/grpc v1.86.0
