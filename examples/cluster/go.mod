@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270102203841-8f2f03260964
-	github.com/idembolt/idem/idempg v0.0.0-20270102201637-1b8976245ca6
+	github.com/idembolt/idem/idempg v0.0.0-20270102203842-41e968dde974
 	github.com/idembolt/idem/idemredis v0.0.0-20270102203842-2700e25e3bfe
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
