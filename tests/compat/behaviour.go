@@ -113,7 +113,7 @@ type results struct {
 // because accepting it would hide all of its tests.
 func readResults(events []byte) (r results, err error) {
 	type test struct{ pkg, name string }
-	output, running, explained := make(map[test]string), make(map[test]bool), make(map[test]bool)
+	output, running, explained := make(map[test][]byte), make(map[test]bool), make(map[test]bool)
 	for decoder := json.NewDecoder(bytes.NewReader(events)); decoder.More(); {
 		var e struct{ Action, Package, Test, Output string }
 		if err := decoder.Decode(&e); err != nil {
@@ -124,7 +124,7 @@ func readResults(events []byte) (r results, err error) {
 		case "build-output":
 			err = errors.Join(err, errors.New(strings.TrimSpace(e.Output)))
 		case "output":
-			output[t] += e.Output
+			output[t] = append(output[t], e.Output...)
 		case "run":
 			running[t] = true
 		case "pass", "skip", "fail":
@@ -135,21 +135,21 @@ func readResults(events []byte) (r results, err error) {
 			if e.Action == "fail" && !explained[t] {
 				err = errors.Join(err, fmt.Errorf("%s failed outside its tests:\n%s", t.pkg, output[t]))
 			}
-		case e.Action == "pass", e.Action == "fail" && reworded(output[t]):
+		case e.Action == "pass", e.Action == "fail" && reworded(string(output[t])):
 			r.passed++
 		case e.Action == "skip":
 			r.skipped++
 		case e.Action == "fail":
 			name := t.pkg + " " + t.name
-			found := failures(name, output[t])
+			found := failures(name, string(output[t]))
 			if found == nil && !explained[t] {
-				found = []difference{{name, "failed without a message", output[t]}}
+				found = []difference{{name, "failed without a message", string(output[t])}}
 			}
 			r.failed += min(1, len(found))
 			r.differences = append(r.differences, found...)
 		}
 		if e.Action == "fail" {
-			if strings.Contains(output[t], "\npanic: ") {
+			if strings.Contains(string(output[t]), "\npanic: ") {
 				err = errors.Join(err, fmt.Errorf("%s %s ended its package:\n%s", t.pkg, t.name, output[t]))
 			}
 			for name := t.name; name != ""; explained[test{t.pkg, name}] = true {
