@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // notBehaviour matches the directories of a release whose tests are about its repository, its tools, its fixtures or its wording.
@@ -57,7 +59,7 @@ func suiteOf(commit string, releases []string) suite {
 
 // runReleasedTests runs a release's black-box tests with the working tree's product, and returns their failures.
 func runReleasedTests(root, commit, release string, tests suite) (found []difference, err error) {
-	tree, err := os.MkdirTemp("", "compat")
+	tree, err := os.MkdirTemp(needs.ReachableTemp(), "compat")
 	if err != nil {
 		return nil, err
 	}
@@ -93,6 +95,8 @@ func testModule(tree, module string, packages []string, tests suite) (results, e
 	var stderr bytes.Buffer
 	cmd := exec.Command("go", append(args, packages...)...)
 	cmd.Dir, cmd.Env, cmd.Stderr = filepath.Join(tree, module), append(goEnv(), "RAPID_SEED=1"), &stderr
+	// Released tests assume that other users can reach the temporary directory.
+	cmd.Env = append(cmd.Env, "TMPDIR="+needs.ReachableTemp())
 	if module != "." {
 		cmd.Env = append(cmd.Env, "IDEM_NEEDS_ALL=") // their slow tests wait for minutes on servers
 	}

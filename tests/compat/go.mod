@@ -3,6 +3,7 @@ module github.com/idembolt/idem/tests/compat
 go 1.26.0
 
 require (
+	github.com/idembolt/idem v0.0.0-20270102203841-8f2f03260964
 	github.com/stretchr/testify v1.12.1
 	go.yaml.in/yaml/v3 v3.0.5
 	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
@@ -11,3 +12,5 @@ require (
 )
 
 require golang.org/x/mod v0.44.0 // indirect
+
+replace github.com/idembolt/idem => ../..
