@@ -3,6 +3,8 @@ package needs
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"runtime"
 	"testing"
 )
 
@@ -21,15 +23,22 @@ func SocketDir(tb testing.TB) string {
 	return dir
 }
 
+// plainPath matches the absolute paths that connection strings and URLs can contain as they are.
+var plainPath = regexp.MustCompile(`^/[\w./-]*$`)
+
 // ReachableTemp is os.TempDir for files that another user must reach. Only root can become another
 // user, so it returns /tmp if root's temporary directory is private or lies in a private one.
+// On Unix, it also returns /tmp instead of a path that a server's address cannot contain.
 func ReachableTemp() string {
 	dir := os.TempDir()
+	if runtime.GOOS != "windows" && !plainPath.MatchString(dir) {
+		return "/tmp"
+	}
 	if os.Geteuid() != 0 {
 		return dir
 	}
 	resolved, err := filepath.EvalSymlinks(dir)
-	if err != nil || !filepath.IsAbs(dir) || !isPassable(dir) || !isPassable(resolved) {
+	if err != nil || !isPassable(dir) || !isPassable(resolved) {
 		return "/tmp"
 	}
 	return dir

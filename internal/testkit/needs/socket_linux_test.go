@@ -20,3 +20,14 @@ func TestReachableTemp(t *testing.T) {
 		require.Equal(t, want, ReachableTemp(), dir)
 	}
 }
+
+func TestReachableTempNeedsNoQuotes(t *testing.T) {
+	open := SocketDir(t)
+	require.NoError(t, os.Chmod(open, 0o755))
+	for _, name := range []string{"a b", "a,b", "a&b", "a%b"} {
+		dir := filepath.Join(open, name)
+		require.NoError(t, os.Mkdir(dir, 0o755))
+		t.Setenv("TMPDIR", dir)
+		require.Equal(t, "/tmp", ReachableTemp(), name)
+	}
+}
