@@ -105,10 +105,11 @@ func (b *Bucket) ForEach(fn func(key, value []byte) error) error {
 	return b.Raw.ForEach(fn)
 }
 
-// First returns the first key, or nil.
-func (b *Bucket) First() []byte {
-	must(b.verified.Around(b.Committed, nil))
-	key, _ := b.Raw.Cursor().First()
+// Seek returns the first key that is not before from, or nil. A loop that deletes must continue from
+// the deleted key: bbolt keeps emptied leaves until the commit, so starting again takes quadratic time.
+func (b *Bucket) Seek(from []byte) []byte {
+	must(b.verified.Around(b.Committed, from))
+	key, _ := b.Raw.Cursor().Seek(from)
 	return key
 }
 

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"sync"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -77,59 +75,6 @@ func (c Census) Leave(by *clock.Clock, value []byte, now time.Time) {
 	if until := BucketOf(item.Expires(value), now); !by.Expired(clock.FromMicros(until), now) {
 		c.add(until, Tally{-1, -int64(len(value))})
 	}
-}
-
-// SharedCensus is a census that several goroutines use.
-type SharedCensus struct {
-	mu   sync.Mutex
-	all  Census
-	sum  Tally
-	next int64 // until when nothing runs out, or earlier
-}
-
-// AddAll adds another census.
-func (s *SharedCensus) AddAll(other Census) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.all) == 0 {
-		s.all, s.next = make(Census), math.MaxInt64
-	}
-	for until, t := range other {
-		s.all.add(until, t)
-		s.sum, s.next = s.sum.Plus(t), min(s.next, until)
-	}
-}
-
-// Copy returns the census as it is now.
-func (s *SharedCensus) Copy() Census {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	c := make(Census, len(s.all))
-	c.AddAll(s.all)
-	return c
-}
-
-// Alive returns what has not run out. It forgets the rest.
-func (s *SharedCensus) Alive(by *clock.Clock) Tally {
-	now := by.Now()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.all) == 0 || clock.Micros(now) < s.next {
-		return s.sum
-	}
-	s.next = math.MaxInt64
-	for until, t := range s.all {
-		switch {
-		case by.Expired(clock.FromMicros(until), now):
-			delete(s.all, until)
-			s.sum = s.sum.Plus(Tally{-t.Items, -t.Bytes})
-		case until <= clock.Micros(now): // it stays for the grace
-			s.next = min(s.next, clock.Micros(by.GraceUntil()))
-		default:
-			s.next = min(s.next, until)
-		}
-	}
-	return s.sum
 }
 
 // encode returns the stored form: 2 bytes number of buckets, then 8 bytes each of until, items and bytes.
@@ -204,7 +149,7 @@ func (c Census) apply(buckets *checked.Bucket, by *clock.Clock) error {
 		}
 	}
 	now := by.Now()
-	for key := buckets.First(); len(key) == 8 && by.Expired(clock.FromMicros(int64(binary.BigEndian.Uint64(key))), now); key = buckets.First() {
+	for key := buckets.Seek(nil); len(key) == 8 && by.Expired(clock.FromMicros(int64(binary.BigEndian.Uint64(key))), now); key = buckets.Seek(key) {
 		if _, err := storedTally(buckets, key); err != nil { // a corrupt key may only seem to have expired
 			return err
 		}

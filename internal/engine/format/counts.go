@@ -79,7 +79,7 @@ type Counter interface {
 }
 
 func dropHours(hours *checked.Bucket, before int64) error {
-	for k := hours.First(); len(k) == 8 && int64(binary.BigEndian.Uint64(k)) < before; k = hours.First() {
+	for k := hours.Seek(nil); len(k) == 8 && int64(binary.BigEndian.Uint64(k)) < before; k = hours.Seek(k) {
 		if err := hours.Delete(k); err != nil {
 			return err
 		}

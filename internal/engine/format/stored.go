@@ -25,7 +25,7 @@ type Stored struct {
 	Grace   time.Duration // see MetaGrace
 	Runs    run.Set
 	Lost    Losses
-	Census  Census // nil if it was left in the file
+	Census  *SharedCensus // nil if it was left in the file
 	HasLog  bool
 	// Abandoned says that the file has MetaAbandoned.
 	Abandoned bool
@@ -91,14 +91,16 @@ func readStored(root pagewalk.Bucket, how Reading) (s Stored, err error) {
 	}
 	if meta.Format() == First {
 		s.Rewrites |= RewriteCensus
-		s.Census, err = censusOfIndex(root, s.State)
+		counted, err := censusOfIndex(root, s.State)
+		s.Census = counted.Shared()
 		return s, err
 	}
 	if how.LeaveCensus && hasLongCensus(root) {
 		return s, nil
 	}
 	var problem error
-	if s.Census, problem = ReadCensus(root, s.Runs, s.State.Time.Now); problem != nil {
+	s.Census, problem = loadCensus(root, s.Runs, s.State.Time.Now)
+	if problem != nil {
 		s.Rewrites |= RewriteCensus
 		s.Tolerated = cmp.Or(s.Tolerated, problem)
 	}

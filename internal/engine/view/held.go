@@ -12,15 +12,9 @@ import (
 // Adopt replaces the view with a commit that another process has made, and the segments of its log. frozen may be nil. Reconciling
 // them would take longer than the commit stays readable, so each read compares the versions of the keys that it meets.
 func (r *Reader) Adopt(found *format.Stored, active, frozen *Segment) {
-	change := make(format.Census)
-	for until, t := range r.census.Copy() {
-		change[until] = format.Tally{Items: -t.Items, Bytes: -t.Bytes}
-	}
-	change.AddAll(found.Census)
 	r.SetStored(found.State)
 	r.Change(func(l *View) {
-		r.census.AddAll(change)
-		r.hasCensus.Store(found.Census != nil)
+		r.census.Store(found.Census)
 		*l = View{Active: active, Frozen: frozen, Runs: found.Runs, Lost: found.Lost, unreconciled: r.Stored()}
 	})
 }
