@@ -51,9 +51,9 @@ type part struct {
 	flaws    []fault           // of that bucket
 	subtrees []pagewalk.Bucket // after the first, they are disjoint and in key order
 
-	extent    format.LostRange // of all that it can hold
-	holds     func(key, value []byte) bool
-	selective bool // holds has a filter or an index to go by
+	extent    format.LostRange             // of all that it can hold
+	holds     func(key, value []byte) bool // nil for a complete table
+	selective bool                         // holds has a filter or an index to go by
 	complete  func(*part) bool
 }
 
@@ -290,4 +290,7 @@ func (s *survey) linkTable(p *part, t *run.Table, b pagewalk.Bucket, filter []by
 	extent := p.extent.Prepared()
 	p.holds = func(key, _ []byte) bool { return extent.Covers(key) }
 	s.linkPart(p, b, p.holds)
+	if p.complete(p) {
+		p.holds = nil // it adopts no orphan, so its decoded filter can go
+	}
 }
