@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/bench/internal/aged"
 )
 
 const (
@@ -17,11 +19,29 @@ const (
 	smallResult = 100
 )
 
-// work runs one step on the store in the current directory. The guard has no janitor, so only the steps expire records.
+// smallSettings are those that docs/edge.md advises.
+var smallSettings = idem.BoltConfig{Grace: -1, CacheBytes: 4 << 20, SegmentBytes: 1 << 20}
+
+// work runs one step on the store in the current directory.
 func work(step string) error {
-	ctx, config := context.Background(), idem.BoltConfig{Grace: -1}
-	if step == "poll-small" || step == "replay-small" {
-		config.CacheBytes, config.SegmentBytes = 4<<20, 1<<20
+	ctx := context.Background()
+	switch {
+	case oldStores[step] != nil:
+		return writeOld(ctx, oldStores[step]())
+	case step == "restart":
+		return restart(ctx, 100_000)
+	case step == "restart-late":
+		later(aged.Year+31*24*time.Hour, func() error { return restart(ctx, 1) })
+		return nil
+	}
+	return withoutJanitor(ctx, step)
+}
+
+// withoutJanitor runs a step in which nothing else expires records.
+func withoutJanitor(ctx context.Context, step string) error {
+	config := idem.BoltConfig{Grace: -1}
+	if strings.HasSuffix(step, "-small") {
+		config = smallSettings
 	}
 	store, err := idem.OpenBoltStore(ctx, path, config)
 	if err != nil {
@@ -57,6 +77,11 @@ func work(step string) error {
 		expired := expire(ctx, store)
 		_, err = store.Compact(ctx, nil)
 		err = errors.Join(expired, err)
+	case "compact-small":
+		err = results{suffix: "new", count: 10_000, size: smallResult, callers: 8}.store(ctx, g)
+		if err == nil {
+			_, err = store.Compact(ctx, nil)
+		}
 	default:
 		err = fmt.Errorf("unknown step %q", step)
 	}
