@@ -51,11 +51,17 @@ func (r TreeReader) Get(key []byte) ([]byte, error) {
 }
 
 // Source returns the items from a key onward.
-func (r TreeReader) Source(from []byte) run.Source {
+func (r TreeReader) Source(from []byte) run.Source { return r.source(from, false) }
+
+// Keys returns all items for a caller that does not read their values.
+func (r TreeReader) Keys() run.Source { return r.source(nil, true) }
+
+func (r TreeReader) source(from []byte, keysOnly bool) run.Source {
 	items, err := r.Bucket(BucketTree)
 	if err != nil {
 		return failedSource{err}
 	}
+	items.KeysOnly = keysOnly
 	return run.NewItems(items, from, r.keyIntact)
 }
 

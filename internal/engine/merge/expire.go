@@ -161,6 +161,7 @@ func (m *Merger) removeSome(keys [][]byte) (removed int, left [][]byte, err erro
 					break
 				}
 				value := tx.Tree.Items.Get(key)
+				tx.Root.WillRead(value)
 				m.w.File.Touched(tx.Root, max(len(value), lookupBytes))
 				if l.InLog(key) || !item.IsWhole(key, value) || !item.IsRemoval(value) && !m.w.Expired(value, tx.Now) {
 					continue // it has changed since it was looked up

@@ -24,6 +24,8 @@ type Bucket struct {
 	First []byte
 	// Owns, unless nil, must accept every leaf that is used.
 	Owns Owner
+	// KeysOnly keeps cursors from reading ahead, which would include the values.
+	KeysOnly bool
 }
 
 // Exists reports whether the bucket is in the file.

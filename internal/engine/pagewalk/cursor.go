@@ -10,6 +10,7 @@ type Cursor struct {
 	path     []position
 	height   int  // 0 until it is needed
 	rejected node // the last leaf that was in the right place but failed verification
+	ahead    readAhead
 }
 
 // position is a node and the next element to visit in it.
@@ -54,6 +55,9 @@ func (c *Cursor) Next() (Item, error) {
 
 // follow enters the next child of a branch. The child confirms the branch element, so one corrupt element spares the others.
 func (c *Cursor) follow(at *position) error {
+	if !c.bucket.KeysOnly {
+		c.ahead.before(c.bucket.pages, at)
+	}
 	id, first, limit := at.child(at.next), at.key(at.next), at.limit
 	if at.next++; at.next < at.count {
 		limit = at.key(at.next)
@@ -94,6 +98,7 @@ func (c *Cursor) leave() error {
 		return nil
 	}
 	c.from = nil
+	c.ahead.finished(&at.node)
 	if c.height == 0 {
 		c.height = c.bucket.height()
 	}

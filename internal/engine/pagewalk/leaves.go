@@ -44,7 +44,7 @@ func Leaves(r io.ReaderAt, m Meta, visit func(Leaf) bool) (pages uint64, err err
 		pages += length
 		n.above = max(n.above, n.id+length-1)
 		leaf := Leaf{Bucket: n.bucket, Pages: int(length), Used: pageHeaderSize, Last: n.above}
-		isBranch := u16(page[8:]) == flagBranch
+		isBranch, older := u16(page[8:]) == flagBranch, len(todo)
 		for i := range int(u16(page[10:])) {
 			element := page[pageHeaderSize+i*elementSize:]
 			if isBranch {
@@ -63,6 +63,7 @@ func Leaves(r io.ReaderAt, m Meta, visit func(Leaf) bool) (pages uint64, err err
 				todo = append(todo, node{bucket: append(slices.Clip(n.bucket), bytes.Clone(key)), id: u64(value)})
 			}
 		}
+		slices.Reverse(todo[older:]) // the kernel reads ahead only forwards
 		if leaf.Key != nil && !visit(leaf) {
 			return pages, nil
 		}

@@ -166,7 +166,8 @@ func (k *check) tables(s *survey) {
 
 // items shows all items to the caller.
 func (k *check) items(l *view.View, memory []memtable.Item) error {
-	m := l.Merge(checked.Root(k.tx), nil, nil, memory)
+	root := checked.Root(k.tx)
+	m := l.Merge(root, nil, nil, memory)
 	for {
 		key, value := m.Next()
 		if key == nil {
@@ -179,6 +180,7 @@ func (k *check) items(l *view.View, memory []memtable.Item) error {
 		if format.IsTombstone(key, value) {
 			continue
 		}
+		root.WillRead(value)
 		if problem := k.Item(key, value); problem != nil {
 			k.Report(AreaItems, key, problem)
 		}

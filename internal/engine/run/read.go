@@ -49,6 +49,7 @@ func (t *Table) bucket(root pagewalk.Bucket) (pagewalk.Bucket, error) {
 
 // KeyIntact reports whether an item of the table has its original key, even if its value is corrupt.
 func (t *Table) KeyIntact(root pagewalk.Bucket, key, value []byte) bool {
+	root.WillRead(value)
 	if item.IsWhole(key, value) {
 		return true
 	}

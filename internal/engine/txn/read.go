@@ -35,6 +35,7 @@ type txRead struct {
 func (r *txRead) scan(root pagewalk.Bucket, each func(key, value []byte)) (sum [sha256.Size]byte, err error) {
 	h := newPairHash()
 	err = pairs(root, r.bucket, r.from, r.to, func(key, value []byte) bool {
+		root.WillRead(value)
 		h.add(key, value)
 		each(key, value)
 		return true
@@ -268,6 +269,7 @@ func (tx *Tx) filePage(bucket string, from, to []byte) (page []Pair, all bool, e
 		size := 0
 		return pairs(root, bucket, from, to, func(k, v []byte) bool {
 			if all = len(page) < rangePage && size < rangeBytes; all {
+				root.WillRead(v)
 				page, size = append(page, Pair{bytes.Clone(k), append([]byte{}, v...)}), size+len(v)
 			}
 			return all

@@ -39,6 +39,7 @@ func (r *Reader) Scan(prefix, after []byte, fn func(key, value, counts []byte) b
 					return fmt.Errorf("%w: %q comes after %q", storage.ErrCorrupt, key, after)
 				}
 				if !format.IsTombstone(key, value) {
+					root.WillRead(value)
 					more = fn(key, value, counts.of(key))
 				}
 				r.file.Touched(root, len(value))
