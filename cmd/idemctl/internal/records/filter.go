@@ -97,12 +97,12 @@ func (f *Filter) String() string {
 }
 
 // Select makes the reader yield only what the filter selects at the reader's time.
-func (r *Reader) Select(f *Filter) { r.Only = f.At(r.Now(), r.Offset()) }
+func (r *Reader) Select(f *Filter) { r.selectBy(f, f.At(r.Now(), r.Offset())) }
 
 // SelectSparing is Select for a command that deletes or changes records. It explains why a date may select fewer than ls shows for it.
 func (r *Reader) SelectSparing(f *Filter) {
 	o := r.Offset()
-	r.Only = f.SparingAt(r.Now(), o)
+	r.selectBy(f, f.SparingAt(r.Now(), o))
 	switch {
 	case !o.Matters():
 	case o < 0 && (f.OlderThan.IsDate() || f.ExpiresWithin.IsDate()):

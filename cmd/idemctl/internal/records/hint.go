@@ -9,42 +9,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 func (f *Filter) names(state shown.State) bool { return slices.Contains(f.States, string(state)) }
-
-// HintRetryable points to the failures that --state failed omits, because they are not permanent.
-func (r *Reader) HintRetryable(ctx context.Context, f *Filter) error {
-	if r.app.Flags.Quiet || !f.names(shown.Failed) || f.names(shown.Retryable) {
-		return nil
-	}
-	sum, err := r.retryableFailures(ctx, *f)
-	if both := *f; sum > 0 {
-		both.States = append(slices.Clone(f.States), string(shown.Retryable))
-		r.app.Note("The state retryable has %s. To list all failures: %s",
-			app.Plural(sum, "more failure"), r.app.Hint("ls "+both.String()))
-	}
-	return err
-}
-
-// retryableFailures counts them under the other conditions of f.
-func (r *Reader) retryableFailures(ctx context.Context, f Filter) (failures int, err error) {
-	own := *r
-	own.Page, own.Unsized = 0, true
-	f.States = shown.Names(shown.Retryable)
-	own.Select(&f)
-	count := func(e *Entry) bool {
-		if summary.RetryableFailure(&e.Record, e.State) {
-			failures++
-		}
-		return false
-	}
-	for _, err := range own.Entries(ctx, idem.Query{OmitValues: true}, count) {
-		return 0, err
-	}
-	return failures, nil
-}
 
 // HintPeriodic points to the scopes of each --once-per, if they have records that f, which has found none, would select there. It reads
 // only those scopes, up to the first match. An error only costs the hint.

@@ -53,7 +53,8 @@ type Reader struct {
 	// Unsized leaves stored output out of the sizes.
 	Unsized bool
 
-	sizer sizer
+	sizer      sizer
+	retryables retryables
 }
 
 // Records is how many there are in the file, without the parts met so far.
@@ -150,6 +151,10 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 				}
 				return err
 			})
+			next := cmp.Or(r.pastChunks(last), last)
+			if err == nil {
+				r.counter(q).reach(next)
+			}
 			for i := range page {
 				if !yield(page[i], nil) {
 					return
@@ -162,7 +167,7 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 			if last == "" {
 				return
 			}
-			q.After, taken = cmp.Or(r.pastChunks(last), last), taken+len(page)
+			q.After, taken = next, taken+len(page)
 			if service == nil && !app.Sleep(ctx, app.YieldTime) {
 				yield(Entry{}, context.Cause(ctx))
 				return
@@ -180,7 +185,9 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 	judge, began, held := NewJudge(s), time.Now(), 0
 	var e Entry // one for all: keep takes its address
 	source := cmp.Or[idem.Store](r.Snapshot, s)
-	for rec, err := range source.Scan(ctx, r.Only.Narrow(q)) {
+	counter := r.counter(q)
+	only := counter.widen(r.Only)
+	for rec, err := range source.Scan(ctx, only.Narrow(q)) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return page, "", err
 		}
@@ -191,9 +198,9 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 			if key := rec.Key.String(); r.pastChunks(key) != "" {
 				return page, key, nil
 			}
-		} else if selected, err := r.Only.Selects(ctx, source, &e.Record, e.State); err != nil {
+		} else if selected, err := only.Selects(ctx, source, &e.Record, e.State); err != nil {
 			return page, "", err
-		} else if selected {
+		} else if selected && !counter.takes(&e) {
 			if q.OmitValues {
 				e.Value = nil
 			}
@@ -214,7 +221,11 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 
 // pageOf is pageOfFile for the store of a running service, which searches by itself.
 func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
-	part, err := s.Search(ctx, q, admin.Filter{Matcher: r.Only}, min(cmp.Or(r.Page, largePage), largePage))
+	counter, most := r.counter(q), largePage
+	if r.Page > 0 && counter == nil { // else the records that are only counted would fill the page
+		most = min(r.Page, largePage)
+	}
+	part, err := s.Search(ctx, q, admin.Filter{Matcher: counter.widen(r.Only)}, most)
 	if err != nil {
 		return page, "", err
 	}
@@ -232,6 +243,9 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep
 	}
 	for _, found := range part.Found {
 		e = Entry{Found: found, Offset: r.Offset()}
+		if counter.takes(&e) {
+			continue
+		}
 		if err := r.sumUp(ctx, s, q, &e, s.Now()); err != nil {
 			return page, "", err
 		}

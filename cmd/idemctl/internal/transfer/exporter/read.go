@@ -50,9 +50,6 @@ func (c *Exporter) selectUnits(ctx context.Context, r *records.Reader) (*records
 	case c.Backup != nil:
 		entries = c.Backup.Entries(r)
 	case c.partial():
-		if err := r.HintRetryable(ctx, &c.Filter); err != nil {
-			return nil, err
-		}
 		r.Select(&c.Filter)
 		r.ShowParts = c.Filter.ListsParts()
 		entries = r.Entries(ctx, idem.Query{OmitValues: !records.NamesUnique(&c.Filter)}, func(*records.Entry) bool { return true })
@@ -73,7 +70,7 @@ func (c *Exporter) selectUnits(ctx context.Context, r *records.Reader) (*records
 			}
 		}
 	}
-	return selected, nil
+	return selected, r.HintRetryable(ctx, &c.Filter)
 }
 
 // readRecords exports the records that match the filter, with their parts. It reads a held file from a snapshot.
