@@ -91,7 +91,7 @@ func salvage(ctx context.Context, a *app.App, name string) error {
 	case err != nil && ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.Is(err, engine.ErrLocked):
-		return app.Fail(app.ExitLocked, app.StopHint("the service", from), "%s is in use", from)
+		return app.Fail(app.ExitLocked, app.HolderHint(from, "stop the service"), "%s is in use", from)
 	case errors.Is(err, fs.ErrExist):
 		return app.Fail(app.ExitFailure, "another name for the new store", "%w", err)
 	case err != nil:

@@ -99,8 +99,8 @@ func openFront(ctx context.Context, a *app.App, c *proxy.Config, log *slog.Logge
 	front, err := proxy.Open(c, log, proxy.OnFile(store.Path, store.Config, admin.Socket(admin.Config{Log: log.Handler()})))
 	err = store.NameCause(err)
 	if errors.Is(err, idem.ErrLocked) {
-		try := app.StopHint("the other process first", store.Path) + ": only one proxy or service at a time can use a file, " +
-			"so a rolling update or several replicas need PostgreSQL, see docs/deploying.md"
+		try := app.HolderHint(store.Path, "stop the other process first: only one proxy or service at a time can use a file, "+
+			"so a rolling update or several replicas need PostgreSQL, see docs/deploying.md")
 		return nil, app.Fail(app.ExitLocked, try, "%w", err)
 	}
 	return front, err
