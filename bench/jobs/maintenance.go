@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -21,12 +22,17 @@ type task struct {
 
 func tasks(results, outputs pair) []task {
 	const (
-		listing = "select key, status, created_at, expires_at, length(body) from records order by key"
+		columns = "select key, status, created_at, expires_at, length(body) from records "
+		listing = columns + "order by key"
 		export  = `select json_object('key', key, 'status', status, 'created_at', created_at, 'expires_at', expires_at, 'body', cast(body as text))
 			from records order by key`
-		summary = "select status, count(*), sum(length(body)), min(created_at), min(expires_at) from records group by status"
-		extend  = "update records set expires_at = unixepoch() + 800*86400"
+		// The limit keeps the bodies out of the sorter.
+		summary = `select status, count(*), sum(size), min(created_at), min(expires_at)
+			from (select status, length(body) size, created_at, expires_at from records limit -1) group by status`
+		extend = "update records set expires_at = unixepoch() + 800*86400"
 	)
+	// The plus makes SQLite scan the table and sort the few rows, which beats a walk of the index.
+	few := func(where string) []string { return []string{columns + "where " + where + " order by +key"} }
 	purge := func(where string) []string {
 		return []string{"begin", "delete from outputs where " + where, "delete from records where " + where, "commit"}
 	}
@@ -34,6 +40,8 @@ func tasks(results, outputs pair) []task {
 		{"get", results, "get " + scope + "/" + item(1), []string{"select * from records where key = '" + item(1) + "'"}},
 		{"ls, first page", results, "ls", []string{listing + " limit 100"}},
 		{"ls, all as JSON", results, "ls --limit 0 -o json", []string{".mode json", listing}},
+		{"ls --since", results, "ls --limit 0 --since 1d", few("created_at > unixepoch() - 86400")},
+		{"ls --state failed", results, "ls --state failed", few("status = 'failed'")},
 		{"stats", results, "stats", []string{summary}},
 		{"check", results, "check", []string{"pragma integrity_check"}},
 		{"export", results, "export out.jsonl", []string{".once out.jsonl", export}},
@@ -49,7 +57,8 @@ func tasks(results, outputs pair) []task {
 	}
 }
 
-// maintenance prints the CPU time of idemctl's commands as a multiple of the sqlite3 CLI's, and their peak memory.
+// maintenance prints the CPU time of idemctl's commands as a multiple of the sqlite3 CLI's, and their peak memory. It then prints
+// what they cost when the store is not cached.
 func (b *bench) maintenance(ctx context.Context, records int) error {
 	if !installed("sqlite3") || !installed("time") {
 		return nil
@@ -59,17 +68,21 @@ func (b *bench) maintenance(ctx context.Context, records int) error {
 		return err
 	}
 	fmt.Printf("maintenance of %d records, CPU time\n", records)
-	for _, t := range tasks(results, outputs) {
+	all := tasks(results, outputs)
+	for _, t := range all {
 		if err := b.compareCPU(ctx, t); err != nil {
 			return fmt.Errorf("%s: %w", t.name, err)
 		}
 	}
-	return nil
+	return b.coldMaintenance(ctx, all)
+}
+
+func (b *bench) commands(t task) (idemctl, sqlite []string) {
+	return append([]string{b.idemctl, "--db", "store"}, strings.Fields(t.args)...), sqliteCommand("store", t.sql...)
 }
 
 func (b *bench) compareCPU(ctx context.Context, t task) error {
-	idemctl := append([]string{b.idemctl, "--db", "store"}, strings.Fields(t.args)...)
-	sqlite := sqliteCommand("store", t.sql...)
+	idemctl, sqlite := b.commands(t)
 	// Memory has a separate run, because GNU time would add to the CPU time of a short command.
 	if _, err := b.cpuOnCopy(ctx, t.on.idem, append([]string{"time", "-f", "%M KiB", "-o", b.path("peak")}, idemctl...)); err != nil {
 		return err
@@ -94,22 +107,39 @@ func (b *bench) compareCPU(ctx context.Context, t task) error {
 	return nil
 }
 
-// cpuOnCopy returns the CPU time of a command in a new directory, where "store" is a synced copy of original, unless that is "".
-func (b *bench) cpuOnCopy(ctx context.Context, original string, args []string) (time.Duration, error) {
+// cpuOnCopy returns the CPU time of a command on a cached copy of a store.
+func (b *bench) cpuOnCopy(ctx context.Context, original string, args []string) (cpu time.Duration, err error) {
+	err = b.onCopy(ctx, original, func(dir string) error {
+		ended, err := silently(ctx, dir, args)
+		if err == nil {
+			cpu = ended.UserTime() + ended.SystemTime()
+		}
+		return err
+	})
+	return cpu, err
+}
+
+// onCopy calls use with a new directory, where "store" is a synced copy of original, unless that is "".
+func (b *bench) onCopy(ctx context.Context, original string, use func(dir string) error) error {
 	dir := b.path("task")
 	if err := os.Mkdir(dir, 0o700); err != nil {
-		return 0, err
+		return err
 	}
 	if original != "" {
 		if _, err := output(ctx, dir, "sh", "-c", `cp "$0" store && sync store`, original); err != nil {
-			return 0, err
+			return err
 		}
 	}
+	return errors.Join(use(dir), os.RemoveAll(dir))
+}
+
+// silently runs a command and discards its output.
+func silently(ctx context.Context, dir string, args []string) (*os.ProcessState, error) {
 	var messages strings.Builder
 	cmd := command(ctx, dir, args...)
 	cmd.Stderr = &messages
 	if err := cmd.Run(); err != nil {
-		return 0, fmt.Errorf("%s: %w\n%.2000s", cmd, err, &messages)
+		return nil, fmt.Errorf("%s: %w\n%.2000s", cmd, err, &messages)
 	}
-	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), os.RemoveAll(dir)
+	return cmd.ProcessState, nil
 }
