@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/idembolt/idem/internal/engine/backup"
+	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/txn"
@@ -52,6 +53,7 @@ func (o otherProcess) scan(prefix, after []byte, fn func(key, value, counts []by
 
 func (o otherProcess) describe(info *Info) (err error) {
 	info.Stat, err = o.store.Stat()
+	info.NearLimit = err == nil && boltfile.ProcessLimit().IsNear(info.Stat.Size())
 	info.Wide, info.Tolerated = err == nil && info.Stat.Mode().Perm()&0o077 != 0, cmp.Or(o.store.Tolerated, info.Tolerated)
 	return err
 }

@@ -49,6 +49,7 @@ func (t *thisProcess) describe(info *Info) (err error) {
 		info.NoLog = string(reason)
 	}
 	info.Stat, err = w.File.Stat()
+	info.NearLimit = err == nil && w.File.Limit().IsNear(info.Stat.Size())
 	info.Wide, info.Tolerated = w.File.IsWide(), cmp.Or(t.tolerated, info.Tolerated, w.File.CorruptAtOpening())
 	return err
 }

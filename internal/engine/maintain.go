@@ -66,6 +66,9 @@ func (db *DB) shrink(ctx context.Context, progress func(done, all int64)) error 
 		return err
 	}
 	merged, err := db.merger.MergeAll(ctx, db.Flush, progress)
+	if errors.Is(err, boltfile.ErrSizeLimit) {
+		return fmt.Errorf("deleted results were not erased: %w", err)
+	}
 	if boltfile.NoSpace(err) {
 		return fmt.Errorf("deleted results were not erased, free some disk space and compact again: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
@@ -60,11 +61,16 @@ type Info struct {
 	Tolerated error
 	// NoLog is why a service works without a log although it should have one, or "".
 	NoLog string
+	// NearLimit reports that the file is almost as large as this process can map.
+	NearLimit bool
 	// SnapshotOf is the ID of the store that the file is a snapshot of, made at SnapshotAt, or "" if it is none or was
 	// written to since.
 	SnapshotOf string
 	SnapshotAt time.Time
 }
+
+// LacksSpaceForLog reports whether NoLog is due to a full disk.
+func (i *Info) LacksSpaceForLog() bool { return boltfile.NamesNoSpace(i.NoLog) }
 
 // Info describes the store. It honours totals.Optional.
 func (db *DB) Info(ctx context.Context) (Info, error) {

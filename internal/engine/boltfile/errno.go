@@ -13,9 +13,14 @@ func isAny(err error, targets []error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
+var noSpaceErrors = append([]error{ErrNoSpace, ErrSizeLimit, berrors.ErrMaxSizeReached}, noSpaceErrnos...)
+
 // isNoSpace reports whether err means that the file could not grow or a write found no room.
-func isNoSpace(err error) bool {
-	return isAny(err, noSpaceErrnos) || errors.Is(err, ErrNoSpace) || errors.Is(err, berrors.ErrMaxSizeReached)
+func isNoSpace(err error) bool { return isAny(err, noSpaceErrors) }
+
+// NamesNoSpace is isNoSpace for an error of which the file has stored only the text.
+func NamesNoSpace(text string) bool {
+	return slices.ContainsFunc(noSpaceErrors, func(cause error) bool { return strings.HasSuffix(text, cause.Error()) })
 }
 
 // withErrno restores the errno of a commit that failed to grow the file, of which bbolt keeps only the text.

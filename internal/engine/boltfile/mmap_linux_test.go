@@ -91,3 +91,19 @@ func TestOpenExplainsMissingLocks(t *testing.T) {
 		}
 	}
 }
+
+func TestOpenOfAFileAboveTheLimit(t *testing.T) {
+	t.Parallel()
+	path, c, whole := newPath(t), config(), content(t)
+	require.NoError(t, os.WriteFile(path, whole, 0o600))
+	c.Limit = boltfile.Limit(len(whole) - 1)
+	f, err := boltfile.Open(t.Context(), path, c)
+	require.NoError(t, err)
+	require.Zero(t, f.Limit(), "a file that can be mapped is not capped below its size")
+	require.NoError(t, f.Close())
+
+	failCall(t, unix.SYS_MMAP, unix.ENOMEM)
+	_, err = boltfile.Open(t.Context(), path, c)
+	require.ErrorIs(t, err, unix.ENOMEM)
+	require.ErrorContains(t, err, "64-bit idemctl")
+}

@@ -43,7 +43,11 @@ func (f *File) allocate(tx *bolt.Tx, bytes int64, leave Leave, slack int64) erro
 	if leave == LeaveAll {
 		free = max(0, free-min(f.scattered, used))
 	}
-	err := f.extend(tx.Size(), bytes+min(minReserve+used/4, maxReserve)*int64(leave)/int64(LeaveAll)-free, slack)
+	want := bytes + min(minReserve+used/4, maxReserve)*int64(leave)/int64(LeaveAll) - free
+	err := ErrSizeLimit
+	if want <= 0 || leave <= LeaveHalf || f.limit.admits(tx.Size()+want) {
+		err = f.extend(tx.Size(), want, slack)
+	}
 	if leave == LeaveAll {
 		f.short.Store(err != nil)
 	}

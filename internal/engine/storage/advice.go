@@ -11,6 +11,9 @@ const (
 	RunSalvage = "it cannot be repaired in place: stop the service and run idemctl salvage"
 )
 
+// NearSizeLimit is a warning of BoltInfo. Tools of other releases recognize it, so it must not change.
+const NearSizeLimit = "the file is close to 1 GiB, the largest size that this 32-bit process can map"
+
 type advisedError struct{ error }
 
 func (e advisedError) Unwrap() error { return e.error }

@@ -2,9 +2,11 @@ package report
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/engine/storage"
 )
 
 // diagnoseStoreErrors reports the errors that the store has returned. It suspects corruption only
@@ -15,10 +17,12 @@ func diagnoseStoreErrors(a *app.App, f *findings, s *statistics) {
 	if failed == 0 {
 		return
 	}
-	const (
-		makeRoom = "Raise the program's MaxBytes or MaxRecords, shorten its retention, or free some disk space."
-		examine  = "Look for the errors in the service's log, and check the file for corruption."
-	)
+	const examine = "Look for the errors in the service's log, and check the file for corruption."
+	limit := "the end of its disk space"
+	makeRoom := "Raise the program's MaxBytes or MaxRecords, shorten its retention, or free some disk space, quota or inodes."
+	if s.isNearSizeLimit() {
+		limit, makeRoom = "the largest file that a 32-bit process can map", shrinkStore
+	}
 	title := fmt.Sprintf("The store failed %s in 14 days", app.Plural(int(failed), "time"))
 	given := advice{why: "Calls were rejected, or their results could not be recorded."}
 	switch full := sum.Failures["full"]; {
@@ -28,9 +32,26 @@ func diagnoseStoreErrors(a *app.App, f *findings, s *statistics) {
 		title += fmt.Sprintf(", %s because it or its disk was full", app.Plural(int(full), "time"))
 		given.fix, given.commands = makeRoom+" "+examine, []string{a.Hint("stats"), a.Hint("check")}
 	default:
-		title += " because it was full: it reached MaxBytes, MaxRecords or the end of its disk space"
+		title += " because it was full: it reached MaxBytes, MaxRecords or " + limit
 		given.fix, given.commands = makeRoom, []string{a.Hint("stats")}
 		given = s.withBacklog(a, given)
 	}
 	f.add(severityWarning, "store-errors", title, given)
+}
+
+const shrinkStore = "Purge records and compact the file, shorten the retention, or move the store to a 64-bit system."
+
+func (s *statistics) isNearSizeLimit() bool {
+	return slices.Contains(s.info.Warnings, storage.NearSizeLimit)
+}
+
+// diagnoseSizeLimit reports a file that a 32-bit process can hardly grow any further.
+func diagnoseSizeLimit(a *app.App, f *findings, s *statistics) {
+	if !s.isNearSizeLimit() {
+		return
+	}
+	f.add(severityWarning, "limit", "The file is close to 1 GiB, the largest size that its 32-bit process can map", s.withBacklog(a, advice{
+		why: "At that size new keys are rejected, however much disk space is free.", fix: shrinkStore,
+		commands: []string{a.Hint("ls --sort size --limit 10"), a.Hint("compact")},
+	}))
 }
