@@ -22,7 +22,7 @@ func LockedHint(e *idem.LockedError) string {
 	if socketLacksSpace(e.Path) {
 		return HolderHint(e.Path, stop+", or "+freeSpaceForSocket)
 	}
-	return HolderHint(e.Path, stop+", or have it pass admin.Socket(admin.Config{}) to idem.Open")
+	return HolderHint(e.Path, stop+", or have it pass admin.Socket(admin.Config{}) to idem.Open. "+checkSocketRoom)
 }
 
 // HolderHint returns ifService if a service holds the file, because that keeps the lock. Any other
@@ -30,11 +30,11 @@ func LockedHint(e *idem.LockedError) string {
 func HolderHint(path, ifService string) string {
 	switch {
 	case runtime.GOOS != "linux": // only there does a service announce itself
-		return ifService + ". If it is not a service, wait for it with --lock-timeout"
+		return ifService + "; if it is not a service, wait for it with --lock-timeout"
 	case isHeldByService(path):
 		return ifService
 	}
-	return "again later, because a backup or a check may hold the file. To wait for it, see idemctl help stores"
+	return "again later, because a backup or a check may hold the file. To wait for it, see --lock-timeout in idemctl help stores"
 }
 
 func isHeldByService(path string) bool {

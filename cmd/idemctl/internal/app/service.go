@@ -48,14 +48,18 @@ func (a *App) unwatchable(locked *idem.LockedError) error {
 		return Fail(ExitLocked, a.Hint("ls --state processing"),
 			"%s is in use by a job such as idemctl each: this command requires a running service", locked.Path)
 	}
-	try := "open the store with admin.Socket in that service, see docs/admin-api.md"
+	try := "have that service open the store with admin.Socket, see docs/admin-api.md. " + checkSocketRoom
 	if socketLacksSpace(locked.Path) {
 		try = freeSpaceForSocket
 	}
 	return Fail(ExitLocked, try, "%w, which has no admin socket", locked)
 }
 
-const freeSpaceForSocket = "free some disk space: a service cannot create its admin socket on a full disk"
+// Advice for a service that has no socket.
+const (
+	freeSpaceForSocket = "free some disk space: a service cannot create its admin socket on a full disk"
+	checkSocketRoom    = "If it already does, check its disk quota and free inodes"
+)
 
 // socketLacksSpace reports whether a store's volume may be too full for a new socket. XFS and btrfs
 // reject new files while they still report some free space.
