@@ -35,3 +35,22 @@ func TestFullVolumeAllocatesOnlyWhatAFileHas(t *testing.T) {
 		})
 	}
 }
+
+// Overwriting a block that a copy shares takes a new one.
+func TestFullVolumeCountsNoSharedBlocks(t *testing.T) {
+	needs.Time(t)
+	const size = 2 << 20
+	v := volume.Mount(t, "xfs", filepath.Join(t.TempDir(), "disk"), volume.AnyBytes)
+	create := func(name string) *os.File {
+		f, err := os.Create(filepath.Join(v.Dir, name))
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, f.Close()) })
+		return f
+	}
+	f := create("file")
+	_, err := f.Write(make([]byte, size))
+	require.NoError(t, err)
+	require.NoError(t, unix.IoctlFileClone(int(create("copy").Fd()), int(f.Fd())))
+	v.Fill(t)
+	require.ErrorIs(t, durable.Preallocate(f, 0, size), unix.ENOSPC)
+}
