@@ -78,8 +78,13 @@ var (
 	// limit. Nothing was written.
 	ErrInvalidRecord = storage.ErrInvalidRecord
 	// ErrFull is returned by Create when the store has reached a limit of its
-	// own, and by every write that finds the disk full. Repeats still work, and
-	// so does removing records, a few at a time.
+	// own, and by every write that finds the disk full. The store still opens, and recorded keys
+	// replay. Expiry continues where the file system allows a reserve, but a purge can stop until
+	// some space is freed.
+	//
+	// A call that returns only ErrFull has not run its work. Work that was admitted can still lose
+	// its outcome, mostly with large results or many callers, and its error then also matches
+	// ErrNotRecorded. That does not stop later keys, so stop taking work when both match.
 	ErrFull = storage.ErrFull
 	// ErrClosed is returned by every method after Close.
 	ErrClosed = storage.ErrClosed
