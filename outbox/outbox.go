@@ -123,6 +123,7 @@ type Entry struct {
 	raw     []byte // if Err is set
 	size    int    // in the file
 	suspect bool   // a relay that tried it did not get to say how it went
+	dropped bool   // the relay has dropped Event during a back-off, and must read it again
 }
 
 // List returns up to limit events that are waiting, in order, beginning behind the
