@@ -32,9 +32,9 @@ var ProcessLimit = sync.OnceValue(func() Limit {
 	return cappedBytes
 })
 
-// admits reports whether new keys may make the pages end at an offset. Nobody can free space at the
-// limit, so its last sixteenth is left to outcomes and deletions.
-func (l Limit) admits(end int64) bool { return l == 0 || end <= int64(l-l/16) }
+// admits reports whether new keys may bring the bytes in use to that number. Nobody can free space
+// at the limit, so a sixteenth is left to outcomes and deletions.
+func (l Limit) admits(used int64) bool { return l == 0 || used <= int64(l-l/16) }
 
 // IsNear reports whether a file of that size is within a quarter of the limit.
 func (l Limit) IsNear(size int64) bool { return l > 0 && int64(l-l/4) <= size && size <= int64(l) }

@@ -45,7 +45,8 @@ func (f *File) allocate(tx *bolt.Tx, bytes int64, leave Leave, slack int64) erro
 	}
 	want := bytes + min(minReserve+used/4, maxReserve)*int64(leave)/int64(LeaveAll) - free
 	err := ErrSizeLimit
-	if want <= 0 || leave <= LeaveHalf || f.limit.admits(tx.Size()+want) {
+	// At the limit only half of the free pages count, because their gaps can be too small for a large result.
+	if leave <= LeaveHalf || f.limit.admits(tx.Size()+want+free/2) {
 		err = f.extend(tx.Size(), want, slack)
 	}
 	if leave == LeaveAll {
