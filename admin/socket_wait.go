@@ -24,6 +24,10 @@ type lastAttempt struct {
 	volume diskspace.State
 }
 
+func attemptNow(socket string) lastAttempt {
+	return lastAttempt{time.Now(), diskspace.StateOf(filepath.Dir(socket))}
+}
+
 // allowsAnother reports whether an attempt is due. Any change counts, because root can use a volume
 // that is full for others.
 func (a lastAttempt) allowsAnother(volume diskspace.State) bool {
@@ -32,19 +36,18 @@ func (a lastAttempt) allowsAnother(volume diskspace.State) bool {
 
 // awaitSpace creates the socket when the disk has room. It returns nil if the server is closed
 // first, or after it has reported another error.
-func (s *socketServer) awaitSpace(g *idem.Guard) net.Listener {
-	var last lastAttempt
+func (s *socketServer) awaitSpace(g *idem.Guard, last lastAttempt) net.Listener {
 	for {
 		select {
 		case <-s.api.closing:
 			return nil
 		case <-time.After(spaceRetry):
 		}
-		volume := diskspace.StateOf(filepath.Dir(s.path))
-		if !last.allowsAnother(volume) {
+		next := attemptNow(s.path)
+		if !last.allowsAnother(next.volume) {
 			continue
 		}
-		last = lastAttempt{time.Now(), volume}
+		last = next
 		l, err := listenPrivate(s.path)
 		if err == nil {
 			return l
