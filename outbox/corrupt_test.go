@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,7 +51,8 @@ func TestCorruptEventIsParked(t *testing.T) {
 				corrupt(t, s, "outbox", change)
 				appendEvents(t, s, o, event("a", 2))
 				p := newPublisher(3, nil)
-				relay := start(t, o, p.publish)
+				var log strings.Builder
+				relay := start(t, o, p.publish, outbox.WithLogger(slog.NewTextHandler(&log, nil)))
 				synctest.Wait()
 				appendEvents(t, s, o, event("a", 3))
 				<-p.done
@@ -58,6 +61,7 @@ func TestCorruptEventIsParked(t *testing.T) {
 				parked := parkedEvents(t, o)
 				require.Len(t, parked, 1)
 				require.Contains(t, parked[0].LastError, "checksum")
+				require.Equal(t, 1, strings.Count(log.String(), "an event is corrupt, and is parked"))
 			})
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -259,7 +260,8 @@ func TestKillingEvent(t *testing.T) {
 	o, err = outbox.New(s)
 	require.NoError(t, err)
 	p := newPublisher(1, nil)
-	r := start(t, o, p.publish, outbox.WithMaxAttempts(3))
+	var log strings.Builder
+	r := start(t, o, p.publish, outbox.WithMaxAttempts(3), outbox.WithLogger(slog.NewTextHandler(&log, nil)))
 	require.Eventually(t, func() bool { return stats(t, o).Depth == 0 }, time.Minute, time.Millisecond)
 	r.stop(t)
 	require.Equal(t, []string{"poison-2"}, p.of("poison"))
@@ -270,4 +272,5 @@ func TestKillingEvent(t *testing.T) {
 		require.Contains(t, e.LastError, "process ended")
 	}
 	require.Equal(t, []string{"poison-1"}, parked)
+	require.Contains(t, log.String(), "an event is parked after a crash")
 }

@@ -18,7 +18,8 @@ func diagnoseOutboxes(a *app.App, f *findings, s *statistics) {
 		where, flag := outboxPlace(o.Bucket)
 		if o.Parked > 0 {
 			f.add(severityProblem, "parked-events", app.IsAre(int64(o.Parked), "event")+" parked"+where+": publishing failed too often", advice{
-				why: "The relay does not retry parked events.", fix: "Fix the cause, then retry them all. They return in order, behind any newer events.",
+				why:      "The relay does not retry an event that failed too often or is corrupt.",
+				fix:      "Fix the cause, then retry them all. They return in order, behind any newer events. A corrupt one cannot be retried, and must be dropped.",
 				commands: []string{a.Hint("outbox ls --parked" + flag), a.Hint("outbox retry --all" + flag)},
 			})
 		}
