@@ -23,3 +23,11 @@ func TestDiagnoseSizeLimitAdvisesNoDiskSpace(t *testing.T) {
 		require.NotContains(t, all[id].Fix, "disk", id)
 	}
 }
+
+// A guest that uses the folder alone is healthy, and notes change no exit code.
+func TestDiagnoseSharedFolderIsANote(t *testing.T) {
+	t.Parallel()
+	note := found(t, func(s *statistics) { s.volume.shared = "virtiofs" })["shared-folder"]
+	require.Equal(t, severityNote, note.Severity)
+	require.Contains(t, note.Seen, "virtiofs")
+}
