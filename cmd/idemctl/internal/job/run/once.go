@@ -105,6 +105,14 @@ func (r *onceRun) input() (idem.Parts, error) {
 	return parts, nil
 }
 
+// outlivesRetention reports whether the command would have run again under this call's --retention.
+// The retention of a periodic job counts from the start of its period, and cannot end within it.
+func (r *onceRun) outlivesRetention(rec *idem.Record) bool {
+	const slack = time.Second // a record may expire while it is replayed
+	end := rec.UpdatedAt.Add(r.flags.Retention)
+	return r.flags.RetentionSet && !r.periodic() && r.Store.Now().After(end) && rec.ExpiresAt.Sub(end) > slack
+}
+
 // extendRetention applies a longer --retention to the record that run replays. The replay does not depend on it.
 func (r *onceRun) extendRetention(ctx context.Context, rec idem.Record) {
 	_, err := private.Amend(ctx, r.Store, rec, func(next *idem.Record) bool { return job.Finished(next) && r.flags.Extend(next) })
