@@ -32,7 +32,8 @@
 //	...
 //	err = g.Forget(ctx, key) // deletes it, so that the key runs again
 //
-// An expired or deleted record can stay in the file until [BoltStore.Compact] erases it.
+// An expired or deleted record can stay in the file until [BoltStore.Compact] erases it,
+// which is not supported on Windows. For idemctl compact, a service without admin.Socket must stop.
 //
 // # Opening a store
 //
