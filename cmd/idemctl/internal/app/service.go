@@ -48,7 +48,7 @@ func (a *App) unwatchable(locked *idem.LockedError) error {
 		return Fail(ExitLocked, a.Hint("ls --state processing"),
 			"%s is in use by a job such as idemctl each: this command requires a running service", locked.Path)
 	}
-	try := "have that service open the store with admin.Socket, see docs/admin-api.md. " + checkSocketRoom
+	try := "open the store with admin.Socket in that service, see docs/admin-api.md. " + checkSocketRoom
 	if socketLacksSpace(locked.Path) {
 		try = freeSpaceForSocket
 	}
