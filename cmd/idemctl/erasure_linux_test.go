@@ -17,12 +17,12 @@ func TestPrintedErasure(t *testing.T) {
 	t.Parallel()
 	const other = "idemctl run --scope pay:acme2 --key one -- sh -c 'echo sent >>log'"
 	const plant = `set -e
-		idemctl run --scope pay:acme --key one -- echo ann@acme.example+result.
-		idemctl run --scope pay:acme --key two -- sh -c 'seq 30000; echo ann@acme.example+large.' >/dev/null
-		! idemctl run --scope pay:acme --key three -- ./ann@acme.example+error.
-		! echo x | idemctl each --scope mail:acme --once-per month -- sh -c 'echo ann@acme.example+periodic. >&2; exit 1' sh {}
+		idemctl run --scope pay:acme --key one -- echo cus_7Hq2LmX9aB4k+result.
+		idemctl run --scope pay:acme --key two -- sh -c 'seq 30000; echo cus_7Hq2LmX9aB4k+large.' >/dev/null
+		! idemctl run --scope pay:acme --key three -- ./cus_7Hq2LmX9aB4k+error.
+		! echo x | idemctl each --scope mail:acme --once-per month -- sh -c 'echo cus_7Hq2LmX9aB4k+periodic. >&2; exit 1' sh {}
 		! idemctl run --scope pay:acme --key four -- sh -c 'kill -9 $$'
-		idemctl resolve pay:acme/four --retry --reason ann@acme.example+reason.`
+		idemctl resolve pay:acme/four --retry --reason cus_7Hq2LmX9aB4k+reason.`
 	for start, remains := range map[string][]string{
 		"idemctl purge --scope '*:acme'": {"reason"},
 		"idemctl purge --contains":       {"reason"},
@@ -44,8 +44,8 @@ func TestPrintedErasure(t *testing.T) {
 
 func plantedLabels(t *testing.T, dir string) (labels []string) {
 	t.Helper()
-	planted := regexp.MustCompile(`ann@acme\.example\+([a-z]+)\.`)
-	shortOutput := base64.StdEncoding.AppendEncode(nil, []byte("ann@acme.example+result.")) // as it is stored
+	planted := regexp.MustCompile(`cus_7Hq2LmX9aB4k\+([a-z]+)\.`)
+	shortOutput := base64.StdEncoding.AppendEncode(nil, []byte("cus_7Hq2LmX9aB4k+result.")) // as it is stored
 	names, err := filepath.Glob(filepath.Join(dir, "idem.db*"))
 	require.NoError(t, err)
 	for _, name := range names {
