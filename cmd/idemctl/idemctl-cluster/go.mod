@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270102203841-8f2f03260964
+	github.com/idembolt/idem v0.0.0-20270103110208-910c71550cb5
 	github.com/idembolt/idem/idempg v0.0.0-20270102203842-41e968dde974
 	github.com/idembolt/idem/idemredis v0.0.0-20270102203842-2700e25e3bfe
 	github.com/jackc/pgx/v5 v5.12.0
