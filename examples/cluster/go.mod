@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270103110208-910c71550cb5
-	github.com/idembolt/idem/idempg v0.0.0-20270102203842-41e968dde974
+	github.com/idembolt/idem/idempg v0.0.0-20270103110840-e983bddf1d65
 	github.com/idembolt/idem/idemredis v0.0.0-20270103110840-55e09f571e2f
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
