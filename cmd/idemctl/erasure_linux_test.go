@@ -15,29 +15,32 @@ import (
 // TestPrintedErasure plants a customer's address with a label for each place, and looks for the labels in the store's files.
 func TestPrintedErasure(t *testing.T) {
 	t.Parallel()
-	const other = "idemctl run --scope pay:acme2 --key one -- sh -c 'echo sent >>log'"
+	const other = `for scope in pay:acme2 pay:acme@2000.example; do
+		idemctl run --scope $scope --key one -- sh -c 'echo sent >>log'
+	done`
 	const plant = `set -e
 		idemctl run --scope pay:acme --key one -- echo cus_7Hq2LmX9aB4k+result.
 		idemctl run --scope pay:acme --key two -- sh -c 'seq 30000; echo cus_7Hq2LmX9aB4k+large.' >/dev/null
 		! idemctl run --scope pay:acme --key three -- ./cus_7Hq2LmX9aB4k+error.
 		! echo x | idemctl each --scope mail:acme --once-per month -- sh -c 'echo cus_7Hq2LmX9aB4k+periodic. >&2; exit 1' sh {}
+		! echo x | idemctl each --scope mail:acme --once-per boot -- sh -c 'echo cus_7Hq2LmX9aB4k+boot. >&2; exit 1' sh {}
 		! idemctl run --scope pay:acme --key four -- sh -c 'kill -9 $$'
 		idemctl resolve pay:acme/four --retry --reason cus_7Hq2LmX9aB4k+reason.`
 	for start, remains := range map[string][]string{
 		"idemctl purge --scope '*:acme'": {"reason"},
 		"idemctl purge --contains":       {"reason"},
-		"idemctl purge --kind":           {"error", "large", "periodic", "result"},
+		"idemctl purge --kind":           {"boot", "error", "large", "periodic", "result"},
 	} {
 		t.Run(start, func(t *testing.T) {
 			t.Parallel()
 			s := newShop(t)
 			s.shell(t, other)
 			s.shell(t, plant)
-			require.Equal(t, []string{"error", "large", "periodic", "reason", "result"}, plantedLabels(t, s.dir))
+			require.Equal(t, []string{"boot", "error", "large", "periodic", "reason", "result"}, plantedLabels(t, s.dir))
 			s.shell(t, "set -e\n"+printedFrom(t, "backup.md", start, "```"))
 			require.Equal(t, remains, plantedLabels(t, s.dir))
 			s.shell(t, other)
-			require.Equal(t, []string{"sent"}, s.lines("log"), "the other customer's key must remain")
+			require.Equal(t, []string{"sent", "sent"}, s.lines("log"), "the other customers' keys must remain")
 		})
 	}
 }
