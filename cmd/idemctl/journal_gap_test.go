@@ -50,6 +50,9 @@ func TestJournalGapAdvice(t *testing.T) {
 
 			code, _, errOut = s.run("restore", "new.db")
 			require.Zero(t, code, errOut)
+			code, _, errOut = s.run(append(strings.Fields(purge), "--dry-run")...)
+			require.Zero(t, code, errOut)
+			require.Contains(t, errOut, "lost keys without a surviving record would run again")
 			require.Zero(t, retry(idem.ErrCorrupt), "nothing runs before the last step")
 
 			code, _, errOut = s.run(append(strings.Fields(purge), "--yes")...)

@@ -12,11 +12,14 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
+const discardPrompt = "The outcome in a corrupt record is unknown; its key runs again if it is retried.\n" +
+	"A key that begins with idem.lost/ stands for all lost keys without a surviving record. Delete?"
+
 // discard deletes records that cannot be read, which is the only way out for
 // their keys. It takes no conditions: what they would look at is damaged.
 func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 	if !c.yes && !c.dryRun {
-		agreed, err := render.Confirm(ctx, c.In, c.Err, "The outcome in a corrupt record is unknown; its key runs again if it is retried. Delete?")
+		agreed, err := render.Confirm(ctx, c.In, c.Err, discardPrompt)
 		if err := app.Agreement(ctx, agreed, err, "nothing was deleted"); err != nil {
 			return err
 		}
@@ -50,6 +53,8 @@ func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 		switch {
 		case pr.Format == render.FormatName:
 			fmt.Fprintln(c.Out, render.Printable(key))
+		case c.dryRun && key == info.Loss:
+			c.Note("%s: would be deleted, so lost keys without a surviving record would run again if they are retried", render.Escape(key))
 		case c.dryRun:
 			c.Note("%s: would be deleted", render.Escape(key))
 		case key == info.Loss:
