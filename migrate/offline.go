@@ -66,7 +66,7 @@ func withoutRows(ctx context.Context, store idem.Store) error {
 					return err
 				}
 				return fmt.Errorf("%s has rows in the bucket %q, which commit together with records: "+
-					"move that work first, as docs/moving.md says, and empty the bucket", file.Path(), name)
+					"copy its rows or publish its events first, as docs/moving.md says, and then empty the bucket", file.Path(), name)
 			}
 		}
 		return nil
