@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270103110208-910c71550cb5
+	github.com/idembolt/idem v0.0.0-20270103125800-7014cdd233e2
 	github.com/idembolt/idem/idempg v0.0.0-20270103110840-e983bddf1d65
 	github.com/idembolt/idem/idemredis v0.0.0-20270103110840-55e09f571e2f
 	github.com/jackc/pgx/v5 v5.12.0
