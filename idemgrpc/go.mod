@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270103125800-7014cdd233e2
-	github.com/idembolt/idem/idemrpc v0.0.0-20270103110840-b28b95580876
+	github.com/idembolt/idem/idemrpc v0.0.0-20270103125800-02a0dfd49181
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260921155816-b14227669459
 	google.golang.org/grpc v1.86.0
