@@ -106,11 +106,11 @@ func (r *onceRun) input() (idem.Parts, error) {
 }
 
 // outlivesRetention reports whether the command would have run again under this call's --retention.
-// The retention of a periodic job counts from the start of its period, and cannot end within it.
+// No retention can end within a calendar period, but one can end within a boot.
 func (r *onceRun) outlivesRetention(rec *idem.Record) bool {
 	const slack = time.Second // a record may expire while it is replayed
 	end := rec.UpdatedAt.Add(r.flags.Retention)
-	return r.flags.RetentionSet && !r.periodic() && r.Store.Now().After(end) && rec.ExpiresAt.Sub(end) > slack
+	return r.flags.RetentionSet && r.flags.periodEnd.IsZero() && r.Store.Now().After(end) && rec.ExpiresAt.Sub(end) > slack
 }
 
 // extendRetention applies a longer --retention to the record that run replays. The replay does not depend on it.
