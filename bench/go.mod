@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270103125800-7014cdd233e2
+	github.com/idembolt/idem v0.0.0-20270103140145-aedf98e995f1
 	github.com/idembolt/idem/idempg v0.0.0-20270103125800-257b63bdc1b8
 	github.com/idembolt/idem/idemredis v0.0.0-20270103125800-f6757624f44c
 	github.com/jackc/pgx/v5 v5.13.0

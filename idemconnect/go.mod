@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	connectrpc.com/connect v1.21.1
-	github.com/idembolt/idem v0.0.0-20270103125800-7014cdd233e2
+	github.com/idembolt/idem v0.0.0-20270103140145-aedf98e995f1
 	github.com/idembolt/idem/idemrpc v0.0.0-20270103125800-02a0dfd49181
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260921155816-b14227669459

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemotel
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270103125800-7014cdd233e2
+	github.com/idembolt/idem v0.0.0-20270103140145-aedf98e995f1
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/exporters/stdout/stdouttrace v1.46.0
 	go.opentelemetry.io/otel/metric v1.46.0

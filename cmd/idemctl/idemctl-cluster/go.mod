@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270103125800-7014cdd233e2
+	github.com/idembolt/idem v0.0.0-20270103140145-aedf98e995f1
 	github.com/idembolt/idem/idempg v0.0.0-20270103125800-257b63bdc1b8
 	github.com/idembolt/idem/idemredis v0.0.0-20270103125800-f6757624f44c
 	github.com/jackc/pgx/v5 v5.12.0
