@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270103140145-aedf98e995f1
-	github.com/idembolt/idem/idempg v0.0.0-20270103125800-257b63bdc1b8
+	github.com/idembolt/idem/idempg v0.0.0-20270103140145-8ab6414aa4f3
 	github.com/idembolt/idem/idemredis v0.0.0-20270103140145-fd1758b4d2c4
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
