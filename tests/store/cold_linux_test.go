@@ -91,7 +91,9 @@ func readCold(t *testing.T, path string, c idem.BoltConfig, use func(*idem.BoltS
 // The test is not parallel, because it counts the reads of the whole process.
 func TestColdStore(t *testing.T) {
 	small, large := filepath.Join(t.TempDir(), "small.db"), filepath.Join(t.TempDir(), "large.db")
+	merging := filepath.Join(t.TempDir(), "merging.db") // a merge changes its file, and the cases run in any order
 	writeSmallValues(t, small)
+	writeSmallValues(t, merging)
 	writeLargeValues(t, large)
 	scan := func(s *idem.BoltStore) (failed error) {
 		for _, err := range s.Scan(t.Context(), idem.Query{}) {
@@ -136,7 +138,7 @@ func TestColdStore(t *testing.T) {
 	}{
 		"a scan":                  {small, scan},
 		"a range":                 {small, bucket("events")},
-		"a merge":                 {small, func(s *idem.BoltStore) error { _, err := hook.MergeOneStep(s, 0); return err }},
+		"a merge":                 {merging, func(s *idem.BoltStore) error { _, err := hook.MergeOneStep(s, 0); return err }},
 		"a scan of large results": {large, scan},
 		"a range of large values": {large, bucket("b")},
 		"large results":           {large, records("photo", nil)},
