@@ -42,7 +42,7 @@ func (v *bulkVisitor) open(path string) *bulkVisitor {
 		stats := raw.Stats()
 		return stats.TxStats.GetNodeCount()
 	}
-	db, err := Open(v.t.Context(), path, Config{Visitor: true, SegmentBytes: 1 << 16, Hooks: Hooks{
+	db, err := openLoadingLists(v.t, path, Config{Visitor: true, SegmentBytes: 1 << 16, Hooks: Hooks{
 		Tap: func(db *bolt.DB, _ *wal.Config) { raw, db.NoSync = db, true },
 		Commit: func(next func() error) error {
 			if v.full {

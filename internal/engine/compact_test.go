@@ -27,7 +27,7 @@ import (
 // not come back with the second, which is not as far.
 func TestCompactionsOverlap(t *testing.T) {
 	t.Parallel()
-	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 8 << 20, Hooks: Hooks{
+	db, err := openLoadingLists(t, filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 8 << 20, Hooks: Hooks{
 		LogAfter: -1,
 		Tap: func(db *bolt.DB, c *wal.Config) {
 			db.NoSync, c.Sync = true, func(*os.File) error { return nil } // for speed
@@ -79,7 +79,7 @@ func TestCompactionsOverlap(t *testing.T) {
 // can be found in between.
 func TestMergeInSteps(t *testing.T) {
 	t.Parallel()
-	db, err := Open(t.Context(), filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 8 << 20, Hooks: Hooks{
+	db, err := openLoadingLists(t, filepath.Join(t.TempDir(), "idem.db"), Config{SegmentBytes: 8 << 20, Hooks: Hooks{
 		LogAfter: -1,
 		Tap: func(db *bolt.DB, c *wal.Config) {
 			db.NoSync, c.Sync = true, func(*os.File) error { return nil } // for speed

@@ -52,7 +52,7 @@ type modelItem struct {
 
 func (m *model) open() {
 	var err error
-	m.db, err = Open(m.t.Context(), m.path, m.config)
+	m.db, err = openLoadingLists(m.t, m.path, m.config)
 	require.NoError(m.t, err)
 }
 

@@ -116,6 +116,7 @@ func TestOverlap(t *testing.T) {
 		require.NoError(t, err)
 		s[0].Tables = append(s[0].Tables, table)
 		require.ErrorContains(t, s.Save(tx), "overlap")
+		require.ErrorContains(t, s.SaveStep(tx), "overlap")
 		s[0].Tables = s[0].Tables[1:]
 		require.NoError(t, s.Save(tx), "a table of the same transaction")
 		_, dropErr := table.Drop(tx)
