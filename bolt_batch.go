@@ -27,12 +27,12 @@ func init() {
 
 // Create implements Store.
 func (s *batchedStore) Create(ctx context.Context, rec Record) (Record, error) {
-	return s.put(ctx, s.batch, rec, engine.Absent(), false)
+	return s.put(ctx, s.batch, &rec, engine.Absent(), false)
 }
 
 // Swap implements Store.
 func (s *batchedStore) Swap(ctx context.Context, version uint64, rec Record) (Record, error) {
-	return s.put(ctx, s.batch, rec, engine.At(version), false)
+	return s.put(ctx, s.batch, &rec, engine.At(version), false)
 }
 
 // Delete implements Store.

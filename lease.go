@@ -130,26 +130,27 @@ func (l *lease) awaitConfirmation(ctx context.Context) {
 	}
 }
 
-// renewLateClaim renews a claim that was acknowledged too late to use. It returns the claim that now stands and when that was sent,
-// which are its arguments if the store does not confirm it.
-func (g *Guard) renewLateClaim(ctx context.Context, terms leaseTerms, rec Record, sent time.Time) (Record, time.Time) {
+// renewLateClaim renews a claim that was acknowledged too late to use. If the store confirms that,
+// it replaces rec. It returns when the claim that now stands was sent.
+func (g *Guard) renewLateClaim(ctx context.Context, terms leaseTerms, rec *Record, sent time.Time) time.Time {
 	again := time.Now()
 	if again.Before(giveUpAt(sent, terms.length)) {
-		return rec, sent
+		return sent
 	}
 	if o, ok := g.store.(OwnerContext); ok && o.OwnerContext(procid.OfOwner(rec.Owner)).Err() != nil {
-		return rec, sent
+		return sent
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmTime(terms.length))
 	defer cancel()
-	renewed, err := g.store.Swap(ctx, rec.Version, g.leased(rec, terms))
+	renewed, err := g.store.Swap(ctx, rec.Version, g.leased(*rec, terms))
 	if errors.Is(err, ErrConflict) && renewed.Owner == rec.Owner && renewed.State == Processing { // see leaveToPerson
-		renewed, err = g.store.Swap(ctx, renewed.Version, g.leased(rec, terms))
+		renewed, err = g.store.Swap(ctx, renewed.Version, g.leased(*rec, terms))
 	}
 	if err != nil {
-		return rec, sent
+		return sent
 	}
-	return renewed, again
+	*rec = renewed
+	return again
 }
 
 // leased returns rec with a lease that begins now.
