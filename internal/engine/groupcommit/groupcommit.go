@@ -190,7 +190,7 @@ func (q *Queue[T]) gather() []*Op[T] {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.flush = false
-	var group []*Op[T]
+	group := make([]*Op[T], 0, min(len(q.queue), q.MaxOps))
 	left, bytes := q.queue[:0], 0
 	for _, op := range q.queue {
 		full := len(group) == q.MaxOps || bytes >= q.MaxBytes
