@@ -70,7 +70,6 @@ func startLease(ctx context.Context, g *Guard, terms leaseTerms, rec Record, sen
 	}
 	l.mu.Lock() // the timer may fire before it is stored
 	defer l.mu.Unlock()
-	l.timer = time.AfterFunc(terms.length/3, l.renew)
 	if l.lost == nil {
 		l.renewed(sent)
 	}
@@ -92,6 +91,10 @@ func (l *lease) expiry() time.Time { return l.began.Add(time.Duration(l.expires.
 func (l *lease) renewAt(t time.Time) {
 	l.due = t
 	l.awake()
+	if l.timer == nil {
+		l.timer = time.AfterFunc(time.Until(t), l.renew)
+		return
+	}
 	l.timer.Reset(time.Until(t))
 }
 
@@ -177,7 +180,9 @@ func (l *lease) stop() (Record, error) {
 	}
 	l.ended = true
 	l.trusted.Store(math.MaxInt64)
-	l.timer.Stop()
+	if l.timer != nil { // else the lease was lost before it began
+		l.timer.Stop()
+	}
 	return l.rec, l.lost
 }
 

@@ -72,7 +72,7 @@ func UnmarshalRecordHead(key Key, head []byte, size int) (Record, error) {
 // encodeRecord returns the stored form of a valid record, but for its head from byte 4 to 24, which item.Stamp
 // fills in.
 func encodeRecord(r *Record) []byte {
-	b := make([]byte, recordHeaderSize, recordHeaderSize+128+len(r.Kind)+len(r.Owner)+len(r.TraceID)+
+	b := make([]byte, recordHeaderSize, recordHeaderSize+64+len(r.Kind)+len(r.Owner)+len(r.TraceID)+
 		len(r.Error)+len(r.Note)+40*len(r.Fingerprint.parts)+len(r.Value))
 	b[0], b[1], b[3] = recordFormat, byte(r.State), byte(r.OnInterrupted)
 	if r.Value != nil {
