@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
@@ -38,7 +39,7 @@ func flushInSteps(t *testing.T, path string, before func(*DB)) (db *DB, flushed 
 		_, _, err := db.Apply(t.Context(), Op{Key: fmt.Appendf(nil, "k%05d", i), Value: testValue(900, 7), Expires: time.Now().Add(time.Hour), If: Absent()})
 		require.NoError(t, err)
 	}
-	f := db.pipeline.freeze(db.pipeline.log.Generation())
+	f := db.pipeline.freeze(db.pipeline.log.Generation(), view.NewSegment())
 	db.pipeline.log.Switch()
 	defer close(f.done)
 	flushing = true
@@ -89,7 +90,7 @@ func TestFlushDoesNotCountAReplacedKeyAsExpired(t *testing.T) {
 		db := openWithRun(t, 0)
 		addExpiring(t, db, patientItems, expired, time.Hour)
 		time.Sleep(2 * time.Hour)
-		f := db.pipeline.freeze(db.pipeline.log.Generation())
+		f := db.pipeline.freeze(db.pipeline.log.Generation(), view.NewSegment())
 		defer close(f.done)
 		f.Background = true // makes a run, which omits expired items
 		db.pipeline.log.Switch()

@@ -45,10 +45,10 @@ type flush struct {
 	pause backoff
 }
 
-// freeze replaces the active segment with an empty one, and returns the flush that the caller must make.
-func (j *journal) freeze(generation uint64) *flush {
+// freeze replaces the active segment with next, and returns the flush that the caller must make.
+func (j *journal) freeze(generation uint64, next *view.Segment) *flush {
 	j.flushing = &flush{Flush: merge.Flush{Segment: j.w.Current().Active, Generation: generation}, done: make(chan struct{})}
-	j.w.Change(func(l *view.View) { l.Frozen, l.Active = l.Active, view.NewSegment() })
+	j.w.Change(func(l *view.View) { l.Frozen, l.Active = l.Active, next })
 	return j.flushing
 }
 
@@ -102,7 +102,7 @@ func (j *journal) setLog(log *wal.Log) {
 
 // switchSegments continues in the other segment of the log, and flushes the full one in the background.
 func (j *journal) switchSegments() {
-	f := j.freeze(j.log.Generation())
+	f := j.freeze(j.log.Generation(), j.w.Current().Active.Successor())
 	f.Background = true
 	j.log.Switch()
 	go func() {
@@ -173,7 +173,7 @@ func (j *journal) takeOver(exists bool, generation uint64, last format.State) er
 
 // adopt freezes the items of a closed log, and returns their flush, which has not been tried.
 func (j *journal) adopt(generation uint64) *flush {
-	f := j.freeze(generation)
+	f := j.freeze(generation, view.NewSegment())
 	close(f.done)
 	j.leftover = true
 	return f
@@ -198,7 +198,7 @@ func (j *journal) flushLog() error {
 	if _, err := j.finishFlush(true); err != nil || j.log == nil {
 		return err
 	}
-	f := j.freeze(j.log.Generation())
+	f := j.freeze(j.log.Generation(), view.NewSegment())
 	defer close(f.done)
 	f.err = j.merger.Flush(&f.Flush)
 	return f.err

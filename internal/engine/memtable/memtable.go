@@ -52,7 +52,12 @@ type slot struct {
 }
 
 // New returns an empty table.
-func New() *Table { return &Table{seed: maphash.MakeSeed(), byHash: make(map[uint64]int32)} }
+func New() *Table { return NewFor(0) }
+
+// NewFor returns an empty table whose index has room for so many keys.
+func NewFor(keys int) *Table {
+	return &Table{seed: maphash.MakeSeed(), byHash: make(map[uint64]int32, keys), slots: slots{list: make([]slot, 0, keys)}}
+}
 
 // Len returns the number of keys.
 func (t *Table) Len() int {

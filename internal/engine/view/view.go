@@ -38,6 +38,10 @@ type Segment struct {
 // NewSegment returns an empty segment.
 func NewSegment() *Segment { return &Segment{Table: memtable.New()} }
 
+// Successor returns an empty segment with room for a few more keys than s has. Every caller would
+// wait while its index grows.
+func (s *Segment) Successor() *Segment { return &Segment{Table: memtable.NewFor(s.Len() + s.Len()/16)} }
+
 // Capture returns a function that builds a copy of the segment as it is now.
 func (s *Segment) Capture(counter format.Counter) func() *Segment {
 	c := NewSegment()
