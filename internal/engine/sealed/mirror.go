@@ -21,6 +21,9 @@ type Mirror string
 // keyPadding makes the second bucket too large for bbolt to store it within the root page.
 const keyPadding = "padding"
 
+// mirrorFill is how full the pages become. Keys arrive in order.
+const mirrorFill = 0.9
+
 func (m Mirror) buckets() [2][]byte { return [2][]byte{[]byte(m), []byte(m + ".copy")} }
 
 // OpenCopy returns a value of a Mirror, and the transaction that wrote it. Of several copies the latest is current.
@@ -112,13 +115,33 @@ func (m Mirror) Put(tx *bolt.Tx, key, value []byte) error {
 		if err != nil {
 			return err
 		}
-		b.Raw.FillPercent = 0.9 // keys arrive in order
+		b.Raw.FillPercent = mirrorFill
 		if value == nil {
 			err = b.Delete(key)
 		} else {
 			err = b.Put(key, stored)
 		}
 		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Pack joins the leaves that have a key with their neighbours, if they are mostly empty. bbolt
+// does that only after a deletion, so Pack deletes each copy and puts the same bytes back.
+func (m Mirror) Pack(tx *bolt.Tx, key []byte) error {
+	for _, name := range m.buckets() {
+		b, err := checked.Create(tx, name)
+		if err != nil {
+			return err
+		}
+		stored := bytes.Clone(b.Get(key))
+		if stored == nil {
+			continue
+		}
+		b.Raw.FillPercent = mirrorFill
+		if err := errors.Join(b.Delete(key), b.Put(key, stored)); err != nil {
 			return err
 		}
 	}
