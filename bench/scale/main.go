@@ -28,8 +28,8 @@ type scale struct {
 func main() {
 	var s scale
 	parts := map[string]func(context.Context) error{"growth": s.growth, "reopening": s.reopening, "retention": s.retention, "expiry": s.expiry,
-		"operators": s.operators, "compacting": s.compacting, "reading": s.reading, "writes": s.writes}
-	only := flag.String("only", "growth,reopening,retention,expiry,operators,reading,compacting,writes", "`parts` to measure")
+		"operators": s.operators, "compacting": s.compacting, "reading": s.reading, "writes": s.writes, "cpu": s.cpu}
+	only := flag.String("only", "growth,cpu,reopening,retention,expiry,operators,reading,compacting,writes", "`parts` to measure")
 	flag.StringVar(&s.dir, "dir", "", "make the stores in a new folder in `dir`, on the disk to measure")
 	flag.IntVar(&s.small, "small", 100_000, "`records` of the small store")
 	flag.IntVar(&s.large, "large", 5_000_000, "`records` of the large one")
