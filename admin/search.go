@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"net/url"
-	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -101,12 +100,7 @@ func (f *Found) IsPart() bool { return idem.IsPart(f.BuiltinKind()) }
 // Search is the function Search in the service: only what it has found is sent. Limit is at most 1000.
 func (c *Client) Search(ctx context.Context, q idem.Query, f Filter, limit int) (Part, error) {
 	m := f.matcher()
-	form := m.Form()
-	part, err := c.page(ctx, m.Narrow(q), form, limit)
-	if len(m.States) > 1 && len(part.Found) == 0 && slices.ContainsFunc(m.States, func(s string) bool { return part.Seen[s] > 0 }) {
-		form.Del("state") // an older service finds nothing for a list of states
-		part, err = c.page(ctx, m.Narrow(q), form, limit)
-	}
+	part, err := c.selectedPage(ctx, m.Narrow(q), m, limit)
 	// An older service ignores the conditions that it does not know, so the client applies them all.
 	sent := part.Found
 	part.Found = nil

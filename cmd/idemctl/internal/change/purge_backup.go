@@ -44,6 +44,7 @@ func (c *purgeCommand) backupExists() error {
 func (c *purgeCommand) writeBackup(ctx context.Context, plan *purgePlan) error {
 	saved := &records.NameSet{}
 	export := exporter.Exporter{App: c.App, Filter: c.filter, Backup: &exporter.Backup{
+		Keys: c.keys,
 		Entries: func(r *records.Reader) records.EntrySeq {
 			r.ShowParts = c.filter.ListsParts()
 			return c.selected(ctx, r, plan, func(e *records.Entry) bool { return c.previewed(e, plan) })

@@ -46,6 +46,8 @@ type Reader struct {
 	Only *selector.Matcher
 	// Held reports that another process held the file at the first opening, and had no socket.
 	Held bool
+	// Served reports that a service answered at the first opening.
+	Served bool
 	// Snapshot, unless nil, is scanned instead of the store, which still judges the records.
 	Snapshot idem.Store
 	// Page, unless 0, is how many records the caller will take. The reader then skips chunks, so it may miss corrupt ones.
@@ -78,6 +80,7 @@ func newReader(ctx context.Context, a *app.App, access app.Access) (*Reader, err
 	r := &Reader{app: a, store: store, Most: largePage, kinds: make(map[string]bool)}
 	err = r.With(ctx, func(s app.Store) (err error) {
 		r.Held = app.IsHeld(s)
+		_, r.Served = s.(*admin.Client)
 		r.Info, err = readInfo(ctx, a, s)
 		return err
 	})
@@ -140,12 +143,14 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 			var last string
 			var service *admin.Client // nobody waits for the file while it answers
 			page = page[:0]
+			wanted := largePage
 			if r.Page > 0 {
-				size = min(size, max(1, r.Page-taken))
+				wanted = min(wanted, max(1, r.Page-taken))
+				size = min(size, wanted)
 			}
 			err := r.With(ctx, func(s app.Store) (err error) {
 				if service, _ = s.(*admin.Client); service != nil && r.Snapshot == nil {
-					page, last, err = r.pageOf(ctx, service, q, keep, page[:0])
+					page, last, err = r.pageOf(ctx, service, q, wanted, keep, page[:0])
 				} else {
 					page, last, err = r.pageOfFile(ctx, s, q, size, keep, page[:0])
 				}
@@ -219,11 +224,12 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 	return page, "", nil
 }
 
-// pageOf is pageOfFile for the store of a running service, which searches by itself.
-func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
-	counter, most := r.counter(q), largePage
-	if r.Page > 0 && counter == nil { // else the records that are only counted would fill the page
-		most = min(r.Page, largePage)
+// pageOf is pageOfFile for the store of a running service, which searches by itself. It sums up only
+// the wanted number of records, because each can take a request. The caller will take no others.
+func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, wanted int, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
+	counter, most := r.counter(q), wanted
+	if counter != nil { // the records that are only counted would fill a short page
+		most = largePage
 	}
 	part, err := s.Search(ctx, q, admin.Filter{Matcher: counter.widen(r.Only)}, most)
 	if err != nil {
@@ -246,8 +252,10 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, keep
 		if counter.takes(&e) {
 			continue
 		}
-		if err := r.sumUp(ctx, s, q, &e, s.Now()); err != nil {
-			return page, "", err
+		if len(page) < wanted {
+			if err := r.sumUp(ctx, s, q, &e, s.Now()); err != nil {
+				return page, "", err
+			}
 		}
 		if !r.omits(found.BuiltinKind()) && keep(&e) {
 			page = append(page, e)

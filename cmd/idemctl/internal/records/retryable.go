@@ -80,6 +80,9 @@ func (r *Reader) HintRetryable(ctx context.Context, f *Filter) error {
 	own := *r
 	own.Only, own.Page, own.Unsized, own.Details = r.retryables.of, 0, true, false
 	if !own.retryables.done {
+		counted := *own.Only // a service need not send the others
+		counted.States = []string{string(shown.Retryable)}
+		own.retryables.wide = &counted
 		rest := idem.Query{After: own.retryables.upTo, OmitValues: true}
 		for _, err := range own.Entries(ctx, rest, func(*Entry) bool { return false }) {
 			return err
@@ -87,7 +90,7 @@ func (r *Reader) HintRetryable(ctx context.Context, f *Filter) error {
 	}
 	if failures := own.retryables.failures; failures > 0 {
 		both := *f
-		both.States = own.retryables.wide.States
+		both.States = r.retryables.wide.States
 		r.app.Note("The state retryable has %s. To list all failures: %s",
 			app.Plural(failures, "more failure"), r.app.Hint("ls "+both.String()))
 	}

@@ -33,6 +33,7 @@ type Exporter struct {
 
 // Backup replaces the filter of an export by the records that a purge is about to delete.
 type Backup struct {
+	Keys    []idem.Key // that the user has named instead of conditions
 	Entries func(*records.Reader) records.EntrySeq
 	Written func(*admin.Found)
 }

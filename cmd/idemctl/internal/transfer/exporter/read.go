@@ -10,7 +10,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
-	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/transfer"
 	"github.com/idembolt/idem/internal/transfer/dump"
 )
@@ -43,36 +42,6 @@ func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive
 	return dump.Read(ctx, s, release, each)
 }
 
-// selectUnits returns the names of the units that a partial export holds: the selected ones, and the records of their scopes.
-func (c *Exporter) selectUnits(ctx context.Context, r *records.Reader) (*records.NameSet, error) {
-	var entries records.EntrySeq
-	switch {
-	case c.Backup != nil:
-		entries = c.Backup.Entries(r)
-	case c.partial():
-		r.Select(&c.Filter)
-		r.ShowParts = c.Filter.ListsParts()
-		entries = r.Entries(ctx, idem.Query{OmitValues: !records.NamesUnique(&c.Filter)}, func(*records.Entry) bool { return true })
-		defer r.WarnKinds(c.Filter.Kinds)
-	default:
-		return nil, nil
-	}
-	selected, scope := &records.NameSet{}, ""
-	for e, err := range entries {
-		if err != nil {
-			return nil, err
-		}
-		selected.Add(records.UnitOf(&e.Record))
-		if e.Key.Scope != scope {
-			scope = e.Key.Scope
-			for _, name := range kind.PerScope() {
-				selected.Add(records.UnitOf(&idem.Record{Key: idem.Key{Scope: name, ID: scope}}))
-			}
-		}
-	}
-	return selected, r.HintRetryable(ctx, &c.Filter)
-}
-
 // readRecords exports the records that match the filter, with their parts. It reads a held file from a snapshot.
 func (c *Exporter) readRecords(ctx context.Context, r *records.Reader, record func(*admin.Found) error) error {
 	if r.Held {
@@ -87,16 +56,11 @@ func (c *Exporter) readRecords(ctx context.Context, r *records.Reader, record fu
 	if err != nil {
 		return err
 	}
-	expired := r.Only.Narrow(idem.Query{}).Expired
-	r.ShowParts, r.Only = true, nil
-	partial := c.partial()
-	keep := func(e *records.Entry) bool {
-		if e.Damage != nil {
-			return c.Backup == nil // a purge does not delete it
-		}
-		return !partial || selected.Has(records.UnitOf(&e.Record))
+	units, err := c.unitsOf(ctx, r, selected)
+	if err != nil {
+		return err
 	}
-	for e, err := range r.Entries(ctx, idem.Query{Expired: expired}, keep) {
+	for e, err := range units {
 		if err != nil {
 			return err
 		}
