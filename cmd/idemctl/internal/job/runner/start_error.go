@@ -15,6 +15,8 @@ type StartError struct {
 	Name string // see publicName
 	Code int    // ExitNotFound or ExitNotExecutable
 	Err  error
+	// CommandLine reports that no program has the name, which looks like input for a shell.
+	CommandLine bool
 }
 
 func (e *StartError) Error() string { return fmt.Sprintf("cannot run %q: %v", e.Name, e.Err) }
@@ -50,21 +52,31 @@ func startError(name string, err error) error {
 			err = fmt.Errorf("its interpreter is missing: %w", err)
 		}
 	}
-	return &StartError{Name: publicName(name), Code: code, Err: err}
+	absent := code == ExitNotFound || errors.Is(err, syscall.ENAMETOOLONG)
+	line := absent && strings.ContainsAny(name[existingPart(name):], " \t\n|&;<>")
+	return &StartError{Name: publicName(name), Code: code, Err: err, CommandLine: line}
 }
 
-const omitted = "…"
+const (
+	omitted    = "…"
+	separators = "/" + string(os.PathSeparator)
+)
 
-// publicName cuts an assignment or a command line that was given as a program, because the error is stored. A name ends at the first
-// white space, or at an equals sign before the first slash, unless that is part of an existing file or directory.
-func publicName(name string) string {
-	const separators = "/" + string(os.PathSeparator)
+// existingPart returns the length of the longest path that exists at the start of a name.
+func existingPart(name string) int {
 	existing := len(name)
 	for ; existing > 0; existing = max(0, strings.LastIndexAny(name[:existing], separators)) {
 		if _, err := os.Lstat(name[:existing]); err == nil {
 			break
 		}
 	}
+	return existing
+}
+
+// publicName cuts an assignment or a command line that was given as a program, because the error is stored. A name ends at the first
+// white space, or at an equals sign before the first slash, unless that is part of an existing file or directory.
+func publicName(name string) string {
+	existing := existingPart(name)
 	ends := " \t\r\n"
 	if variable, _, _ := strings.Cut(name, "="); existing == 0 && !strings.ContainsAny(variable, separators) {
 		ends += "="
