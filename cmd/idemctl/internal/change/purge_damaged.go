@@ -98,7 +98,7 @@ func (r *damagedResult) discard(ctx context.Context, s app.Store, key idem.Key) 
 func (r *damagedResult) err() error {
 	switch {
 	case len(r.Readable) > 0:
-		return app.Fail(app.ExitPartial, "", "%s can be read and was skipped: purge it without --damaged", render.Escape(r.Readable[0]))
+		return app.Fail(app.ExitPartial, "", "%s can be read and was skipped: it is not damaged, and needs no repair", render.Escape(r.Readable[0]))
 	case len(r.Missing) > 0:
 		return app.Fail(app.ExitNotFound, "", "no record for %q", r.Missing[0])
 	}
