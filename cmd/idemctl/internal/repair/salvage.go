@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/recovery"
@@ -103,6 +104,7 @@ func salvage(ctx context.Context, a *app.App, name string) error {
 	} else {
 		p := page{app.NewPage(a, pr)}
 		p.salvaged(a, result)
+		records.NoteHidden(ctx, a, to)
 		err = p.Err
 	}
 	if err == nil && !result.Complete {
