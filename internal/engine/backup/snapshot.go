@@ -11,6 +11,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/clock"
@@ -41,6 +42,9 @@ func (db Source) Snapshot(ctx context.Context, spare ...string) (*SnapshotFile, 
 	made, err := db.snapshotIn(ctx, filepath.Dir(db.path))
 	for _, dir := range append([]string{os.TempDir()}, spare...) {
 		if err == nil || dir == "" || errors.Is(err, storage.ErrCorrupt) || errors.Is(err, live.ErrBusy) || ctx.Err() != nil || db.reader.Health.Usable() != nil {
+			break
+		}
+		if errors.Is(err, errSecondMap) { // another directory has no more address space
 			break
 		}
 		earlier := err
@@ -105,7 +109,7 @@ func (s *snapshot) make(ctx context.Context) (err error) {
 	if poisoned := (*health.PoisonedError)(nil); errors.As(err, &poisoned) {
 		err = poisoned.Cause // only the copy is poisoned
 	}
-	return boltfile.AsFull(err)
+	return explainSecondMap(boltfile.AsFull(err), strconv.IntSize)
 }
 
 func (s *snapshot) remove() error {
