@@ -27,6 +27,9 @@ func hasOwnMountID(path string) bool {
 	return file != "" && dir != "" && file != dir
 }
 
+// MountID returns the ID that the mount of a file has in /proc/self/mountinfo, or "".
+func MountID(path string) string { return strings.TrimSpace(mountID(path, 0)) }
+
 // mountID returns "" if the ID is unknown.
 func mountID(path string, flags int) string {
 	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC|flags, 0)
