@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
+	bolt "go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
@@ -106,4 +107,19 @@ func TestOpenOfAFileAboveTheLimit(t *testing.T) {
 	_, err = boltfile.Open(t.Context(), path, c)
 	require.ErrorIs(t, err, unix.ENOMEM)
 	require.ErrorContains(t, err, "64-bit idemctl")
+}
+
+// A transaction that reserves no space, such as a deletion, is stopped only by bbolt.
+func TestNoCommitGrowsAFileBeyondItsLimit(t *testing.T) {
+	t.Parallel()
+	const limit = 4 << 20
+	c := config()
+	c.Limit, c.Visitor = limit, true
+	f := open(t, newPath(t), c)
+	err := f.Update(false, func(tx *bolt.Tx) error { return tx.Bucket(bucket).Put([]byte("large"), make([]byte, limit)) }, ignore)
+	require.ErrorIs(t, err, boltfile.ErrSizeLimit)
+	stat, err := f.Stat()
+	require.NoError(t, err)
+	require.LessOrEqual(t, stat.Size(), int64(limit))
+	write(t, f, "the file stays usable")
 }

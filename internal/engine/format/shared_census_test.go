@@ -153,3 +153,16 @@ func BenchmarkDropPastCensus(b *testing.B) {
 		})
 	}
 }
+
+// A chunk that ends at this very moment does not show when the next bucket expires.
+func TestCensusContinuesAfterAChunkThatEndsNow(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		by := clock.New(time.Now(), clock.State{}, 0, false)
+		s := minutes(time.Now().Add(time.Minute), 2*chunkEntries).Shared()
+		for left := int64(2 * chunkEntries); left >= 0; left-- {
+			require.Equal(t, left, s.Alive(by).Items)
+			time.Sleep(time.Minute)
+		}
+	})
+}

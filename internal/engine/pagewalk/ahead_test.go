@@ -1,6 +1,7 @@
 package pagewalk
 
 import (
+	"encoding/binary"
 	"math"
 	"testing"
 
@@ -30,5 +31,30 @@ func TestRequestsAreAlignedAndWithinTheMap(t *testing.T) {
 			got = append(got, [2]int{len(mapped) - cap(part), len(part)})
 		})
 		require.Equal(t, c.want, got, name)
+	}
+}
+
+func TestReadAheadIsBounded(t *testing.T) {
+	t.Parallel()
+	const pageSize, first, children = 4096, 1000, 200
+	for name, c := range map[string]struct {
+		finished  uint64 // leaves
+		stride    int    // between the pages of two children
+		low, high uint64
+	}{
+		"a lookup":            {1, 1, 0, 0},
+		"a short scan":        {2, 1, first, first + 7},
+		"a long scan":         {500, 1, first, first + 31},
+		"descending pages":    {500, -1, first - 31, first},
+		"small gaps":          {500, 8, first, first + 24},
+		"gaps that cost more": {500, 10, first, first},
+	} {
+		branch := make([]byte, pageSize)
+		for i := range children {
+			binary.NativeEndian.PutUint64(branch[pageHeaderSize+i*elementSize+8:], uint64(first+i*c.stride))
+		}
+		a := readAhead{leaves: c.finished, leafBytes: pageSize}
+		a.before(&Pages{meta: Meta{PageSize: pageSize, Pages: 10_000}}, &position{node: node{data: branch, count: children}})
+		require.Equal(t, [2]uint64{c.low, c.high}, [2]uint64{a.low, a.high}, name)
 	}
 }
