@@ -61,7 +61,7 @@ func TestPrintedBackupsRestoreALostStore(t *testing.T) {
 		"export":     {printedFrom(t, "cli.md", "idemctl export /backup", "\n"), "idemctl import idem.jsonl"},
 		"filtered":   {printedFrom(t, "cli.md", "idemctl export --with-secret --prefix", "\n"), "idemctl import charges.jsonl"},
 		"compressed": {printedFrom(t, "cli.md", "idemctl export new.jsonl", "```"), printedFrom(t, "cli.md", "gzip -dc idem.jsonl.gz", "\n")},
-		"guide":      {printedFrom(t, "backup.md", "idemctl export ", "\n"), "idemctl import all.jsonl"},
+		"guide":      {printedFrom(t, "backup.md", "idemctl export ", " &&"), "idemctl import all.jsonl"},
 		"snapshot":   {printedFrom(t, "backup.md", "idemctl --db idem.db snapshot", "\n"), "idemctl restore backup.db"},
 	} {
 		t.Run(name, func(t *testing.T) {

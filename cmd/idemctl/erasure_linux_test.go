@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,7 +38,8 @@ func TestPrintedErasure(t *testing.T) {
 			s.shell(t, other)
 			s.shell(t, plant)
 			require.Equal(t, []string{"boot", "error", "large", "periodic", "reason", "result"}, plantedLabels(t, s.dir))
-			s.shell(t, "set -e\n"+printedFrom(t, "backup.md", start, "```"))
+			confirmed := strings.ReplaceAll(printedFrom(t, "backup.md", start, "```"), " &&", " --yes &&")
+			s.shell(t, "set -e\n"+confirmed)
 			require.Equal(t, remains, plantedLabels(t, s.dir))
 			s.shell(t, other)
 			require.Equal(t, []string{"sent", "sent"}, s.lines("log"), "the other customers' keys must remain")

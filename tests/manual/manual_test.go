@@ -11,7 +11,8 @@
 // The quick start begins in a copy of the working tree and installs idemctl. The other pages have idemctl in PATH, and those with
 // Go files begin in a module "hello" that requires idem. A free port replaces 8080.
 //
-// Of Edge devices, only the section "Forwarding events" is executed, and of Backup only the job.
+// Of Edge devices, only the section "Forwarding events" is executed. The blocks of Backup and
+// Recovery that change a store also run against a store with one of everything; see procedures.
 package manual_test
 
 import (
@@ -45,6 +46,7 @@ func TestPages(t *testing.T) {
 	t.Run("last success", func(t *testing.T) { testLastSuccess(t, root, built) })
 	t.Run("list after a crash", func(t *testing.T) { testListAfterCrash(t, root) })
 	t.Run("job beside a backup", func(t *testing.T) { testJobBesideBackup(t, root, built) })
+	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })
 	t.Run("forwarding events", func(t *testing.T) { testForwarding(t, root, built) })
 	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {
