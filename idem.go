@@ -16,6 +16,9 @@
 //		return provider.Charge(ctx, a.ChildKey("provider"), order)
 //	})
 //
+// For HTTP handlers, the middleware of [github.com/idembolt/idem/idemhttp] makes that call for
+// each request's Idempotency-Key header.
+//
 // docs/library.md builds a service and a resumable CLI. docs/concepts.md defines the terms.
 //
 // # The TTL, the cache and the janitor
@@ -64,7 +67,8 @@
 // [Do] writes a Processing record before the function runs and a final record
 // after it. What a later call with the same key gets depends on what it finds:
 //
-//   - nothing, or an expired record: it runs;
+//   - nothing, or an expired record: it runs, except that a restarted service still replays a
+//     record during its grace period (see [BoltConfig]);
 //   - Completed: the stored value, with Replayed set;
 //   - Failed (see [Permanent]): a [*FailedError] with the stored message, which
 //     also matches the errors named with [WithError];

@@ -46,6 +46,7 @@ func TestPages(t *testing.T) {
 	t.Run("last success", func(t *testing.T) { testLastSuccess(t, root, built) })
 	t.Run("list after a crash", func(t *testing.T) { testListAfterCrash(t, root) })
 	t.Run("job beside a backup", func(t *testing.T) { testJobBesideBackup(t, root, built) })
+	t.Run("the README's service", func(t *testing.T) { testReadmeService(t, root) })
 	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })
 	t.Run("forwarding events", func(t *testing.T) { testForwarding(t, root, built) })
 	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
@@ -79,6 +80,19 @@ func TestPages(t *testing.T) {
 			}
 		})
 	}
+}
+
+func testReadmeService(t *testing.T, root string) {
+	needs.Programs(t, "curl")
+	t.Parallel()
+	text, err := os.ReadFile(filepath.Join(root, "README.md"))
+	require.NoError(t, err)
+	section := regexp.MustCompile(`(?s)\n## Protect an HTTP handler\n.*?\n## `).FindString(string(text))
+	require.Contains(t, section, "Idempotency-Status: replayed")
+	page := strings.NewReplacer("```go\n", "```go\n// main.go\n", "8080", freePort(t)).Replace(section)
+	dir := t.TempDir()
+	helloModule(t, root, dir)
+	require.NoError(t, execute(t, page, dir, []string{"GOSUMDB=off"}))
 }
 
 // testLastSuccess runs the recipes' check after a failed and a successful backup. The page itself runs no backup.

@@ -14,12 +14,13 @@ import (
 	"github.com/idembolt/idem/internal/testkit/readme"
 )
 
-// TestReadmeProgram runs each program that the README shows, twice.
+// TestReadmeProgram runs each program that the README shows, twice. It only builds the service,
+// which tests/manual runs.
 func TestReadmeProgram(t *testing.T) {
 	needs.Programs(t, "go")
 	t.Parallel()
 	const core = `^completed "sent" 1h0m0s <nil>\n<nil>\n$`
-	outputs := [][]string{{`^charged under .* false <nil>\n$`, `^charged under .* true <nil>\n$`}, {core, core}}
+	outputs := [][]string{{`^charged under .* false <nil>\n$`, `^charged under .* true <nil>\n$`}, {}, {core, core}}
 	blocks := strings.Split(readme.Text(t), "```go\n")[1:]
 	require.Len(t, blocks, len(outputs))
 	for i, block := range blocks {
