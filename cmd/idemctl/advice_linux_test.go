@@ -41,7 +41,7 @@ func TestPrintedPipeArchivesAGrowingLog(t *testing.T) {
 	t.Parallel()
 	tar, err := exec.LookPath("tar")
 	require.NoError(t, err)
-	j := newCronJob(t, printedFrom(t, "jobs.md", "idemctl run --key live-logs", "```"))
+	j := newCronJob(t, printedFrom(t, "jobs-reference.md", "idemctl run --key live-logs", "```"))
 	j.machine.write(t, "usr/local/bin/tar", "#!/bin/sh\n"+tar+` "$@"; exit 1`)
 	j.machine.write(t, "logs/a.log", "today\n")
 

@@ -52,7 +52,7 @@ func TestPrintedCopiesSurviveFailures(t *testing.T) {
 			map[string]string{"tar": half, "gzip": half, "mv": ""},
 		},
 		"growing logs": {
-			printedFrom(t, "jobs.md", "idemctl run --key live-logs", "```"),
+			printedFrom(t, "jobs-reference.md", "idemctl run --key live-logs", "```"),
 			"tar -xzOf logs.tgz",
 			map[string]string{"tar": half + "; exit 2", "gzip": half, "mv": ""},
 		},
