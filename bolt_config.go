@@ -17,15 +17,16 @@ type BoltConfig struct {
 	// anew with each: a file that is only busy is always waited for.
 	LockTimeout time.Duration
 	// CacheBytes bounds the memory for finished records. 0 means 32 MiB;
-	// negative means no cache.
+	// negative means no cache. A result of more than 128 KiB is never cached.
 	CacheBytes int64
 	// MaxRecords refuses new keys with ErrFull from this number of records on.
 	// 0 means no limit.
 	MaxRecords int64
 	// MaxBytes refuses new keys with ErrFull when this much of the file is in
 	// use. An expired record stops counting within a minute, though its space may
-	// be free only later, and attempts that were let in may still finish, so the
-	// file can grow beyond it. 0 means no limit.
+	// be free only later, and attempts that were let in may still finish. It counts neither the
+	// journal nor old copies of records, so the store needs more than four times as much disk
+	// space; docs/edge.md has the formula. 0 means no limit.
 	MaxBytes int64
 	// Grace is how long after an open records stay that ran out while no service
 	// had the file open, so that clients which could not retry then still can.

@@ -72,7 +72,8 @@ var (
 	// ErrNotFound is returned by Get and Delete when the key has no live record.
 	ErrNotFound = storage.ErrNotFound
 	// ErrConflict is returned by Create when the key has a live record, and by
-	// Swap and Delete when its version is not the one given.
+	// Swap and Delete when its version is not the one given. A key that Do gets again with
+	// another input is ErrMismatch instead.
 	ErrConflict = storage.ErrConflict
 	// ErrInvalidRecord is returned by Create and Swap for a record that breaks a
 	// limit. Nothing was written.

@@ -59,6 +59,7 @@ const (
 // Methods replaces the methods that are protected. The default is POST and
 // PATCH. Safe methods (GET, HEAD, OPTIONS, TRACE) pass untouched and are
 // refused here, except for GET with KeyFields. HEAD then gets 405.
+// A later Methods replaces the whole list.
 func Methods(names ...string) Option {
 	return func(c *config) { c.methods = withUpperCase(names) }
 }
@@ -77,6 +78,7 @@ func MissingKey(m Missing) Option { return func(c *config) { c.missing = m } }
 
 // Policy sets the policy of these routes. The default is that of the guard. Its
 // OnInterrupted also decides what a 5xx status of the handler means.
+// A later Policy replaces the whole value.
 func Policy(p idem.Policy) Option { return func(c *config) { c.policy = &p } }
 
 // Route names the route of a request for routers other than net/http's. The
@@ -101,6 +103,7 @@ func CompareHost(on bool) Option { return func(c *config) { c.compareHost = on }
 // an honest retry, so a scope that names the client is better. Cookies often are: the
 // name "Cookie" counts only where the request has none of the other headers, and
 // "Cookie:sid" is the one cookie of that name. The default is none.
+// A later Credentials replaces the whole list.
 func Credentials(headers ...string) Option {
 	return func(c *config) { c.credentials = slices.Clone(headers) }
 }

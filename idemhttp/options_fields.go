@@ -27,6 +27,7 @@ import (
 // Several values are joined by colons. If a required one is absent, null or empty, the key is missing. A key that is
 // missing, unreadable or ambiguous gets 400, except under MissingKey(Allow). There, an ambiguous request is deduplicated
 // by its bytes and cannot claim an id, and the others pass unprotected. The handler receives the body unchanged.
+// A later KeyFields replaces the whole list.
 func KeyFields(names ...string) Option {
 	return func(c *config) { c.keyFields = slices.Clone(names) }
 }
@@ -34,6 +35,7 @@ func KeyFields(names ...string) Option {
 // CompareFields compares only the named body fields and query parameters, written as for KeyFields; items[*].price and
 // items.price mean every element. Without names, neither body nor query is compared.
 // Method, host, route, path and credentials are unaffected.
+// A later CompareFields replaces the whole list.
 func CompareFields(names ...string) Option {
 	return func(c *config) {
 		c.bodyChoice.Limited, c.queryChoice.Limited = true, true
@@ -46,6 +48,7 @@ func CompareFields(names ...string) Option {
 //
 // For a URL that has moved, "host:*" excludes the host and "query:*" the whole query. Unlike a single parameter, these two
 // also apply to existing records.
+// A later IgnoreFields replaces the whole list.
 func IgnoreFields(names ...string) Option {
 	return func(c *config) {
 		c.ignoreHost, c.ignoreQuery = slices.Contains(names, wholeHost), slices.Contains(names, wholeQuery)

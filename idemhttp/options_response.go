@@ -15,6 +15,7 @@ import (
 // work that may still be done (http.TimeoutHandler does), so the outcome is unknown.
 //
 // A 307 or 308 that only adds or removes the final slash of the path always releases the key.
+// A later FreeOn replaces the whole list.
 func FreeOn(statuses ...int) Option {
 	return func(c *config) { c.freeOn = slices.Clone(statuses) }
 }
@@ -39,6 +40,7 @@ func StoreBody(k Keep) Option { return func(c *config) { c.keep = k } }
 // StoreHeaders adds names to the response headers that are stored. Headers that
 // hold secrets (Set-Cookie, Authorization, …) or belong to one connection are
 // refused. The default list describes content and where to find it.
+// A later StoreHeaders replaces the names that an earlier one has added.
 func StoreHeaders(names ...string) Option {
 	return func(c *config) { c.storeHeaders = slices.Clone(names) }
 }

@@ -7,6 +7,7 @@ type TransportOption func(*Transport)
 // case. The default is POST and PATCH: the others are safe
 // or, as PUT and DELETE, idempotent by definition, which is not to say that
 // every server keeps to it.
+// A later WithTransportMethods replaces the whole list.
 func WithTransportMethods(methods ...string) TransportOption {
 	covered := make(map[string]bool, len(methods))
 	for _, m := range withUpperCase(methods) {
