@@ -216,7 +216,7 @@ type Tracer interface {
 	Answered(ctx context.Context, e Event)
 }
 
-// WithTracer has t follow all calls of the guard.
+// WithTracer has t follow all calls of the guard. A later WithTracer replaces t.
 func WithTracer(t Tracer) Option { return guardOption(func(s *settings) { s.tracer = t }) }
 
 // trace tells the tracer that the function is about to run, and returns the context for it. The record is written with its new

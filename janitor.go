@@ -49,7 +49,7 @@ func (c JanitorConfig) withDefaults() (JanitorConfig, error) {
 //
 // To spare the disk, it removes most records of a file in bulk, so a record can
 // stay for a day after it has expired, or for weeks in a running service. Its key is
-// free from its ExpiresAt regardless, or from the end of a grace period; see BoltConfig.Grace.
+// nevertheless free from its ExpiresAt, unless a grace period keeps it; see BoltConfig.Grace.
 type Janitor struct {
 	store  Store
 	config JanitorConfig

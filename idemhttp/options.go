@@ -152,6 +152,7 @@ func FailOpen(on bool) Option { return func(c *config) { c.failOpen = on } }
 // OnAnswer calls f for every request of a protected method when it has been
 // answered, to count or log. It is called by the request's goroutine, so it must
 // be quick and safe for concurrent use. It is not called when a handler panics.
+// A later OnAnswer replaces f.
 func OnAnswer(f func(*http.Request, Status)) Option { return func(c *config) { c.onAnswer = f } }
 
 // Logger writes a line, at level Warn, for each request that the middleware has

@@ -42,7 +42,7 @@ func ProxyErrorHandler(f func(w http.ResponseWriter, r *http.Request, p *Problem
 
 // ProxyModifyResponse has f change each response of the service before it is used, as
 // httputil.ReverseProxy does. If f returns an error the response is not used and the
-// outcome is unknown.
+// outcome is unknown. A later ProxyModifyResponse replaces f.
 func ProxyModifyResponse(f func(*http.Response) error) ProxyOption {
 	return func(c *proxyConfig) { c.modify = f }
 }

@@ -22,6 +22,8 @@ import (
 //
 // A redelivery may have another Content-Type, but gets 422 for another host or query: see IgnoreFields and KeyFields. What the
 // options exclude from comparison is also excluded for records that were stored under other options.
+//
+// A later Webhook replaces accepted.
 func Webhook(accepted func(status int, body []byte) bool) Option {
 	return func(c *config) { c.webhook, c.accepted = true, accepted }
 }
