@@ -66,7 +66,7 @@ func withoutRows(ctx context.Context, store idem.Store) error {
 					return err
 				}
 				return fmt.Errorf("%s has rows in the bucket %q, which commit together with records: "+
-					"copy its rows or publish its events first, as docs/moving.md says, and then empty the bucket", file.Path(), name)
+					"publish its events, or copy and delete its rows, as docs/moving.md describes", file.Path(), name)
 			}
 		}
 		return nil

@@ -68,14 +68,15 @@ var procedures = map[string]procedure{
 	"restore and keep renewed keys": {
 		script: `
 			upload() { echo "$1$ROUND" | idemctl each --scope upload --keep-listed --retention "$2" -- ./effect; }
-			upload expiring 1h && upload expired 1s
+			killed() { ! idemctl run --scope upload --key "killed$ROUND" --retention "$1" -- sh -c './effect stopped; kill -9 $$'; }
+			killed 1s && upload expiring 1h && upload expired 1s
 			<idemctl --db idem.db snapshot>
 			while idemctl get "upload/expired$ROUND"; do sleep 0.2; done
 			idemctl restore backup.db
 			<idemctl extend --scope upload>
 			[ -z "$(idemctl ls --scope upload --expires-within 29d -o name)" ]
-			upload expiring 30d && upload expired 30d`,
-		effects: []string{"expiring1 1", "expired1 1", "expiring2 2", "expired2 2"},
+			killed 30d && upload expiring 30d && upload expired 30d`,
+		effects: []string{"expiring1 1", "expired1 1", "stopped 1", "expiring2 2", "expired2 2", "stopped 2"},
 	},
 	"salvage":       {script: "<dd if=/dev/zero>\n<idemctl salvage>"},
 	"reset journal": {script: "<idemctl reset-journal>"},
@@ -113,6 +114,7 @@ var procedures = map[string]procedure{
 			for scope in $(idemctl ls --db old.db --limit 0 -o name | cut -d/ -f1 | sort -u); do
 			<idemctl ls --db old.db>
 			done || true
+			[ -z "$(idemctl ls --id "other$ROUND" --expires-within 29d -o name)" ]
 			other idem.db`,
 		edits:   []string{"mail", `"$scope"`},
 		effects: []string{"other 1", "other 2"},
