@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"net/url"
@@ -30,17 +31,19 @@ func (c *Client) selectedPage(ctx context.Context, q idem.Query, m *selector.Mat
 
 // knowsEveryCondition asks for one record of any scope and state. Release 2 finds none, release 5
 // rejects the pattern, and those between them do not report what they ignore. After any other
-// failure, or for an empty store, the early form is still correct.
+// failure, or for an empty store, the early form is still correct, and the next call asks again.
 func (c *Client) knowsEveryCondition(ctx context.Context) bool {
-	if c.selectsFully.Load() {
-		return true
+	if known := c.selectsFully.Load(); known != nil {
+		return *known
 	}
 	var answer page
+	var refusal *Error
 	probe := url.Values{"scope": {"*"}, "state": {strings.Join(selector.States(), ",")}, "limit": {"1"}}
 	err := c.call(ctx, http.MethodGet, "v1/records", probe, nil, &answer)
-	if err != nil || len(answer.Records) == 0 || answer.Ignored == nil {
-		return false
+	early := err == nil && answer.Ignored == nil || errors.As(err, &refusal) && refusal.Code == "invalid_parameter"
+	knows := !early && err == nil && len(answer.Records) > 0
+	if early || knows {
+		c.selectsFully.Store(&knows)
 	}
-	c.selectsFully.Store(true)
-	return true
+	return knows
 }

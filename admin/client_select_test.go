@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,7 +23,7 @@ func TestEveryServiceIsListedCompletely(t *testing.T) {
 		"this release": a.api.ServeHTTP,
 		"release 5 rejects a pattern": func(w http.ResponseWriter, r *http.Request) {
 			if strings.Contains(r.URL.Query().Get("scope"), "*") {
-				w.WriteHeader(http.StatusBadRequest)
+				http.Error(w, `{"error":{"code":"invalid_parameter","message":"invalid scope"}}`, http.StatusBadRequest)
 				return
 			}
 			a.api.ServeHTTP(w, r)
@@ -38,7 +39,13 @@ func TestEveryServiceIsListedCompletely(t *testing.T) {
 			a.api.ServeHTTP(w, r)
 		},
 	} {
-		server := httptest.NewServer(service)
+		var probes atomic.Int64
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.FormValue("scope") == "*" {
+				probes.Add(1)
+			}
+			service(w, r)
+		}))
 		t.Cleanup(server.Close)
 		client, err := admin.Connect(t.Context(), server.Client(), server.URL)
 		require.NoError(t, err)
@@ -51,5 +58,6 @@ func TestEveryServiceIsListedCompletely(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, part.Found, want, "%s: %s", release, query)
 		}
+		require.EqualValues(t, 1, probes.Load(), release)
 	}
 }

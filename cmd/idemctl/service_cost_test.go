@@ -20,11 +20,14 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
+	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/table"
 )
 
 // meteredService counts the requests to a service, and the bytes of its answers.
 type meteredService struct {
 	url             string
+	store           idem.Store
 	requests, bytes atomic.Int64
 }
 
@@ -50,6 +53,10 @@ func newMeteredService(t *testing.T) *meteredService {
 	add(3, "eu:refund", "refund", idem.Failed, 5*time.Hour)
 	add(100, "fetch", "run", idem.Failed, time.Minute) // the size of each takes a request
 	writers.Wait()
+	output := chunks.Value{Kind: "run.chunk", Key: idem.Key{Scope: "charge", ID: "7"}, Version: 1}
+	hidden := chunks.NewWriter(g.Store(), output, 1<<30, time.Hour)
+	hidden.Add(make([]byte, chunks.Size))
+	require.NoError(t, hidden.Err())
 
 	s, api := new(meteredService), admin.New(g, admin.Config{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -60,7 +67,7 @@ func newMeteredService(t *testing.T) *meteredService {
 		server.Close()
 		require.NoError(t, g.Close())
 	})
-	s.url = server.URL
+	s.url, s.store = server.URL, g.Store()
 	return s
 }
 
@@ -93,6 +100,7 @@ func TestServiceSendsOnlyWhatIsSelected(t *testing.T) {
 	for conditions, selected := range map[string]int{
 		"--state interrupted":                           0,
 		"--contains nowhere":                            0,
+		"--prefix run":                                  0, // but a chunk
 		"--error nothing":                               0,
 		"--state failed --older-than 2d":                0,
 		"--state completed,interrupted --since 1h":      0,
@@ -121,6 +129,13 @@ func TestServiceSendsOnlyWhatIsSelected(t *testing.T) {
 			})
 		}
 	}
+	t.Run("export of a table", func(t *testing.T) {
+		users, err := table.New[string](s.store, "users", table.WithUnique("name", strings.ToLower))
+		require.NoError(t, err)
+		_, err = users.Insert(t.Context(), "1", "Ada")
+		require.NoError(t, err)
+		require.Equal(t, 2+2, strings.Count(s.run(t, "export --kind table.unique", 2, 0), "\n"))
+	})
 	for _, three := range []string{"--state failed --older-than 1h", "charge/10 charge/1 charge/2"} {
 		t.Run("purge --backup "+three, func(t *testing.T) {
 			backup := filepath.Join(t.TempDir(), "backup.jsonl")

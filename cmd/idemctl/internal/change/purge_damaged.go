@@ -47,7 +47,7 @@ func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 		}
 	}
 	if pr.IsJSON() {
-		return errors.Join(pr.WriteJSON(c.Out, result), result.err())
+		return errors.Join(pr.WriteJSON(c.Out, result), result.err(c.App))
 	}
 	for _, key := range result.Deleted {
 		switch {
@@ -63,7 +63,7 @@ func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 			c.Note("%s: deleted, its record was damaged", render.Escape(key))
 		}
 	}
-	return result.err()
+	return result.err(c.App)
 }
 
 type damagedResult struct {
@@ -95,10 +95,10 @@ func (r *damagedResult) discard(ctx context.Context, s app.Store, key idem.Key) 
 	return nil
 }
 
-func (r *damagedResult) err() error {
+func (r *damagedResult) err(a *app.App) error {
 	switch {
 	case len(r.Readable) > 0:
-		return app.Fail(app.ExitPartial, "", "%s can be read and was skipped: it is not damaged, and needs no repair", render.Escape(r.Readable[0]))
+		return app.Fail(app.ExitPartial, a.Hint("check"), "%s can be read and was skipped: it is not damaged", render.Escape(r.Readable[0]))
 	case len(r.Missing) > 0:
 		return app.Fail(app.ExitNotFound, "", "no record for %q", r.Missing[0])
 	}

@@ -227,9 +227,9 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 // pageOf is pageOfFile for the store of a running service, which searches by itself. It sums up only
 // the wanted number of records, because each can take a request. The caller will take no others.
 func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, wanted int, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
-	counter, most := r.counter(q), wanted
-	if counter != nil { // the records that are only counted would fill a short page
-		most = largePage
+	counter, most := r.counter(q), largePage
+	if r.Page > 0 && counter == nil { // else the records that are only counted would fill the page
+		most = min(r.Page, largePage)
 	}
 	part, err := s.Search(ctx, q, admin.Filter{Matcher: counter.widen(r.Only)}, most)
 	if err != nil {

@@ -13,16 +13,23 @@ import (
 // selection is the units that a partial export holds: the selected ones, and the records of their
 // scopes.
 type selection struct {
-	units   records.NameSet
-	hasRows bool
-	// needsAll is set by a part or a damaged record, the rest of whose unit no search can find.
+	units records.NameSet
+	// relatives has the kinds of the other records in the selected units of tables.
+	relatives []string
+	// needsAll is set by a chunk or a damaged record, the rest of whose unit no search can find.
 	needsAll bool
 }
 
 func (s *selection) add(e *records.Entry) {
 	s.units.Add(records.UnitOf(&e.Record))
-	s.hasRows = s.hasRows || e.Kind == kind.Table
-	s.needsAll = s.needsAll || e.Damage != nil || records.RoleOf(&e.Record) != records.RoleOwner
+	switch role := records.RoleOf(&e.Record); {
+	case e.Damage != nil || role == records.RoleChunk:
+		s.needsAll = true
+	case role == records.RoleUnique:
+		s.relatives = []string{kind.TableUnique, kind.Table}
+	case e.Kind == kind.Table && s.relatives == nil:
+		s.relatives = []string{kind.TableUnique}
+	}
 }
 
 // has reports whether a readable record belongs to the selection.
@@ -85,17 +92,21 @@ func (c *Exporter) unitsOf(ctx context.Context, r *records.Reader, selected *sel
 // searchUnits has a search for each sort of record, because one pass would make a service send its
 // whole store. The reader must have surveyed the store.
 func (c *Exporter) searchUnits(ctx context.Context, from unitReader, selected *selection) records.EntrySeq {
-	searches := []records.EntrySeq{from.read(ctx, idem.Query{}, from.r.Only, selected.has)}
+	var searches []records.EntrySeq
 	if c.Backup != nil && len(c.Backup.Keys) > 0 {
-		searches[0] = from.whole(ctx, records.Named(c.Backup.Keys), selected.has)
+		searches = append(searches, from.whole(ctx, records.Named(c.Backup.Keys), selected.has))
+	} else {
+		only := *from.r.Only
+		only.Listed = !only.ListsParts() // the conditions may also match the chunks of other records
+		searches = append(searches, from.read(ctx, idem.Query{}, &only, selected.has))
 	}
 	for _, scope := range from.r.HiddenScopes() {
 		heads := from.read(ctx, idem.Query{Prefix: scope + "/", OmitValues: true}, nil, selected.has)
 		searches = append(searches, from.whole(ctx, heads, selected.has))
 	}
-	if selected.hasRows {
-		unique := selector.Selector{Kinds: []string{kind.TableUnique}}
-		searches = append(searches, from.read(ctx, idem.Query{}, unique.At(from.r.Now(), 0), selected.has))
+	if selected.relatives != nil {
+		tables := selector.Selector{Kinds: selected.relatives}
+		searches = append(searches, from.read(ctx, idem.Query{}, tables.At(from.r.Now(), 0), selected.has))
 	}
 	return records.Union(searches...)
 }
