@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270103140145-aedf98e995f1
+	github.com/idembolt/idem v0.0.0-20270104032305-e75f9012fdf1
 	github.com/idembolt/idem/idempg v0.0.0-20270103140145-8ab6414aa4f3
 	github.com/idembolt/idem/idemredis v0.0.0-20270103140145-fd1758b4d2c4
 	github.com/jackc/pgx/v5 v5.13.0

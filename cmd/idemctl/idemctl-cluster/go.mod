@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270103140145-aedf98e995f1
+	github.com/idembolt/idem v0.0.0-20270104032305-e75f9012fdf1
 	github.com/idembolt/idem/idempg v0.0.0-20270103140145-8ab6414aa4f3
 	github.com/idembolt/idem/idemredis v0.0.0-20270103140145-fd1758b4d2c4
 	github.com/jackc/pgx/v5 v5.12.0
