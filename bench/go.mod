@@ -8,7 +8,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270104032305-e75f9012fdf1
 	github.com/idembolt/idem/idempg v0.0.0-20270103140145-8ab6414aa4f3
-	github.com/idembolt/idem/idemredis v0.0.0-20270103140145-fd1758b4d2c4
+	github.com/idembolt/idem/idemredis v0.0.0-20270104032305-7a871e5d1de2
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
