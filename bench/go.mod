@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270104032305-e75f9012fdf1
-	github.com/idembolt/idem/idempg v0.0.0-20270103140145-8ab6414aa4f3
+	github.com/idembolt/idem/idempg v0.0.0-20270104032305-98d3447deedf
 	github.com/idembolt/idem/idemredis v0.0.0-20270104032305-7a871e5d1de2
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
