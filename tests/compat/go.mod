@@ -3,7 +3,7 @@ module github.com/idembolt/idem/tests/compat
 go 1.26.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270104032305-e75f9012fdf1
+	github.com/idembolt/idem v0.0.0-20270104035729-a97e17b8964e
 	github.com/stretchr/testify v1.12.1
 	go.yaml.in/yaml/v3 v3.0.5
 	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
