@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270104035729-a97e17b8964e
-	github.com/idembolt/idem/idemrpc v0.0.0-20270104032305-7ac8635ed43a
+	github.com/idembolt/idem/idemrpc v0.0.0-20270104035729-9e51dfc54d34
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260921155816-b14227669459
 	google.golang.org/grpc v1.86.0
