@@ -8,7 +8,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270104035729-a97e17b8964e
 	github.com/idembolt/idem/idempg v0.0.0-20270104032305-98d3447deedf
-	github.com/idembolt/idem/idemredis v0.0.0-20270104032305-7a871e5d1de2
+	github.com/idembolt/idem/idemredis v0.0.0-20270104035729-e2dc066bce01
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
