@@ -52,6 +52,11 @@ func tasks(results, outputs pair) []task {
 		{"extend", results, "extend --retention 800d --yes --scope " + scope, []string{extend}},
 		{"each --keep-listed", results, "each --keep-listed --retention 800d -a ../list --scope " + scope + " -- false {}",
 			[]string{"create temp table list(key text)", ".import ../list list", extend + " where key in list"}},
+		{"each --mark-pending", results, "each --mark-pending -a ../list --scope " + scope + " -- false {}",
+			[]string{"create temp table list(key text)", ".import ../list list", "update records set status = 'pending', body = null where key in list"}},
+		{"each --mark-done", pair{}, "each --mark-done -a ../list --scope " + scope + " -- false {}",
+			[]string{schema, "create temp table list(key text)", ".import ../list list",
+				"insert into records select key, 'completed', unixepoch(), unixepoch() + 30*86400, null from list order by key"}},
 		{"purge, one output", outputs, "purge --yes " + scope + "/k0", purge("key = 'k0'")},
 		{"purge, a tenth", outputs, "purge --yes --match *0", purge("key glob '*0'")},
 	}

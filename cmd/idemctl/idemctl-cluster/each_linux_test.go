@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/markstest"
 )
 
 func TestTortureEachKilled(t *testing.T) {
@@ -70,4 +72,14 @@ func TestEachStoresItsSizeOnAServer(t *testing.T) {
 	require.NoError(t, os.WriteFile(list, []byte("a\nb\nc\n"), 0o600))
 	run(t, 0, db, "each", "--scope", "job", "--file", list, "--limit", "1", "--", "true")
 	require.Contains(t, run(t, 0, db, "stats", "--scope", "job"), "job\t1\t0\t0\t0\t2\t3\t")
+}
+
+func TestMarks(t *testing.T) {
+	for name, start := range map[string]func(*testing.T) string{"postgres": startPostgres, "redis": startRedis} {
+		t.Run(name, func(t *testing.T) {
+			db := start(t) + "marks"
+			run(t, 0, db, "run", "--key", "first", "--", "true") // creates the store
+			markstest.Check(t, func(args ...string) *exec.Cmd { return command(db, args...) })
+		})
+	}
 }

@@ -21,6 +21,14 @@ type content struct {
 	vanished error // names an input that does not exist, for which parts has no entry
 }
 
+// size is about how much memory the content takes.
+func (c content) size() (n int) {
+	for _, part := range c.parts {
+		n += len(part.Name) + len(part.Data)
+	}
+	return n
+}
+
 // missingInputError keeps an item from running because an input does not exist.
 type missingInputError struct{ error }
 
@@ -106,6 +114,37 @@ func (c content) uncompared(rec idem.Record, part string) bool {
 // changes returns the parts in which the content, whose fingerprint is fp, differs from a record.
 func (c content) changes(rec idem.Record, fp idem.Fingerprint) []string {
 	return slices.DeleteFunc(rec.Fingerprint.Diff(fp), func(part string) bool { return c.uncompared(rec, part) })
+}
+
+// contentAction is what an item's content means for its finished record.
+type contentAction int
+
+const (
+	keepContent   contentAction = iota // the record stands as it is
+	adoptContent                       // the record stands, and gets the fingerprint of the content
+	rerunContent                       // the record is replaced
+	rejectContent                      // the item fails
+)
+
+// against applies --on-change to a finished record and the content, whose fingerprint is fp.
+func (c content) against(f *job.Flags, fp idem.Fingerprint, rec *idem.Record) (_ contentAction, changes []string) {
+	if matchesAnything(f, rec) {
+		return keepContent, nil
+	}
+	changes = c.changes(*rec, fp)
+	switch {
+	case len(changes) == 0 && c.unknownTo(rec): // from now on, a change is noticed
+		return adoptContent, nil
+	case len(changes) == 0:
+		return keepContent, nil
+	case f.OnChange == job.RerunChange:
+		return rerunContent, changes
+	case f.OnChange != acceptChange:
+		return rejectContent, changes
+	case job.Failed(rec): // it stays a failure of the old content, so that rerun still runs the new one
+		return keepContent, nil
+	}
+	return adoptContent, changes
 }
 
 // unknownTo reports whether the content is complete and has columns or inputs that rec lacks.

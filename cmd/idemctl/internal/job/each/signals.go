@@ -17,7 +17,7 @@ func (b *batch) explainSignal(signals *runner.Signals) (stop func()) {
 		case <-signals.Context().Done():
 		case <-ctx.Done():
 		}
-		if app.Sleep(ctx, runner.Echo) {
+		if app.Sleep(ctx, runner.Echo) && !b.flags.marks() {
 			b.report.note("waiting for the running items to finish; press Ctrl-C again to stop them")
 		}
 	})

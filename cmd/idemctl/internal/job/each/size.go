@@ -79,6 +79,19 @@ func (b *batch) rememberSize() {
 	}
 }
 
+// discountStarted keeps the stored size of the job's list, of which n more items have a record now.
+func (b *batch) discountStarted(n int64) {
+	list := summary.ReadList(context.Background(), b.store, b.flags.Scope)
+	if list == nil || list.Remaining() == 0 {
+		return
+	}
+	list.AtLeast = max(0, list.AtLeast-n)
+	if list.NotStarted != nil {
+		*list.NotStarted = max(0, *list.NotStarted-n)
+	}
+	_ = b.storeSize(*list) // the job's next call counts again
+}
+
 // storeSize updates the value of the scope's record if it differs. It creates no record and converts no file.
 func (b *batch) storeSize(list summary.StoredList) error {
 	value, err := json.Marshal(list)

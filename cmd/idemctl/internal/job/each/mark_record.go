@@ -1,0 +1,175 @@
+package each
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
+	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+// marker changes the record of one item for --mark-done or --mark-pending. It claims no key, so a
+// kill interrupts nothing. It is safe for concurrent use.
+type marker struct {
+	ctx    context.Context
+	flags  *eachFlags
+	secret []byte
+	model  idem.Record // what all marks of the call have in common
+}
+
+// markResult is what a marker has done about an item.
+type markResult struct {
+	status   itemStatus
+	expires  time.Time // of a completed record
+	reason   string    // of a failure
+	accepted []string  // the changed parts that --on-change accept has stored
+
+	absent      bool         // the item had no record
+	staleOutput bool         // the replaced record may have had chunks
+	unmarkable  *idem.Record // a running or interrupted attempt
+	corrupt     error
+}
+
+// newMarker takes a nil store in a dry run before the store exists.
+func newMarker(ctx context.Context, f *eachFlags, store *app.Handle) (*marker, error) {
+	m := &marker{ctx: ctx, flags: f, model: idem.Record{Kind: runlog.Kind, Attempt: 1, OnInterrupted: idem.RecoveryFailClosed}}
+	if store != nil {
+		m.secret = store.Secret()
+		m.model.Owner = fmt.Sprintf("%s#%016x", store.Owner(), rand.Uint64()) // like that of a run, which has no grace period
+	}
+	var err error
+	if f.markDone {
+		m.model.State, m.model.Note = idem.Completed, note.MarkedDone
+		m.model.Value, err = json.Marshal(runvalue.Result{StartedAt: time.Now()})
+		return m, err
+	}
+	// Unlike a deleted record, a retryable failure stays visible and passes on its retention.
+	m.model.State, m.model.Resume = idem.Interrupted, true
+	m.model.Error, m.model.Note = note.MarkedPending, note.MarkedPending
+	m.model.Fingerprint, err = idem.NewFingerprint(m.secret, job.ArgvInput(nil)) // identifies the record of a command
+	return m, err
+}
+
+// apply marks an item. If another process writes the record meanwhile, it judges the new one.
+func (m *marker) apply(s idem.Store, it *markedItem) (markResult, error) {
+	key := idem.Key{Scope: m.flags.Scope, ID: it.id}
+	for {
+		rec, err := s.Get(m.ctx, key)
+		switch {
+		case errors.Is(err, idem.ErrNotFound):
+			rec = idem.Record{Key: key}
+		case errors.Is(err, idem.ErrCorrupt):
+			return markResult{status: itemFailed, corrupt: err}, nil
+		case err != nil:
+			return markResult{}, err
+		case !job.AnswersCommands(&rec):
+			return markResult{}, notACommand(key)
+		}
+		res, err := m.change(s, it, &rec)
+		if !errors.Is(err, idem.ErrConflict) && !errors.Is(err, idem.ErrNotFound) {
+			res.absent = rec.Version == 0
+			return res, err
+		}
+		if err := context.Cause(m.ctx); err != nil {
+			return markResult{}, err
+		}
+	}
+}
+
+// change is apply for the given record, whose version is 0 if the item has none.
+func (m *marker) change(s idem.Store, it *markedItem, rec *idem.Record) (markResult, error) {
+	finished := rec.Version != 0 && job.Finished(rec)
+	switch {
+	case rec.Version != 0 && !finished && !rec.Resume:
+		unmarkable := *rec
+		return markResult{status: itemInterrupted, unmarkable: &unmarkable}, nil
+	case m.flags.markPending && !finished: // the next call runs it anyway
+		return markResult{status: itemSkipped}, nil
+	case m.flags.markPending:
+		return m.replace(s, rec, m.model, 0)
+	case it.unreadable != nil:
+		return markResult{status: itemFailed, reason: it.unreadable.Error()}, nil
+	}
+	fp, err := idem.NewFingerprint(m.secret, it.content.parts)
+	if err != nil {
+		return markResult{}, err
+	}
+	if finished && !job.Failed(rec) {
+		action, changes := it.content.against(&m.flags.Flags, fp, rec)
+		switch action {
+		case rejectContent:
+			return markResult{status: itemFailed, reason: strings.Join(changes, ", ") + " changed since it ran: pass --on-change accept to keep it done"}, nil
+		case keepContent:
+			return m.keep(s, rec, nil)
+		case adoptContent:
+			res, err := m.keep(s, rec, &fp)
+			res.accepted = changes
+			return res, err
+		case rerunContent: // the mark stands for that rerun
+		}
+	}
+	if it.content.vanished != nil {
+		return markResult{status: itemFailed, reason: it.content.vanished.Error()}, nil
+	}
+	done := m.model
+	done.Fingerprint = fp
+	return m.replace(s, rec, done, rules.Lifetime(m.flags.Retention, m.flags.Sliding))
+}
+
+// replace writes next in place of old. It lasts for the given time, or as long as old would have.
+func (m *marker) replace(s idem.Store, old *idem.Record, next idem.Record, lifetime time.Duration) (res markResult, err error) {
+	now := idem.StoreNow(s)
+	next.Key, next.CreatedAt, next.StartedAt, next.UpdatedAt = old.Key, now, now, now
+	next.ExpiresAt = old.Carried().ExpiresAt
+	if until := now.Add(lifetime); until.After(next.ExpiresAt) {
+		next.ExpiresAt = until
+	}
+	switch {
+	case m.flags.dryRun:
+		return markResult{status: itemMarked}, nil
+	case old.Version == 0:
+		_, err = s.Create(m.ctx, next)
+	default:
+		_, err = s.Swap(m.ctx, old.Version, next)
+	}
+	res.status = itemMarked
+	_, res.staleOutput = kind.PartsOf(old.Kind, old.Value)
+	if m.flags.markDone {
+		res.expires = next.ExpiresAt
+	}
+	return res, err
+}
+
+// keep gives a completed record the retention that a real call would, and fp unless that is nil.
+func (m *marker) keep(s idem.Store, rec *idem.Record, fp *idem.Fingerprint) (markResult, error) {
+	if m.flags.dryRun {
+		return markResult{status: itemSkipped, expires: rec.ExpiresAt}, nil
+	}
+	overtaken := false
+	kept, err := private.Amend(m.ctx, s, *rec, func(next *idem.Record) bool {
+		overtaken = next.Version != rec.Version
+		due := m.flags.Extend(next)
+		if m.flags.Sliding {
+			next.ExpiresAt, due = rules.Renewal(next.ExpiresAt, idem.StoreNow(s), m.flags.Retention)
+		}
+		next.Fingerprint = *cmp.Or(fp, &next.Fingerprint)
+		return !overtaken && (due || fp != nil)
+	})
+	if err == nil && (overtaken || kept.Version == 0 || !job.Finished(&kept)) {
+		err = idem.ErrConflict
+	}
+	return markResult{status: itemSkipped, expires: kept.ExpiresAt}, err
+}
