@@ -40,6 +40,7 @@ func removeLeftovers(path string, untouched time.Duration) {
 	}
 	for _, e := range entries {
 		random, found := strings.CutPrefix(e.Name(), base+temporaryInfix)
+		random, _, _ = strings.Cut(random, temporaryInfix) // a temporary store is itself created under a temporary name
 		if !found || len(random) != 16 {
 			continue
 		}

@@ -21,12 +21,14 @@ func TestRemoveLeftovers(t *testing.T) {
 		durable.TemporaryName(filepath.Join(filepath.Dir(path), "b.db")),
 		durable.TemporaryName(path + "-wal"),
 	}
-	for _, name := range append([]string{first, second}, others...) {
+	nested := durable.TemporaryName(first)
+	for _, name := range append([]string{first, second, nested}, others...) {
 		require.NoError(t, os.WriteFile(name, nil, 0o600))
 	}
 	durable.RemoveLeftovers(path)
 	require.NoFileExists(t, first)
 	require.NoFileExists(t, second)
+	require.NoFileExists(t, nested)
 	for _, name := range others {
 		require.FileExists(t, name)
 	}
