@@ -36,7 +36,7 @@ func TestJournalGapAdvice(t *testing.T) {
 				return makeGapCharges(t, guard, want)
 			}
 
-			for _, command := range []string{"ls", "check", "compact", "reset-journal --yes"} {
+			for _, command := range []string{"ls", "check", "compact", "reset-journal --yes", "salvage --in-place"} {
 				code, _, errOut := s.run(strings.Fields(command)...)
 				require.Equal(t, 1, code, errOut)
 				require.Regexp(t, "a generation is missing.*: restore the matching store file; "+

@@ -151,6 +151,10 @@ var treatments = []struct {
 		c.must("snapshot %s", c.file("snapshot"))
 		c.must("restore %s", c.file("snapshot"))
 	}},
+	{name: "salvage --in-place", closedOnly: true, apply: func(c *collection) {
+		destroyHeaders(c.t, c.path)
+		c.must("salvage --in-place")
+	}},
 	{name: "compact", apply: func(c *collection) { c.must("compact") }},
 }
 

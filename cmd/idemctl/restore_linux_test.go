@@ -62,6 +62,8 @@ func TestReplaceMountedFile(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), nil, 0o600))
 	for _, script := range []string{
 		"mount --bind idem.db container/file && idemctl restore backup.db --db container/file",
+		"cp idem.db bad.db && dd if=/dev/zero of=bad.db bs=$(getconf PAGESIZE) count=2 conv=notrunc && " +
+			"mount --bind bad.db container/file && idemctl salvage --in-place --db container/file",
 		"mount --bind backup.db container/file && idemctl snapshot container/file",
 	} {
 		c := s.startProgram("unshare", flags, "sh", "-c", script)

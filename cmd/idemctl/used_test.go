@@ -34,6 +34,7 @@ func TestUsedStore(t *testing.T) {
 	for name, scenario := range map[string]func(*usedStore){
 		"read": (*usedStore).read, "purge": (*usedStore).purge, "repair": (*usedStore).repair, "copy": (*usedStore).copy,
 		"undo": (*usedStore).undo, "extend": (*usedStore).extend,
+		"salvage": (*usedStore).salvage,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

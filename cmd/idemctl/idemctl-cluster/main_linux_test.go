@@ -87,7 +87,7 @@ func testCommands(t *testing.T, db string) {
 	assert.NotContains(t, body(t, resp), password)
 
 	file := filepath.Join(t.TempDir(), "file")
-	for _, args := range [][]string{{"check"}, {"compact"}, {"snapshot", file}, {"restore", file}, {"salvage", file}, {"reset-journal", "-y"}, {"reset-clock", "-y"}} {
+	for _, args := range [][]string{{"check"}, {"compact"}, {"snapshot", file}, {"restore", file}, {"salvage", file}, {"salvage", "--in-place"}, {"reset-journal", "-y"}, {"reset-clock", "-y"}} {
 		assert.Contains(t, run(t, 2, db, args...), "needs a file store")
 	}
 	assert.Contains(t, run(t, 2, db, "tail"), "running service")

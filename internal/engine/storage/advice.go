@@ -8,7 +8,7 @@ import (
 // Next steps after corruption.
 const (
 	RunCheck   = "see idemctl check"
-	RunSalvage = "it cannot be repaired in place: stop the service and run idemctl salvage"
+	RunSalvage = "it cannot be repaired automatically: stop the service and run idemctl salvage --in-place"
 )
 
 // NearSizeLimit is a warning of BoltInfo. Tools of other releases recognize it, so it must not change.

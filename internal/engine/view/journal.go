@@ -83,7 +83,7 @@ func JournalError(err error) error {
 	case errors.Is(err, wal.ErrCorrupt):
 		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
 	case errors.Is(err, wal.ErrFormat): // no checksum covers the number
-		return storage.Advised(fmt.Errorf("%w, or %w: %w: if no newer release has used the store, run idemctl salvage", storage.ErrFormat, storage.ErrCorrupt, err))
+		return storage.Advised(fmt.Errorf("%w, or %w: %w: if no newer release has used the store, run idemctl salvage NEW and the commands that it prints", storage.ErrFormat, storage.ErrCorrupt, err))
 	case errors.Is(err, wal.ErrForeign):
 		cause := strings.Replace(err.Error(), ": "+wal.ErrForeign.Error(), "", 1) // ErrJournal says the same
 		const abandon = "move the -wal file aside and run idemctl reset-journal to abandon its records"

@@ -12,7 +12,17 @@ import (
 
 // destructive lists the commands that delete or overwrite stored data.
 func destructive() []string {
-	return []string{"purge", "resolve", "extend", "import", "restore", "compact", "reset-journal", "reset-clock", "outbox drop", "outbox retry"}
+	return []string{
+		"purge", "resolve", "extend", "import", "restore", "salvage --in-place", "compact", "reset-journal", "reset-clock", "outbox drop", "outbox retry",
+	}
+}
+
+// isDestructive reports whether destructive lists the command, alone or with a switch that is on.
+func isDestructive(cmd *cobra.Command) bool {
+	return slices.ContainsFunc(destructive(), func(call string) bool {
+		name, flag, needsFlag := strings.Cut(call, " --")
+		return cmd.CommandPath() == "idemctl "+name && (!needsFlag || cmd.Flag(flag).Value.String() == "true")
+	})
 }
 
 // mayBeEmpty reports whether a command changes no more with an empty value for the flag than with any other value.
@@ -31,7 +41,7 @@ func isIdleFilter(cmd *cobra.Command, flag string) bool {
 // rejectUnset stops a destructive command that shows signs of an unset shell variable. Quoted, the variable leaves an
 // empty value, which would drop a condition. Unquoted, it makes its flag consume the next one, which may be --dry-run.
 func rejectUnset(a *app.App, cmd *cobra.Command, args []string) error {
-	if !slices.Contains(destructive(), strings.TrimPrefix(cmd.CommandPath(), "idemctl ")) {
+	if !isDestructive(cmd) {
 		return nil
 	}
 	for i := 0; i < len(args) && args[i] != "--"; i++ {
