@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -13,24 +14,50 @@ import (
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
-// TestSalvageInPlaceKilled kills the command before the first, second and every further use of
-// each system call that changes the directory or syncs it, until a run has no such use left.
-// strace counts by thread, so the last kill is selected by its path.
-func TestSalvageInPlaceKilled(t *testing.T) {
+// withoutLinks makes strace imitate a file system without hard links.
+const withoutLinks = " --inject=linkat:error=EPERM"
+
+// TestSalvageInPlaceKilledAtEachName kills the command just before it changes each lasting name.
+func TestSalvageInPlaceKilledAtEachName(t *testing.T) {
 	needs.Time(t)
 	needs.Programs(t, "strace")
 	t.Parallel()
 	_, corrupt := shopAfterKill(t)
 	destroyHeaders(t, corrupt)
-	const renames, noLinks = "?renameat,renameat2", "--inject=linkat:error=EPERM"
-	for name, c := range map[string]struct{ calls, option string }{
-		"sync": {"fsync", "-q"}, "link": {"linkat", "-q"}, "rename": {renames, "-q"}, "unlink": {"unlinkat", "-q"},
-		"sync without links": {"fsync", noLinks}, "rename without links": {renames, noLinks},
+	for name, c := range map[string]struct {
+		call, suffix, more string
+		replaced           bool
+	}{
+		"link the journal":       {call: "linkat", suffix: ".before-restore-wal"},
+		"link the file":          {call: "linkat", suffix: ".before-restore"},
+		"copy the journal":       {call: "renameat", suffix: ".before-restore-wal", more: withoutLinks},
+		"copy the file":          {call: "renameat", suffix: ".before-restore", more: withoutLinks},
+		"replace the file":       {call: "renameat"},
+		"remove the old journal": {call: "unlinkat", suffix: wal.Suffix, replaced: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			killed, replaced := killSalvage(t, corrupt, "--inject="+c.call+":signal=KILL --trace-path=$STORE"+c.suffix+c.more)
+			require.True(t, killed)
+			require.Equal(t, c.replaced, replaced)
+		})
+	}
+}
+
+// TestSalvageInPlaceKilledAtAnyCall also reaches the temporary files. It kills the command before
+// the first, second and every further use of a system call. strace counts them by thread, so a run
+// can miss some.
+func TestSalvageInPlaceKilledAtAnyCall(t *testing.T) {
+	needs.Time(t)
+	needs.Programs(t, "strace")
+	t.Parallel()
+	_, corrupt := shopAfterKill(t)
+	destroyHeaders(t, corrupt)
+	for _, c := range []struct{ call, more string }{{"fsync", ""}, {"linkat", ""}, {"unlinkat", ""}, {"fsync", withoutLinks}} {
+		t.Run(c.call+c.more, func(t *testing.T) {
+			t.Parallel()
 			for n := 1; ; n++ {
-				killed, _ := killSalvage(t, corrupt, fmt.Sprintf("--inject=%s:signal=KILL:when=%d", c.calls, n), c.option)
+				killed, _ := killSalvage(t, corrupt, fmt.Sprintf("--inject=%s:signal=KILL:when=%d%s", c.call, n, c.more))
 				if !killed {
 					require.Greater(t, n, 1)
 					return
@@ -38,21 +65,19 @@ func TestSalvageInPlaceKilled(t *testing.T) {
 			}
 		})
 	}
-	t.Run("before the old journal is removed", func(t *testing.T) {
-		t.Parallel()
-		killed, replaced := killSalvage(t, corrupt, "--inject=unlinkat:signal=KILL", "--trace-path=idem.db"+wal.Suffix)
-		require.True(t, killed)
-		require.True(t, replaced)
-	})
 }
 
 // killSalvage salvages a copy of a store under strace, and checks what that and a second call leave.
-func killSalvage(t *testing.T, corrupt, inject, option string) (killed, replaced bool) {
+func killSalvage(t *testing.T, corrupt, inject string) (killed, replaced bool) {
 	s := newShop(t)
 	path := filepath.Join(s.dir, "idem.db")
 	copyStore(t, corrupt, path)
 	old := storeFiles(t, path)
-	c := s.startProgram("strace", "-f", "-o", os.DevNull, inject, option, "idemctl", "salvage", "--in-place")
+	args := strings.Fields("-f -o /dev/null " + inject + " idemctl salvage --in-place")
+	for i := range args {
+		args[i] = strings.ReplaceAll(args[i], "$STORE", path)
+	}
+	c := s.startProgram("strace", args...)
 	code, _ := c.end(t)
 	require.Contains(t, []int{0, -1}, code, "%s: %s", inject, c.err)
 	killed = code != 0
