@@ -48,3 +48,37 @@ func Reason(ctx context.Context, s idem.Store, key idem.Key) string {
 	}
 	return rec.Note
 }
+
+// Reasons has the version of the record of each stored reason. It spares a change to many keys one
+// read for each.
+type Reasons map[idem.Key]uint64
+
+// List returns the readable reasons of a store.
+func List(ctx context.Context, s idem.Store) (Reasons, error) {
+	reasons := Reasons{}
+	for rec, err := range s.Scan(ctx, idem.Query{Prefix: kind.Released + "/", OmitValues: true}) {
+		switch {
+		case err != nil && rec.Key == (idem.Key{}):
+			return nil, fmt.Errorf("list the reasons of released keys: %w", err)
+		case err == nil && rec.BuiltinKind() == kind.Released:
+			reasons[rec.Key] = rec.Version
+		}
+	}
+	return reasons, nil
+}
+
+// Remove deletes the reason for releasing key, unless it is newer than the list.
+func (r Reasons) Remove(ctx context.Context, s idem.Store, key idem.Key) error {
+	if len(r) == 0 {
+		return nil
+	}
+	own := keyOf(key)
+	version, listed := r[own]
+	if !listed {
+		return nil
+	}
+	if err := s.Delete(ctx, own, version); !errors.Is(err, idem.ErrNotFound) && !errors.Is(err, idem.ErrConflict) {
+		return err
+	}
+	return nil
+}
