@@ -138,6 +138,19 @@ var treatments = []struct {
 			r.want = r.deleted
 		}
 	}},
+	{name: "purge --keep-keys by condition", apply: func(c *collection) {
+		code, said := c.try("purge --keep-keys --since 1d --yes")
+		require.Equal(c.t, 5, code, said)
+		require.Contains(c.t, said, "Erased the results of 3 records.")
+	}},
+	{name: "purge --keep-keys by key", apply: func(c *collection) {
+		for _, r := range c.records {
+			code, said := c.try("purge %s --keep-keys --yes", r.key)
+			remains := r.data || r.resolved != nil // only unfinished work can be resolved
+			require.Equal(c.t, remains, code == 5, "%s: %s", r.name, said)
+			require.Equal(c.t, remains, strings.Contains(said, r.key+" cannot be erased"), said)
+		}
+	}},
 	{name: "purge and its undo", closedOnly: true, apply: undoPurge},
 	{name: "import into the same store", apply: func(c *collection) {
 		c.must("export %s", c.file("export"))

@@ -58,6 +58,25 @@ func (u *usedStore) extend() {
 	u.run(0, "purge --match * -y") // concurrent writes get their versions in any order
 }
 
+func (u *usedStore) erase() {
+	const erase = "purge --keep-keys "
+	all := u.run(0, "ls --limit 0 -o name")
+	u.compare(0, erase+"--contains journal-only -n", "matched=1", "erased=0")
+	u.compare(0, erase+"--contains journal-only -y", "erased=1", "not_erased=0", "deleted=0")
+	u.compare(0, erase+"--contains journal-only -y", "matched=0")
+	u.compare(5, erase+"old/0 old/9 -y", "erased=1", "not_erased_keys.0=old/9")
+	for range 2 {
+		u.compare(5, erase+"--match * -y", "erased=75", "not_erased=13", "spared_kinds.fsm=2", "changed=0")
+	}
+	require.Equal(u.t, all, u.run(0, "ls --limit 0 -o name"))
+	require.Empty(u.t, u.run(0, "ls --kind run.chunk -o name"))
+	require.Empty(u.t, u.run(0, "ls --contains newnew -o name")+u.run(0, "ls --error declined -o name"))
+	code, out, errOut := (&shop{u.t, u.dir}).run(largeRun()...)
+	require.Equal(u.t, 77, code, errOut)
+	require.Empty(u.t, out)
+	u.run(0, "purge --match * -y") // concurrent writes get their versions in any order
+}
+
 func (u *usedStore) requireLargeReplay() {
 	code, out, errOut := (&shop{u.t, u.dir}).run(largeRun()...)
 	require.Zero(u.t, code, errOut)

@@ -33,8 +33,7 @@ func TestUsedStore(t *testing.T) {
 	file := usedFile(t)
 	for name, scenario := range map[string]func(*usedStore){
 		"read": (*usedStore).read, "purge": (*usedStore).purge, "repair": (*usedStore).repair, "copy": (*usedStore).copy,
-		"undo": (*usedStore).undo, "extend": (*usedStore).extend,
-		"salvage": (*usedStore).salvage,
+		"undo": (*usedStore).undo, "extend": (*usedStore).extend, "erase": (*usedStore).erase, "salvage": (*usedStore).salvage,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -200,6 +199,7 @@ var incidental = regexp.MustCompile(strings.Join([]string{
 	`\b(owner|held|holder|path)\b`,                     // the process and its address
 	`(bytes|pages|index_entries)$|\b(areas|largest)\.`, // physical layout
 	`\b(activity|hours|days|scopes)\.`,                 // call counters, the newest of which a kill loses
+	`^cache_(hits|misses)$`,                            // only a running service has a cache
 }, "|"))
 
 // timestamp also matches the versions after an import, which continue from the time in microseconds.

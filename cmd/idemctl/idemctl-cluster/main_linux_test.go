@@ -49,6 +49,7 @@ func TestServers(t *testing.T) {
 			server := start(t)
 			for name, test := range map[string]func(*testing.T, string){
 				"commands": testCommands, "transfer": testTransfer, "proxies": testProxies, "mistakes": testMistakes,
+				"erasure": testErasure,
 			} {
 				t.Run(name, func(t *testing.T) { test(t, server+name) })
 			}

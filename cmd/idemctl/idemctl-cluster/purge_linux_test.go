@@ -1,6 +1,8 @@
 package main
 
 import (
+	"log/slog"
+	"net/url"
 	"os"
 	"os/exec"
 	"regexp"
@@ -8,7 +10,26 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/testkit/erasetest"
 )
+
+func testErasure(t *testing.T, db string) {
+	u, err := url.Parse(db)
+	require.NoError(t, err)
+	store, disconnect, err := connect(t.Context(), u, app.ServerConfig{Create: true}, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, store.Close()); disconnect() })
+	g, err := idem.New(store)
+	require.NoError(t, err)
+	erasetest.Check(t, erasetest.Access{Guard: g, Run: func(args ...string) (int, string) {
+		cmd := command(db, args...)
+		out, _ := cmd.CombinedOutput()
+		return cmd.ProcessState.ExitCode(), string(out)
+	}})
+}
 
 // TestScheduledPurge follows the advice of docs/cluster.md on expired rows.
 func TestScheduledPurge(t *testing.T) {

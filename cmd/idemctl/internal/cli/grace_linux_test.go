@@ -90,6 +90,11 @@ func TestEveryCommandSeesTheGracePeriod(t *testing.T) {
 				require.Contains(t, succeed(writeThrough, "purge", "--expired", "--yes").err, "2 records were past the expiry but kept")
 				require.Len(t, m.listed(nil), 2)
 
+				succeed(writeThrough, "purge", "pay/done", "--keep-keys", "--yes")
+				p = succeed(nil, "get", "pay/done")
+				require.Regexp(t, `without its result, `+until, p.out)
+				require.Regexp(t, `Grace:?\s+kept past its expiry`, p.out)
+
 				succeed(writeThrough, "resolve", "pay/open", "--failed", "declined", "--reason", "checked", "--yes")
 				require.Equal(t, plan{Deleted: 1}, decode[plan](t, succeed(writeThrough, "purge", "pay/done", "--yes", "-o", "json").out))
 				require.Equal(t, map[string]shown{"pay/open": {Key: "pay/open", State: "failed", NextCall: verdict.Fail}}, m.listed(nil))

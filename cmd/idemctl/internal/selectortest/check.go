@@ -60,6 +60,12 @@ func (s *Store) checkPreviews(t *testing.T, a Access, all query) {
 	idle := slices.DeleteFunc(s.matching(q), func(r record) bool { return r.state == "processing" })
 	assert.ElementsMatch(t, keys(idle), lines(a.run(t, q, "purge --dry-run -o name")), "purge %q", q.flags())
 	assert.ElementsMatch(t, keys(idle), lines(a.run(t, q, "extend --retention 90d --dry-run -o name")), "extend %q", q.flags())
+	erasable := slices.DeleteFunc(idle, func(r record) bool { return r.state == "interrupted" })
+	code := 0
+	if len(erasable) < len(s.matching(q)) {
+		code = 5
+	}
+	assert.ElementsMatch(t, keys(erasable), lines(a.exits(t, code, q, "purge --keep-keys --dry-run -o name")), "purge --keep-keys %q", q.flags())
 
 	q = all.within("interrupted", "retryable")
 	open := slices.DeleteFunc(s.matching(q), func(r record) bool { return q.get("state") == "" && r.state != "interrupted" })
@@ -130,9 +136,14 @@ func lines(text string) []string {
 
 func (a Access) run(t *testing.T, q query, command string) string {
 	t.Helper()
+	return a.exits(t, 0, q, command)
+}
+
+func (a Access) exits(t *testing.T, code int, q query, command string) string {
+	t.Helper()
 	var out, errOut strings.Builder
 	args := append(strings.Fields(command), q.flags()...)
-	require.Zero(t, a.Run(t.Context(), args, &out, &errOut), "%q: %s", args, &errOut)
+	require.Equal(t, code, a.Run(t.Context(), args, &out, &errOut), "%q: %s", args, &errOut)
 	return out.String()
 }
 
