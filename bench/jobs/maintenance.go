@@ -20,6 +20,12 @@ type task struct {
 	sql  []string // the arguments of sqlite3
 }
 
+// These tasks rewrite the same records, so they are also compared with each other.
+const (
+	extendTask = "extend"
+	eraseTask  = "purge --keep-keys"
+)
+
 func tasks(results, outputs pair) []task {
 	const (
 		columns = "select key, status, created_at, expires_at, length(body) from records "
@@ -49,7 +55,7 @@ func tasks(results, outputs pair) []task {
 		{"import, an export", pair{}, "import ../results.jsonl", []string{".read ../results.sql"}},
 		{"snapshot", results, "snapshot copy", []string{".backup copy", ".open copy", sqliteMemory, "pragma integrity_check"}},
 		{"compact", results, "compact", []string{"vacuum"}},
-		{"extend", results, "extend --retention 800d --yes --scope " + scope, []string{extend}},
+		{extendTask, results, "extend --retention 800d --yes --scope " + scope, []string{extend}},
 		{"each --keep-listed", results, "each --keep-listed --retention 800d -a ../list --scope " + scope + " -- false {}",
 			[]string{"create temp table list(key text)", ".import ../list list", extend + " where key in list"}},
 		{"each --mark-pending", results, "each --mark-pending -a ../list --scope " + scope + " -- false {}",
@@ -57,6 +63,7 @@ func tasks(results, outputs pair) []task {
 		{"each --mark-done", pair{}, "each --mark-done -a ../list --scope " + scope + " -- false {}",
 			[]string{schema, "create temp table list(key text)", ".import ../list list",
 				"insert into records select key, 'completed', unixepoch(), unixepoch() + 30*86400, null from list order by key"}},
+		{eraseTask, results, "purge --keep-keys --yes --scope " + scope, []string{"update records set body = null"}},
 		{"purge, one output", outputs, "purge --yes " + scope + "/k0", purge("key = 'k0'")},
 		{"purge, a tenth", outputs, "purge --yes --match *0", purge("key glob '*0'")},
 	}
@@ -74,11 +81,14 @@ func (b *bench) maintenance(ctx context.Context, records int) error {
 	}
 	fmt.Printf("maintenance of %d records, CPU time\n", records)
 	all := tasks(results, outputs)
+	seconds := map[string]float64{}
 	for _, t := range all {
-		if err := b.compareCPU(ctx, t); err != nil {
+		seconds[t.name], err = b.compareCPU(ctx, t)
+		if err != nil {
 			return fmt.Errorf("%s: %w", t.name, err)
 		}
 	}
+	fmt.Printf("  %s ÷ %s: %.2f\n", eraseTask, extendTask, seconds[eraseTask]/seconds[extendTask])
 	return b.coldMaintenance(ctx, all)
 }
 
@@ -86,30 +96,31 @@ func (b *bench) commands(t task) (idemctl, sqlite []string) {
 	return append([]string{b.idemctl, "--db", "store"}, strings.Fields(t.args)...), sqliteCommand("store", t.sql...)
 }
 
-func (b *bench) compareCPU(ctx context.Context, t task) error {
+// compareCPU prints the row of a task, and returns idemctl's median in seconds.
+func (b *bench) compareCPU(ctx context.Context, t task) (float64, error) {
 	idemctl, sqlite := b.commands(t)
 	// Memory has a separate run, because GNU time would add to the CPU time of a short command.
 	if _, err := b.cpuOnCopy(ctx, t.on.idem, append([]string{"time", "-f", "%M KiB", "-o", b.path("peak")}, idemctl...)); err != nil {
-		return err
+		return 0, err
 	}
 	peak, err := os.ReadFile(b.path("peak"))
 	if err != nil {
-		return err
+		return 0, err
 	}
 	var seconds, ratios []float64
 	for range b.rounds {
 		theirs, err := b.cpuOnCopy(ctx, t.on.sqlite, sqlite)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		ours, err := b.cpuOnCopy(ctx, t.on.idem, idemctl)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		seconds, ratios = append(seconds, ours.Seconds()), append(ratios, ours.Seconds()/theirs.Seconds())
 	}
 	fmt.Printf("  %-20s %7.3f s   idem ÷ SQLite: %4.1f (%.1f–%.1f), %s", t.name, median(seconds), median(ratios), slices.Min(ratios), slices.Max(ratios), peak)
-	return nil
+	return median(seconds), nil
 }
 
 // cpuOnCopy returns the CPU time of a command on a cached copy of a store.
