@@ -12,12 +12,16 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 )
 
 // replay answers from a finished record.
 func (x *exchange) replay(ctx context.Context, rec idem.Record) Status {
 	x.w.Header().Set(HeaderExpires, x.expiry(&rec))
+	if x.m.cannotJudge(&rec) {
+		return x.reject(notKeptProblem(&Response{Status: note.Status(rec.Note), Length: rec.ValueOmitted}), StatusReplayed)
+	}
 	if rec.Imported() {
 		rec.Value = importedResponse(&rec)
 	}

@@ -56,7 +56,7 @@ func (m *middleware) importedFailure(rec idem.Record) bool {
 	switch status := note.Status(rec.Note); {
 	case rec.Note != note.Imported(status): // resolved or reconciled since
 		return false
-	case status == http.StatusRequestTimeout, status == http.StatusGatewayTimeout: // the outcome is unknown
+	case status == http.StatusRequestTimeout, status == http.StatusGatewayTimeout, m.cannotJudge(&rec): // the outcome is unknown
 		return false
 	case status >= 400:
 		return m.accepted == nil || !m.accepted(status, rec.Value)
@@ -64,6 +64,12 @@ func (m *middleware) importedFailure(rec idem.Record) bool {
 		return true
 	}
 	return rec.State == idem.Failed
+}
+
+// cannotJudge reports whether accepted would need the body of an imported response that an operator
+// has erased. Such an event is neither acknowledged nor run again.
+func (m *middleware) cannotJudge(rec *idem.Record) bool {
+	return m.accepted != nil && rec.Imported() && rec.ValueOmitted > 1 && note.Status(rec.Note) != 0
 }
 
 // acknowledge answers a completed event that has no stored response. An error would make its sender retry for days.

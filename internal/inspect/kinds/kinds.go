@@ -129,7 +129,7 @@ func describeResponse(f *admin.Found, _ time.Time, d *Detail) error {
 	case idemhttp.Hijacked:
 		d.Add("Body", "not kept: the handler took the connection over")
 	case idemhttp.Withheld:
-		d.Add("Body", "not kept: bodies are not stored here, %v were sent", size)
+		d.Add("Body", "not kept: it was erased, or bodies are not stored here; %v were sent", size)
 	case idemhttp.InChunks:
 		d.Add("Body", "%v in %d %s of its own", size, r.Chunks, choose(r.Chunks == 1, "record", "records"))
 	}

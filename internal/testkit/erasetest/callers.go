@@ -32,6 +32,7 @@ type caller struct {
 func callers() []caller {
 	const large = "echo $0; seq 300000"
 	declined := errors.New("declined " + secret)
+	byBody := idemhttp.Webhook(func(_ int, body []byte) bool { return strings.Contains(string(body), secret) })
 	return []caller{
 		{id: "done", call: function("do", nil), before: "value, secret", after: "not kept"},
 		{id: "failed", call: function("do", idem.Permanent(declined)), before: "failed, secret", after: "failed"},
@@ -60,6 +61,8 @@ func callers() []caller {
 		{id: "paid", call: function("imported", nil), before: "value, secret", after: "not kept"},
 		{id: "paid", call: request("imported", 201, 1), before: "201, secret", after: "409 not kept 201"},
 		{id: "paid", call: request("imported", 201, 1, idemhttp.Webhook(nil)), before: "201, secret", after: "200"},
+		{id: "paid", call: request("imported", 201, 1, byBody), before: "201, secret", after: "409 not kept 201"},
+		{id: "unpaid", call: request("imported", 201, 1, byBody), before: "402, secret", after: "409 not kept 402"},
 		{id: "paid", call: command("true", "--scope", "imported"), before: "exit 0, secret", after: "exit 77"},
 		{id: "unpaid", call: function("imported", nil), before: "failed, secret", after: "failed"},
 		{id: "unpaid", call: request("imported", 201, 1), before: "402, secret", after: "402"},

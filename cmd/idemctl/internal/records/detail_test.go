@@ -101,7 +101,7 @@ func TestResponsesWithoutBody(t *testing.T) {
 		{idemhttp.TooLarge, "too_large", "not kept: 3.0 MiB were sent, too much to store or at a time when it could not be stored"},
 		{idemhttp.CutShort, "cut_short", "not kept: the handler's time was over before it was complete, 3.0 MiB"},
 		{idemhttp.Hijacked, "hijacked", "not kept: the handler took the connection over"},
-		{idemhttp.Withheld, "withheld", "not kept: bodies are not stored here, 3.0 MiB were sent"},
+		{idemhttp.Withheld, "withheld", "not kept: it was erased, or bodies are not stored here; 3.0 MiB were sent"},
 		{idemhttp.InChunks, "in_chunks", "3.0 MiB in 12 records of its own"},
 	}
 	for _, tt := range tests {
