@@ -75,29 +75,30 @@ func TestPrintedBackupsRestoreALostStore(t *testing.T) {
 	}
 }
 
-func TestPrintedMergeRunsNothingAgain(t *testing.T) {
+func TestPrintedMergeNeedsPreparedJobs(t *testing.T) {
 	t.Parallel()
-	merge := printedFrom(t, "backup.md", "idemctl ls --db old.db", "```")
-	const export = "idemctl export --db old.db old.jsonl && rm old.db && idemctl import old.jsonl --other-secret "
-	batch := func(db string) string {
-		return "idemctl each --scope mail -a list --input list --on-change rerun --db " + db + " -- sh -c 'test ! -e outage && echo sent >>log' {}"
+	merge := printedFrom(t, "backup.md", "idemctl export --db old.db", "```")
+	batch := func(flags string) string {
+		return "idemctl each --scope mail -a list --input list " + flags + " -- sh -c 'test ! -e outage && echo sent >>log' {}"
 	}
+	const accept = "--db main.db --accept-command --on-change accept"
 	for name, c := range map[string]struct {
-		script string
-		runs   int
+		prepare string
+		runs    int
 	}{
-		"list of keys":          {merge, 1},
-		"export without secret": {export + "--db old.db && " + merge, 1},
-		"other secret":          {export + "--db main.db --on-conflict skip", 2},
+		"marked and accepted": {batch(accept+" --mark-done") + " && " + batch(accept), 3},
+		"the failure is kept": {batch(accept), 4},
+		"not prepared":        {"true", 6},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newShop(t)
-			s.shell(t, "echo 007 >list; touch outage; ! "+batch("main.db")+" && rm outage")
-			s.shell(t, `printf '%s\n' 007 ' a, "b" ' "$(seq -s x 200)" >list; `+batch("old.db"))
-			s.shell(t, c.script)
-			s.shell(t, batch("main.db"))
-			require.Len(t, s.lines("log"), 3*c.runs)
+			s.shell(t, "echo 007 >list; touch outage; ! "+batch("--db main.db --on-change rerun")+" && rm outage")
+			s.shell(t, `printf '%s\n' 007 ' a, "b" ' "$(seq -s x 200)" >list; `+batch("--db old.db --on-change rerun"))
+			s.shell(t, merge)
+			s.shell(t, c.prepare)
+			s.shell(t, batch("--db main.db --on-change rerun"))
+			require.Len(t, s.lines("log"), c.runs)
 		})
 	}
 }

@@ -29,7 +29,7 @@ func TestPrintedErasure(t *testing.T) {
 		idemctl resolve pay:acme/four --retry --reason cus_7Hq2LmX9aB4k+reason.`
 	for start, remains := range map[string][]string{
 		"idemctl purge --scope '*:acme'": {"reason"},
-		"idemctl purge --contains":       {"reason"},
+		"idemctl purge --keep-keys":      {"reason"},
 		"idemctl purge --kind":           {"boot", "error", "large", "periodic", "result"},
 	} {
 		t.Run(start, func(t *testing.T) {

@@ -142,18 +142,19 @@ func TestPrintedCommandsReportFailures(t *testing.T) {
 	idemctl, err := exec.LookPath("idemctl")
 	require.NoError(t, err)
 	failOnly := func(command string) string { return fmt.Sprintf(`[ "$1" = %s ] || exec %q "$@"`, command, idemctl) }
+	failWith := func(flag string) string {
+		return fmt.Sprintf(`case "$*" in *%s*) ;; *) exec %q "$@"; esac`, flag, idemctl)
+	}
 	ls := printedFrom(t, "cli.md", "idemctl ls --state failed --limit 0", "```")
 	restore := fromGuide(t, "cli.md", "idemctl import /backup/idem.jsonl --dry-run\n", "\n")
-	powerCut := printedFrom(t, "recovery.md", "idemctl ls --scope pack", "```")
+	powerCut := printedFrom(t, "recovery.md", "for log in *.log", "```")
 	for name, c := range map[string]struct{ script, program, fault string }{
 		"ls/ls":            {ls, "idemctl", failOnly("ls")},
 		"ls/get":           {ls, "idemctl", failOnly("get")},
 		"import/empty":     {restore, "gzip", ""},
 		"import/truncated": {restore, "gzip", "head -n 2 idem.jsonl"},
-		"power cut/ls":     {powerCut, "idemctl", failOnly("ls")},
-		"power cut/sed":    {powerCut, "sed", ""},
-		"power cut/purge":  {powerCut, "idemctl", failOnly("purge")},
-		"power cut/each":   {powerCut, "idemctl", failOnly("each")},
+		"power cut/mark":   {powerCut, "idemctl", failWith("--mark-pending")},
+		"power cut/each":   {powerCut, "idemctl", failWith("--sync")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

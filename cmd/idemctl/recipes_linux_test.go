@@ -136,10 +136,10 @@ func TestRecipeRedoesOnlyDeletedOutputs(t *testing.T) {
 	j := newCronJob(t, fromGuide(t, "recipes.md", "cat >redo.sh <<'END'\n", "END\n"))
 	j.machine.write(t, "copy.sh", printedScript(t, "copy.sh"))
 	j.machine.write(t, "usr/local/bin/cp", "#!/bin/sh\n"+`touch "$2" && echo "$2" >>log`)
-	j.machine.write(t, "photos.txt", "kept\ndeleted\nback\\slash \nhashed\tname\n")
-	j.succeed("mkdir copies && sh copy.sh && rm log")
+	j.machine.write(t, "photos.txt", "kept\r\ndeleted\nback\\slash \nhashed\tname\nhashed\tdeleted\n")
+	j.succeed("mkdir copies && sh copy.sh --file photos.txt && rm log")
 
 	j.succeed("mv copies away && ! sh job.sh && mv away copies")
-	j.succeed("rm copies/deleted && sh job.sh")
-	require.Equal(t, "copies/deleted\n", j.machine.file(t, "log"))
+	j.succeed("rm copies/*deleted && sh job.sh && sh job.sh")
+	require.Equal(t, "copies/deleted\ncopies/hashed\tdeleted\n", j.machine.file(t, "log"))
 }

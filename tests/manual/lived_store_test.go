@@ -34,6 +34,7 @@ type livedStore struct {
 	effects  []string // of the service; the jobs append theirs to a file
 	tokens   map[string]string
 	fence    uint64
+	merged   bool // the records come from a store with another secret
 }
 
 // livedEffects are those of one round.
@@ -113,6 +114,9 @@ func (s *livedStore) callFunctions(g *idem.Guard, round string, first bool) {
 			s.effectIf(true, name, round)
 			return struct{}{}, end.returned
 		})
+		if s.merged {
+			end.answered = idem.ErrMismatch
+		}
 		require.ErrorIs(s.t, err, end.answered)
 	}
 	_, err := idem.Do(s.t.Context(), g, idem.Key{Scope: "steps", ID: round}, 42, func(ctx context.Context, a *idem.Attempt) (struct{}, error) {
@@ -128,7 +132,7 @@ func (s *livedStore) callFunctions(g *idem.Guard, round string, first bool) {
 		}
 		return struct{}{}, nil
 	})
-	require.Equal(s.t, first, err != nil, err)
+	require.Equal(s.t, first || s.merged, err != nil, err)
 }
 
 func (s *livedStore) changeData(file *idem.BoltStore, round string) {

@@ -12,7 +12,7 @@
 // Go files begin in a module "hello" that requires idem. A free port replaces 8080.
 //
 // Of Edge devices, only the section "Forwarding events" is executed. The blocks of Backup and
-// Recovery that change a store also run against a store with one of everything; see procedures.
+// Recovery that change a store, and the repairs of Recipes, also run against a store with one of everything; see procedures.
 package manual_test
 
 import (
@@ -48,6 +48,7 @@ func TestPages(t *testing.T) {
 	t.Run("job beside a backup", func(t *testing.T) { testJobBesideBackup(t, root, built) })
 	t.Run("the README's service", func(t *testing.T) { testReadmeService(t, root) })
 	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })
+	t.Run("merge into another store", func(t *testing.T) { testMergeIntoAnotherStore(t, root, built) })
 	t.Run("forwarding events", func(t *testing.T) { testForwarding(t, root, built) })
 	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {

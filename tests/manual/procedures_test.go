@@ -13,8 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A procedure is a script in which a line "<TEXT>" stands for the first block of Backup or Recovery
-// that has this text. Its other lines cause the trouble, and retry the work that it concerns.
+// A procedure is a script in which a line "<TEXT>" stands for the first block of Backup, Recovery
+// or Recipes that has this text. Its other lines cause the trouble, and retry the work that it
+// concerns. An item whose name contains "#sha256:" has a hashed key.
 type procedure struct {
 	script  string
 	edits   []string // pairs of a printed text and what an operator types instead
@@ -30,55 +31,97 @@ var procedures = map[string]procedure{
 		edits:   []string{`echo "charged invoice $1"`, `./effect "invoice $1"`},
 		effects: []string{"invoice 9 1"},
 	},
-	"power cut": {script: `
-		<echo one>
-		<idemctl ls --scope pack>
-		gzip -t a.log.gz b.log.gz`,
+	"power cut": {
+		script: `
+			echo three >'#sha256:.log'
+			<echo one>
+			: >'#sha256:.log.gz'
+			<for log in>
+			<for log in>
+			gzip -t ./*.gz`,
+		edits: []string{"gzip -kf {}", `sh -c './effect "$1"; gzip -kf "$1"' sh {}`},
+		effects: []string{
+			"a.log 1", "b.log 1", "#sha256:.log 1",
+			"b.log 1", "#sha256:.log 1", "b.log 2", "#sha256:.log 2",
+		},
 	},
 	"restore and mark": {
 		script: `
 			<idemctl snapshot backup.db>
 			<idemctl restore backup.db>
-			<idemctl run --key newsletter --mark-done>
-			idemctl run --key newsletter -- ./effect newsletter`,
-		edits:   []string{"echo 'mail sent'", "./effect newsletter"},
-		effects: []string{"newsletter 1"},
+			<--scope invite --dry-run>
+			<--scope invite --mark-done>
+			idemctl run --key newsletter$ROUND -- ./effect newsletter
+			printf '%s\n' ada bob eve | idemctl each --scope invite$ROUND -- ./effect {}`,
+		edits: []string{
+			"echo 'mail sent'", "./effect newsletter", "echo invited", "./effect",
+			"newsletter", "newsletter$ROUND", "--scope invite", "--scope invite$ROUND",
+		},
+		effects: []string{"newsletter 1", "ada 1", "bob 1", "eve 1", "newsletter 2", "ada 2", "bob 2", "eve 2"},
 	},
-	"restore and record this period": {
+	"restore and mark this period's failures": {
 		script: `
-			mail() { printf '%s\n' ada bob | idemctl each --scope mail --once-per month -- sh -c '[ -z "$DOWN" ] && ./effect "$1"' sh {}; }
-			backup() { idemctl run --key backup --once-per day -- ./effect backup; }
-			DOWN=1 mail || true
+			invite() { printf '%s\n' ada bob | idemctl each --scope invite$ROUND --once-per month -- ./send {}; }
+			news() { idemctl run --key newsletter$ROUND --once-per day -- ./send newsletter; }
+			ln -sf /bin/false send && ! invite && ! news
 			<idemctl --db idem.db snapshot>
-			mail && backup
-			scope=$(idemctl ls --prefix mail@ --limit 1 -o name | cut -d/ -f1)
-			id=$(idemctl ls --prefix run/backup@ -o name | cut -d/ -f2-)
+			ln -sf effect send && invite && news
 			idemctl restore backup.db
-			<printf '%s\n' ada bob>
-			mail && backup`,
-		edits:   []string{"mail@2026-11@UTC", `"$scope"`, "backup@2026-11-30@UTC", `"$id"`},
-		effects: []string{"ada 1", "bob 1", "backup 1"},
+			<--scope invite --mark-done>
+			invite && news`,
+		edits: []string{
+			"echo 'mail sent'", "./send newsletter", "--key newsletter", "--key newsletter$ROUND --once-per day",
+			"echo invited", "./send", "--scope invite", "--scope invite$ROUND --once-per month",
+		},
+		effects: []string{"newsletter 1", "ada 1", "bob 1", "newsletter 2", "ada 2", "bob 2"},
 	},
-	"record an earlier period": {
+	"restore and mark expired items": {
 		script: `
-			<printf '%s\n' ada bob>
-			idemctl run --key backup --once-per day -- ./effect backup`,
-		effects: []string{"backup 1"},
-	},
-	"restore and keep renewed keys": {
-		script: `
-			upload() { echo "$1$ROUND" | idemctl each --scope upload --keep-listed --retention "$2" -- ./effect; }
-			killed() { ! idemctl run --scope upload --key "killed$ROUND" --retention "$1" -- sh -c './effect stopped; kill -9 $$'; }
-			killed 1s && upload expiring 1h && upload expired 1s
+			invite() { printf '%s\n' ada bob | idemctl each --scope invite$ROUND --keep-listed --retention "$1" -- ./effect {}; }
+			remind() { idemctl run --scope invite$ROUND --key reminder --retention 1s -- ./effect reminder; }
+			remind && invite 1s
 			<idemctl --db idem.db snapshot>
-			while idemctl get "upload/expired$ROUND"; do sleep 0.2; done
+			while idemctl get invite$ROUND/bob; do sleep 0.2; done
 			idemctl restore backup.db
-			<idemctl extend --scope upload>
-			[ -z "$(idemctl ls --scope upload --expires-within 29d -o name)" ]
-			killed 30d && upload expiring 30d && upload expired 30d`,
-		effects: []string{"expiring1 1", "expired1 1", "stopped 1", "expiring2 2", "expired2 2", "stopped 2"},
+			<idemctl ls --db backup.db --state expired>
+			<--scope invite --mark-done>
+			invite 30d && remind`,
+		edits: []string{"echo invited", "./effect", "--scope invite", "--scope invite$ROUND --keep-listed"},
+		// The reminder relies on expiry, so it must run again.
+		effects: []string{"ada 1", "bob 1", "reminder 1", "reminder 1", "ada 2", "bob 2", "reminder 2", "reminder 2"},
 	},
-	"salvage":       {script: "<dd if=/dev/zero>\n<idemctl salvage>"},
+	"move a folder": {
+		script: `
+			printf '#!/bin/sh\n./effect "${1##*/}"\n' >upload.sh && chmod +x upload.sh
+			upload() { find "$PWD/$1" -type f | idemctl each --scope upload --keep-listed -- ./upload.sh {}; }
+			mkdir inbox$ROUND && touch inbox$ROUND/plain inbox$ROUND/'#sha256:' && upload inbox$ROUND
+			touch inbox$ROUND/waiting
+			<>new.txt>
+			{
+			<>new.txt>
+			} || true
+			touch scans$ROUND/later && upload scans$ROUND`,
+		edits: []string{"inbox", "inbox$ROUND", "scans", "scans$ROUND"},
+		effects: []string{
+			"plain 1", "#sha256: 1", "waiting 1", "later 1",
+			"plain 2", "#sha256: 2", "waiting 2", "later 2",
+		},
+	},
+	"redo deleted outputs": {
+		script: `
+			rm -rf photos
+			<cat >copy.sh>
+			touch photos/'#sha256:' && ls photos >photos.txt && sh copy.sh --file photos.txt
+			rm copies/'#sha256:'
+			<cat >redo.sh>
+			sh redo.sh`,
+		edits: []string{
+			"cp photos/{} copies/{}", `sh -c './effect "$1"; cp "photos/$1" copies' sh {}`,
+			"mkdir", "mkdir -p",
+		},
+		effects: []string{"a.jpg 1", "b.jpg 1", "#sha256: 1", "b.jpg 1", "#sha256: 1", "b.jpg 2", "#sha256: 2"},
+	},
+	"salvage":       {script: "<dd if=/dev/zero>\n<idemctl salvage>\n<idemctl salvage>"},
 	"reset journal": {script: "<idemctl reset-journal>"},
 	"reset clock":   {script: "<idemctl reset-clock>"},
 	"full disk":     {script: "<idemctl purge --expired>"},
@@ -86,8 +129,9 @@ var procedures = map[string]procedure{
 	"new machine": {script: `
 		if [ $ROUND = 1 ]; then
 		<idemctl snapshot move.db>
-		rm idem.db*
+		rm idem.db* && mkdir home && mv move.db home
 		fi
+		export IDEM_DB=$PWD/idem.db && cd home
 		<idemctl restore move.db>`,
 	},
 	"erase a scope": {script: `
@@ -99,25 +143,27 @@ var procedures = map[string]procedure{
 	"erase a text": {
 		script: `
 			bill() { idemctl run --key "billing$ROUND" --once-per month -- sh -c './effect billing; seq 60000; echo cus_7Hq2LmX9aB4k' >/dev/null; }
-			bill && idemctl run --scope pay --key k -- echo cus_7Hq2LmX9aB4k && grep -q cus_7Hq2LmX9aB4k idem.db
-			<idemctl ls --scope run --contains>
-			<idemctl purge --contains>
-			! idemctl get pay/k && ! grep -q cus_7Hq2LmX9aB4k idem.db && bill`,
+			refund() { idemctl run --key "refund$ROUND" --on-failure replay -- sh -c './effect refund; echo cus_7Hq2LmX9aB4k >&2; exit 3'; }
+			bill && ! refund && grep -q cus_7Hq2LmX9aB4k idem.db
+			<idemctl purge --keep-keys>
+			! grep -q cus_7Hq2LmX9aB4k idem.db
+			bill # exit status 77
+			refund # exit status 3`,
 		edits:   []string{"idemctl purge", "idemctl purge --yes"},
-		effects: []string{"billing 1", "billing 2"},
+		effects: []string{"billing 1", "refund 1", "billing 2", "refund 2"},
 	},
 	"export": {script: "<idemctl export --with-secret>\nmv new.db idem.db"},
 	"merge": {
 		script: `
-			other() { idemctl run --db "$1" --key "other$ROUND" -- ./effect other; }
-			rm -f old.db && idemctl snapshot old.db && other old.db
-			for scope in $(idemctl ls --db old.db --limit 0 -o name | cut -d/ -f1 | sort -u); do
-			<idemctl ls --db old.db>
-			done || true
-			[ -z "$(idemctl ls --id "other$ROUND" --expires-within 29d -o name)" ]
-			other idem.db`,
-		edits:   []string{"mail", `"$scope"`},
-		effects: []string{"other 1", "other 2"},
+			batch() { printf '%s\n' ada '#sha256:' | idemctl each --scope other$ROUND --input effect "$@" -- ./effect {}; }
+			watch() { idemctl run --key other$ROUND --on-change rerun "$@" -- ./effect other; }
+			daily() { idemctl run --key daily$ROUND --retention 20h "$@" -- ./effect daily; }
+			batch --db old.db --on-change rerun && watch --db old.db && daily --db old.db
+			<idemctl export --db old.db>
+			batch --accept-command --on-change accept && watch --mark-done --force && daily --mark-done --force
+			batch --on-change rerun && watch && daily
+			idemctl ls --id daily$ROUND --expires-within 21h -o name | grep -q .`,
+		effects: []string{"ada 1", "#sha256: 1", "other 1", "daily 1", "ada 2", "#sha256: 2", "other 2", "daily 2"},
 	},
 }
 
@@ -131,15 +177,15 @@ func testProcedures(t *testing.T, root, bin string) {
 	t.Parallel()
 	printed := shellBlocks(t, root, "docs/backup.md", "docs/recovery.md")
 	untested := slices.DeleteFunc(slices.Clone(printed), func(text string) bool { return !changesAStore.MatchString(text) })
+	printed = append(printed, shellBlocks(t, root, "docs/recipes.md")...)
 	for name, p := range procedures {
 		typed := strings.NewReplacer(append([]string{"billing.db", "idem.db", "main.db", "idem.db"}, p.edits...)...)
 		script := func(before, after string) string {
 			return blockReference.ReplaceAllStringFunc(p.script, func(line string) string {
 				part := blockReference.FindStringSubmatch(line)[1]
-				i := slices.IndexFunc(printed, func(text string) bool { return strings.Contains(text, part) })
-				require.NotEqual(t, -1, i, "no block has %s", part)
-				untested = slices.DeleteFunc(untested, func(text string) bool { return text == printed[i] })
-				return before + typed.Replace(printed[i]) + after
+				found := blockWith(t, printed, part)
+				untested = slices.DeleteFunc(untested, func(text string) bool { return text == found })
+				return before + typed.Replace(found) + after
 			})
 		}
 		// The second time, a command may fail. A terminal then continues with the next pasted line.
@@ -163,6 +209,12 @@ func testProcedures(t *testing.T, root, bin string) {
 		})
 	}
 	require.Empty(t, untested, "add these blocks to a procedure")
+}
+
+func blockWith(t *testing.T, blocks []string, part string) string {
+	i := slices.IndexFunc(blocks, func(text string) bool { return strings.Contains(text, part) })
+	require.NotEqual(t, -1, i, "no block has %s", part)
+	return blocks[i]
 }
 
 func shellBlocks(t *testing.T, root string, pages ...string) (texts []string) {
