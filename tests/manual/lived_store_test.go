@@ -180,9 +180,10 @@ func (s *livedStore) takeLock(g *idem.Guard) {
 	require.NoError(s.t, err)
 	held, err := locks.TryLock(s.t.Context(), "printer")
 	require.NoError(s.t, err)
-	require.Greater(s.t, held.Fence(), s.fence)
-	s.fence = held.Fence()
-	require.NoError(s.t, held.Unlock(s.t.Context()))
+	fence := held.Fence()
+	require.NoError(s.t, held.Unlock(s.t.Context())) // first, because Close would wait for the lock
+	require.Greater(s.t, fence, s.fence)
+	s.fence = fence
 }
 
 // outboxes returns one whose events wait, and one whose events are parked.
