@@ -9,8 +9,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/cmd/idemctl/internal/erasetest"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/testkit/erasetest"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 

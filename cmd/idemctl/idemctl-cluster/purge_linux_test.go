@@ -13,7 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/testkit/erasetest"
+	"github.com/idembolt/idem/cmd/idemctl/internal/erasetest"
 )
 
 func testErasure(t *testing.T, db string) {
