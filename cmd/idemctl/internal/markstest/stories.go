@@ -21,13 +21,14 @@ func stories() map[string]func(*job) {
 		"changes": doneFollowsOnChange, "inputs": doneNeedsTheInputs, "imported": importedKeys,
 		"pending": pendingRunsOnce, "command": pendingKeepsTheCommand, "count": pendingRestartsTheCount,
 		"output": pendingLosesItsOutput, "respelled": noSpellingStandsForPending, "period": marksKeepToTheirPeriod,
+		"spellings":  pendingRunsOnceInAnySpelling,
 		"unfinished": unfinishedItemsStay, "mistakes": mistakesMarkNothing, "preview": dryRunMarksNothing, "size": listKeepsItsSize,
 	}
 }
 
 func doneIsLikeARun(j *job) {
 	long := strings.Repeat("x", 300) // its key is hashed
-	require.Contains(j.t, j.mark("b "+long+" b", done, 0), "3 items: 2 marked as done, 1 skipped")
+	require.Regexp(j.t, "(?s)scope done is new.*3 items: 2 marked as done, 1 skipped", j.mark("b "+long+" b", done, 0))
 	require.Contains(j.t, j.mark("b", done, 0), "1 item: 1 skipped")
 	j.call("a b "+long, "", 0, "a")
 	require.Equal(j.t, "marked as done without running", j.get("b").Note)
@@ -35,7 +36,7 @@ func doneIsLikeARun(j *job) {
 
 	j.args = []string{"{}", "more"}
 	require.Contains(j.t, j.mark("c", done, 125), "nothing was marked")
-	j.mark("c", done+" --accept-command", 0)
+	require.NotContains(j.t, j.mark("c", done+" --accept-command", 0), "is new")
 	j.call("a b c d", "", 0, "d")
 }
 
@@ -157,6 +158,7 @@ func pendingLosesItsOutput(j *job) {
 	require.NotEmpty(j.t, j.idemctl(0, chunks))
 	j.mark("large", pending, 0)
 	require.Empty(j.t, j.idemctl(0, chunks))
+	j.idemctl(0, "purge --keep-keys $S/large --yes")
 	require.Contains(j.t, j.idemctl(3, "get $S/large"), "it is marked as pending")
 	require.NotContains(j.t, j.idemctl(3, "get $S/large --run-output"), "output of large")
 }
@@ -177,6 +179,17 @@ func noSpellingStandsForPending(j *job) {
 	j.behave("1", "")
 	j.call("", same+" --file table.csv", 1, "1 2")
 	j.call("", same+" --file table.csv", 1, "2")
+}
+
+func pendingRunsOnceInAnySpelling(j *job) {
+	j.flags, j.args = "--format csv --key {id} --on-respelled same", []string{"{id}"}
+	j.write("padded.csv", "id\n007\n")
+	j.write("plain.csv", "id\n7\n")
+	j.call("", "--file padded.csv", 0, "007")
+	require.NotContains(j.t, j.mark("id 007", pending, 0), "respelled")
+	j.call("", "--file plain.csv", 0, "7")
+	j.call("", "--file padded.csv", 0, "")
+	require.Contains(j.t, j.mark("id 7", pending, 0), "1 listed row is also done under a respelled key")
 }
 
 func marksKeepToTheirPeriod(j *job) {

@@ -39,6 +39,7 @@ type markResult struct {
 
 	absent      bool         // the item had no record
 	staleOutput bool         // the replaced record may have had chunks
+	respelled   bool         // a copy of it stands for another spelling of the row
 	unmarkable  *idem.Record // a running or interrupted attempt
 	corrupt     error
 }
@@ -80,7 +81,7 @@ func (m *marker) apply(s idem.Store, it *markedItem) (markResult, error) {
 		}
 		res, err := m.change(s, it, &rec)
 		if !errors.Is(err, idem.ErrConflict) && !errors.Is(err, idem.ErrNotFound) {
-			res.absent = rec.Version == 0
+			res.absent, res.respelled = rec.Version == 0, note.IsRespelled(rec.Note)
 			return res, err
 		}
 		if err := context.Cause(m.ctx); err != nil {
