@@ -30,7 +30,7 @@ func TestWriteKeepsItsLimitsBesideAnother(t *testing.T) {
 				if c.stopped {
 					close(stop)
 				}
-				writes := Writes{Wait: WaitOf(File{}), Stop: stop}
+				writes := Writes{Wait: WaitOf(File{}), Stop: stop, Share: true}
 				_, endOther := writes.Begin()
 				time.Sleep(c.after)
 				if c.otherEnded {
@@ -57,7 +57,7 @@ func TestWriteKeepsItsLimitsBesideAnother(t *testing.T) {
 func TestSharedContextEndsWithItsLastWrite(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		writes := Writes{Wait: WaitOf(File{})}
+		writes := Writes{Wait: WaitOf(File{}), Share: true}
 		first, endFirst := writes.Begin()
 		_, endSecond := writes.Begin()
 		endFirst()
