@@ -1,0 +1,76 @@
+//go:build unix
+
+package cli
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// rowReaders are the commands that read rows, with the column id as the key.
+var rowReaders = []string{
+	"each -q --format csv --key {id} --file FILE -- echo {id}",
+	"import FILE -q --format csv --column key=id",
+}
+
+func TestEachAndImportWarnOfRowsWithoutQuotes(t *testing.T) {
+	t.Parallel()
+	const pay = "id,amount,note\n"
+	doubt := regexp.MustCompile(`(?m)^idemctl: (line \d+ has \d+ cells|lines \d+ to \d+|line \d+ looks like a header)`)
+	for name, c := range map[string]struct{ text, want string }{
+		"shifted row":            {pay + "1,950.00,\n2,1,200.00,\n3,12.00,rent\n", "line 3 has 4 cells"},
+		"shifted first row":      {pay + "1,1,200.00,\n2,950.00,\n", "line 2 has 4 cells"},
+		"shifted last rows":      {pay + "1,950.00,\n2,1,200.00,\n3,2,000.00,\n", "line 3 has 4 cells"},
+		"shifted beyond surplus": {pay + "1,950.00,,\n2,1,200.00,,\n", "line 3 has 5 cells"},
+		"shifted far down":       {pay + "1,950.00," + strings.Repeat("\n", 200) + "2,1,200.00,\n", "line 202 has 4 cells"},
+		"same surplus":           {pay + "1,950.00,,\n2,12.00,rent,\n", ""},
+		"padded header":          {"id,amount,note,,\n1,950.00,,,\n2,12.00,rent\n", ""},
+		"repeated header":        {pay + "1,950.00,,\n" + pay + "2,12.00,rent,\n", ""},
+
+		"swallowed rows":      {"id\ttext\n1\t\"Come in.\n2\tSit, please.\n3\tHave tea.\"\n4\tShe did.\n", "lines 2 to 4"},
+		"swallowed with gap":  {"id,text,n\r\n1,\"Come in.,5\r\n\r\n2,Sit.\",6\r\n", "lines 2 to 4"},
+		"swallowed in spaces": {"id, text\n1, \"Come in.\n2, Sit.\"\n", "lines 2 to 3"},
+		"swallowed twice":     {"id;text\n1;\"a\n2;b\"\n3;\"c\n4;d\"\n", "lines 2 to 3"},
+		"address":             {"id,address,city\n1,\"12 Elm St\nApt 2\",Town\n", ""},
+		"address with a town": {"id,address\n1,\"12 Elm St\nSpringfield, IL\"\n", ""},
+		"address with commas": {"id,address,region\n1,\"12 Elm St, Apt 2\nSpringfield, Sangamon\",IL\n", ""},
+		"address first":       {"address,id\n\"12 Elm St, Apt 2\nSpringfield\",1\n", ""},
+		"JSON":                {"id,data\n1,\"{\n\"\"a\"\":1,\n\"\"b\"\":2\n}\"\n", ""},
+
+		"every kind": {
+			pay + "ID,sum,text\n1,5,\"a\n2,6,b\"\n3,1,200.00,\n",
+			"line 2 looks like a header; lines 3 to 4; line 5 has 4 cells",
+		},
+	} {
+		for _, line := range rowReaders {
+			t.Run(strings.Fields(line)[0]+"/"+name, func(t *testing.T) {
+				code, _, stderr := dryRun(t, c.text, line)
+				require.Zero(t, code, stderr)
+				var got []string
+				for _, found := range doubt.FindAllStringSubmatch(stderr, -1) {
+					got = append(got, found[1])
+				}
+				require.Equal(t, c.want, strings.Join(got, "; "), stderr)
+			})
+		}
+	}
+}
+
+func TestRowOfTheWrongWidthAdvisesQuoting(t *testing.T) {
+	t.Parallel()
+	const header = "id;address;city\n1;Elm St;Town\n"
+	for text, want := range map[string]string{
+		header + "2;Elm St; Apt 2;Town\n":                             `line 3: expected 3 columns, found 4: quote any cell that contains ";"`,
+		header + strings.Repeat("\n", 200) + "2;Elm St; Apt 2;Town\n": `line 203: expected 3 columns, found 4: quote any cell that contains ";"`,
+		header + "2;Elm St\nApt 2;Town\n":                             "line 3: expected 3 columns, found 2: quote any cell that contains a line break",
+	} {
+		for _, line := range rowReaders {
+			code, _, stderr := dryRun(t, text, line)
+			require.NotZero(t, code)
+			require.Contains(t, stderr, want)
+		}
+	}
+}
