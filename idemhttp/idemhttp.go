@@ -249,6 +249,9 @@ func (m *middleware) refuseKey(w http.ResponseWriter, r *http.Request, err error
 	bad := &idem.KeyError{Reason: idem.RejectFormat, Detail: err.Error()}
 	_ = errors.As(err, &bad)
 	m.guard.Reject(kind, bad)
+	if m.webhook {
+		m.countRejectedKey(r)
+	}
 	m.refuse(w, r, idem.Key{}, problemOf(refusal.OfKey(m.keySource(), bad)), nil)
 }
 

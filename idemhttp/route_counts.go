@@ -21,7 +21,7 @@ const (
 	otherRoutes = "*"
 	// foundInterval is how often the store learns that a route has found its key. A remote store needs a round trip for it.
 	foundInterval = time.Minute
-	// logInterval is the longest time for which requests without a key are not logged.
+	// logInterval is the longest time for which a logCount omits its events.
 	logInterval = time.Hour
 )
 
@@ -32,11 +32,29 @@ type routeTallies struct {
 }
 
 type tally struct {
-	route             string
-	keyed, keyless    uint64
-	foundAt, loggedAt time.Time
-	loggedKeyless     uint64 // the value of keyless at loggedAt
-	ownHostAt         time.Time
+	route               string
+	keyed               uint64
+	keyless, unrecorded logCount
+	foundAt, rejectedAt time.Time
+	ownHostAt           time.Time
+}
+
+// logCount counts events that are too many to log them all.
+type logCount struct {
+	total    uint64
+	logged   uint64 // the total at loggedAt
+	loggedAt time.Time
+}
+
+// add reports whether a log line is due: for the first event, and after ten times as many or
+// logInterval.
+func (c *logCount) add() bool {
+	c.total++
+	if c.total < 10*c.logged && time.Since(c.loggedAt) < logInterval {
+		return false
+	}
+	c.logged, c.loggedAt = c.total, time.Now()
+	return true
 }
 
 // update changes the tally of a route, and returns a copy of it and the result of change.
@@ -61,20 +79,15 @@ func (t *routeTallies) update(route string, change func(*tally) bool) (tally, bo
 // addKeyed reports whether the store is due to learn of it.
 func (n *tally) addKeyed() bool {
 	n.keyed++
-	if time.Since(n.foundAt) < foundInterval {
-		return false
-	}
-	n.foundAt = time.Now()
-	return true
+	return storeIsDue(&n.foundAt)
 }
 
-// addKeyless reports whether a log line is due: for the first request, and after ten times as many or logInterval.
-func (n *tally) addKeyless() bool {
-	n.keyless++
-	if n.keyless < 10*n.loggedKeyless && time.Since(n.loggedAt) < logInterval {
+// storeIsDue reports whether foundInterval has passed since last, which it then sets to now.
+func storeIsDue(last *time.Time) bool {
+	if time.Since(*last) < foundInterval {
 		return false
 	}
-	n.loggedKeyless, n.loggedAt = n.keyless, time.Now()
+	*last = time.Now()
 	return true
 }
 
@@ -90,21 +103,44 @@ func (m *middleware) countKeyed(route string) {
 
 // countKeyless counts a request that passes without a key.
 func (m *middleware) countKeyless(r *http.Request) {
-	n, due := m.tallies.update(m.route(r), (*tally).addKeyless)
+	n, due := m.tallies.update(m.route(r), func(n *tally) bool { return n.keyless.add() })
 	var warning error
 	if due {
 		source, level := m.keySource(), slog.LevelInfo // clients may omit the standard header, and it cannot be mistyped
 		if !strings.EqualFold(source, HeaderKey) {
 			level = slog.LevelWarn
 			warning = fmt.Errorf("route %q passes requests that have no %s without protection: %d of %d so far",
-				n.route, source, n.keyless, n.keyless+n.keyed)
+				n.route, source, n.keyless.total, n.keyless.total+n.keyed)
 		}
 		if m.logger != nil {
 			m.logger.LogAttrs(context.WithoutCancel(r.Context()), level, "request passed without a key",
-				slog.String("route", n.route), slog.String("key_source", source), slog.Uint64("keyless", n.keyless), slog.Uint64("keyed", n.keyed))
+				slog.String("route", n.route), slog.String("key_source", source), slog.Uint64("keyless", n.keyless.total), slog.Uint64("keyed", n.keyed))
 		}
 	}
 	m.countRoute(n.route, idem.EventUnprotected, warning)
+}
+
+// countRejectedKey makes the route of a webhook known to the store, so that doctor can name it even
+// if it never finds its key.
+func (m *middleware) countRejectedKey(r *http.Request) {
+	if n, due := m.tallies.update(m.route(r), func(n *tally) bool { return storeIsDue(&n.rejectedAt) }); due {
+		m.countRoute(n.route, idem.EventReleased, nil)
+	}
+}
+
+// countUnrecorded counts a webhook's answer that is neither an error nor the route's success. The
+// handler has probably done its work, and no record shows that.
+func (m *middleware) countUnrecorded(r *http.Request, route string, status int) {
+	const problem = "webhook answer is not the route's success, so each redelivery runs the handler again"
+	n, due := m.tallies.update(route, func(n *tally) bool { return n.unrecorded.add() })
+	switch {
+	case !due:
+	case m.logger != nil:
+		m.logger.LogAttrs(context.WithoutCancel(r.Context()), slog.LevelWarn, problem,
+			slog.String("route", n.route), slog.Int("status", status), slog.Uint64("unrecorded", n.unrecorded.total))
+	default: // the guard may have a logger
+		m.countRoute(n.route, idem.EventExecuted, fmt.Errorf("%s: route %q, status %d, %d so far", problem, n.route, status, n.unrecorded.total))
+	}
 }
 
 // countMismatch counts a webhook delivery whose key was used with other content. It is logged like every rejection.

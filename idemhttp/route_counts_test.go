@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -107,4 +108,73 @@ func TestKeylessRequestsAreLoggedSparingly(t *testing.T) {
 		require.Contains(t, ofMiddleware.String(), "route=/a key_source=id keyless=151 keyed=1\n")
 		require.Contains(t, ofGuard.String(), "151 of 152")
 	})
+}
+
+func TestUnrecordedAnswersOfAWebhookAreLogged(t *testing.T) {
+	t.Parallel()
+	byBody := idemhttp.Webhook(func(_ int, body []byte) bool { return string(body) == "success" })
+	for name, c := range map[string]struct {
+		route  idemhttp.Option
+		status int
+		lines  int
+	}{
+		"redirect":           {idemhttp.Webhook(nil), http.StatusFound, 4},
+		"repeating redirect": {idemhttp.Webhook(nil), http.StatusTemporaryRedirect, 4},
+		"another body":       {byBody, http.StatusOK, 4},
+		"success":            {idemhttp.Webhook(nil), http.StatusOK, 0},
+		"rejection":          {byBody, http.StatusBadRequest, 0},
+		"no webhook":         {idemhttp.MaxWait(0), http.StatusTemporaryRedirect, 0},
+	} {
+		for _, logsItself := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, "/", logsItself), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					var log bytes.Buffer
+					handler := slog.NewTextHandler(&log, nil)
+					g, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}), idem.WithLogger(handler))
+					require.NoError(t, err)
+					defer func() { require.NoError(t, g.Close()) }()
+					opts := []idemhttp.Option{c.route, idemhttp.Route(func(*http.Request) string { return "/hook" })}
+					if logsItself {
+						opts = append(opts, idemhttp.Logger(slog.New(handler)))
+					}
+					protect, err := idemhttp.New(g, func(*http.Request) (string, error) { return "hooks", nil }, opts...)
+					require.NoError(t, err)
+					h := protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "private", c.status) }))
+					for n := range 152 {
+						if n == 150 {
+							time.Sleep(time.Hour)
+						}
+						r := httptest.NewRequest(http.MethodPost, "/hook", strings.NewReader("private"))
+						r.Header.Set(idemhttp.HeaderKey, "event-1")
+						h.ServeHTTP(httptest.NewRecorder(), r)
+					}
+					line := regexp.MustCompile(fmt.Sprintf(`level=WARN.*runs the handler again.*route.*/hook.*status.%d`, c.status))
+					require.Len(t, line.FindAllString(log.String(), -1), c.lines, log.String())
+					require.NotContains(t, log.String(), "private")
+				})
+			})
+		}
+	}
+}
+
+func TestWebhookThatRejectsItsKeysIsKnownToTheStore(t *testing.T) {
+	t.Parallel()
+	g, err := idem.Open(filepath.Join(t.TempDir(), "idem.db"))
+	require.NoError(t, err)
+	defer func() { require.NoError(t, g.Close()) }()
+	for route, kind := range map[string]idemhttp.Option{"/hook": idemhttp.Webhook(nil), "/api": idemhttp.MaxWait(0)} {
+		protect, err := idemhttp.New(g, func(*http.Request) (string, error) { return "hooks", nil },
+			kind, idemhttp.KeyHeader("X-Event"), idemhttp.Route(func(*http.Request) string { return route }))
+		require.NoError(t, err)
+		protect(http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, route, nil))
+	}
+	store, err := g.BoltStore()
+	require.NoError(t, err)
+	hours, err := store.History(t.Context())
+	require.NoError(t, err)
+	var routes []idem.RouteCounts
+	for _, hour := range hours {
+		routes = append(routes, hour.Routes...)
+	}
+	require.Equal(t, []idem.RouteCounts{{Route: "/hook", KeySource: "X-Event"}}, routes)
 }

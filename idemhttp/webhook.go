@@ -8,7 +8,8 @@ import (
 )
 
 // Webhook records only success. Any other response releases the key, so a redelivery reaches the handler and a request
-// with a bad signature does not occupy the id of a real event.
+// with a bad signature does not occupy the id of a real event. Such a response with a status below 400 is logged, at a
+// limited rate, because its handler has probably done the work.
 //
 // accepted reports whether a response is a success; nil accepts any 2xx. It receives the decompressed body, which it
 // must not change or keep, and may be called concurrently.

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -191,4 +192,46 @@ func TestDoctorReportsTheOwnAddressInAKey(t *testing.T) {
 	_, log := f.end(t)
 	require.Equal(t, len(want), strings.Count(log, "own address"), log)
 	require.ElementsMatch(t, want, routeFindings(t, s), "stopped")
+}
+
+func TestDoctorNamesTheWebhookThatRejectsItsKeys(t *testing.T) {
+	t.Parallel()
+	s, service := newShop(t), httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(service.Close)
+	f := s.proxy(service.URL, "--scope", "hooks", "--route", "/api",
+		"--route", "/typo webhook=true key-fields=messageId", "--route", "/right webhook=true key-fields=MessageId")
+	doctor := func() string {
+		_, out, _ := s.run("doctor")
+		return out
+	}
+	deliver(t, f.url+"/api", "{}", 1)
+	deliver(t, f.url+"/right", "{}", 1)
+	deliver(t, f.url+"/right", `{"MessageId":"m1"}`, 1)
+	require.Contains(t, doctor(), "For a webhook, compare the route's key-fields or key-header")
+	deliver(t, f.url+"/typo", `{"MessageId":"m1"}`, 3)
+	require.Contains(t, doctor(), "  Route /typo never found its key in messageId: compare the route's key-fields")
+}
+
+func TestWebhookThatRunsAgainIsVisible(t *testing.T) {
+	t.Parallel()
+	var effects atomic.Int32
+	s, service := newShop(t), httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		effects.Add(1)
+		_, _ = fmt.Fprint(w, "private")
+	}))
+	t.Cleanup(service.Close)
+	f := s.proxy(service.URL, "--scope", "hooks", "--route", "/hook key-fields=id webhook=true success-body=success")
+	deliver(t, f.url+"/hook", `{"id":"1"}`, 12)
+	require.EqualValues(t, 12, effects.Load())
+	require.NoError(t, f.Process.Signal(syscall.SIGTERM))
+	_, log := f.end(t)
+	require.Equal(t, 2, strings.Count(log, `runs the handler again" route=/hook status=200`), log)
+	require.NotContains(t, log, "private")
+
+	_, doctor, _ := s.run("doctor")
+	require.Contains(t, doctor, "runs again on each retry")
+	_, command, _ := strings.Cut(doctor, "    idemctl ")
+	command, _, _ = strings.Cut(command, "\n")
+	_, shown, _ := s.run(strings.Fields(command)...)
+	require.Contains(t, shown, "hooks\t12\t")
 }

@@ -10,7 +10,7 @@ import (
 
 // Scope is the scope of the events' keys. Their kind is EventExecuted if the key was found, EventUnprotected if it was
 // not, and EventMismatch for a webhook's mismatch. EventRejected counts a signature that was not accepted, and EventReleased
-// ends a series of those. EventInProgress counts a request that missed the route only by its host, and EventReplayed
+// is a request that got past that check, which ends a series of those. EventInProgress counts a request that missed the route only by its host, and EventReplayed
 // reports a key with the server's own address as its host.
 const Scope = "idem.route"
 

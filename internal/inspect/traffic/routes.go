@@ -65,5 +65,5 @@ func (r Route) NeverKeyed(all []Route) bool {
 	corrected := func(other Route) bool {
 		return r.Route != "" && other.Route == r.Route && other.KeyFound && !other.Last.Before(r.Last)
 	}
-	return r.Keyless > 0 && !r.KeyFound && !slices.ContainsFunc(all, corrected)
+	return !r.KeyFound && !slices.ContainsFunc(all, corrected)
 }

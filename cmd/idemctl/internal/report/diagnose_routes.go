@@ -18,7 +18,7 @@ const standardKeyHeader = "Idempotency-Key"
 
 // diagnoseRoutes looks for HTTP routes that do not protect their requests.
 func diagnoseRoutes(a *app.App, f *findings, s *statistics) {
-	routes := traffic.ByRoute(s.datedHistory(), traffic.Fortnight(s.historyEnd()))
+	routes := s.routes()
 	for _, r := range routes {
 		if r.Keyless > 1 && r.NeverKeyed(routes) { // one may be the sender's verification of a new route
 			reportKeyless(f, r)
