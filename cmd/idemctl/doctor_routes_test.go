@@ -208,8 +208,9 @@ func TestDoctorNamesTheWebhookThatRejectsItsKeys(t *testing.T) {
 	deliver(t, f.url+"/right", "{}", 1)
 	deliver(t, f.url+"/right", `{"MessageId":"m1"}`, 1)
 	require.Contains(t, doctor(), "For a webhook, compare the route's key-fields or key-header")
+	require.NotContains(t, doctor(), "never found")
 	deliver(t, f.url+"/typo", `{"MessageId":"m1"}`, 3)
-	require.Contains(t, doctor(), "  Route /typo never found its key in messageId: compare the route's key-fields")
+	require.Contains(t, doctor(), "Route /typo never found its key in messageId.")
 }
 
 func TestWebhookThatRunsAgainIsVisible(t *testing.T) {

@@ -23,26 +23,29 @@ func TestEachAndImportWarnOfRowsWithoutQuotes(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"shifted row":            {pay + "1,950.00,\n2,1,200.00,\n3,12.00,rent\n", "line 3 has 4 cells"},
 		"shifted first row":      {pay + "1,1,200.00,\n2,950.00,\n", "line 2 has 4 cells"},
-		"shifted last rows":      {pay + "1,950.00,\n2,1,200.00,\n3,2,000.00,\n", "line 3 has 4 cells"},
+		"shifted last rows":      {pay + "1,950.00,\n2,1,200.00,\n3,2,000.00,\n", "line 3 has 4 cells; line 4 has 4 cells"},
 		"shifted beyond surplus": {pay + "1,950.00,,\n2,1,200.00,,\n", "line 3 has 5 cells"},
 		"shifted far down":       {pay + "1,950.00," + strings.Repeat("\n", 200) + "2,1,200.00,\n", "line 202 has 4 cells"},
 		"same surplus":           {pay + "1,950.00,,\n2,12.00,rent,\n", ""},
 		"padded header":          {"id,amount,note,,\n1,950.00,,,\n2,12.00,rent\n", ""},
 		"repeated header":        {pay + "1,950.00,,\n" + pay + "2,12.00,rent,\n", ""},
 
-		"swallowed rows":      {"id\ttext\n1\t\"Come in.\n2\tSit, please.\n3\tHave tea.\"\n4\tShe did.\n", "lines 2 to 4"},
-		"swallowed with gap":  {"id,text,n\r\n1,\"Come in.,5\r\n\r\n2,Sit.\",6\r\n", "lines 2 to 4"},
-		"swallowed in spaces": {"id, text\n1, \"Come in.\n2, Sit.\"\n", "lines 2 to 3"},
-		"swallowed twice":     {"id;text\n1;\"a\n2;b\"\n3;\"c\n4;d\"\n", "lines 2 to 3"},
-		"address":             {"id,address,city\n1,\"12 Elm St\nApt 2\",Town\n", ""},
-		"address with a town": {"id,address\n1,\"12 Elm St\nSpringfield, IL\"\n", ""},
-		"address with commas": {"id,address,region\n1,\"12 Elm St, Apt 2\nSpringfield, Sangamon\",IL\n", ""},
-		"address first":       {"address,id\n\"12 Elm St, Apt 2\nSpringfield\",1\n", ""},
-		"JSON":                {"id,data\n1,\"{\n\"\"a\"\":1,\n\"\"b\"\":2\n}\"\n", ""},
+		"swallowed rows":       {"id\ttext\n1\t\"Come in.\n2\tSit, please.\n3\tHave tea.\"\n4\tShe did.\n", "lines 2 to 4"},
+		"swallowed with gap":   {"id,text,n\r\n1,\"Come in.,5\r\n\r\n2,Sit.\",6\r\n", "lines 2 to 4"},
+		"swallowed in spaces":  {"id, text\n1, \"Come in.\n2, Sit.\"\n", "lines 2 to 3"},
+		"swallowed twice":      {"id;text\n1;\"a\n2;b\"\n3;\"c\n4;d\"\n", "lines 2 to 3; lines 4 to 5"},
+		"swallowed, one odd":   {"id,name,note\n1,a,\"urgent\n2,b,ok\n3,c,late, call\n4,d,27\"\n", "lines 2 to 5"},
+		"text, one like a row": {"id,note\n1,\"Prices:\n1,200 for A\nand so on\"\n", ""},
+		"address":              {"id,address,city\n1,\"12 Elm St\nApt 2\",Town\n", ""},
+		"address with a town":  {"id,address\n1,\"12 Elm St\nSpringfield, IL\"\n", ""},
+		"address with commas":  {"id,address,region\n1,\"12 Elm St, Apt 2\nSpringfield, Sangamon\",IL\n", ""},
+		"address first":        {"address,id\n\"12 Elm St, Apt 2\nSpringfield\",1\n", ""},
+		"JSON":                 {"id,data\n1,\"{\n\"\"a\"\":1,\n\"\"b\"\":2\n}\"\n", ""},
 
 		"every kind": {
-			pay + "ID,sum,text\n1,5,\"a\n2,6,b\"\n3,1,200.00,\n",
-			"line 2 looks like a header; lines 3 to 4; line 5 has 4 cells",
+			pay + "ID,sum,text\n1,1,0,\n2,1,0,\n3,1,0,\n4,1,0,\n5,1,0,\n6,1,0,\n7,5,\"a\n8,6,b\"\n",
+			"line 2 looks like a header; line 3 has 4 cells; line 4 has 4 cells; line 5 has 4 cells; line 6 has 4 cells; line 7 has 4 cells; " +
+				"lines 9 to 10",
 		},
 	} {
 		for _, line := range rowReaders {
