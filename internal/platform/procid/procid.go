@@ -147,7 +147,7 @@ func (id ID) Liveness() Liveness {
 // Clock names the monotonic clock of the machine, which Uptime reads. Who gets the same
 // name reads the same clock, in whatever process. Nobody can set it; it stands still
 // while the machine sleeps, and starts anew, under another name, with every boot. The
-// name is "" where Self can tell no more than a pid.
+// name is "" where the system does not identify the boot, as outside Linux and macOS.
 func Clock() string { return clock() }
 
 // Uptime returns what the clock shows that Clock names, and is as fast as time.Now.

@@ -1,0 +1,127 @@
+//go:build unix
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// mac is a machine of .ci/imitated-mac, which a test can put to sleep.
+type mac struct {
+	*shop
+	asleep time.Duration
+}
+
+// These settings of the environment decide whether a process gets the machine's clocks. One without
+// them treats the store as release 18 does.
+const (
+	withClocks    = "IDEM_MAC_SANDBOX="
+	withoutClocks = "IDEM_MAC_SANDBOX=1"
+)
+
+func newMac(t *testing.T) *mac {
+	if os.Getenv("IDEM_IMITATED_MAC") == "" {
+		t.Skip("only .ci/imitated-mac can let the machine sleep")
+	}
+	t.Parallel()
+	return &mac{shop: newShop(t)}
+}
+
+func (m *mac) sleep(d time.Duration) {
+	m.asleep += d
+	require.NoError(m.t, os.WriteFile(filepath.Join(m.dir, "next"), make([]byte, m.asleep/time.Second), 0o600))
+	require.NoError(m.t, os.Rename(filepath.Join(m.dir, "next"), filepath.Join(m.dir, "asleep")))
+}
+
+// job starts a call of idemctl whose command logs its start. The first one to start runs until
+// the file "gate" exists.
+func (m *mac) job(clocks string, call ...string) *child {
+	const script = `echo started >>log; mkdir first || exit 0; echo running; until [ -e gate ]; do sleep 0.02; done`
+	env := []string{"IDEM_MAC_SLEEP=" + filepath.Join(m.dir, "asleep"), clocks, "idemctl", "--lock-timeout", "1m"}
+	return m.startProgram("env", slices.Concat(env, call, []string{"--", "sh", "-c", script, "sh"})...)
+}
+
+func (m *mac) ends(c *child, want, starts int) {
+	m.t.Helper()
+	code, _ := c.end(m.t)
+	require.Equal(m.t, want, code, c.err)
+	require.Len(m.t, m.lines("log"), starts, c.err)
+}
+
+func (m *mac) letJobsEnd() {
+	require.NoError(m.t, os.WriteFile(filepath.Join(m.dir, "gate"), nil, 0o600))
+}
+
+func TestSleepRunsNoJobTwice(t *testing.T) {
+	for name, call := range map[string][]string{
+		"run":       {"run", "--key", "backup"},
+		"run again": {"run", "--key", "backup", "--on-interrupted", "rerun"},
+		"each":      {"each", "--scope", "backup", "--file", "list", "--wait", "0", "--line-buffer", "--on-interrupted", "rerun"},
+	} {
+		for _, asleep := range []time.Duration{30 * time.Minute, 45 * 24 * time.Hour} {
+			t.Run(name+"/"+asleep.String(), func(t *testing.T) {
+				m := newMac(t)
+				require.NoError(t, os.WriteFile(filepath.Join(m.dir, "list"), []byte("item\n"), 0o600))
+				first := m.job(withClocks, call...)
+				first.line(t)
+				m.sleep(asleep)
+				m.ends(m.job(withClocks, call...), 75, 1)
+				m.letJobsEnd()
+				m.ends(first, 0, 1)
+				m.ends(m.job(withClocks, call...), 0, 1)
+			})
+		}
+	}
+}
+
+// A record expires when its retention has passed, and no sooner, whichever process wrote the file last.
+func TestSleepCountsOnceTowardsARetention(t *testing.T) {
+	for name, order := range map[string][]string{
+		"upgraded":    {withoutClocks, withClocks, withClocks, withClocks},
+		"alternating": {withoutClocks, withClocks, withoutClocks, withClocks},
+		"downgraded":  {withClocks, withoutClocks, withClocks, withoutClocks},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMac(t)
+			m.letJobsEnd()
+			starts := 0
+			for i, clocks := range order {
+				m.sleep(10 * time.Hour)
+				if i == 0 || i == 3 { // 30 hours apart
+					starts++
+				}
+				m.ends(m.job(clocks, "run", "--key", "daily", "--retention", "21h"), 0, starts)
+				starts++
+				m.ends(m.job(clocks, "run", "--key", "writer", "--force"), 0, starts)
+			}
+		})
+	}
+}
+
+func TestOutcomeAfterASleepLastsInASharedFile(t *testing.T) {
+	for name, c := range map[string]struct{ running, other string }{
+		"old job": {withoutClocks, withClocks},
+		"new job": {withClocks, withoutClocks},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMac(t)
+			call := []string{"run", "--key", "backup"}
+			first := m.job(c.running, call...)
+			first.line(t)
+			m.ends(m.job(c.other, call...), 75, 1)
+			m.ends(m.job(c.other, "run", "--key", "writer"), 0, 2)
+			m.sleep(10 * time.Hour)
+			m.letJobsEnd()
+			m.ends(first, 0, 2)
+			m.sleep(23 * time.Hour)
+			m.ends(m.job(c.other, call...), 0, 2)
+			m.ends(m.job(c.running, call...), 0, 2)
+		})
+	}
+}
