@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/admin"
 )
 
 // mac is a machine of .ci/imitated-mac, which a test can put to sleep.
@@ -30,21 +33,36 @@ func newMac(t *testing.T) *mac {
 		t.Skip("only .ci/imitated-mac can let the machine sleep")
 	}
 	t.Parallel()
-	return &mac{shop: newShop(t)}
+	m := &mac{shop: newShop(t)}
+	require.NoError(t, os.WriteFile(filepath.Join(m.dir, "asleep"), nil, 0o600))
+	return m
 }
 
 func (m *mac) sleep(d time.Duration) {
 	m.asleep += d
-	require.NoError(m.t, os.WriteFile(filepath.Join(m.dir, "next"), make([]byte, m.asleep/time.Second), 0o600))
-	require.NoError(m.t, os.Rename(filepath.Join(m.dir, "next"), filepath.Join(m.dir, "asleep")))
+	require.NoError(m.t, os.Truncate(filepath.Join(m.dir, "asleep"), int64(m.asleep/time.Second)))
+}
+
+// idemctl starts idemctl on the machine.
+func (m *mac) idemctl(clocks string, args ...string) *child {
+	env := []string{"IDEM_MAC_SLEEP=" + filepath.Join(m.dir, "asleep"), clocks, "idemctl", "--lock-timeout", "1m"}
+	return m.startProgram("env", slices.Concat(env, args)...)
+}
+
+// serve lets a service hold the store, so that jobs go through its socket.
+func (m *mac) serve() {
+	m.idemctl(withClocks, "proxy", "--listen", "127.0.0.1:0", "--to", "http://127.0.0.1:1", "--scope", "unused")
+	require.Eventually(m.t, func() bool {
+		_, err := os.Stat(filepath.Join(m.dir, "idem.db"+admin.SocketSuffix))
+		return err == nil
+	}, time.Minute, 10*time.Millisecond)
 }
 
 // job starts a call of idemctl whose command logs its start. The first one to start runs until
 // the file "gate" exists.
 func (m *mac) job(clocks string, call ...string) *child {
 	const script = `echo started >>log; mkdir first || exit 0; echo running; until [ -e gate ]; do sleep 0.02; done`
-	env := []string{"IDEM_MAC_SLEEP=" + filepath.Join(m.dir, "asleep"), clocks, "idemctl", "--lock-timeout", "1m"}
-	return m.startProgram("env", slices.Concat(env, call, []string{"--", "sh", "-c", script, "sh"})...)
+	return m.idemctl(clocks, slices.Concat(call, []string{"--", "sh", "-c", script, "sh"})...)
 }
 
 func (m *mac) ends(c *child, want, starts int) {
@@ -64,13 +82,20 @@ func TestSleepRunsNoJobTwice(t *testing.T) {
 		"run again": {"run", "--key", "backup", "--on-interrupted", "rerun"},
 		"each":      {"each", "--scope", "backup", "--file", "list", "--wait", "0", "--line-buffer", "--on-interrupted", "rerun"},
 	} {
-		for _, asleep := range []time.Duration{30 * time.Minute, 45 * 24 * time.Hour} {
-			t.Run(name+"/"+asleep.String(), func(t *testing.T) {
+		const short, long = 30 * time.Minute, 45 * 24 * time.Hour
+		for _, c := range []struct {
+			asleep time.Duration
+			served bool
+		}{{short, false}, {long, false}, {short, true}, {long, true}} {
+			t.Run(fmt.Sprintf("%s/%s/served=%t", name, c.asleep, c.served), func(t *testing.T) {
 				m := newMac(t)
+				if c.served {
+					m.serve()
+				}
 				require.NoError(t, os.WriteFile(filepath.Join(m.dir, "list"), []byte("item\n"), 0o600))
 				first := m.job(withClocks, call...)
 				first.line(t)
-				m.sleep(asleep)
+				m.sleep(c.asleep)
 				m.ends(m.job(withClocks, call...), 75, 1)
 				m.letJobsEnd()
 				m.ends(first, 0, 1)
