@@ -175,7 +175,7 @@ func (l *lease) stop() (Record, error) {
 	l.forgetOwner()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if loss := l.ownerLoss.Load(); loss != nil && !l.ended {
+	if loss := l.ownerLoss.Load(); loss != nil {
 		l.lose(loss.err, loss.takeover)
 	}
 	l.ended = true
