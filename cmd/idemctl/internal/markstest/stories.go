@@ -66,7 +66,8 @@ func doneReplacesFailures(j *job) {
 	j.behave("retryable", "exit 1")
 	j.call("permanent", "--on-failure replay", 1, "permanent")
 	j.call("retryable", "", 1, "retryable")
-	require.Contains(j.t, j.mark("permanent retryable", done+" -o json", 0), `"marked":2`)
+	require.Contains(j.t, j.mark("permanent retryable", done+" -o json", 0), `"list_items":2,"remaining":0`)
+	require.Contains(j.t, j.mark("other", done+" -o json", 0), `"marked":1`)
 	j.call("permanent retryable", "", 0, "")
 }
 
@@ -118,6 +119,7 @@ func pendingRunsOnce(j *job) {
 	require.Equal(j.t, []string{"retryable", "marked as pending"}, []string{marked.State, marked.Error})
 	require.WithinDuration(j.t, before.ExpiresAt, marked.ExpiresAt, time.Second)
 	require.Contains(j.t, j.mark("c b", pending, 0), "2 items: 2 skipped")
+	require.Contains(j.t, j.mark("a", pending+" --dry-run", 0), "1 would be marked as pending")
 
 	j.call("a b c d", "--limit 1", 0, "b")
 	j.call("a b c d", "", 0, "c")
@@ -237,6 +239,9 @@ func mistakesMarkNothing(j *job) {
 	j.call("old new", "", 0, "new")
 
 	j.fromFile("list", pending+" --file list", 0)
+	j.write("one", "old\n")
+	j.mark("", done+" --file one", 0) // its standard input is /dev/null
+	j.mark("old", pending+" --file -", 0)
 	j.mark("old", done+" --file -", 0)
 	j.call("old new", "", 0, "new")
 }
@@ -262,7 +267,8 @@ func dryRunMarksNothing(j *job) {
 	j.call("b a", "", 0, "b a")
 	require.Equal(j.t, []string{"z", "c"}, previewed("z a c z", done))
 	require.Equal(j.t, []string{"b", "a"}, previewed("b a b", pending))
-	j.call("a b c z", "", 0, "c z")
+	require.Empty(j.t, j.mark("c", done+" -q", 0), "only a dry run prints commands")
+	j.call("a b c z", "", 0, "z")
 }
 
 func listKeepsItsSize(j *job) {
