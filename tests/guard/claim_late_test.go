@@ -121,6 +121,13 @@ func (s *readOnce) Get(ctx context.Context, key idem.Key) (idem.Record, error) {
 	return rec, err
 }
 
+func (s *readOnce) Create(ctx context.Context, rec idem.Record) (idem.Record, error) {
+	if s.read {
+		return idem.Record{}, idem.ErrUnavailable
+	}
+	return s.Store.Create(ctx, rec)
+}
+
 // TestRereadFails: a key that was seen interrupted stays so. A store error would let an adapter that fails open run the work.
 func TestRereadFails(t *testing.T) {
 	t.Parallel()
@@ -131,4 +138,5 @@ func TestRereadFails(t *testing.T) {
 	require.NoError(t, err)
 	_, err = idem.Do(t.Context(), g, order, nil, mustNotRun[int](t))
 	require.ErrorIs(t, err, idem.ErrInterrupted)
+	require.NotErrorIs(t, err, idem.ErrUnavailable)
 }

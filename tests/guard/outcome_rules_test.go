@@ -39,6 +39,7 @@ func TestOutcomeOfCausesAndJoins(t *testing.T) {
 	plain, other, timeout := errors.New("plain"), errors.New("other"), context.DeadlineExceeded
 	failed, interrupted := &idem.FailedError{}, &idem.InterruptedError{}
 	retryable, declined, lost := idem.Retryable(other), idem.Permanent(other), idem.Unknown(other)
+	abandoned := idem.Retryable(context.Canceled)
 	refused := posted(&net.OpError{Op: "dial", Err: plain})
 	always := func(o idem.Outcome) idem.Classifier { return func(error) idem.Outcome { return o } }
 	// byWrapper judges network errors itself, and leaves the others to the default.
@@ -67,6 +68,7 @@ func TestOutcomeOfCausesAndJoins(t *testing.T) {
 		"another network error":     {cause: other, err: refused, do: nothing, tx: nothing},
 		"request cut off":           {cause: plain, err: fmt.Errorf("charge: %w", posted(plain)), do: unknown, tx: nothing},
 		"the cause's Retryable":     {cause: retryable, err: posted(retryable), do: unknown, tx: nothing},
+		"a marked context error":    {cause: abandoned, err: posted(abandoned), do: unknown, tx: nothing},
 		"the cause's Permanent":     {cause: declined, err: posted(declined), do: unknown, tx: nothing},
 		"the function's Retryable":  {cause: plain, err: idem.Retryable(posted(plain)), do: nothing, tx: nothing},
 		"the function's Permanent":  {cause: plain, err: idem.Permanent(posted(plain)), do: permanent, tx: permanent},
@@ -80,6 +82,7 @@ func TestOutcomeOfCausesAndJoins(t *testing.T) {
 		"timeout and refusal":        {err: os.ErrDeadlineExceeded, joined: refused, do: unknown, tx: nothing},
 		"a marked timeout":           {err: idem.Retryable(timeout), joined: plain, do: nothing, tx: nothing},
 		"cut off and refusal":        {cause: other, err: posted(other), joined: refused, do: unknown, tx: nothing},
+		"cut off and interruption":   {cause: plain, err: posted(plain), joined: interrupted, do: unknown, tx: unknown},
 		"cut off and Retryable":      {cause: plain, err: posted(plain), joined: retryable, do: unknown, tx: nothing},
 		"cut off and Permanent":      {cause: plain, err: posted(plain), joined: declined, do: unknown, tx: permanent},
 
@@ -87,6 +90,7 @@ func TestOutcomeOfCausesAndJoins(t *testing.T) {
 		"classifier: joined Unknown":    {err: lost, joined: interrupted, classify: always(nothing), do: unknown, tx: unknown},
 		"classifier: labelled mark":     {err: plain, joined: retryable, classify: always(unknown), do: nothing, tx: nothing},
 		"classifier: harmless timeout":  {err: timeout, joined: retryable, classify: always(nothing), do: nothing, tx: nothing},
+		"classifier: final timeout":     {err: posted(os.ErrDeadlineExceeded), classify: byWrapper(permanent), do: permanent, tx: permanent},
 		"classifier: harmless cause":    {cause: plain, err: posted(plain), classify: always(nothing), do: nothing, tx: nothing},
 		"classifier: unknown overrides": {cause: plain, err: posted(plain), classify: byWrapper(permanent), do: unknown, tx: nothing},
 		"classifier: interrupted cause": {cause: interrupted, err: posted(interrupted), classify: byWrapper(nothing), do: unknown, tx: nothing},
