@@ -71,7 +71,7 @@ func TestRetryAfterOfOthers(t *testing.T) {
 	busy := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }
 	late := func(w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
-		w.Header().Set("Retry-After", "1")
+		w.Header().Set("Retry-After", "2") // the value set around it would not count as its own
 		busy(w, r)
 	}
 	for name, handler := range map[string]http.HandlerFunc{"set around the middleware": busy, "set too late": late} {
