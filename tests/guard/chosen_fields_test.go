@@ -2,6 +2,8 @@ package guard_test
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -68,4 +70,59 @@ func TestChosenNameThatIsNotEncoded(t *testing.T) {
 	require.ErrorIs(t, err, idem.ErrInvalidInput, "all inputs would match")
 	_, err = idem.Do(t.Context(), g, order, input, returns(1, nil), idem.WithIgnoreFields("it's"))
 	require.NoError(t, err, "releases accept it")
+}
+
+// The record has no part with the name of such a field, but the call has not left that field out.
+func TestChosenFieldWithoutItsOwnPartIsCompared(t *testing.T) {
+	t.Parallel()
+	for field, others := range map[string]int{strings.Repeat("z", 65): 0, "z": 70} {
+		g, input := memoryGuard(t), map[string]int{"a": 1, field: 1}
+		for i := range others {
+			input[fmt.Sprint("m", i)] = i
+		}
+		_, err := idem.Do(t.Context(), g, order, input, returns(1, nil))
+		require.NoError(t, err)
+		input[field]++
+		_, err = idem.Do(t.Context(), g, order, input, mustNotRun[int](t), idem.WithCompareFields("a", field))
+		require.ErrorIs(t, err, idem.ErrMismatch, field)
+	}
+}
+
+func TestFieldsOfAnotherKindAreNotLeftOut(t *testing.T) {
+	t.Parallel()
+	g := memoryGuard(t)
+	_, err := idem.Do(t.Context(), g, order, map[string]int{"id": 1, "amount": 5}, returns(1, nil), idem.WithKind("charge"))
+	require.NoError(t, err)
+	_, err = idem.Do(t.Context(), g, order, map[string]int{"id": 1}, mustNotRun[int](t), idem.WithKind("refund"), idem.WithCompareFields("id"))
+	require.ErrorIs(t, err, idem.ErrMismatch)
+}
+
+func TestChosenFieldThatShowsNothingIsRefused(t *testing.T) {
+	t.Parallel()
+	type money struct{ cents int }
+	_, err := idem.Do(t.Context(), memoryGuard(t), order, struct{ Price money }{money{5}}, mustNotRun[int](t), idem.WithCompareFields("Price"))
+	require.ErrorIs(t, err, idem.ErrInvalidInput, "all prices would match")
+}
+
+func TestChosenFieldsOfNoInputChangeNothing(t *testing.T) {
+	t.Parallel()
+	g := memoryGuard(t)
+	_, err := idem.Do(t.Context(), g, order, nil, returns(1, nil))
+	require.NoError(t, err)
+	_, err = idem.Do(t.Context(), g, order, nil, mustNotRun[int](t), idem.WithIgnoreFields("attempt"), idem.WithRerunOnChange())
+	require.NoError(t, err)
+}
+
+func TestPromotedFieldIsComparedBesideAnIgnoredOne(t *testing.T) {
+	t.Parallel()
+	type price struct{ Amount, Attempt int }
+	type purchase struct {
+		ID    int
+		price `json:"price"`
+	}
+	g, opts := memoryGuard(t), []idem.CallOption{idem.WithCompareFields("ID", "Amount"), idem.WithIgnoreFields("Attempt")}
+	_, err := idem.Do(t.Context(), g, order, purchase{1, price{Amount: 5}}, returns(1, nil), opts...)
+	require.NoError(t, err)
+	_, err = idem.Do(t.Context(), g, order, purchase{1, price{Amount: 6}}, mustNotRun[int](t), opts...)
+	require.ErrorIs(t, err, idem.ErrMismatch)
 }

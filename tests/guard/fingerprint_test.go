@@ -197,7 +197,9 @@ func TestFingerprintOfOddMemberNames(t *testing.T) {
 	require.Len(t, a.Names(), len(object), "no two members share a name")
 	require.Contains(t, a.Names(), "input")
 	require.Contains(t, a.Names(), long)
-	require.NotContains(t, a.Names(), "sha256:00")
+	for _, replaced := range []string{"sha256:00", "", "other members", long + "a"} {
+		require.NotContains(t, a.Names(), replaced, "stored records have its hash instead")
+	}
 	for name := range object {
 		changed := maps.Clone(object)
 		changed[name] = 0
