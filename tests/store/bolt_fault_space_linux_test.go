@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 	"syscall"
 	"testing"
 
@@ -142,6 +143,52 @@ func TestDiskFullWithJournal(t *testing.T) {
 	runDiskFull(t)
 }
 
+// TestDiskFullDuringRead deletes records while a read is open. The commits cannot reuse the pages
+// that they free, so they use up the reserve. When the read has ended, deletes and then new keys
+// must succeed again, without reopening the store.
+func TestDiskFullDuringRead(t *testing.T) {
+	if strconv.IntSize < 64 {
+		t.Skip("a commit that outgrows the small memory map would wait for the read")
+	}
+	if !isFaultChild(t) {
+		t.Parallel()
+		runDiskFull(t)
+		return
+	}
+	c := hook.WithJournal(idem.BoltConfig{})
+	s, path, full := fillDisk(t, c)
+	_ = s.Close() // see diskFull
+	s = openFault(t, path, c)
+	hook.WaitForFirstRead(t, s)
+	read, err := databaseOf(s).Begin(false)
+	require.NoError(t, err)
+	defer func() { _ = read.Rollback() }() // Close waits for it
+	for i := full - 1; err == nil; i-- {
+		require.GreaterOrEqual(t, i, full/2, "the deletes do not use up the reserve")
+		rec, getErr := s.Get(t.Context(), faultKey(fmt.Sprintf("k%d", i)))
+		require.NoError(t, getErr)
+		err = s.Delete(t.Context(), rec.Key, rec.Version)
+	}
+	require.ErrorIs(t, err, idem.ErrFull)
+	fmt.Println(faultInjected)
+	require.NoError(t, read.Rollback())
+
+	purge(t, s, full/2)
+	// Since the rejected delete, writes have paused releasing the space of purged records. Expire
+	// does not pause, but it releases that space only after a write has found too little.
+	_, err = s.Create(t.Context(), completed("more", faultValue(0, 500_000)))
+	require.ErrorIs(t, err, idem.ErrFull)
+	_, err = s.Expire(t.Context(), 10_000)
+	require.NoError(t, err)
+	for i := range full / 4 {
+		_, err := s.Create(t.Context(), completed(fmt.Sprintf("k%d", i), faultValue(i, 2000)))
+		require.NoError(t, err, "writes must resume in freed space")
+	}
+	requireAll(t, s, 0, full/4, 2000)
+	require.NoError(t, s.Close())
+	requireSound(t, path)
+}
+
 func runDiskFull(t *testing.T) {
 	t.Helper()
 	needs.Mounts(t)
@@ -189,6 +236,7 @@ func fillDisk(t *testing.T, c idem.BoltConfig) (s *idem.BoltStore, path string, 
 	require.NoError(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size=1m,mode=0700"))
 	path = filepath.Join(dir, "idem.db")
 	s = openFault(t, path, c)
+	hook.WaitForFirstRead(t, s)
 	records = fillUp(t, s, 2000)
 	require.Greater(t, records, 30)
 	return s, path, records
@@ -205,6 +253,7 @@ func diskFull(t *testing.T, c idem.BoltConfig) {
 	_ = s.Close() // may fail to write the freelist, but must let go of the file
 	c.LockTimeout = -1
 	s = openFault(t, path, c)
+	hook.WaitForFirstRead(t, s) // for a purge during a read, see TestDiskFullDuringRead
 	requireAll(t, s, 0, full, 2000)
 	_, err = s.Expire(t.Context(), 10_000) // writes that found no space have removed most of them
 	require.NoError(t, err)

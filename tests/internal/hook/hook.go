@@ -82,6 +82,14 @@ func WithClock(c idem.BoltConfig, step time.Duration) idem.BoltConfig {
 // WaitForMerge waits until the file contains everything that is in the journal now.
 func WaitForMerge(s *idem.BoltStore) error { return Engine(s).Flush(context.Background()) }
 
+// WaitForFirstRead waits until a store has read the keys of its tree, which it does in the
+// background after opening. Until then, commits cannot reuse the pages that they free.
+func WaitForFirstRead(t *testing.T, s *idem.BoltStore) {
+	t.Helper()
+	keys := (*field[*writer.Writer](Engine(s), "w")).TreeKeys()
+	require.Eventually(t, keys.Learned.Load, time.Minute, time.Millisecond)
+}
+
 // MemoryDir returns a temporary directory, in memory where possible, for tests that write many files and do not depend on the disk.
 func MemoryDir(t *testing.T) string {
 	t.Helper()
