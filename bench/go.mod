@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270104035729-a97e17b8964e
+	github.com/idembolt/idem v0.0.0-20270104114350-3e9a45f48465
 	github.com/idembolt/idem/idempg v0.0.0-20270104035729-e5861b66c07e
 	github.com/idembolt/idem/idemredis v0.0.0-20270104035729-e2dc066bce01
 	github.com/jackc/pgx/v5 v5.13.0
