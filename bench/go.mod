@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270104114350-3e9a45f48465
-	github.com/idembolt/idem/idempg v0.0.0-20270104035729-e5861b66c07e
+	github.com/idembolt/idem/idempg v0.0.0-20270104121142-5f0ab0bf07bd
 	github.com/idembolt/idem/idemredis v0.0.0-20270104121142-1488b41a2070
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53

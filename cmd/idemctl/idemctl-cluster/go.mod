@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270104114350-3e9a45f48465
-	github.com/idembolt/idem/idempg v0.0.0-20270104035729-e5861b66c07e
+	github.com/idembolt/idem/idempg v0.0.0-20270104121142-5f0ab0bf07bd
 	github.com/idembolt/idem/idemredis v0.0.0-20270104121142-1488b41a2070
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
