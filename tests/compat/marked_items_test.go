@@ -23,7 +23,7 @@ func TestNewestReleaseFollowsMarks(t *testing.T) {
 	batch(released, "a,1 b,1")
 	batch(current, "b,1", "--mark-pending")
 	batch(current, "c,1 d,1", "--mark-done")
-	f.works(released, "marked as pending", "get", "s/b")
+	f.works(released, "s/b", "ls", "--state", "retryable")
 	f.works(released, "marked as done", "get", "s/c")
 	f.works(released, "", "check")
 	for range 2 {
