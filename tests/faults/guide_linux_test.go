@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"os"
 	"strconv"
 	"strings"
@@ -26,10 +27,25 @@ func (g guide) start(t *testing.T, s *site) func() outcome {
 	connectGuide(t, s, serveHTTP(t, s, g.scheme))
 	origin := g.scheme + "://" + s.front.address
 	if g.used {
+		holdUntilRequested(t, s)
 		_, err := charge(t.Context(), origin)
 		require.NoError(t, err)
 	}
 	return guardedCharge(t, s, origin+"/charge")
+}
+
+// holdUntilRequested keeps the caller's context alive until the call has asked for a connection.
+// Otherwise the closing bytes of an earlier connection could meet the fault and end it too soon.
+func holdUntilRequested(t *testing.T, s *site) {
+	requested, request := context.WithCancel(t.Context())
+	s.caller = httptrace.WithClientTrace(s.caller, &httptrace.ClientTrace{
+		GetConn: func(string) { request() },
+	})
+	giveUp := s.giveUp
+	s.giveUp = func() {
+		<-requested.Done()
+		giveUp()
+	}
 }
 
 // connectGuide makes the printed client dial through the site and trust the server until the test ends.
