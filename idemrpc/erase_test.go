@@ -43,5 +43,6 @@ func TestErasedReplyKeepsOnlyItsCode(t *testing.T) {
 		var erased idemrpc.Reply
 		require.NoError(t, erased.UnmarshalBinary(rec.Value))
 		require.Equal(t, code, erased.Status.GetCode())
+		require.Equal(t, "its error was erased", erased.Status.GetMessage())
 	}
 }
