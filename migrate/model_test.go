@@ -97,7 +97,7 @@ func TestModel(t *testing.T) {
 		search(t, scenarios[2:3])
 		return
 	}
-	require.NoError(t, interleave.Documented(search(t, scenarios), "doc.go"))
+	require.Equal(t, 326_430, search(t, scenarios), "the search reaches other states than before")
 }
 
 // TestTortureModel is TestModel with more that happens.

@@ -80,7 +80,7 @@ func TestModel(t *testing.T) {
 		search(t, scenarios[3:4])
 		return
 	}
-	require.NoError(t, interleave.Documented(search(t, scenarios), "doc.go"))
+	require.Equal(t, 197_018, search(t, scenarios), "the search reaches other states than before")
 }
 
 // TestTortureModel is TestModel with more that happens.
@@ -96,7 +96,7 @@ func TestTortureModel(t *testing.T) {
 		{"a call fails, a process crashes, and the front store forgets", budget{faults: 1, crashes: 1, losses: 1}, false, []kind{work, purge}},
 		{"copies and blocks run out", budget{ticks: 5}, false, []kind{work, purge}},
 	})
-	require.NoError(t, interleave.Documented(states, "doc.go"))
+	require.Equal(t, 6_010_704, states, "the search reaches other states than before")
 }
 
 func search(t *testing.T, scenarios []scenario) (all int) {

@@ -9,8 +9,6 @@ package interleave
 import (
 	"crypto/sha256"
 	"fmt"
-	"os"
-	"strconv"
 	"strings"
 )
 
@@ -104,20 +102,6 @@ func Search[S State[S]](start S) (states int, err error) {
 		})
 	}
 	return len(seen), err
-}
-
-// Documented returns an error if one of the files does not say how many states there are.
-func Documented(states int, files ...string) error {
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		if !strings.Contains(strings.ReplaceAll(string(text), ",", ""), strconv.Itoa(states)) {
-			return fmt.Errorf("%s does not say that there are %d states", file, states)
-		}
-	}
-	return nil
 }
 
 func (n *node[S]) steps() string {
