@@ -199,7 +199,7 @@ var incidental = regexp.MustCompile(strings.Join([]string{
 	`\b(owner|held|holder|path)\b`,                     // the process and its address
 	`(bytes|pages|index_entries)$|\b(areas|largest)\.`, // physical layout
 	`\b(activity|hours|days|scopes)\.`,                 // call counters, the newest of which a kill loses
-	`^cache_(hits|misses)$`,                            // only a running service has a cache
+	`\bcache_(hits|misses)$`,                           // only a running service has a cache
 }, "|"))
 
 // timestamp also matches the versions after an import, which continue from the time in microseconds.
