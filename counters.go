@@ -79,8 +79,8 @@ func (c *Counters) Of(kind EventKind) uint64 {
 }
 
 // HitRate is the share of calls answered from a record among all calls that
-// were answered from a record or ran the function, from 0 to 1. It is 0 before
-// the first such call.
+// were answered from a record or ran the function to a known outcome, from 0 to 1. Interrupted runs
+// are not counted. It is 0 before the first such call.
 func (c Counters) HitRate() float64 {
 	ran := c.Executed + c.Failed + c.Released
 	if c.Replayed+ran == 0 {

@@ -14,8 +14,8 @@ import (
 
 // Errors of Do and of everything built on it.
 var (
-	// ErrInProgress is returned while another attempt holds the key. The error
-	// is a *InProgressError.
+	// ErrInProgress is returned while another attempt holds the key. From a guarded call, the
+	// error is a *InProgressError.
 	ErrInProgress = errors.New("in progress elsewhere")
 	// ErrHeldByCaller is returned at once to a function that asks for the key which it
 	// holds itself: to wait would be for ever. It is recognised by the context that the
@@ -34,8 +34,8 @@ var (
 	// finished.
 	ErrNotInterrupted = errors.New("the key is not interrupted")
 	// ErrNotRecorded is returned together with the function's result when the
-	// result could not be written down. A repeat will not see it. The error is a
-	// *NotRecordedError.
+	// result could not be written down. A repeat will not see it. Unless it originates in Step, the
+	// error is a *NotRecordedError.
 	ErrNotRecorded = errors.New("outcome was not recorded")
 	// ErrLeaseLost is the cause of the function's context when another attempt
 	// took the key over or the lease could not be renewed in time.
@@ -55,8 +55,9 @@ var (
 	// ErrInvalidKey is returned for a key that breaks a rule. The error is a
 	// *KeyError.
 	ErrInvalidKey = storage.ErrInvalidKey
-	// ErrInvalidInput is returned for any invalid argument other than a key, a policy or a record,
-	// such as an input that cannot be fingerprinted.
+	// ErrInvalidInput is returned for an argument that cannot be used, such as an input that cannot
+	// be fingerprinted, a nil function or an empty verdict. Most errors for an invalid option or
+	// configuration match no sentinel error.
 	ErrInvalidInput = storage.ErrInvalidInput
 	// ErrInvalidPolicy is returned for a policy that breaks a rule. The error is
 	// a *PolicyError.
@@ -87,7 +88,9 @@ var (
 	// its outcome, mostly with large results or many callers, and its error then also matches
 	// ErrNotRecorded. That does not stop later keys, so stop taking work when both match.
 	ErrFull = storage.ErrFull
-	// ErrClosed is returned by every method after Close.
+	// ErrClosed is returned by a store after its Close, except by a TransientStore, which remains
+	// usable. A closed guard returns it instead of starting an attempt, but still replays while its
+	// store is usable.
 	ErrClosed = storage.ErrClosed
 	// ErrReadOnly is returned by writing methods of a store opened for reading.
 	ErrReadOnly = storage.ErrReadOnly
@@ -103,8 +106,7 @@ var (
 	// ErrUnavailable is returned by a store on a server that could not be asked: the server is down, or has no connection left.
 	// Nothing was written, and a later call may succeed.
 	ErrUnavailable = storage.ErrUnavailable
-	// ErrCorrupt is returned when stored bytes are damaged. The file is kept as
-	// it is. It never means "absent".
+	// ErrCorrupt is returned when stored bytes are damaged. It never means "absent".
 	ErrCorrupt = storage.ErrCorrupt
 	// ErrJournal is returned on opening when the journal beside the file is missing,
 	// does not belong to it, or does not continue it: the file is an older copy. Both

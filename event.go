@@ -30,7 +30,7 @@ const (
 	// EventInterrupted: the call found an attempt of unknown outcome, or left
 	// one.
 	EventInterrupted
-	// EventReleased: the function failed, nothing happened, the key is free.
+	// EventReleased: the function failed and may run again, after any finished steps.
 	EventReleased
 	// EventFailed: the function failed for good and the failure was recorded.
 	EventFailed

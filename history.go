@@ -228,7 +228,7 @@ func (d Durations) Count() (n uint64) {
 }
 
 // Percentile returns a duration that the share p of the functions, from 0 to 1, did not exceed. It is the upper bound of a
-// bucket, so at most a quarter too long. It returns 0 if there are no functions.
+// bucket, so at most 28% too long. It returns 0 if there are no functions.
 func (d Durations) Percentile(p float64) time.Duration {
 	rank := uint64(math.Ceil(p * float64(d.Count())))
 	for _, bound := range slices.Sorted(maps.Keys(d)) {

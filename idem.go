@@ -152,6 +152,7 @@ const (
 
 	// MaxValueBytes bounds a stored value. A run whose value is larger is
 	// recorded as Completed without it; every call gets ErrValueNotKept.
+	// DoTx fails instead, and commits nothing.
 	MaxValueBytes = 16 << 20
 
 	maxKindBytes  = 32

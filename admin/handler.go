@@ -50,8 +50,8 @@ type Config struct {
 }
 
 // Handler serves the API for the store of a guard. It is safe for concurrent use. Whoever reaches it sees all keys, and
-// values that they ask for: it does not ask who they are. Requests that a page of another origin has made a browser send
-// are refused.
+// values that they ask for: it does not ask who they are. It rejects writes that a page of
+// another origin has made a browser send, but answers such reads.
 type Handler struct {
 	guard  *idem.Guard
 	config Config

@@ -2,8 +2,10 @@ package admin_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -178,4 +180,38 @@ func TestSecretStaysWithTheOwner(t *testing.T) {
 	require.Empty(t, c.Secret())
 	_, err = idem.New(c)
 	require.ErrorContains(t, err, "WithSecret")
+}
+
+func TestGuardNeedsTheStoresOwnSecret(t *testing.T) {
+	t.Parallel()
+	own := []byte(strings.Repeat("a", 32))
+	service, err := idem.Open(t.TempDir()+"/idem.db", idem.WithBolt(idem.BoltConfig{Secret: own}))
+	require.NoError(t, err)
+	defer service.Close()
+	s := httptest.NewServer(admin.New(service, admin.Config{}))
+	defer s.Close()
+	c, err := admin.Connect(t.Context(), s.Client(), s.URL)
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprintf("%x", sha256.Sum256(own)), c.SecretSHA256())
+	right, err := idem.New(c, idem.WithSecret(own))
+	require.NoError(t, err)
+	defer right.Close()
+	wrong, err := idem.New(c, idem.WithSecret([]byte(strings.Repeat("b", 32))))
+	require.NoError(t, err)
+	defer wrong.Close()
+
+	runs := 0
+	charge := func(g *idem.Guard, opts ...idem.CallOption) error {
+		_, err := idem.Do(t.Context(), g, idem.Key{Scope: "order", ID: "1"}, 250, func(context.Context, *idem.Attempt) (int, error) {
+			runs++
+			return runs, nil
+		}, opts...)
+		return err
+	}
+	require.NoError(t, charge(service))
+	require.NoError(t, charge(right, idem.WithRerunOnChange()))
+	require.ErrorIs(t, charge(wrong), idem.ErrMismatch)
+	require.Equal(t, 1, runs)
+	require.NoError(t, charge(wrong, idem.WithRerunOnChange()))
+	require.Equal(t, 2, runs)
 }

@@ -80,7 +80,7 @@ func (h *Handler) skipVersions(r *http.Request) (any, error) {
 }
 
 // Snapshot returns a copy of the store at one moment. See idem.BoltStore.Snapshot. The service keeps it until it is read
-// or closed. Meanwhile other calls return idem.ErrBusy.
+// or closed. Meanwhile another Snapshot returns idem.ErrBusy.
 func (c *Client) Snapshot(ctx context.Context) (*idem.Snapshot, error) {
 	resp, err := c.send(ctx, http.MethodGet, "v1/snapshot", url.Values{"scratch": {scratch.Dir(ctx)}}, nil)
 	if err != nil {

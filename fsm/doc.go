@@ -34,7 +34,7 @@
 // # What Fire answers
 //
 //   - Applied: this call has made the transition;
-//   - Already: the instance is in that state, or came through it earlier. That is
+//   - Already: the instance is in that state, or an earlier transition led there. That is
 //     success: a repeat of a finished transition changes nothing, whatever its
 //     payload;
 //   - *[IllegalError]: the state can not follow the present one, which the error

@@ -31,7 +31,7 @@ type Instance struct {
 	// those before them.
 	History []Step
 	Dropped int
-	// Passed are the states that only dropped transitions led to.
+	// Passed are the states that dropped transitions led to.
 	Passed []string
 	// Definition names the definition by which the instance was last written.
 	Definition string

@@ -38,8 +38,9 @@
 //   - any other error is the handler's or the store's. Nothing was kept, so a
 //     redelivery runs the handler again.
 //
-// An error can also match those of a guarded call within the handler. [IsFinal] tells
-// them apart, and reports which messages belong among the dead letters.
+// An error can also match those of a guarded call within the handler. [IsFinal] reports which
+// messages belong among the dead letters. An inner call's failure, mismatch, invalid key or invalid
+// input is final too, unless the handler marks it with idem.Retryable.
 //
 // Modules idemnats and idemkafka do so for NATS JetStream and Kafka, idemwatermill
 // for what Watermill speaks to. [Consumer] is for adapters of other brokers.

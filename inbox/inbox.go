@@ -113,7 +113,8 @@ type delivery struct{ content any }
 
 // WithContent has the content compared with that of the first delivery, of which
 // only a keyed hash is kept. See idem.NewFingerprint for what it may be. All
-// deliveries of a source should come with content or none.
+// deliveries of a source should come with content or none. Otherwise the redelivery of a handled
+// message gets a *idem.MismatchError, which IsFinal reports as a dead letter.
 func WithContent(content any) HandleOption { return func(d *delivery) { d.content = content } }
 
 // Handle runs fn for a message unless it was handled before, and makes what fn

@@ -241,6 +241,15 @@ func TestContent(t *testing.T) {
 	var mismatch *idem.MismatchError
 	require.ErrorAs(t, err, &mismatch)
 	require.Equal(t, []string{"amount"}, mismatch.Parts)
+
+	_, err = in.Handle(t.Context(), "m", count("m"))
+	require.ErrorIs(t, err, idem.ErrMismatch, "the option was removed")
+	require.True(t, inbox.IsFinal(err))
+	_, err = in.Handle(t.Context(), "bare", count("bare"))
+	require.NoError(t, err)
+	_, err = in.Handle(t.Context(), "bare", count("bare"), content(1))
+	require.ErrorIs(t, err, idem.ErrMismatch, "the option was added")
+	require.True(t, inbox.IsFinal(err))
 }
 
 func TestNewRefuses(t *testing.T) {

@@ -65,3 +65,28 @@ func TestForgottenProcess(t *testing.T) {
 		}
 	})
 }
+
+// Switch does not wait on a store that only this process can use, so a second guard on that store
+// notices it late.
+func TestSecondGuardOnAFileMustBeClosedFirst(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		from, ran := file(t), make(map[string]int)
+		forgotten, err := idem.New(from)
+		require.NoError(t, err)
+		s := move(t, from, file(t))
+		moving, err := idem.New(s)
+		require.NoError(t, err)
+		require.NoError(t, call(t, forgotten, "order-1", ran))
+
+		began := time.Now()
+		require.NoError(t, s.Switch(t.Context()))
+		require.Less(t, time.Since(began), time.Second)
+		require.NoError(t, call(t, moving, "order-2", ran))
+		require.NoError(t, call(t, forgotten, "order-2", ran))
+
+		time.Sleep(3 * time.Second)
+		require.ErrorIs(t, call(t, forgotten, "order-3", ran), idem.ErrElsewhere)
+		require.Equal(t, map[string]int{"order-1": 1, "order-2": 2}, ran)
+	})
+}

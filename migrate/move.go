@@ -20,6 +20,9 @@ import (
 // Config.Secret. It must be an idem.VersionSkipper, and empty. Move returns idem.ErrElsewhere if the old store itself waits for records
 // of another one, or if its records have moved to a store that is not the given one. It returns another error if the old one is a file with
 // rows of the caller's own, which cannot move record by record, and idem.ErrNoTransactions if an inbox uses the old store: see Offline.
+//
+// Move marks the new store immediately, and a guard on that store alone is rejected until Copy has
+// finished. Only Switch checks that it is empty, so do not begin a move to a store that is in use.
 func Move(ctx context.Context, from, to idem.Store) (*Store, error) {
 	return newStore(ctx, from, to, false)
 }
@@ -103,7 +106,12 @@ func shared(store idem.Store) bool {
 
 // Switch has the new store decide from now on, for all processes. It may be called by each of them, and does nothing if that was
 // done. Before, every process that uses the old store must do so through a Store of this package. A guard on the old store alone runs
-// nothing any more: its calls fail with idem.ErrElsewhere. Where there may be one, Switch first waits 4 seconds until it knows.
+// nothing any more: its calls fail with idem.ErrElsewhere. Switch first waits 4 seconds, so that
+// such a guard notices.
+//
+// It does not wait if the old store is a *idem.BoltStore or a *idem.MemoryStore, which no other
+// process can use. Close any guard on such a store alone before Switch: for up to 3 seconds, it
+// could run keys again that are in the new store.
 func (s *Store) Switch(ctx context.Context) error {
 	for {
 		err := s.takeOver(ctx)

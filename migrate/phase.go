@@ -16,7 +16,7 @@ import (
 type Phase int32
 
 const (
-	// Before says that the old store decides. It is all that is used.
+	// Before says that the old store decides. The new one is only marked as the destination.
 	Before Phase = iota + 1
 	// Moving says that the new store decides. It takes each record over from the old one before anything is done to it.
 	Moving

@@ -152,6 +152,9 @@ func TestRelayParks(t *testing.T) {
 	require.Equal(t, uint64(2), parked[0].Number)
 	require.Equal(t, 3, parked[0].Attempts)
 	require.Equal(t, "indigestible", parked[0].LastError)
+	waiting, err := o.List(t.Context(), 0, 10)
+	require.NoError(t, err)
+	require.Empty(t, waiting, "List omits parked events")
 
 	require.NoError(t, o.Retry(t.Context(), "a-2"))
 	require.Equal(t, outbox.Stats{Depth: 1, Published: 4, Failed: 3}, withoutAge(stats(t, o)))

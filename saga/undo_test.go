@@ -47,6 +47,38 @@ func TestSagaAsksTheGuardsClassifier(t *testing.T) {
 	}
 }
 
+func TestSagaAfterAnUnmarkedError(t *testing.T) {
+	t.Parallel()
+	_, innerFailure := idem.Do(t.Context(), newGuard(t, idem.FailClosed()), key, nil,
+		func(context.Context, *idem.Attempt) (int, error) { return 0, idem.Permanent(errDeclined) })
+	for name, c := range map[string]struct {
+		first, retry error
+		log          []string
+	}{
+		"plain":         {errDeclined, nil, []string{"do seat", "do charge", "do parcel"}},
+		"timeout":       {context.DeadlineExceeded, idem.ErrInterrupted, []string{"do seat"}},
+		"inner failure": {innerFailure, idem.ErrFailed, []string{"do seat", "undo seat"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := newGuard(t, idem.FailClosed())
+			w := newWorld(func(point string) error {
+				if point == "before do charge" {
+					return c.first
+				}
+				return nil
+			})
+			_, err := idem.Do(t.Context(), g, key, nil, saga.Func(w.trip))
+			require.Error(t, err)
+
+			w.trouble = func(string) error { return nil }
+			_, err = idem.Do(t.Context(), g, key, nil, saga.Func(w.trip))
+			require.ErrorIs(t, err, c.retry)
+			require.Equal(t, c.log, w.log)
+		})
+	}
+}
+
 // TestSagaUndoIsTriedAgain whatever it fails with, also where a person would have to
 // settle an interrupted attempt. The cause is not lost over it.
 func TestSagaUndoIsTriedAgain(t *testing.T) {

@@ -15,7 +15,7 @@ const (
 	ProblemUsed           = "urn:idem:problem:token-used"    // 409, the token was consumed before
 	ProblemUnknown        = "urn:idem:problem:token-unknown" // 409, never issued, forgotten, or somebody else's
 	ProblemExpired        = "urn:idem:problem:token-expired" // 409, not consumed in time
-	ProblemMissing        = "urn:idem:problem:token-missing" // 400, the request carries no token, or several
+	ProblemMissing        = "urn:idem:problem:token-missing" // 400, no token, or several token headers
 	ProblemSubject        = "urn:idem:problem:token-subject" // 400, the subject function refused the request
 	ProblemBodyUnreadable = idemhttp.ProblemBodyUnreadable   // 400, the body broke off
 	ProblemBodyTooLarge   = idemhttp.ProblemBodyTooLarge     // 413, over the limit of an http.MaxBytesReader

@@ -2,6 +2,7 @@ package guard_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -125,4 +126,66 @@ func TestPromotedFieldIsComparedBesideAnIgnoredOne(t *testing.T) {
 	require.NoError(t, err)
 	_, err = idem.Do(t.Context(), g, order, purchase{1, price{Amount: 6}}, mustNotRun[int](t), opts...)
 	require.ErrorIs(t, err, idem.ErrMismatch)
+}
+
+func TestChangedChoiceOfFields(t *testing.T) {
+	t.Parallel()
+	type size struct{ Width, Height int }
+	type parcel struct {
+		To, Note string
+		Size     size
+	}
+	type choice = []idem.CallOption
+	only := func(names ...string) choice { return choice{idem.WithCompareFields(names...)} }
+	ignore := func(names ...string) choice { return choice{idem.WithIgnoreFields(names...)} }
+	for name, c := range map[string]struct {
+		before, after choice
+		want          error
+		runs          int // of a call with WithRerunOnChange
+	}{
+		"first choice":            {nil, only("Size.Width"), nil, 0},
+		"fewer compared":          {only("To", "Note"), only("To"), nil, 0},
+		"more ignored":            {ignore("Note"), ignore("Note", "To"), nil, 0},
+		"more compared":           {only("To"), only("To", "Note"), idem.ErrMismatch, 1},
+		"fewer ignored":           {ignore("Note", "To"), ignore("Note"), idem.ErrMismatch, 1},
+		"other nested fields":     {only("Size"), only("Size.Width"), idem.ErrMismatch, 1},
+		"no field compared":       {only("To"), only(), idem.ErrMismatch, 1},
+		"the option is withdrawn": {only("To", "Note", "Size"), nil, idem.ErrMismatch, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := memoryGuard(t)
+			_, err := idem.Do(t.Context(), g, order, parcel{}, returns(1, nil), c.before...)
+			require.NoError(t, err)
+			_, err = idem.Do(t.Context(), g, order, parcel{}, mustNotRun[int](t), c.after...)
+			require.ErrorIs(t, err, c.want)
+
+			runs := 0
+			_, err = idem.Do(t.Context(), g, order, parcel{}, func(context.Context, *idem.Attempt) (int, error) {
+				runs++
+				return 2, nil
+			}, append(c.after, idem.WithRerunOnChange())...)
+			require.NoError(t, err)
+			require.Equal(t, c.runs, runs)
+		})
+	}
+}
+
+func TestNamesThatCannotBeCheckedCompareNothing(t *testing.T) {
+	t.Parallel()
+	type line struct{ Price int }
+	type cart struct {
+		Lines map[string]line
+		Extra any
+		Raw   json.RawMessage
+	}
+	priced := func(price int) cart {
+		return cart{map[string]line{"tea": {price}}, line{price}, fmt.Appendf(nil, `{"Price":%d}`, price)}
+	}
+	for _, name := range []string{"Lines.tea.Prize", "Extra.Prize", "Raw.Prize"} {
+		g, misspelled := memoryGuard(t), idem.WithCompareFields(name)
+		_, err := idem.Do(t.Context(), g, order, priced(1), returns(1, nil), misspelled)
+		require.NoError(t, err, name)
+		_, err = idem.Do(t.Context(), g, order, priced(2), mustNotRun[int](t), misspelled)
+		require.NoError(t, err, name)
+	}
 }

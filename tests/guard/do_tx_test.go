@@ -69,6 +69,10 @@ func TestDoTxCommitsTogether(t *testing.T) {
 func TestDoTxEnds(t *testing.T) {
 	t.Parallel()
 	oops := errors.New("oops")
+	inner := func(result error) func() error {
+		_, err := idem.Do(t.Context(), memoryGuard(t), order, nil, returns(0, result))
+		return func() error { return err }
+	}
 	tests := []struct {
 		name  string
 		opts  []idem.CallOption
@@ -78,6 +82,9 @@ func TestDoTxEnds(t *testing.T) {
 		{"plain", nil, func() error { return oops }, 0},
 		{"permanent", nil, func() error { return idem.Permanent(oops) }, idem.Failed},
 		{"unknown", nil, func() error { return idem.Unknown(oops) }, idem.Interrupted},
+		{"inner failure", nil, inner(idem.Permanent(oops)), idem.Failed},
+		{"inner interruption", nil, inner(idem.Unknown(oops)), idem.Interrupted},
+		{"inner outcome not recorded", nil, func() error { return &idem.NotRecordedError{Store: oops} }, idem.Interrupted},
 		{"deadline", nil, func() error { return context.DeadlineExceeded }, 0},
 		{"deadline by a classifier", []idem.CallOption{idem.WithClassifier(idem.Classify)}, func() error { return context.DeadlineExceeded }, 0},
 		{"deadline that left something open", nil, func() error { return idem.Unknown(context.DeadlineExceeded) }, idem.Interrupted},

@@ -61,6 +61,17 @@ func TestCallThatFailsClosedMeetsARerunRecord(t *testing.T) {
 	}
 }
 
+func TestCallThatRerunsMeetsARecordThatFailsClosed(t *testing.T) {
+	t.Parallel()
+	for _, state := range []idem.State{idem.Processing, idem.Interrupted} {
+		g := memoryGuard(t)
+		leaveUnfinished(t, g.Store(), state, idem.RecoveryFailClosed)
+		res, err := idem.Do(t.Context(), g, order, nil, returns(2, nil), idem.WithRecovery(idem.Rerun()))
+		require.NoError(t, err, state)
+		require.Equal(t, 2, res.Value, state)
+	}
+}
+
 func TestKeptFailureLeavesTheKeyFreeForAnotherKind(t *testing.T) {
 	t.Parallel()
 	g, busy := memoryGuard(t), errors.New("busy")
