@@ -149,11 +149,24 @@ func (x *exchange) asWritten(ctx context.Context, rec idem.Record) idem.Parts {
 func (x *exchange) uncompared(rec idem.Record, part string) bool {
 	switch part {
 	case "method", "route", "host", refusal.Credentials, "path", "query":
-		return part == "host" && x.m.ignoreHost || part == "query" && x.m.ignoreQuery || x.m.webhook && x.mayChange(&rec, part)
+		return x.m.excludes(part) || x.m.webhook && x.mayChange(&rec, part)
 	case overridesPart:
 		return !hasPart(rec, part)
 	case allFieldsPart, spelledPart:
 		return true
 	}
 	return x.body.consumed || hasPart(rec, consumedPart) || x.m.webhook && x.mayChange(&rec, part)
+}
+
+// excludes reports whether an option leaves out a part even if the record has it.
+func (c *config) excludes(part string) bool {
+	switch part {
+	case "route":
+		return !c.compareRoute
+	case "host":
+		return !c.compareHost || c.ignoreHost
+	case "query":
+		return c.ignoreQuery
+	}
+	return false
 }

@@ -86,14 +86,16 @@ func Policy(p idem.Policy) Option { return func(c *config) { c.policy = &p } }
 // so it must not change between them; "" means that it is not known.
 func Route(name func(*http.Request) string) Option { return func(c *config) { c.route = name } }
 
-// CompareRoute says whether repeats are compared by the name of their route. Turn it
-// off where routes are renamed while clients still repeat requests: the path, which is
-// always compared, says where a request goes. The default is true.
+// CompareRoute says whether repeats are compared by the name of their route. Turn it off where
+// routes are renamed while clients still repeat requests: the path, which is always compared, says
+// where a request goes. Turning it off also applies to existing records. Turning it on makes
+// retries of earlier requests mismatch, except under Webhook. The default is true.
 func CompareRoute(on bool) Option { return func(c *config) { c.compareRoute = on } }
 
-// CompareHost says whether repeats are compared by the host name they are sent
-// to, without the port. Turn it off where clients go on under another name of the
-// same service. The default is true.
+// CompareHost says whether repeats are compared by the host name they are sent to, without the
+// port. Turn it off where clients go on under another name of the same service; that also applies
+// to existing records. Turning it on makes retries of earlier requests mismatch, except under
+// Webhook. The default is true.
 func CompareHost(on bool) Option { return func(c *config) { c.compareHost = on } }
 
 // Credentials names request headers that repeats are compared by, for a scope that

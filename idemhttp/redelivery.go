@@ -20,10 +20,8 @@ func (x *exchange) mayChange(rec *idem.Record, part string) bool {
 	switch m, route := x.m, x.proxied.Route; part {
 	case "method":
 		return false
-	case "route":
-		return !m.compareRoute || !hasPart(*rec, part)
-	case "host":
-		return !m.compareHost || !hasPart(*rec, part)
+	case "route", "host":
+		return !hasPart(*rec, part)
 	case refusal.Credentials:
 		return route.AnyCredentials || len(m.credentials) == 0 || !hasPart(*rec, part)
 	case "path":
