@@ -20,16 +20,18 @@
 //
 // # Who is asking
 //
-// Two clients that choose the same key must not get each other's replies. By default keys belong to the method and to the
-// caller that a client certificate names, and the metadata authorization and cookie must be the same on a repeat. With tokens
-// that change between two tries, set Config.Scope to a function that returns the account or the tenant.
+// Two clients that choose the same key must not get each other's replies. By default keys belong to
+// the method and to the caller that a client certificate names, and the metadata authorization, or
+// without it cookie, must be the same on a repeat. With tokens that change between two tries, set
+// Config.Scope to a function that returns the account or the tenant. Choose it before the first
+// deployment: setting or changing it later makes earlier keys new, so their retries run again.
 //
 // Authentication goes outside: a repeat is answered without the handler, and without interceptors behind this one.
 //
 // # What a client gets
 //
 //	first call                   executed      the handler's reply or error
-//	the same, turned away        released      the handler's error; the key is free
+//	the same, turned away        released      the handler's error; a retry runs
 //	repeat, when it is done      replayed      the same reply, or the same error with its details
 //	repeat, while it runs        in-progress   ABORTED with RetryInfo, or with "prefer: wait=10" the reply when it is done
 //	other request, same key      mismatch      INVALID_ARGUMENT with BadRequest, which names the fields

@@ -58,3 +58,17 @@ func TestFail(t *testing.T) {
 	}
 	require.False(t, idemhttp.Fail(t.Context(), oops))
 }
+
+func TestFailIgnoresTheGuardsClassifier(t *testing.T) {
+	t.Parallel()
+	guard := newGuard(t, idem.WithClassifier(func(error) idem.Outcome { return idem.OutcomeUnknown }))
+	var runs atomic.Int64
+	server := serve(t, guard, func(_ http.ResponseWriter, r *http.Request) {
+		runs.Add(1)
+		idemhttp.Fail(r.Context(), errors.New("connection reset"))
+	})
+	for range 2 {
+		require.Equal(t, idemhttp.StatusReleased, post(t, server, "/", "k", "{}").said())
+	}
+	require.EqualValues(t, 2, runs.Load())
+}

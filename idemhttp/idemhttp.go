@@ -29,8 +29,8 @@
 //
 // # What repeats are compared by
 //
-// Method, route, host (without the port), path, query (in any order), media type and
-// body, so that a mismatch names what differs:
+// Method, route, host (without the port), path, query (names in any order), media type and body, so
+// that a mismatch names what differs:
 //
 //	JSON       "/name" of a top-level member: their order, white space and the spelling of numbers do not matter
 //	form       "field name": names in any order, the values of one name in theirs
@@ -46,7 +46,7 @@
 // # What a client gets
 //
 //	first request                executed      the handler's response
-//	the same, turned away        released      the handler's response; the key is free
+//	the same, turned away        released      the handler's response; a retry runs
 //	repeat, when it is done      replayed      the same response, and Idempotent-Replayed: true
 //	repeat, while it runs        in-progress   409, or with "Prefer: wait=10" the response when it is done
 //	other request, same key      mismatch      422 that names what differs

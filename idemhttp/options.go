@@ -19,8 +19,8 @@ type Status string
 const (
 	// StatusExecuted: the handler ran for this request, and the key is taken.
 	StatusExecuted Status = "executed"
-	// StatusReleased: the handler ran and nothing was done. The key is free, so a
-	// repeat runs.
+	// StatusReleased: the handler failed, and a retry runs it again. The key is free unless it has
+	// finished steps: those are kept, and a different request is a mismatch.
 	StatusReleased Status = "released"
 	// StatusReplayed: a finished record answered, with the response or, where
 	// that was not kept, with a problem that says so.
@@ -69,7 +69,9 @@ func Methods(names ...string) Option {
 // stand in for each other, as do Shopify's headers with and without "X-".
 func KeyHeader(name string) Option { return func(c *config) { c.keyHeader = name } }
 
-// RequireUUID refuses keys that are not UUIDs. The default is false.
+// RequireUUID rejects keys that are not UUIDs, and stores the others in lower case. Turning it on
+// or off therefore makes earlier keys with capitals new, and their retries run again. The default
+// is false.
 func RequireUUID(on bool) Option { return func(c *config) { c.requireUUID = on } }
 
 // MissingKey says what is done with requests without a key. The default is
@@ -105,7 +107,9 @@ func CompareHost(on bool) Option { return func(c *config) { c.compareHost = on }
 // an honest retry, so a scope that names the client is better. Cookies often are: the
 // name "Cookie" counts only where the request has none of the other headers, and
 // "Cookie:sid" is the one cookie of that name. The default is none.
-// A later Credentials replaces the whole list.
+//
+// Changing the list, even its order, can make retries of earlier requests mismatch until their
+// records expire. A later Credentials replaces the whole list.
 func Credentials(headers ...string) Option {
 	return func(c *config) { c.credentials = slices.Clone(headers) }
 }
@@ -114,8 +118,9 @@ func Credentials(headers ...string) Option {
 // of a W3C traceparent header, or else what the guard takes from the context.
 func TraceID(of func(*http.Request) string) Option { return func(c *config) { c.traceID = of } }
 
-// MaxWait bounds how long a request with "Prefer: wait" may wait for an earlier
-// one. 0 makes nobody wait. The default is 30 seconds.
+// MaxWait bounds how long a request with "Prefer: wait" may wait for an earlier one. 0 ignores that
+// header, but a guard's idem.WithWait still applies, except under Webhook. The default is 30
+// seconds.
 func MaxWait(d time.Duration) Option { return func(c *config) { c.maxWait = d } }
 
 // BodyMemory is how many bytes of a request body are held in memory; what is

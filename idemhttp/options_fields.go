@@ -17,17 +17,21 @@ import (
 //	"path:bot"        a path parameter, from Request.PathValue
 //	"host:*"          the host, in lower case and without its port or a final dot
 //	"body:sha256"     the hash of the decompressed body, for batches: one id cannot protect several events
-//	"a.id|b.id"       the first of these that has a value
+//	"a.id|b.id"       the first of these that has a value; each alternative has separate keys
 //	"MsgId?"          a part that may be absent
 //	"format:json"     no value: the body and its Content-Type must be JSON, or likewise "format:xml" or "format:form",
 //	                  and the query must not contradict the body
 //
-// A path may also be written events[0].id, $.a.b, a["b"] or /a/b. A field with exactly that name takes precedence.
+// A path may also be written events[0].id, $.a.b, a["b"] or /a/b. It also finds a field with
+// exactly that name, but a body with both a field "a.b" and an object "a" is ambiguous.
 //
 // Several values are joined by colons. If a required one is absent, null or empty, the key is missing. A key that is
 // missing, unreadable or ambiguous gets 400, except under MissingKey(Allow). There, an ambiguous request is deduplicated
 // by its bytes and cannot claim an id, and the others pass unprotected. The handler receives the body unchanged.
-// A later KeyFields replaces the whole list.
+//
+// Changing the names, even by an optional part or an alternative, can change the ids, so earlier
+// requests run again. So can moving from KeyHeader to "header:", which keeps the quotes of a key. A
+// later KeyFields replaces the whole list.
 func KeyFields(names ...string) Option {
 	return func(c *config) { c.keyFields = slices.Clone(names) }
 }
@@ -35,7 +39,9 @@ func KeyFields(names ...string) Option {
 // CompareFields compares only the named body fields and query parameters, written as for KeyFields; items[*].price and
 // items.price mean every element. Without names, neither body nor query is compared.
 // Method, host, route, path and credentials are unaffected.
-// A later CompareFields replaces the whole list.
+//
+// After the list is changed or removed, retries of earlier requests can get 422. A later
+// CompareFields replaces the whole list.
 func CompareFields(names ...string) Option {
 	return func(c *config) {
 		c.bodyChoice.Limited, c.queryChoice.Limited = true, true
@@ -48,7 +54,9 @@ func CompareFields(names ...string) Option {
 //
 // For a URL that has moved, "host:*" excludes the host and "query:*" the whole query. Unlike a single parameter, these two
 // also apply to existing records.
-// A later IgnoreFields replaces the whole list.
+//
+// After any other change to the list, or its removal, retries of earlier requests can get 422. A
+// later IgnoreFields replaces the whole list.
 func IgnoreFields(names ...string) Option {
 	return func(c *config) {
 		c.ignoreHost, c.ignoreQuery = slices.Contains(names, wholeHost), slices.Contains(names, wholeQuery)

@@ -25,11 +25,10 @@ func FreeOn(statuses ...int) Option {
 // MaxStored. The default is 1 MiB, at most idem.MaxValueBytes less 64 KiB.
 func MaxResponse(bytes int) Option { return func(c *config) { c.maxResponse = bytes } }
 
-// MaxStored is the largest response body in bytes that is stored. What is larger
-// than MaxResponse is stored in records of its own, of kind "http.chunk" and
-// 256 KiB each, and repeated as a stream. Of a body that is larger than this, and
-// of any larger than MaxResponse if this is not, a repeat is only told. The
-// default is 16 MiB.
+// MaxStored limits the response bodies that are stored: those of up to MaxResponse or MaxStored
+// bytes, whichever is larger, and none with StoreBody(Never). A body larger than MaxResponse is
+// stored in separate records, of kind "http.chunk" and 256 KiB each, and replayed as a stream. If a
+// body is not stored, a retry is only told that the work was done. The default is 16 MiB.
 func MaxStored(bytes int64) Option { return func(c *config) { c.maxStored = bytes } }
 
 // StoreBody(Never) keeps response bodies out of the store, for routes that hand

@@ -19,10 +19,13 @@ import (
 //
 // A duplicate waits up to MaxWait for a running attempt, even if its sender disconnects, and runs if that attempt
 // fails. It is compared only with a finished record. A completed key without a stored response gets an empty 200.
-// An event that was imported as a failure reaches the handler.
+// An event that was imported as a failure reaches the handler. A failure that was stored without
+// this option is replayed until it is purged or expires.
 //
-// A redelivery may have another Content-Type, but gets 422 for another host or query: see IgnoreFields and KeyFields. What the
-// options exclude from comparison is also excluded for records that were stored under other options.
+// A redelivery may have another Content-Type, but gets 422 for another host or query: see
+// IgnoreFields and KeyFields. Top-level fields, the host and the whole query that the options
+// exclude are also excluded for records that were stored under other options. Excluding a nested
+// field or one query parameter can give redeliveries of earlier events 422.
 //
 // A later Webhook replaces accepted.
 func Webhook(accepted func(status int, body []byte) bool) Option {

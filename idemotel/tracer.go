@@ -47,9 +47,10 @@ const BaggageTraceID = "idem.trace_id"
 // The attributes of the span are the scope of the key, a hash of its id, the number of the attempt, its fencing number, and the
 // outcome. The messages of errors are not among them, since they may quote what is private.
 //
-// A call that an earlier attempt has answered, or turned away, has no span of its own. The one that the caller is in gets a
-// link to the span of that attempt, also if that was in another process, long ago. It gets the attribute idem.record.trace_id instead
-// where only the trace is known: the attempt crashed early, or was not sampled.
+// A call that an earlier attempt has answered, or turned away, has no span of its own. The one that
+// the caller is in gets a link to the span of that attempt, also if that was in another process,
+// long ago. It gets the attribute idem.record.trace_id instead where only the trace is known: the
+// attempt still runs, crashed early, had a trace id from elsewhere, or was not sampled.
 type Tracer struct{ tracer trace.Tracer }
 
 var _ idem.Tracer = (*Tracer)(nil)

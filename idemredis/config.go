@@ -14,8 +14,9 @@ import (
 
 // Config configures a Store. The zero value is ready for use.
 type Config struct {
-	// Prefix begins the name of every key of the store in Redis: letters, digits and any of "._-", at most 64 bytes.
-	// Stores with different prefixes share nothing. "" means "idem".
+	// Prefix names the store in Redis: letters, digits and any of "._-", at most 64 bytes. The name
+	// of every key begins with "{" and Prefix. Stores with different prefixes share nothing. ""
+	// means "idem".
 	Prefix string
 	// Timeout is how long a call waits for an answer of the server, unless its context ends before. It also bounds how
 	// long a call tries again while the server is being restarted or replaced. 0 means 5 s.

@@ -64,6 +64,26 @@ func TestWipedServerIsNoticed(t *testing.T) {
 	}
 }
 
+func TestReturnToAnOlderCopyIsNotNoticed(t *testing.T) {
+	t.Parallel()
+	server := startServer(t, "--appendonly", "no", "--save", "")
+	client := server.client()
+	running := open(t, client, idemredis.Config{})
+	server.must("SAVE")
+	for _, id := range []string{"a", "b"} {
+		_, err := running.Create(t.Context(), record(running, id))
+		require.NoError(t, err)
+	}
+	server.Kill()
+	server.start()
+
+	_, err := running.Create(t.Context(), record(running, "a"))
+	require.NoError(t, err)
+	later := open(t, client, idemredis.Config{})
+	_, err = later.Create(t.Context(), record(later, "b"))
+	require.NoError(t, err)
+}
+
 // TestLostPartitionIsNoticed: a Cluster can lose one node's data.
 func TestLostPartitionIsNoticed(t *testing.T) {
 	t.Parallel()

@@ -56,13 +56,20 @@ type Config struct {
 	// Methods says how methods are guarded: by full name, as generated constants have it; all unary ones of a service by
 	// "/payments.v1.Payments/"; and all other unary ones by "/". The most exact name counts.
 	Methods map[string]Mode
-	// Scope says who is asking and for which operation: see idem.Key.Scope. A call it returns an error for is refused; the
-	// error's text stays in the service. It may be called concurrently. Nil means the method and Call.Caller.
+	// Scope says who is asking and for which operation: see idem.Key.Scope. A call it returns an
+	// error for is refused; the error's text stays in the service. It may be called concurrently.
+	// Nil means the method and Call.Caller.
+	//
+	// A key under another scope is new, so retries of earlier calls run again after Scope is set or
+	// changed. Choose it before the first deployment.
 	Scope func(context.Context, *Call) (string, error)
-	// Credentials names metadata that repeats are compared by, for a scope that does not say which client is asking: see
-	// idemhttp.Credentials. Nil means Authorization and Cookie without a Scope, and none with one.
+	// Credentials names metadata that repeats are compared by, for a scope that does not say which
+	// client is asking: see idemhttp.Credentials. Nil means Authorization, or without it Cookie, if
+	// there is no Scope, and none with one. Changing the list can make retries of earlier calls
+	// mismatch until their records expire.
 	Credentials []string
-	// RequireUUID refuses keys that are not UUIDs.
+	// RequireUUID rejects keys that are not UUIDs, and stores the others in lower case. Turning it
+	// on or off therefore makes earlier keys with capitals new, and their retries run again.
 	RequireUUID bool
 	// Policy is that of these calls, or nil for that of the guard.
 	Policy *idem.Policy
@@ -75,8 +82,9 @@ type Config struct {
 	// MaxReply is how many bytes of messages are stored of a reply. Of a larger one a repeat is only told that it was sent.
 	// 0 means 4 MiB, as much as gRPC receives; a negative number stores none, for methods that hand out secrets.
 	MaxReply int
-	// MaxWait bounds how long a call with the metadata "prefer: wait=10" may wait for an earlier one; it never waits beyond
-	// its deadline. 0 means 30 seconds; a negative duration lets nobody wait.
+	// MaxWait bounds how long a call with the metadata "prefer: wait=10" may wait for an earlier
+	// one; that wait ends before its deadline. 0 means 30 seconds. A negative duration ignores that
+	// metadata, but a guard's idem.WithWait still applies.
 	MaxWait time.Duration
 	// HandlerTimeout bounds the context of a handler, which ends neither with the client's deadline nor when it hangs up:
 	// the retry gets what became of it. 0 means 5 minutes.

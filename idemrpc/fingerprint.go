@@ -36,7 +36,8 @@ const (
 //   - the order of fields and of the entries of a map does not matter, that of a list does;
 //   - a field without presence that holds its default is the same as one that was not sent;
 //   - -0 is 0, and every NaN is the same;
-//   - an Any is compared by the message it holds, if its type is linked into the program, else by its bytes;
+//   - an Any in a field is compared by the message it holds, if its type is linked into the
+//     program; any other Any is compared by its bytes;
 //   - fields that the program does not know count, all together as "unknown fields".
 //
 // A field that is renamed, or known to one release of a service and not to the next, makes a mismatch of a retry that is on

@@ -37,12 +37,17 @@ import (
 // fn must use only tx, return every error of a statement, and neither commit nor roll back. After a deadlock, a
 // serialization failure or a busy error the transaction is repeated, up to 10 times in all, so fn must have no other effects.
 //
-// If fn fails, its writes are rolled back. An error marked with idem.Permanent is stored in the marker and replayed. One
-// marked with idem.Unknown leaves the key interrupted, because it reports an effect outside the transaction. Any other
-// error, a panic, an ended context and a result that cannot be stored free the key. No crash needs an operator.
+// If fn fails, its writes are rolled back. An error marked with idem.Permanent is stored in the
+// marker and replayed. One marked with idem.Unknown reports an effect outside the transaction, and
+// leaves the key interrupted in this guard's store. It leaves no marker, so a guard on another
+// store runs fn again. An inner call's error counts as idem.Classify says, and idem.WithClassifier
+// can judge unmarked errors otherwise. Any other error, a panic, an ended context and a result that
+// cannot be stored free the key. No crash needs an operator.
 //
-// If a statement commits, as DDL does in MySQL, and fn then fails or the process dies, part of the work remains. The key is
-// interrupted on every host, and fn does not run again under any policy until the marker expires or [Forget] removes it.
+// If a statement commits, as DDL does in MySQL, and fn then fails or the process dies, part of the
+// work remains. The key is interrupted on every host, and fn does not run again under any policy
+// until the marker and the record expire, or the key is resolved for a retry and [Forget] removes
+// the marker.
 //
 // If the commit fails, DoTx reads the marker and replays the result if it is there. If db cannot be reached, the error
 // states that the outcome is unknown. Calling again with the same key is always safe, and reveals the outcome.

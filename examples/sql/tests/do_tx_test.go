@@ -248,6 +248,7 @@ func TestUnknownEffectOutsideTheTransactionNeedsAnOperator(t *testing.T) {
 	require.ErrorIs(t, err, idem.ErrInterrupted)
 	require.ErrorIs(t, idemsql.Forget(t.Context(), g, d.DB, keyOf("k")), idem.ErrInterrupted)
 	require.Zero(t, d.count("orders")+d.count("idem_markers"))
+	d.place(host(t), "k", false) // without a marker, another store knows nothing of the attempt
 }
 
 // everythingUnknown must not apply to the errors of idemsql itself, or to conflicts.
