@@ -178,6 +178,17 @@ func BenchmarkRepeatTypical(b *testing.B) {
 	b.Run("ratio=cache-to-json", func(b *testing.B) { repeatsAgainstJSON(b, benchGuard(b, idem.BoltConfig{}), input, charge) })
 }
 
+// BenchmarkRepeatUntyped replays a request that was decoded into an any, so that every value in it has to be inspected.
+func BenchmarkRepeatUntyped(b *testing.B) {
+	var input any
+	require.NoError(b, json.Unmarshal([]byte(`{"order": "order-1042", "amount": 12050, "capture": true, "tags": ["gift", "express"],
+		"customer": {"id": 83125, "email": "ada@example.com", "address": {"city": "Turin", "lines": ["Via Po 1", null]}},
+		"items": [{"sku": "book-2231", "count": 1, "price": 50.5}, {"sku": "book-7710", "count": 2, "price": 35}]}`), &input))
+	for _, store := range repeatStores {
+		b.Run("from="+store.name, func(b *testing.B) { repeats(b, store, input, benchWork) })
+	}
+}
+
 // repeatsAgainstJSON reports the time of a replay as a multiple of the time to marshal its input and unmarshal its result.
 // The two alternate in short rounds, so that other load on the machine affects both alike. One operation is one round of each.
 func repeatsAgainstJSON[T any](b *testing.B, g *idem.Guard, input any, work func(context.Context, *idem.Attempt) (T, error)) {

@@ -3,6 +3,7 @@ package idempg_test
 import (
 	"context"
 	"errors"
+	"math/big"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -64,6 +65,23 @@ func TestDoTx(t *testing.T) {
 		require.Equal(t, "booked", res.Value)
 		require.Equal(t, replayed, res.Replayed)
 	}
+	require.Equal(t, 1, l.amount(t, "a"))
+}
+
+func TestDoTxWithAmountsPassedByValue(t *testing.T) {
+	type payment struct{ Amount big.Int }
+	l := newLedger(t)
+	pay := func(amount int64) (idem.Result[payment], error) {
+		p := payment{*big.NewInt(amount)}
+		return idempg.DoTx(t.Context(), l.Guard, order, p, func(ctx context.Context, tx pgx.Tx) (payment, error) { return p, l.add(ctx, tx, "a") })
+	}
+	for range 2 {
+		res, err := pay(10)
+		require.NoError(t, err)
+		require.Equal(t, "10", res.Value.Amount.String())
+	}
+	_, err := pay(9000)
+	require.ErrorIs(t, err, idem.ErrMismatch)
 	require.Equal(t, 1, l.amount(t, "a"))
 }
 

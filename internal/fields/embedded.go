@@ -97,12 +97,20 @@ func objectFields(t reflect.Type, outer []reflect.Type) (named []reflect.StructF
 		switch {
 		case tag.Omitted, !f.IsExported() && !embedded:
 		case embedded && tag.Name == "", tag.Embeds && inner != nil:
-			named = append(named, objectFields(inner, append(outer, t))...)
+			named = append(named, inField(i, objectFields(inner, append(outer, t)))...)
 		default:
 			named = append(named, f)
 		}
 	}
 	return named
+}
+
+// inField makes the indexes of promoted fields start at the struct whose field i has them.
+func inField(i int, promoted []reflect.StructField) []reflect.StructField {
+	for n := range promoted {
+		promoted[n].Index = append([]int{i}, promoted[n].Index...)
+	}
+	return promoted
 }
 
 // structOf returns the struct that a field holds or points to, or nil.

@@ -36,6 +36,9 @@ func (r reading) mayHave(t reflect.Type, path string) bool {
 	if path == "" || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
 		return true
 	}
+	if r.mayHaveHidden(t, path) {
+		return true
+	}
 	if r == asEncoded && jsontype.IsText(t) {
 		return false
 	}
@@ -52,6 +55,18 @@ func (r reading) mayHave(t reflect.Type, path string) bool {
 	default:
 		return t.Kind() == reflect.Map || t.Kind() == reflect.Interface
 	}
+}
+
+// mayHaveHidden reports whether path starts with a field that only Choice.Hidden can select.
+func (r reading) mayHaveHidden(t reflect.Type, path string) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	s := shapeOf(t)
+	return slices.ContainsFunc(s.fields, func(f member) bool {
+		rest, _, exact := below(path, f.name)
+		return exact && (f.outdone || s.byValue && len(s.encoders) > 0) && r.mayHave(f.Type, rest)
+	})
 }
 
 // structMayHave is mayHave for a struct. outer lists the structs that embed it through a tag, which can form a cycle.

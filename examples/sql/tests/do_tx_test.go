@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/big"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -61,6 +62,24 @@ func TestMismatchOnAnotherHost(t *testing.T) {
 		}))
 		require.NoError(t, err)
 		d.place(host(t), "changed", true)
+	})
+}
+
+func TestAmountsPassedByValue(t *testing.T) {
+	type payment struct{ Amount big.Int }
+	onEach(t, func(t *testing.T, d *database) {
+		pay := func(amount int64) (idem.Result[payment], error) {
+			p := payment{*big.NewInt(amount)}
+			return idemsql.DoTx(t.Context(), host(t), d.DB, keyOf("k"), p, func(context.Context, *sql.Tx) (payment, error) { return p, nil })
+		}
+		for _, replayed := range []bool{false, true} {
+			res, err := pay(10)
+			require.NoError(t, err)
+			require.Equal(t, replayed, res.Replayed)
+			require.Equal(t, "10", res.Value.Amount.String())
+		}
+		_, err := pay(9000)
+		require.ErrorIs(t, err, idem.ErrMismatch)
 	})
 }
 
