@@ -1,6 +1,7 @@
 package fields
 
 import (
+	"encoding/json"
 	"iter"
 	"reflect"
 	"slices"
@@ -23,7 +24,7 @@ func hiding(v reflect.Value) (reflect.Value, *shape) {
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
-	if !v.IsValid() || isScalar(v) && v.Type().PkgPath() == "" {
+	if !v.IsValid() {
 		return v, nil
 	}
 	if s := shapeOf(v.Type()); s.mayHide() {
@@ -33,8 +34,30 @@ func hiding(v reflect.Value) (reflect.Value, *shape) {
 }
 
 func mayHideIn(v reflect.Value) bool {
+	if v.Kind() == reflect.Interface && isGeneric(v.Interface()) {
+		return false
+	}
 	_, s := hiding(v)
 	return s != nil
+}
+
+// isGeneric reports whether v is plain data, as json.Unmarshal makes it. That is much faster to
+// find out without reflection.
+func isGeneric(v any) bool {
+	switch v := v.(type) {
+	case nil, bool, string, float64, int, int64, json.Number:
+		return true
+	case []any:
+		return !slices.ContainsFunc(v, func(element any) bool { return !isGeneric(element) })
+	case map[string]any:
+		for _, entry := range v {
+			if !isGeneric(entry) {
+				return false
+			}
+		}
+		return true
+	}
+	return false
 }
 
 func isScalar(v reflect.Value) bool { return v.Kind() <= reflect.Float64 || v.Kind() == reflect.String }
@@ -80,7 +103,7 @@ func entries(v reflect.Value, yield func(child) bool) {
 		v = v.Convert(generic)
 	}
 	for name, boxed := range v.Interface().(map[string]any) { // MapRange would allocate for each entry
-		if !mayHideIn(reflect.ValueOf(boxed)) {
+		if isGeneric(boxed) || !mayHideIn(reflect.ValueOf(boxed)) {
 			continue
 		}
 		if !utf8.ValidString(name) {

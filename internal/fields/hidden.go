@@ -12,6 +12,9 @@ import (
 // under the names of its fields and sorted by them. The empty name stands for the input itself.
 // The input must be one that can be encoded. The result is a stored format: see docs/format.md.
 func (c Choice) Hidden(input any) []canonjson.Member {
+	if isGeneric(input) || !shapeOf(reflect.TypeOf(input)).mayHide() {
+		return nil
+	}
 	var s search
 	found := s.in(reflect.ValueOf(input), c)
 	if s.tooDeep {

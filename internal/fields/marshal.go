@@ -12,8 +12,8 @@ import (
 func Marshal[T any](value T) ([]byte, error) {
 	boxed := any(value)
 	plain, err := json.Marshal(boxed)
-	if err != nil {
-		return nil, err
+	if err != nil || isGeneric(boxed) {
+		return plain, err
 	}
 	t := reflect.TypeFor[T]()
 	repaired := repairOf(reflect.ValueOf(boxed), t.Kind() == reflect.Interface, 0).apply(plain)
