@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"reflect"
 	"strconv"
+
+	"github.com/idembolt/idem/internal/jsontype"
 )
 
 // Marshal is json.Marshal for a value that will be read back into a T. Where the value would not
@@ -67,7 +69,7 @@ func repairOf(v reflect.Value, untyped bool, depth int) *repair {
 		if below == nil {
 			continue
 		}
-		if child.quoted && isScalar(child.value) {
+		if child.quoted && isScalar(child.value) && jsontype.UnquotesForMethods() {
 			below.value = quote(string(below.value))
 		}
 		if r.below == nil {
