@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"io"
 	"maps"
 	"math/big"
 	"net/netip"
@@ -55,11 +56,23 @@ type accountView struct{ of *account }
 
 func (v *accountView) MarshalJSON() ([]byte, error) { return v.of.MarshalJSON() }
 
+type upload[R io.Reader] struct{ body R }
+
+func (u *upload[R]) MarshalText() ([]byte, error) { return io.ReadAll(u.body) }
+
+func TestReaderIsNotUsedUp(t *testing.T) {
+	t.Parallel()
+	body := strings.NewReader("hello")
+	Choice{}.Hidden(upload[io.Reader]{body})
+	Choice{}.Hidden(upload[*strings.Reader]{body})
+	require.Equal(t, 5, body.Len())
+}
+
 type listedSet struct{ members map[string]bool }
 
 func (s *listedSet) MarshalJSON() ([]byte, error) {
 	names := slices.Collect(maps.Keys(s.members))
-	return json.Marshal(map[string]any{"list": names, "text": strings.Join(names, ",")})
+	return json.Marshal(map[string]any{"list": names, "text": "set?" + strings.Join(names, "/")})
 }
 
 func setOf(letters string) listedSet {
@@ -100,7 +113,7 @@ func TestNothingIsHidden(t *testing.T) {
 		}{},
 		"masked": struct {
 			Login
-			Password *struct{} `json:",omitempty"`
+			Password any `json:",omitempty"`
 		}{},
 		"fails":       scripted{encode: func() ([]byte, error) { return nil, errors.New("no") }},
 		"panics":      scripted{},

@@ -3,10 +3,12 @@ package fields
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
+	"unicode"
 )
 
 // This file calls methods that encoding/json does not call, so the program may never have run them
@@ -14,8 +16,8 @@ import (
 
 // hazards are what the methods within a type can reach.
 type hazards struct {
-	sharedLock bool // a lock that a copy shares with the caller, who may hold it
-	anyOrder   bool // a map, or an interface that may hold one, whose entries come in any order
+	live     bool // something that a copy shares with the caller, and that can block or be used up
+	anyOrder bool // a map, or an interface that may hold one, whose entries come in any order
 }
 
 func hazardsOf(t reflect.Type) (h hazards) {
@@ -32,7 +34,7 @@ func hazardsOf(t reflect.Type) (h hazards) {
 		}
 		seen[p] = true
 		kind := p.t.Kind()
-		h.sharedLock = h.sharedLock || p.inMethod && p.shared && isLock(p.t)
+		h.live = h.live || p.inMethod && (p.shared && isLock(p.t) || isSource(p.t))
 		h.anyOrder = h.anyOrder || p.inMethod && (kind == reflect.Map || kind == reflect.Interface)
 		switch kind {
 		case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Array:
@@ -49,6 +51,11 @@ func hazardsOf(t reflect.Type) (h hazards) {
 
 func isLock(t reflect.Type) bool {
 	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
+}
+
+// isSource reports whether t is a reader or a channel, or an interface that may stand for one.
+func isSource(t reflect.Type) bool {
+	return t.Kind() == reflect.Chan || t.Kind() == reflect.Interface && t.NumMethod() > 0 || t.Implements(reflect.TypeFor[io.Reader]())
 }
 
 // copyOf returns a shallow copy of v that has an address, and whose locks are free.
@@ -77,7 +84,7 @@ func exposed(f reflect.Value) reflect.Value {
 
 // ownJSON returns the JSON of a pointer to a copy of v, or nil if that cannot be had safely.
 func ownJSON(v reflect.Value) []byte {
-	if !v.IsValid() || shapeOf(v.Type()).hazards().sharedLock {
+	if !v.IsValid() || shapeOf(v.Type()).hazards().live {
 		return nil
 	}
 	return encode(copyOf(v).Addr())
@@ -96,8 +103,10 @@ func steadyJSON(v reflect.Value) []byte {
 	return first
 }
 
-// wordSeparators are the characters with which a method may join the entries of a map.
-const wordSeparators = " \t\n,;|&()[]{}"
+// separates reports whether r cannot be part of a name or a number.
+func separates(r rune) bool {
+	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune(".-", r)
+}
 
 // sorted returns compact JSON with the items of each container and the words of each string sorted.
 func sorted(doc []byte) []byte {
@@ -105,7 +114,7 @@ func sorted(doc []byte) []byte {
 	case '"':
 		var text string
 		decode(doc, reflect.ValueOf(&text))
-		words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(wordSeparators, r) })
+		words := strings.FieldsFunc(text, separates)
 		slices.Sort(words)
 		return quote(strings.Join(words, " "))
 	case '[', '{':

@@ -36,7 +36,7 @@ type member struct {
 	tagged  bool
 	options []string
 	outdone bool // the encoder leaves it out, because another field has its name
-	masked  bool // that field holds nothing, so it is there to drop this one
+	masked  bool // that field is there to drop this one
 }
 
 var shapes sync.Map // from reflect.Type to *shape
@@ -114,7 +114,7 @@ func membersOf(t reflect.Type) []member {
 		for j := range all {
 			if i != j && all[i].yieldsTo(&all[j]) {
 				all[i].outdone = true
-				all[i].masked = all[i].masked || all[j].holdsNothing()
+				all[i].masked = all[i].masked || all[j].masks(&all[i])
 			}
 		}
 	}
@@ -128,9 +128,11 @@ func (m *member) yieldsTo(other *member) bool {
 	return m.name == other.name && (otherDepth < depth || otherDepth == depth && (other.tagged || !m.tagged))
 }
 
-func (m *member) holdsNothing() bool {
-	inner := structOf(m.StructField)
-	return inner != nil && inner.NumField() == 0
+// masks reports whether m is the usual way to drop an embedded field: an outer one of another type
+// that can be omitted.
+func (m *member) masks(inner *member) bool {
+	optional := slices.Contains(m.options, "omitempty") || slices.Contains(m.options, "omitzero")
+	return optional && m.Type != inner.Type && len(m.Index) < len(inner.Index)
 }
 
 // encodersOf returns the outermost embedded fields that have a method that encodes them.
