@@ -2,6 +2,8 @@ package resolve
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
@@ -10,8 +12,8 @@ import (
 	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
-// Sweepers returns a sweeper for each kind of chunk that a deleted record can leave. The zero key stands for all records.
-func Sweepers(only idem.Key) []*chunks.Sweeper {
+// sweepers returns a sweeper for each kind of chunk that a deleted record can leave. The zero key stands for all records.
+func sweepers(only idem.Key) []*chunks.Sweeper {
 	return []*chunks.Sweeper{
 		{Kind: kind.HTTPChunk, Refers: refersToBody, Only: only},
 		{Kind: kind.RunChunk, Refers: runvalue.RefersToOutput, Only: only},
@@ -25,11 +27,47 @@ func refersToBody(rec idem.Record) (version uint64, ok bool) {
 	return r.ChunkSet, err == nil && r.Omitted == idemhttp.InChunks
 }
 
-// sweep removes the chunks of a record that was replaced or deleted.
-func sweep(ctx context.Context, s idem.Store, old *idem.Record) {
-	for _, sweeper := range Sweepers(old.Key) {
-		if _, large := sweeper.Refers(*old); large {
-			_ = sweeper.Finish(ctx, s) // what remains expires, or goes with the next compaction
+// sweepStep is how long Sweep works at a stretch, so that a turn with a file can end in time.
+const sweepStep = 125 * time.Millisecond
+
+// Sweep removes the chunks that no record refers to: those of the given keys, or all if there are
+// none. It gets the store from turns, which calls step until that fails or has no more to do, and
+// may release the store between two calls.
+func Sweep[S idem.Store](
+	ctx context.Context, turns func(ctx context.Context, step func(S) (more bool, err error)) error, keys []idem.Key,
+) error {
+	var left []*chunks.Sweeper
+	for _, key := range keys {
+		left = append(left, sweepers(key)...)
+	}
+	if len(keys) == 0 {
+		left = sweepers(idem.Key{})
+	}
+	return turns(ctx, func(s S) (bool, error) {
+		more, err := left[0].Step(ctx, s, sweepStep)
+		if !more {
+			left = left[1:]
+		}
+		return len(left) > 0, err
+	})
+}
+
+// HasChunks reports whether a record refers to chunks.
+func HasChunks(rec *idem.Record) bool {
+	return slices.ContainsFunc(sweepers(rec.Key), func(s *chunks.Sweeper) bool {
+		_, refers := s.Refers(*rec)
+		return refers
+	})
+}
+
+// oneTurn gives Sweep a store that stays open.
+func oneTurn(s idem.Store) func(context.Context, func(idem.Store) (bool, error)) error {
+	return func(_ context.Context, step func(idem.Store) (bool, error)) error {
+		for {
+			more, err := step(s)
+			if err != nil || !more {
+				return err
+			}
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/resolve"
 )
 
 // TestPurgeStoppedBeforeItsChunks stops a purge at each point in turn, and follows its advice.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/resolve"
 )
 
 const discardPrompt = "The outcome in a corrupt record is unknown; its key runs again if it is retried.\n" +
@@ -42,7 +42,7 @@ func (c *purgeCommand) discard(ctx context.Context, pr app.Printer) error {
 		if slices.Contains(result.Deleted, info.Loss) {
 			owners = nil // the lost keys are unknown
 		}
-		if err := records.SweepChunks(ctx, c.App, owners); err != nil {
+		if err := resolve.Sweep(ctx, c.Turns, owners); err != nil {
 			return c.stoppedLate(ctx, err, len(result.Deleted))
 		}
 	}

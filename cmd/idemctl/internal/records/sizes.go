@@ -3,12 +3,10 @@ package records
 import (
 	"context"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/resolve"
@@ -34,10 +32,7 @@ func mayHaveChunks(ctx context.Context, store idem.Store, rec idem.Record) bool 
 		}
 		rec = whole
 	}
-	return slices.ContainsFunc(resolve.Sweepers(rec.Key), func(s *chunks.Sweeper) bool {
-		_, refers := s.Refers(rec)
-		return refers
-	})
+	return resolve.HasChunks(&rec)
 }
 
 // AddSizes adds the stored output to records that were read with Unsized.
