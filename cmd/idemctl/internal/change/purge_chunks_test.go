@@ -8,7 +8,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/resolve"
@@ -37,7 +36,7 @@ func TestPurgeStoppedBeforeItsChunks(t *testing.T) {
 
 		require.NoError(t, newTestPurge(a).run(t.Context(), nil))
 		require.EqualValues(t, 1, countRecords(t, a), "a purge that matches nothing must not read every chunk")
-		require.NoError(t, records.SweepChunks(t.Context(), a, nil), "the first step of compact")
+		require.NoError(t, resolve.Sweep(t.Context(), a.Turns, nil), "the first step of compact")
 		require.Zero(t, countRecords(t, a))
 	}
 	require.Positive(t, advised)
