@@ -26,9 +26,15 @@ func TestEachAndImportWarnOfRowsWithoutQuotes(t *testing.T) {
 		"shifted last rows":      {pay + "1,950.00,\n2,1,200.00,\n3,2,000.00,\n", "line 3 has 4 cells; line 4 has 4 cells"},
 		"shifted beyond surplus": {pay + "1,950.00,,\n2,1,200.00,,\n", "line 3 has 5 cells"},
 		"shifted far down":       {pay + "1,950.00," + strings.Repeat("\n", 200) + "2,1,200.00,\n", "line 202 has 4 cells"},
-		"same surplus":           {pay + "1,950.00,,\n2,12.00,rent,\n", ""},
-		"padded header":          {"id,amount,note,,\n1,950.00,,,\n2,12.00,rent\n", ""},
-		"repeated header":        {pay + "1,950.00,,\n" + pay + "2,12.00,rent,\n", ""},
+		"shifted first rows":     {pay + "1,3,400.00,\n2,2,100.00,\n3,950.00,\n", "line 2 has 4 cells; line 3 has 4 cells"},
+		"shifted in steps":       {pay + "1,2,0,,\n2,1,0,,\n3,2,0,\n4,9,\n", "line 2 has 5 cells; line 3 has 5 cells; line 4 has 4 cells"},
+		"shifted first seven": {
+			pay + "1,1,0,\n2,1,0,\n3,1,0,\n4,1,0,\n5,1,0,\n6,1,0,\n7,1,0,\n8,5,\n",
+			"line 2 has 4 cells; line 3 has 4 cells; line 4 has 4 cells; line 5 has 4 cells; line 6 has 4 cells",
+		},
+		"same surplus":    {pay + "1,950.00,,\n2,12.00,rent,\n", ""},
+		"padded header":   {"id,amount,note,,\n1,950.00,,,\n2,12.00,rent\n", ""},
+		"repeated header": {pay + "1,950.00,,\n" + pay + "2,12.00,rent,\n", ""},
 
 		"swallowed rows":       {"id\ttext\n1\t\"Come in.\n2\tSit, please.\n3\tHave tea.\"\n4\tShe did.\n", "lines 2 to 4"},
 		"swallowed with gap":   {"id,text,n\r\n1,\"Come in.,5\r\n\r\n2,Sit.\",6\r\n", "lines 2 to 4"},
@@ -41,6 +47,17 @@ func TestEachAndImportWarnOfRowsWithoutQuotes(t *testing.T) {
 		"address with commas":  {"id,address,region\n1,\"12 Elm St, Apt 2\nSpringfield, Sangamon\",IL\n", ""},
 		"address first":        {"address,id\n\"12 Elm St, Apt 2\nSpringfield\",1\n", ""},
 		"JSON":                 {"id,data\n1,\"{\n\"\"a\"\":1,\n\"\"b\"\":2\n}\"\n", ""},
+
+		"swallowed, last odd":    {"id,name,note\n1,a,\"urgent\n2,b,\n3,c,\n4,d,late, 27\"\n", "lines 2 to 5"},
+		"swallowed, last short":  {"id,note\n1,\"urgent\n2,ok\n3,ok\n27\"\n", "lines 2 to 5"},
+		"swallowed empty cells":  {"id,note\n1,\"urgent\n2,\n3,\n4,27\"\n", "lines 2 to 5"},
+		"swallowed, aligned":     {"id,note\n 8,\"urgent\n 9,ok\n10,27\"\n", "lines 2 to 4"},
+		"indented JSON":          {"id,data\n1,\"{\n  \"\"a\"\": 1,\n  \"\"b\"\": 2,\n  \"\"c\"\": 3,\n  \"\"d\"\": 4\n}\"\n", ""},
+		"JSON with tabs":         {"id\tdata\n1\t\"[\n\t1,\n\t2,\n\t3\n]\"\n", ""},
+		"SQL":                    {"id,query\r\n1,\"SELECT\r\na,\r\nb,\r\nc,\r\nd\r\nFROM t\"\r\n", ""},
+		"SQL that ends as a row": {"id,query\n1,\"SELECT\n  a,\n  b,\n  c\nFROM t\nGROUP BY 1,2\"\n", ""},
+		"SQL statements":         {"id;query\n1;\"BEGIN\nDELETE FROM a;\nDELETE FROM b;\nEND\"\n", ""},
+		"address in a letter":    {"id,address\n1,\"Acme Ltd\nFlat 2,\n12 Elm St,\nSpringfield, IL\"\n", ""},
 
 		"every kind": {
 			pay + "ID,sum,text\n1,1,0,\n2,1,0,\n3,1,0,\n4,1,0,\n5,1,0,\n6,1,0,\n7,5,\"a\n8,6,b\"\n",
