@@ -29,6 +29,7 @@ type meteredService struct {
 	url             string
 	store           idem.Store
 	requests, bytes atomic.Int64
+	wholeSearches   atomic.Int64 // for damaged records, with their values
 }
 
 // newMeteredService has its records only in the journal, where a purge must find them too.
@@ -61,6 +62,9 @@ func newMeteredService(t *testing.T) *meteredService {
 	s, api := new(meteredService), admin.New(g, admin.Config{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.requests.Add(1)
+		if r.URL.Query().Get("values") == "true" && strings.Contains(r.URL.RawQuery, admin.StateDamaged) {
+			s.wholeSearches.Add(1)
+		}
 		api.ServeHTTP(meteredWriter{w, &s.bytes}, r)
 	}))
 	t.Cleanup(func() {
@@ -145,6 +149,14 @@ func TestServiceSendsOnlyWhatIsSelected(t *testing.T) {
 			require.Equal(t, 3+2, strings.Count(string(saved), "\n"))
 		})
 	}
+}
+
+// A file verifies a whole record even if the query omits its value.
+func TestFilteredExportCopiesNoValuesToFindCorruptionInAFile(t *testing.T) {
+	t.Parallel()
+	s := newMeteredService(t)
+	s.run(t, "export --scope eu:refund", 3, 0)
+	require.Zero(t, s.wholeSearches.Load())
 }
 
 // A service is searched for each sort of record, whereas a file is read in one pass.
