@@ -16,6 +16,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/wal"
@@ -193,4 +194,29 @@ func TestConcurrentSalvagesInPlace(t *testing.T) {
 	require.Equal(t, 1, salvages)
 	require.Equal(t, before, storeFiles(t, path+".before-restore"))
 	requireNoChargeRuns(t, path)
+}
+
+func TestSalvageReportsLostBucketsBesideLostKeys(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "idem.db")
+	guard, err := idem.Open(path)
+	require.NoError(t, err)
+	require.Equal(t, gapCharges, makeGapCharges(t, guard, nil))
+	require.NoError(t, guard.Close())
+	db, err := bolt.Open(path, 0, &bolt.Options{ReadOnly: true})
+	require.NoError(t, err)
+	var root int64
+	require.NoError(t, db.View(func(tx *bolt.Tx) error {
+		root = int64(tx.Cursor().Bucket().Root())
+		return nil
+	}))
+	require.NoError(t, db.Close())
+	overwrite(t, path, root*int64(os.Getpagesize()), make([]byte, os.Getpagesize()))
+
+	var out strings.Builder
+	args := []string{"salvage", "--in-place", "--db", path}
+	code := cli.Run(t.Context(), args, strings.NewReader(""), &out, &out, func(string) string { return "" })
+	require.Equal(t, 4, code, out.String())
+	require.Contains(t, out.String(), "Rejected:")
+	require.Contains(t, out.String(), "application buckets and outbox events may be missing")
 }
