@@ -22,16 +22,17 @@ const RerunAdvice = "Repeat this call to run the interrupted work again. Calls w
 // longestMarking bounds the wait for a store that neither accepts nor rejects a write.
 const longestMarking = time.Second
 
-// Blockers are interrupted attempts that began under --on-interrupted rerun, and have blocked a call without that flag. Their records
-// still predict that the next call recovers, so no report shows them as a problem. It is safe for concurrent use.
+// Blockers are interrupted attempts that began under --on-interrupted rerun, and have blocked a
+// call that does not rerun them. Their records still predict that the next call recovers, so no
+// report shows them as a problem. It is safe for concurrent use.
 type Blockers struct {
 	mu     sync.Mutex
 	owners map[idem.Key]string
 }
 
-// Add considers an interrupted attempt that has blocked a call with the given flags.
-func (b *Blockers) Add(f *Flags, rec *idem.Record) {
-	if f.OnInterrupted == RerunInterrupted || rec.Kind != runlog.Kind || rec.OnInterrupted != idem.RecoveryRerun {
+// Add considers an interrupted attempt that has blocked a call which does not rerun it.
+func (b *Blockers) Add(rec *idem.Record) {
+	if rec.Kind != runlog.Kind || rec.OnInterrupted != idem.RecoveryRerun {
 		return
 	}
 	b.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
 // Flags are the flags that run and each share.
@@ -83,6 +84,18 @@ func NeedsCommand(_ *cobra.Command, args []string) error {
 		return app.Usage("no command is given: it comes after --")
 	}
 	return nil
+}
+
+// WarnTrailingMark warns if a flag that would make cmd run nothing is the command's last argument.
+func WarnTrailingMark(a *app.App, cmd *cobra.Command, argv []string) {
+	last := argv[len(argv)-1]
+	if len(argv) == 1 || !strings.HasPrefix(last, "--mark-") {
+		return
+	}
+	if flag := cmd.Flags().Lookup(last[len("--"):]); flag != nil && !flag.Changed {
+		a.Warn("%s is passed to %s, and marks nothing: the flags of %s come before the command and its --",
+			last, render.Printable(argv[0]), cmd.Name())
+	}
 }
 
 func (f *Flags) policy() idem.Policy {

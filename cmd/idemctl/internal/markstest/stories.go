@@ -21,7 +21,7 @@ func stories() map[string]func(*job) {
 		"changes": doneFollowsOnChange, "inputs": doneNeedsTheInputs, "imported": importedKeys,
 		"pending": pendingRunsOnce, "command": pendingKeepsTheCommand, "count": pendingRestartsTheCount,
 		"output": pendingLosesItsOutput, "respelled": noSpellingStandsForPending, "period": marksKeepToTheirPeriod,
-		"spellings":  pendingRunsOnceInAnySpelling,
+		"spellings": pendingRunsOnceInAnySpelling, "resolved": interruptedItemsCanBeResolved,
 		"unfinished": unfinishedItemsStay, "mistakes": mistakesMarkNothing, "preview": dryRunMarksNothing, "size": listKeepsItsSize,
 	}
 }
@@ -208,7 +208,6 @@ func marksKeepToTheirPeriod(j *job) {
 func unfinishedItemsStay(j *job) {
 	j.behave("killed", "kill -9 $$")
 	j.call("killed", "--on-interrupted rerun", 76, "killed")
-	killed := j.get("killed")
 	finish := j.hold("running")
 	for _, flag := range []string{done, pending} {
 		require.Contains(j.t, j.mark("running other", flag, 75), "/running is in progress")
@@ -216,8 +215,33 @@ func unfinishedItemsStay(j *job) {
 		j.mark("killed", flag+" --on-interrupted rerun", 76)
 	}
 	finish()
-	require.Equal(j.t, killed.Version, j.get("killed").Version)
-	j.call("running other", "", 0, "other")
+	j.call("killed running other", "", 76, "other")
+}
+
+func interruptedItemsCanBeResolved(j *job) {
+	j.flags = "--on-interrupted rerun"
+	const list = "-q ls $S/ --state interrupted -o name"
+	for _, flag := range []string{done, pending} {
+		item := strings.TrimPrefix(flag, "--")
+		j.behave(item, "kill -9 $$")
+		j.call(item, "", 76, item)
+		before := j.get(item)
+		j.mark(item, flag+" --dry-run", 76)
+		require.Equal(j.t, before.Version, j.get(item).Version)
+
+		require.Contains(j.t, j.mark(item, flag, 76), "--state interrupted")
+		require.Equal(j.t, j.scope+"/"+item+"\n", j.idemctl(0, list))
+		j.idemctl(0, "resolve --prefix $S/ --retry --reason checked --yes")
+		j.behave(item, "")
+		j.mark(item, flag, 0)
+	}
+	j.call("mark-done mark-pending", "", 0, "mark-pending")
+
+	j.behave("unresolved", "kill -9 $$")
+	j.call("unresolved", "", 76, "unresolved")
+	j.mark("unresolved", pending, 76)
+	j.behave("unresolved", "")
+	j.call("unresolved", "", 0, "unresolved") // the job's own flag still applies
 }
 
 func mistakesMarkNothing(j *job) {
