@@ -185,6 +185,7 @@ func (c *Client) page(ctx context.Context, q idem.Query, conditions url.Values, 
 	}
 	for i := range part.Found {
 		c.assumeGrace(&part.Found[i].Record, part.Found[i].State)
+		c.noteEnded(&part.Found[i].Record, part.Found[i].State)
 	}
 	return part, nil
 }
