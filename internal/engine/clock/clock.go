@@ -20,10 +20,11 @@ type Clock struct {
 
 	synchronized Synchronized
 
-	mu       sync.Mutex // held to replace view
-	draft    view       // guarded by mu; most calls of change discard it, so they allocate nothing
-	view     atomic.Pointer[view]
-	nextWake atomic.Int64 // when to check for a suspend again, as time since opened
+	mu        sync.Mutex    // held to replace view
+	draft     view          // guarded by mu; most calls of change discard it, so they allocate nothing
+	corrected time.Duration // guarded by mu; the time since boot at the last check for drift
+	view      atomic.Pointer[view]
+	nextWake  atomic.Int64 // when to check for a suspend again, as time since opened
 }
 
 // view is the part of a Clock that changes. It is immutable once published.
@@ -32,6 +33,13 @@ type view struct {
 	machine   Machine
 	grace     time.Duration
 	downtimes []Span // oldest first
+
+	pausedUntil time.Duration // store time stands still until this time since opened
+}
+
+// advance moves store time by d.
+func (v *view) advance(d time.Duration) {
+	v.base, v.machine.zero = v.base.Add(d), v.machine.zero.Add(d)
 }
 
 // Role is how an opening takes part in grace periods.
@@ -74,6 +82,7 @@ func New(wall time.Time, last State, grace time.Duration, visitor bool) *Clock {
 func (m Machine) Start(source Source, last State, role Role) *Clock {
 	r := source()
 	c := &Clock{source: source, opened: time.Now(), role: role, synchronized: r.Synchronized}
+	c.corrected = r.Uptime + r.Slept
 	now := m.resume(r, last.Now)
 	if c.started = now; m.serving {
 		m.recovered = now
@@ -122,26 +131,28 @@ func (c *Clock) Now() time.Time {
 	if int64(up) >= c.nextWake.Load() {
 		c.change(func(*view, Reading) bool { return false })
 	}
-	return c.view.Load().base.Add(up)
+	v := c.view.Load()
+	return v.base.Add(max(up, v.pausedUntil))
 }
 
-// change accounts for a suspend, then lets edit modify the view and report whether it did.
+// change accounts for a suspend and for drift, then lets edit modify the view and report whether it did.
 func (c *Clock) change(edit func(*view, Reading) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.draft = *c.view.Load()
 	v, r, up := &c.draft, c.source(), time.Since(c.opened)
 	slept := v.machine.wake(r)
+	// A suspend began at some time since the last check. The earliest protects the most leases.
+	from := v.base.Add(time.Duration(c.nextWake.Load()) - wakeInterval)
+	v.advance(slept)
+	drift := c.correctDrift(v, r, up)
 	if slept > 0 {
-		// The suspend began at some time since the last check. The earliest protects the most leases.
-		from := v.base.Add(time.Duration(c.nextWake.Load()) - wakeInterval)
-		v.base, v.machine.zero = v.base.Add(slept), v.machine.zero.Add(slept)
-		v.machine.skipped = appendBounded(v.machine.skipped, Span{from, from.Add(slept)}, maxSkips)
+		v.machine.skip(Span{from, from.Add(slept + max(drift, 0))})
 		if !c.role.Visitor && !v.base.Add(up).Before(c.serviceFrom) {
 			v.wasDown(Span{from, v.base.Add(up)})
 		}
 	}
-	if edit(v, r) || slept > 0 {
+	if edit(v, r) || slept > 0 || drift != 0 {
 		changed := *v
 		c.view.Store(&changed)
 	}
@@ -195,12 +206,12 @@ func (c *Clock) Resumed() time.Time {
 
 // LeaseRuns reports whether a lease, given or renewed at one time until another, still
 // runs. It lasts as long as it says: time that the store has skipped meanwhile is no time
-// in which the owner could have given a sign of life. Of a lease given within such an
-// interval it is not known when: it may last longer, never shorter.
+// in which the owner could have given a sign of life. A lease given within such an
+// interval counts from its end, because the interval may stand for several suspends.
 func (c *Clock) LeaseRuns(given, until, now time.Time) bool {
 	for _, s := range c.Machine().skipped {
 		if given.Before(s.To) && s.From.Before(until) {
-			until = until.Add(s.To.Sub(s.From))
+			until = until.Add(s.To.Sub(later(s.From, given)))
 		}
 	}
 	return now.Before(until)

@@ -35,8 +35,10 @@ const (
 	// maxOffset keeps differences between offsets within the range of a Duration.
 	maxOffset  = 100 * 365 * 24 * time.Hour
 	maxOffsets = 8
-	// maxSkips suffices for owners that renew their leases between suspends.
+	// maxSkips is the most that the stored form holds.
 	maxSkips = 16
+	// renewedWithin is the time awake in which the owner of a lease of up to a day renews it.
+	renewedWithin = 8 * time.Hour
 	// smallestSkip is far below the shortest lease, and above the time that a Reading takes.
 	smallestSkip = 50 * time.Millisecond
 )
@@ -60,17 +62,51 @@ func (m *Machine) resume(r Reading, last time.Time) time.Time {
 		m.slept = r.Slept
 	default:
 		now = later(last, measured)
+		drift := max(0, m.drift(r, now, now.Sub(last)))
+		if now.Sub(awake) < smallestSkip { // else the drift belongs to the suspend
+			awake = awake.Add(drift)
+		}
+		now = now.Add(drift)
 		if r.Wall.Sub(now) < smallestSkip { // the error of reading two clocks
 			now = later(now, r.Wall)
 		}
 		m.slept = min(m.slept, r.Slept)
 	}
 	if sameBoot && now.Sub(awake) >= smallestSkip {
-		m.skipped = appendBounded(m.skipped, Span{awake, now}, maxSkips)
+		m.skip(Span{awake, now})
 	}
 	m.zero = now.Add(-r.Uptime)
 	m.observe(r.Wall.Sub(now))
 	return now
+}
+
+// skip records a suspend. If room is short, it forgets the oldest one, unless a lease may still
+// depend on that: a sleeping Mac wakes many times, too briefly for a renewal.
+func (m *Machine) skip(s Span) {
+	if len(m.skipped) == maxSkips {
+		awake := s.From.Sub(m.skipped[0].To)
+		for _, asleep := range m.skipped[1:] {
+			awake -= asleep.To.Sub(asleep.From)
+		}
+		if awake < renewedWithin {
+			m.skipped = joinClosest(m.skipped)
+		}
+	}
+	m.skipped = appendBounded(m.skipped, s, maxSkips)
+}
+
+// joinClosest returns a copy of spans in which the two closest neighbours are one. It has their
+// total length and the later end, so the time between them still counts against an earlier lease.
+func joinClosest(spans []Span) []Span {
+	gapAfter := func(i int) time.Duration { return spans[i+1].From.Sub(spans[i].To) }
+	first := 0
+	for i := range len(spans) - 1 {
+		if gapAfter(i) < gapAfter(first) {
+			first = i
+		}
+	}
+	joined := Span{spans[first].From.Add(gapAfter(first)), spans[first+1].To}
+	return slices.Replace(slices.Clone(spans), first, first+2, joined)
 }
 
 // wake returns how long the machine was suspended since m last accounted for it.

@@ -118,6 +118,6 @@ func TestSkipsAreBounded(t *testing.T) {
 	c := s.open()
 	require.Len(t, c.Machine().skipped, maxSkips)
 	last := c.Machine().skipped[maxSkips-1]
-	require.WithinDuration(t, c.Now(), last.To, time.Minute, "the oldest is given up")
+	require.WithinDuration(t, c.Now(), last.To, time.Minute, "the newest is kept")
 	require.Len(t, DecodeMachine(s.machine).skipped, maxSkips, "as many as the stored form can hold")
 }

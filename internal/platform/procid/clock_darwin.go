@@ -19,3 +19,6 @@ var clock = sync.OnceValue(func() string {
 })
 
 func countsSleep() bool { return clock() != "" }
+
+// drifts follows from XNU, which applies a time service's corrections only to the calendar.
+func drifts() bool { return clock() != "" }

@@ -19,3 +19,6 @@ func clock() string {
 
 // countsSleep is true even without a boot ID, as in some containers.
 func countsSleep() bool { return true }
+
+// drifts is false because the kernel corrects the rate of both clocks with that of the wall clock.
+func drifts() bool { return false }

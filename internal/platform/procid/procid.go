@@ -189,6 +189,10 @@ func OfOwner(owner string) string {
 // Slept returns how long the machine has been suspended since boot, or a negative value if that is unknown.
 func Slept() time.Duration { return slept() }
 
+// Drifts reports whether Uptime and Slept miss the corrections that a time service makes to the
+// rate of the wall clock.
+func Drifts() bool { return drifts() }
+
 // Synchronized reports whether the kernel knows that the wall clock follows a time server. It is false where the kernel
 // cannot be asked safely, and may stay false for a few seconds after that has changed.
 func Synchronized() bool { return synchronized() }
