@@ -67,6 +67,7 @@ func callers() []caller {
 		{id: "unpaid", call: function("imported", nil), before: "failed, secret", after: "failed"},
 		{id: "unpaid", call: request("imported", 201, 1), before: "402, secret", after: "402"},
 		{id: "unpaid", call: command("true", "--scope", "imported"), before: "exit 1, secret", after: "exit 1"},
+		{id: "refused", call: request("imported", 201, 1), before: "200, secret", after: "409"},
 		{id: "bare", call: request("imported", 201, 1), before: "201", after: "201"},
 		{id: "bare", call: command("true", "--scope", "imported"), before: "exit 0", after: "exit 0"},
 		{id: "open", call: request("imported", 201, 1, idemhttp.Webhook(nil)), before: "402, secret", after: "409 not kept 402"},
@@ -75,7 +76,8 @@ func callers() []caller {
 
 // importKeys writes the keys of the scope "imported", and resolves one of them with a response.
 func (s *site) importKeys() {
-	rows := "key,status,code,body\npaid,completed,201,BODY\nunpaid,completed,402,BODY\nbare,completed,201,\nopen,processing,,\n"
+	rows := "key,status,code,body\npaid,completed,201,BODY\nunpaid,completed,402,BODY\nbare,completed,201,\nopen,processing,,\n" +
+		"refused,failed,200,BODY\n"
 	rows = strings.ReplaceAll(rows, "BODY", `"""`+secret+`"""`)
 	s.exits(0, "import", s.write("keys.csv", rows), "--scope", "imported", "--column", "status=status,code=code,body=body")
 	s.exits(0, "resolve", "imported/open", "--completed", "--status", "402", "--value-file", s.write("body", secret), "--reason", secret, "--yes")
