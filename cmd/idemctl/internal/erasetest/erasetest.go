@@ -97,6 +97,19 @@ func Check(t *testing.T, a Access) {
 	require.Equal(t, effects, s.effects(), "nothing runs again")
 	s.exits(0, "resolve", "do/resolved", "--failed", "declined", "--reason", "a correction", "--yes")
 	s.checkCountOfFailures()
+	s.checkNameOfInput()
+}
+
+// checkNameOfInput expects a warning while an input is named after the secret, also once no result
+// holds it.
+func (s *site) checkNameOfInput() {
+	const warning = "the text remains in the name of an input of run/filed"
+	require.Equal(s.t, "exit 0, secret", command("echo $0", "--input", s.write(secret, ""))(s, "filed"))
+	for range 2 {
+		require.Contains(s.t, s.exits(0, "purge", "--keep-keys", "--contains", secret, "--yes"), warning)
+	}
+	s.exits(0, "purge", "run/filed", "--yes")
+	require.NotContains(s.t, s.exits(0, "purge", "--keep-keys", "--contains", secret, "--yes"), "remains")
 }
 
 // checkCountOfFailures erases a retryable failure after each call, which must not postpone giving up.

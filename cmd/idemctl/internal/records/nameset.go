@@ -30,6 +30,20 @@ func (s *NameSet) Add(name string) {
 	*list = slices.Insert(*list, at, digest)
 }
 
+// Remove takes a name out of the set, if it is there.
+func (s *NameSet) Remove(name string) {
+	list, digest := s.listOf(name)
+	at, found := slices.BinarySearchFunc(*list, digest, nameDigest.compare)
+	if found {
+		*list = slices.Delete(*list, at, at+1)
+	}
+}
+
+// Empty reports whether the set holds no name.
+func (s *NameSet) Empty() bool {
+	return !slices.ContainsFunc(s.sorted[:], func(list []nameDigest) bool { return len(list) > 0 })
+}
+
 // Has reports whether a name was added. Calls of Has may run concurrently.
 func (s *NameSet) Has(name string) bool {
 	list, digest := s.listOf(name)
