@@ -19,6 +19,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/testkit/printed"
 )
 
 // lockHolder is a program that holds the file of its argument until its input
@@ -131,6 +132,32 @@ func exitCode(ts *testscript.TestScript, neg bool, args []string) {
 	if got := runCode(ts, args[1:]); got != want {
 		ts.Fatalf("exit code %d, want %d", got, want)
 	}
+}
+
+// follow pastes a call of idemctl that the last program has printed into bash, and fails unless it
+// ends with the code. Its output is there for stdout and stderr. A script that uses it begins with
+// [!exec:bash] skip.
+//
+// COMMAND is a regular expression for the first words after the flags that name the store, and the
+// first call that matches is taken. NAME=VALUE fills in a placeholder, and a FLAG is added. Bash
+// reads both as they are. With -from, the call is taken from a file, such as a copy of stderr.
+//
+//	follow [-from FILE] CODE COMMAND [NAME=VALUE | FLAG]…
+//
+//	follow 0 purge --yes
+//	follow 0 'resolve .* --retry' TEXT=checked
+//	follow -from said 0 extend DURATION=90d '--scope mail' --yes
+func follow(ts *testscript.TestScript, neg bool, args []string) {
+	text := ts.ReadFile("stdout") + "\n" + ts.ReadFile("stderr")
+	if len(args) > 1 && args[0] == "-from" {
+		text, args = ts.ReadFile(args[1]), args[2:]
+	}
+	if neg || len(args) < 2 {
+		ts.Fatalf("usage: follow [-from FILE] CODE COMMAND [NAME=VALUE | FLAG]…")
+	}
+	line := printed.Call(ts, text, args[1], args[2:]...)
+	ts.Logf("%s", line)
+	exitCode(ts, false, []string{args[0], "bash", "-c", line})
 }
 
 func runCode(ts *testscript.TestScript, args []string) int {
