@@ -402,6 +402,16 @@ func TestTransferLostRanges(t *testing.T) {
 		server := newSite(t, "memory-addr")
 		require.Contains(t, server.load(1, export, ""), "--accept-loss")
 		require.Contains(t, server.load(0, export, "--accept-loss"), "will run again")
+		crowded := newSite(t, "closed")
+		var ids strings.Builder
+		for i := range 1025 { // more than an import exempts from the lost ranges
+			fmt.Fprintf(&ids, "0-%d\n", i)
+		}
+		crowded.pipe(0, strings.NewReader(ids.String()), "import - --scope a")
+		require.Contains(t, crowded.load(1, export, ""), "Try: --accept-loss, which lets the lost keys run again")
+		crowded.load(0, export, "--accept-loss")
+		crowded.run(0, "get a/0-1")
+		crowded.run(3, "get a/1")
 	})
 }
 

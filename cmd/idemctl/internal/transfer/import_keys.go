@@ -70,7 +70,7 @@ func (r respelled) Set(text string) error {
 func (k *keyFlags) given() bool { return k.Scope != "" || k.scopeHeader != "" }
 
 // check validates the flags and completes the options.
-func (k *keyFlags) check() (err error) {
+func (k *keyFlags) check(extendHint string) (err error) {
 	isDefault := map[string]bool{
 		"format": k.Format == keylist.Auto, "tz": strings.EqualFold(k.zone, "UTC"), "lower-uuids": !k.LowerUUIDs,
 		"encoding": k.Encoding == sheet.EncodingUTF8, "clean-keys": !k.CleanKeys,

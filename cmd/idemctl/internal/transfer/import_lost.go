@@ -14,6 +14,9 @@ import (
 // maxSpared bounds the exceptions that an import adds to lost ranges, because every commit rewrites them.
 const maxSpared = 1024
 
+// acceptLossHint is the way out of every import that cannot keep lost keys blocked.
+const acceptLossHint = "--accept-loss, which lets the lost keys run again"
+
 // planLost returns the lost ranges of the export that the store does not have yet.
 func (l *loader) planLost(ctx context.Context) ([]byte, error) {
 	lost, err := format.DecodeLost(l.src.contents.Lost)
@@ -21,15 +24,15 @@ func (l *loader) planLost(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	if !l.has.File {
-		return nil, app.Fail(app.ExitFailure, "a file store of this release, or --accept-loss",
-			"this store cannot block the keys that the source lost to corruption: nothing was imported")
+		return nil, app.Fail(app.ExitFailure, acceptLossHint,
+			"this store cannot block the keys that the source lost to corruption, as a file store of this release can: nothing was imported")
 	}
 	known, err := format.DecodeLost(l.has.Lost)
 	if err != nil {
 		return nil, err
 	}
 	l.plan.Lost = len(lost)
-	l.Warn("the source lost records to corruption: their keys stay blocked; see idemctl check")
+	l.Warn("the source lost records to corruption: their keys stay blocked; see %s", l.Hint("check"))
 	for i := range lost {
 		lost[i].Until = lost[i].Until.Add(l.longer)
 	}
@@ -65,7 +68,7 @@ func (l *loader) spare(ctx context.Context, lost []format.LostRange) error {
 			}
 		}
 		if spared > maxSpared {
-			return app.Fail(app.ExitFailure, "a new store, or --accept-loss",
+			return app.Fail(app.ExitFailure, acceptLossHint,
 				"the key ranges that the source lost to corruption contain more than %d records of this store: nothing was imported", maxSpared)
 		}
 	}

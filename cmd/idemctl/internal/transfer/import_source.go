@@ -75,7 +75,7 @@ func (c *importCommand) readExport(ctx context.Context, name string) (*importSou
 // admit reports what an export lacks, and removes what the flags exclude.
 func (c *importCommand) admit(contents *archive.Contents) error {
 	if contents.Unblocked > 0 && !c.acceptLoss {
-		return app.Fail(app.ExitFailure, "idemctl salvage on the source and export the result, which keeps the keys blocked; or --accept-loss",
+		return app.Fail(app.ExitFailure, "idemctl salvage on the source and export the result, which keeps the keys blocked; or "+acceptLossHint,
 			"the export omits corrupt records, whose keys would run again: nothing was imported")
 	}
 	if c.acceptLoss {
@@ -85,7 +85,7 @@ func (c *importCommand) admit(contents *archive.Contents) error {
 		contents.Sequences = nil
 	}
 	if contents.Damaged > 0 && contents.Lost == nil {
-		c.Warn("the export omits corrupt or lost records: their keys will run again; idemctl salvage keeps them blocked")
+		c.Warn("the export omits corrupt or lost records: their keys will run again")
 	}
 	if contents.Edited {
 		c.Warn("the export was edited: a large value needs its chunk lines, and a table row its table.unique line")
