@@ -3,7 +3,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/idembolt/idem/fsm"
 	"github.com/idembolt/idem/internal/retry"
 	"github.com/idembolt/idem/internal/testkit/needs"
+	"github.com/idembolt/idem/internal/testkit/printed"
 	"github.com/idembolt/idem/table"
 )
 
@@ -79,12 +79,11 @@ func TestDoctorsCommandsKeepExpiringData(t *testing.T) {
 		require.Zero(t, code, out+problem)
 		return out
 	}
-	printed := regexp.MustCompile(`extend --.*`)
-	commands := printed.FindAllString(doctor(), -1)
+	commands := printed.Calls(doctor(), "extend")
 	require.Len(t, commands, 2)
-	s.withStore(func(idem.Store) { require.Equal(t, commands, printed.FindAllString(doctor(), -1)) })
+	s.withStore(func(idem.Store) { require.Equal(t, commands, printed.Calls(doctor(), "extend")) })
 	for _, command := range commands {
-		s.exits(0, strings.Fields(command+" --yes")...)
+		s.paste(command, "extend", "--yes")
 	}
 	require.Contains(t, doctor(), "Nothing needs attention.")
 
@@ -99,7 +98,7 @@ func TestDoctorsCommandsKeepExpiringData(t *testing.T) {
 	}
 
 	s.backdate(idem.MaxRetention - 24*time.Hour)
-	require.ElementsMatch(t, commands, printed.FindAllString(doctor(), -1), "five years later")
+	require.ElementsMatch(t, commands, printed.Calls(doctor(), "extend"), "five years later")
 }
 
 func TestCommandsKeepAndHideWriteMarks(t *testing.T) {

@@ -231,8 +231,6 @@ func TestWebhookThatRunsAgainIsVisible(t *testing.T) {
 
 	_, doctor, _ := s.run("doctor")
 	require.Contains(t, doctor, "runs again on each retry")
-	_, command, _ := strings.Cut(doctor, "    idemctl ")
-	command, _, _ = strings.Cut(command, "\n")
-	_, shown, _ := s.run(strings.Fields(command)...)
+	shown, _ := s.paste(doctor, "stats")
 	require.Contains(t, shown, "hooks\t12\t")
 }

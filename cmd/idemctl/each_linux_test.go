@@ -71,9 +71,7 @@ func TestEachAfterKill(t *testing.T) {
 	require.Contains(t, errOut, "6 items: 4 completed, 2 interrupted")
 	require.ElementsMatch(t, list, s.lines("log"))
 
-	_, hint, _ := strings.Cut(errOut, "idemctl resolve ")
-	code, _, errOut = s.run(strings.Fields("resolve --yes " + strings.Replace(hint, "TEXT", "checked", 1))...)
-	require.Zero(t, code, errOut)
+	s.paste(errOut, "resolve", "TEXT=checked", "--yes")
 	code, _, errOut = s.run(args...)
 	require.Zero(t, code, errOut)
 	require.ElementsMatch(t, append(list, "1", "2"), s.lines("log"))

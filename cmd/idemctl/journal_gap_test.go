@@ -6,7 +6,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -45,18 +44,14 @@ func TestJournalGapAdvice(t *testing.T) {
 
 			code, out, errOut := s.run("salvage", "new.db")
 			require.Equal(t, 4, code, errOut)
-			purge := regexp.MustCompile(`purge --damaged \S+`).FindString(out)
-			require.NotEmpty(t, purge, out)
 
 			code, _, errOut = s.run("restore", "new.db")
 			require.Zero(t, code, errOut)
-			code, _, errOut = s.run(append(strings.Fields(purge), "--dry-run")...)
-			require.Zero(t, code, errOut)
+			_, errOut = s.paste(out, "purge --damaged", "--dry-run")
 			require.Contains(t, errOut, "lost keys without a surviving record would run again")
 			require.Zero(t, retry(idem.ErrCorrupt), "nothing runs before the last step")
 
-			code, _, errOut = s.run(append(strings.Fields(purge), "--yes")...)
-			require.Zero(t, code, errOut)
+			s.paste(out, "purge --damaged", "--yes")
 			require.Equal(t, missing, retry(nil))
 			code, out, _ = s.run("check")
 			require.Zero(t, code, out)

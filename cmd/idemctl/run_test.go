@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/internal/testkit/needs"
+	"github.com/idembolt/idem/internal/testkit/printed"
 )
 
 // shop is a directory with a store in it that idemctl processes share.
@@ -91,6 +92,17 @@ func (s *shop) run(args ...string) (code int, out, errOut string) {
 	c := s.start(args...)
 	code, out = c.end(s.t)
 	return code, out, c.err.String()
+}
+
+// paste runs a call of idemctl from text in bash, and returns its output if it succeeds.
+// The arguments are those of printed.Call.
+func (s *shop) paste(text, command string, edits ...string) (out, errOut string) {
+	s.t.Helper()
+	needs.Programs(s.t, "bash")
+	c := s.startProgram("bash", "-c", printed.Call(s.t, text, command, edits...))
+	code, out := c.end(s.t)
+	require.Zero(s.t, code, c.err.String())
+	return out, c.err.String()
 }
 
 // lines returns the lines of a file, none if there is no file.

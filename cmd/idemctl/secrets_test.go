@@ -105,7 +105,7 @@ func TestSummariesMaskURLs(t *testing.T) {
 	}
 	_, report, _ := s.run("report", "--scope", "pay")
 	require.Contains(t, report, maskedURL)
-	_, listed := s.startProgram("sh", "-c", regexp.MustCompile(`idemctl ls .*--error.*`).FindString(report)).end(t)
+	listed, _ := s.paste(report, "ls .*--error")
 	require.Contains(t, listed, "pay/permanent", "the hint finds its keys")
 
 	client, err := admin.Dial(t.Context(), filepath.Join(s.dir, "idem.db"))

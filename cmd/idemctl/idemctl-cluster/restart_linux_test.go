@@ -22,6 +22,7 @@ import (
 	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
 	"github.com/idembolt/idem/internal/testkit/needs"
+	"github.com/idembolt/idem/internal/testkit/printed"
 )
 
 // restartable starts a server that keeps its data, and returns it with the URL of a store.
@@ -234,13 +235,11 @@ func TestPrintedCommandCompletesUnrecordedItem(t *testing.T) {
 	w.await(t, 1)
 	server.Stop()
 	w.open(t, "item")
-	_, printed, found := strings.Cut(wait(125), "\n  idemctl-cluster ")
-	require.True(t, found)
-	printed, _, _ = strings.Cut(printed, "\n")
+	args := strings.TrimPrefix(printed.Call(t, wait(125), "resolve"), "idemctl-cluster")
 	require.NoError(t, server.Start())
 	run(t, 76, db, batch...) // it waits until the item is interrupted
 
-	resolve := exec.Command("sh", "-c", `"$0" `+printed, os.Args[0])
+	resolve := exec.Command("sh", "-c", `"$0"`+args, os.Args[0])
 	resolve.Env = command(db).Env
 	inBackground(t, resolve)(0)
 	run(t, 0, db, batch...)

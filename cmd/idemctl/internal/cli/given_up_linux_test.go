@@ -2,22 +2,21 @@ package cli_test
 
 import (
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	hint "github.com/idembolt/idem/internal/testkit/printed"
 )
 
 // advisedArgs returns the arguments of the advised call of a command, as a shell reads them.
 func advisedArgs(t *testing.T, advice, command string) []string {
 	t.Helper()
-	line := regexp.MustCompile(`idemctl --db \S+ (` + command + ` .*)`).FindStringSubmatch(advice)
-	require.NotNil(t, line, advice)
-	words, err := exec.CommandContext(t.Context(), "sh", "-c", `printf '%s\n' `+line[1]).Output()
+	words, err := exec.CommandContext(t.Context(), "sh", "-c", `printf '%s\n' `+hint.Call(t, advice, command)).Output()
 	require.NoError(t, err)
-	return strings.Split(strings.TrimSpace(string(words)), "\n")
+	return strings.Split(strings.TrimSpace(string(words)), "\n")[3:] // after idemctl --db FILE
 }
 
 func TestGetPrintsBothWaysOutOfGivingUp(t *testing.T) {
