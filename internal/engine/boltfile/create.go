@@ -37,7 +37,7 @@ func inspect(path string, marker []byte) error {
 	case !info.Mode().IsRegular():
 		return refuse("not a regular file")
 	case info.Size() == 0:
-		return refuse("empty, which a store never is: restore it, or remove it to create a new store")
+		return refuse("empty, which a store never is: restore it, or remove it to create a new store, in which finished work runs again")
 	}
 	f, err := os.Open(path)
 	if err != nil {

@@ -44,11 +44,11 @@ func ReadJournal(path string, c wal.Config, found *format.Stored, giveUp bool) (
 	recovered, err := wal.Read(logPath, c, found.State.Flushed)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && found.HasLog && !giveUp:
-		advice := "put it back, or give it up with idemctl reset-journal; " +
+		advice := "put it back, or give it up with idemctl reset-journal, after which their work can run again; " +
 			"if this file is a copy of a store in use, copy that with the snapshot command instead"
 		if fileid.IsMountPoint(path) {
 			advice = "the store is mounted as a single file, so look for the journal next to the original file and mount that directory; " +
-				"use idemctl reset-journal only if the journal is lost"
+				"use idemctl reset-journal only if the journal is lost, because their work can then run again"
 		}
 		return nil, fmt.Errorf("%w: %s is missing, and with it the newest records: %s", storage.ErrJournal, logPath, advice)
 	case errors.Is(err, fs.ErrNotExist):

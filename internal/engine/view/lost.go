@@ -47,7 +47,7 @@ func (r *Reader) lostError(l *View, key []byte) error {
 		return nil
 	}
 	if lost := r.LostIn(l); lost.Covers(key) || lost.IsNamed(key) {
-		return storage.Advised(fmt.Errorf("%w: the record of %q may have been lost; if its work may run again, use idemctl purge --damaged", storage.ErrCorrupt, key))
+		return storage.Advised(fmt.Errorf("%w: the record of %q may have been lost; if its work may run again, use idemctl purge --damaged KEY", storage.ErrCorrupt, key))
 	}
 	return nil
 }

@@ -43,8 +43,10 @@ func networkAdvice(fileSystem string) string {
 		"stop its programs, and move it to a local disk before any repair", fileSystem)
 }
 
-// NameCause adds NetworkAdvice to the failure of a lock or a read. It returns other errors unchanged.
+// NameCause makes the commands that an error suggests go to the handle's store, and adds
+// NetworkAdvice to the failure of a lock or a read.
 func (h *Handle) NameCause(err error) error {
+	err = h.app.withStoreError(err)
 	if err == nil || h.server != nil || h.app.addr() != "" || !h.isFileFailure(err) {
 		return err
 	}

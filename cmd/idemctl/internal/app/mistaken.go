@@ -30,9 +30,12 @@ func rejectJournalName(path string, code int) error {
 	return RejectJournal(path, code)
 }
 
+// MayBeStore reports whether an argument has the name or the content of a store's file.
+func MayBeStore(arg string) bool { return filepath.Ext(arg) == ".db" || boltfile.HasHeader(arg) }
+
 // MisplacedStore returns the call that was probably meant if a stray argument names a store, or "".
 func MisplacedStore(command, arg string) string {
-	if filepath.Ext(arg) != ".db" && !boltfile.HasHeader(arg) {
+	if !MayBeStore(arg) {
 		return ""
 	}
 	return command + " " + FlagHint("--db", arg)

@@ -26,6 +26,6 @@ func (a *App) warnNested() {
 	}
 	a.warnedNested = true
 	a.Warn("this call uses the local file %s, not the store of the enclosing call, %s, because --db is not inherited: "+
-		"set IDEM_DB to the URL to share that store, or pass --db %s to keep the file",
+		"pass --db %s to keep the file, or set IDEM_DB to the URL to share that store, where work that the file has recorded as finished runs again",
 		render.Printable(path), render.Printable(hidePasswords(parent)), render.ShellQuote(path))
 }

@@ -63,13 +63,13 @@ func refuseStore(ctx context.Context, name string, t outfile.Target) error {
 	case errors.Is(err, idem.ErrLocked):
 		return Usage("%q is a store that is in use", name)
 	case err != nil:
-		return Fail(ExitFailure, "", "%q may be a store: remove it if it is not needed: %w", name, err)
+		return Fail(ExitFailure, "", "%q may be a store: name another file, or remove it if its finished work may run again: %w", name, AboutFile(t.Path, err))
 	}
 	info, err := s.Info(totals.Optional(ctx))
 	if err = errors.Join(err, s.Close()); err == nil && info.SnapshotOf == "" {
-		return Usage("%q is a store, not a snapshot: name another file, or remove it if it is not needed", name)
+		return Usage("%q is a store, not a snapshot: name another file, or remove it if its finished work may run again", name)
 	}
-	return err
+	return AboutFile(t.Path, err)
 }
 
 // RefuseTarget keeps a file from being written over what is in use, or over a purge's backup. name and path are what the user has said.

@@ -68,7 +68,7 @@ func (c *extendCommand) validate(args []string) error {
 	case len(args) > 0 && !c.filter.Empty():
 		return app.Usage("give keys or conditions, not both")
 	case len(args) == 0 && c.filter.Empty():
-		return app.Fail(app.ExitUsage, "--match '*' for every key", "specify what to extend: keys, or at least one condition")
+		return app.Fail(app.ExitUsage, "--scope SCOPE, which leaves other jobs to run again when their records expire", "specify what to extend: keys, or at least one condition")
 	case slices.Contains(c.filter.States, admin.StateExpired):
 		return app.Usage("--state expired: an expired record cannot be extended, because its key is free again")
 	case !c.dryRun && !c.yes && !c.MayAsk():
@@ -131,6 +131,6 @@ func (c *extendCommand) summary(plan *extendPlan) {
 		c.Note("%s in progress and skipped; run extend again afterwards.", app.WereAre(int64(plan.InUse), "record"))
 	}
 	if plan.Damaged > 0 {
-		c.Note("%s damaged and skipped: %s", app.WereAre(int64(plan.Damaged), "record"), c.Hint("check"))
+		c.Note("%s damaged and skipped: %s", app.WereAre(int64(plan.Damaged), "record"), c.CheckHint())
 	}
 }

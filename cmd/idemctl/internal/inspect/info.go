@@ -61,6 +61,9 @@ func info(ctx context.Context, a *app.App) error {
 		heldBy = "another process"
 	}
 	if !pr.IsJSON() {
+		for i, warning := range found.Warnings {
+			found.Warnings[i] = a.WithStore(warning)
+		}
 		return errors.Join(records.FileBlock(&found, heldBy).Render(a.Out, pr.Term), err)
 	}
 	j := fileJSON{records.NewFileJSON(found, holder), fmt.Sprintf("%04o", found.Mode)}

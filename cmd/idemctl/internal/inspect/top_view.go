@@ -30,7 +30,7 @@ func (p *page) top(w watched) {
 			render.Relative(i.SettleBy, now.now), p.App.Hint("ls --state interrupted"))
 	}
 	for _, warning := range now.info.Warnings {
-		p.Line("%s", p.Printer.Term.Paint(render.Yellow, render.Escape(warning)))
+		p.Line("%s", p.Printer.Term.Paint(render.Yellow, render.Escape(p.App.WithStore(warning))))
 	}
 }
 

@@ -91,7 +91,7 @@ func (c *inPlaceSalvage) replace(ctx context.Context, stamp []byte) (*salvaged, 
 func (c *inPlaceSalvage) checkCopy(ctx context.Context, made string) error {
 	_, err := checkFile(ctx, c.App, made)
 	if errors.Is(err, idem.ErrCorrupt) {
-		return app.Fail(app.ExitFailure, "a newer release, if one has used the store; otherwise "+c.Hint("purge --damaged KEY"),
+		return app.Fail(app.ExitFailure, "a newer release, if one has used the store; otherwise, if the key's work may run again, "+c.Hint("purge --damaged KEY"),
 			"%s has a problem that a salvage does not remove: %w: nothing was changed", c.path, err)
 	}
 	return err
@@ -118,7 +118,7 @@ func (c *inPlaceSalvage) reportSound(info *idem.BoltInfo) error {
 func (c *inPlaceSalvage) explainCheck(err error) error {
 	switch {
 	case errors.Is(err, idem.ErrJournal), errors.Is(err, idem.ErrCorrupt): // these name their remedies
-		return app.Fail(app.ExitFailure, "", "nothing was changed: %s", c.WithStore(err.Error()))
+		return app.Fail(app.ExitFailure, "", "nothing was changed: %w", err)
 	case errors.Is(err, idem.ErrFormat):
 		return app.Fail(app.ExitFailure, "the newer release that has used the store", "%w: nothing was changed", err)
 	case errors.Is(err, idem.ErrNotIdem) && hasContent(c.path):
