@@ -47,6 +47,7 @@ func testNested(t *testing.T, server string) {
 			}
 			out := run(t, 0, c.outerDB, append(append(outer, inner...), "--", "true")...)
 			assert.Equal(t, c.warnings, strings.Count(out, warning), "%s: %s", key, out)
+			assert.Equal(t, c.warnings, strings.Count(out, "as finished runs again"), "%s: %s", key, out)
 			run(t, 0, c.recordedIn, "get", "run/"+key)
 		}
 	}

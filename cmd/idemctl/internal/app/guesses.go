@@ -28,7 +28,7 @@ func meantCall(cmd *cobra.Command, synonym string) string {
 	case "merge":
 		return cmd.CommandPath() + `; see "Merge two stores" in docs/backup.md`
 	case "mark-done":
-		return cmd.CommandPath() + " --mark-done"
+		return cmd.CommandPath() + " --mark-done, or idemctl each --mark-done for the items of a batch"
 	}
 	return cmd.CommandPath()
 }

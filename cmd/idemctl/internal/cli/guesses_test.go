@@ -59,7 +59,7 @@ func TestGuessesGetAHint(t *testing.T) {
 		"once":                              "Try: idemctl run\n",
 		"dump":                              "Try: idemctl export\n",
 		"unlock":                            "Try: idemctl resolve\n",
-		"mark-done":                         "Try: idemctl run --mark-done\n",
+		"mark-done":                         "Try: idemctl run --mark-done, or idemctl each --mark-done ",
 		"run --key a --dry-run -- true":     "Try: idemctl get SCOPE/ID, ",
 		"ls --failed":                       "Try: --state failed,retryable\n",
 		"export --format csv":               "Try: idemctl ls -o csv ",
