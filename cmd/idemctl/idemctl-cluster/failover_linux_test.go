@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -112,9 +111,9 @@ func TestAsynchronousStandbyLosesAClaim(t *testing.T) {
 	}
 	require.Error(t, b.cmd.Wait())
 	require.NotContains(t, b.said.String(), "interrupted")
-	advice := regexp.MustCompile(`s/8 failed: the command succeeded.*next call runs it again.* (run --scope .*)`).FindStringSubmatch(b.said.String())
-	require.NotNil(t, advice, &b.said)
-	run(t, 0, n.url, strings.Fields(advice[1])...)
+	require.Regexp(t, `s/8 failed: the command succeeded.*next call runs it again.* --mark-done and a list of only that item`, b.said.String())
+	mark := []string{"each", "--scope", "s", "--mark-done", "--file", writeFile(t, b.dir, "lost", []byte("8\n"))}
+	run(t, 0, n.url, append(mark, b.args[slices.Index(b.args, "--"):]...)...)
 	require.Contains(t, run(t, 76, n.url, b.args...), "8 skipped, 1 interrupted", "the failover has also lost the outcome of item 0")
 	require.Len(t, b.ran(), 9)
 }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -86,8 +87,12 @@ func NeedsCommand(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// WarnTrailingMark warns if a flag that would make cmd run nothing is the command's last argument.
+// WarnTrailingMark warns if a flag that would make cmd run nothing is the command's last argument,
+// or is followed only by --force.
 func WarnTrailingMark(a *app.App, cmd *cobra.Command, argv []string) {
+	if len(argv) > 1 && argv[len(argv)-1] == "--force" {
+		argv = argv[:len(argv)-1]
+	}
 	last := argv[len(argv)-1]
 	if len(argv) == 1 || !strings.HasPrefix(last, "--mark-") {
 		return
@@ -112,6 +117,13 @@ func (f *Flags) policy() idem.Policy {
 
 // ReplaysFailures reports whether the flags can make a command's failure permanent.
 func (f *Flags) ReplaysFailures() bool { return f.OnFailure == ReplayFailure || f.giveUpAfter > 0 }
+
+// CanReplay reports whether --on-failure replay or --give-up-after would apply to an attempt that
+// ended with err.
+func (f *Flags) CanReplay(err error) bool {
+	var failed *CommandError
+	return errors.As(err, &failed) && !f.outcomes.retry.has(failed.Code)
+}
 
 // Extend moves the expiry of rec if the user has passed a longer --retention, and reports whether it did. That retention counts
 // from the end of the run, so repeating a call extends nothing.

@@ -34,7 +34,8 @@ func inputSum(a *app.App, path string) ([]byte, error) {
 // dirSum hashes the names, link targets and contents in a tree. Stored fingerprints depend on this encoding.
 func dirSum(dir string, storeDir fs.FileInfo) ([]byte, error) {
 	if info, err := os.Stat(dir); err == nil && os.SameFile(info, storeDir) {
-		return nil, app.Usage("invalid --input: %q contains the store, which every run changes: put --db elsewhere", dir)
+		return nil, app.Usage("invalid --input: %q contains the store, which every run changes: "+
+			"name only the files that the command reads, or put --db elsewhere; with a new store, finished work runs again", dir)
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -32,7 +32,8 @@ func Distinct(rows iter.Seq2[Row, error]) iter.Seq2[Row, error] {
 			if i, found := slices.BinarySearchFunc(*shard, this, func(a, b firstRow) int { return cmp.Compare(a.key, b.key) }); !found {
 				*shard = slices.Insert(*shard, i, this)
 			} else if earlier := (*shard)[i]; err == nil && earlier.values != this.values {
-				err = fmt.Errorf("%w: line %d: the key %.60q is also in line %d, with other values: remove one of the rows, or add a column to --key",
+				err = fmt.Errorf("%w: line %d: the key %.60q is also in line %d, with other values: "+
+					"remove one of the rows, or add a column to --key, which runs finished rows again",
 					ErrInvalid, row.Line, row.Key, earlier.line)
 			} else if err == nil {
 				row.SameAs = int(earlier.line)

@@ -75,7 +75,7 @@ func (f *Flags) Begin(a *app.App, call *job.Flags, now time.Time) (Period, error
 	}
 	if f.tz == "" && a.OnServer() {
 		a.Warn("--once-per without --tz uses this host's time zone, so a host in another zone runs the command again: " +
-			"pass the same zone on every host, such as --tz UTC")
+			"pass the same --tz on every host; a host that changes its zone that way runs the current period once more")
 	}
 	return p, nil
 }

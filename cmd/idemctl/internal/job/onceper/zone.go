@@ -58,7 +58,9 @@ func zoneOf(a *app.App, name string) (period.Zone, error) {
 func namedZone(from, name string) (period.Zone, error) {
 	loc, err := time.LoadLocation(name)
 	if err != nil || name == "" || name == "Local" {
-		return period.Zone{}, app.Fail(app.ExitUsage, "--tz Europe/Berlin, or --tz UTC", "%s %q is not the name of a time zone", from, name)
+		return period.Zone{}, app.Fail(app.ExitUsage,
+			"--tz with a name such as Europe/Berlin or UTC; a job that changes its zone runs the current period once more",
+			"%s %q is not the name of a time zone", from, name)
 	}
 	if name == "Etc/UTC" { // what most servers are set to, by either name
 		name = "UTC"
