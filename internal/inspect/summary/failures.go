@@ -2,6 +2,7 @@ package summary
 
 import (
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
@@ -38,7 +39,7 @@ func (f *Failures) add(r *idem.Record, e *Entry, placed bool) {
 		if !RetryableFailure(r, e.State) {
 			f.Interrupted++
 		}
-	case state == shown.Failed && shown.GivenUp(r):
+	case state == shown.Failed && shown.GivenUp(r) && r.BuiltinKind() == kind.Run: // a declined card is routine
 		f.GivenUp.add(1, e)
 	case state == shown.Failed && placed:
 		if _, resolved := r.Settled(); !resolved {

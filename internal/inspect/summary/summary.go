@@ -58,6 +58,8 @@ type Summary struct {
 	data  ExpiringData               // likewise
 	entry Entry                      // reused, so that Add does not allocate
 
+	lastDay []idem.HourCounts // the end of the history
+	replays replays           // of the scope being counted
 	failing map[string]uint64 // the candidates for Attention.Failing
 	period  *jobPeriod        // of the scope being counted, or nil
 	jobs    []*job            // those that may have further keys
@@ -95,7 +97,8 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 		At: now, States: map[string]*State{}, Hold: idem.Durations{}, calls: map[string]idem.CallCounts{}, met: map[string]bool{},
 		Attempts: Attempts{At: now}, Retryable: oldest, Stuck: oldest, Unresolved: oldest,
 		Attention:   newAttention(limit),
-		failing:     failingScopes(now, history),
+		lastDay:     lastDay(now, history),
+		failing:     map[string]uint64{},
 		Scopes:      Top[Scope]{Limit: limit, Order: func(a, b *Scope) int { return cmp.Compare(b.Records, a.Records) }},
 		Batches:     Top[Batch]{Limit: limit, Order: compareBatches},
 		Largest:     list(func(a, b *Entry) int { return cmp.Compare(b.Size, a.Size) }),
@@ -112,6 +115,9 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 			sum.Add(counts)
 			s.calls[name] = sum
 		}
+	}
+	for scope := range s.calls {
+		s.judgeCalls(scope, now)
 	}
 	return s
 }

@@ -39,6 +39,33 @@ func TestOutageAfterAGoodMorning(t *testing.T) {
 	}
 }
 
+func TestOnlyAReplayedResultEndsAnOutage(t *testing.T) {
+	t.Parallel()
+	for resultReplayedAgo, seen := range map[time.Duration]string{0: "^$", 2 * time.Hour: `its latest 10 calls failed`} {
+		all := found(t, func(s *statistics) {
+			for ago, events := range []map[idem.EventKind]uint64{{idem.EventReplayed: 2}, {idem.EventFailed: 10}} {
+				hour := s.now().Truncate(time.Hour).Add(-time.Duration(ago) * time.Hour)
+				s.history = append(s.history, idem.HourCounts{Hour: hour, Scopes: map[string]idem.CallCounts{"shop": {Events: events}}})
+			}
+			s.Summary = summary.New(s.now(), reportTop, s.history)
+			s.Add(&idem.Record{Key: idem.Key{Scope: "shop", ID: "1"}, State: idem.Failed, Replays: 1, LastReplayAt: s.now()}, "failed", nil)
+			s.Add(&idem.Record{
+				Key: idem.Key{Scope: "shop", ID: "2"}, State: idem.Completed, Replays: 1, LastReplayAt: s.now().Add(-resultReplayedAgo),
+			}, "completed", nil)
+			s.Reached("")
+		})
+		require.Regexp(t, seen, all["failed-calls"].Seen, resultReplayedAgo)
+	}
+}
+
+func TestDamageOnAServerNeedsNoFile(t *testing.T) {
+	t.Parallel()
+	for fileID, command := range map[string]string{"": "ls --state damaged$", "1": "check$"} {
+		all := found(t, func(s *statistics) { s.Damaged, s.info.ID = 1, fileID })
+		require.Regexp(t, command, all["damaged"].Commands[0])
+	}
+}
+
 func TestFewExpiredRecordsAreQuiet(t *testing.T) {
 	t.Parallel()
 	for count, want := range map[int64]severity{999: 0, 1000: severityNote} {

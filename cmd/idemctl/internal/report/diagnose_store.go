@@ -19,7 +19,8 @@ func diagnoseStoreErrors(a *app.App, f *findings, s *statistics) {
 	}
 	const examine = "Look for the errors in the service's log, and check the file for corruption."
 	limit := "the end of its disk space"
-	makeRoom := "Raise the program's MaxBytes or MaxRecords, shorten its retention, or free some disk space, quota or inodes."
+	makeRoom := "Raise the program's MaxBytes or MaxRecords, free some disk space, quota or inodes, " +
+		"or shorten the retention, after which a duplicate runs the work again."
 	if s.isNearSizeLimit() {
 		limit, makeRoom = "the largest file that a 32-bit process can map", shrinkStore
 	}
@@ -39,7 +40,8 @@ func diagnoseStoreErrors(a *app.App, f *findings, s *statistics) {
 	f.add(severityWarning, "store-errors", title, given)
 }
 
-const shrinkStore = "Purge records and compact the file, shorten the retention, or move the store to a 64-bit system."
+const shrinkStore = "Move the store to a 64-bit system, or purge records and compact the file, " +
+	"or shorten the retention; a key that is purged or has expired runs again."
 
 func (s *statistics) isNearSizeLimit() bool {
 	return slices.Contains(s.info.Warnings, storage.NearSizeLimit)

@@ -90,7 +90,7 @@ func (p *page) stats(s *statistics, top int) {
 		count += " selected by " + render.Printable(s.filter.String())
 	}
 	p.paragraph(render.Escape(records.StoreName(&info)) + "   " + file + count)
-	for _, caveat := range s.caveats() {
+	for _, caveat := range append(s.caveats(), s.heldCaveat(p.App)...) {
 		p.paragraph(caveat)
 	}
 	v := view{s, p.App, p.Printer}
