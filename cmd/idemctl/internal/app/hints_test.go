@@ -13,9 +13,9 @@ import (
 func TestCorruptionHintSuitsTheStore(t *testing.T) {
 	t.Parallel()
 	for try, flags := range map[string]GlobalFlags{
-		"idemctl --db jobs.db check, or idemctl --db jobs.db salvage --in-place": {DB: "jobs.db"},
-		"idemctl --addr unix:///jobs.sock check":                                 {Addr: "unix:///jobs.sock"},
-		"idemctl --db redis://db ls --state damaged":                             {DB: "redis://db"},
+		"idemctl --db jobs.db check, or idemctl --db jobs.db salvage --in-place":       {DB: "jobs.db"},
+		"idemctl --addr unix:///jobs.sock check":                                       {Addr: "unix:///jobs.sock"},
+		"idemctl --db redis://db ls --state damaged, then the database server's tools": {DB: "redis://db"},
 	} {
 		var said strings.Builder
 		a := &App{Err: &said, Started: true, Flags: flags, Getenv: func(string) string { return "" }}

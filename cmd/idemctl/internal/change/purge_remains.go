@@ -67,7 +67,7 @@ func (c *purgeCommand) warnOfUnsearched(ctx context.Context, plan *purgePlan, in
 		return err
 	}
 	if unreadable > plan.Damaged { // the preview reports the others
-		c.Warn("lost or damaged records cannot be searched: follow the advice of %s, and then run this command again", c.Hint("check"))
+		c.Warn("lost or damaged records cannot be searched: see %s, and run this command again after the repair", c.CheckHint())
 	}
 	for _, key := range named {
 		c.Warn("the text remains in the name of an input of %s: purge that key without --keep-keys once it can no longer be retried",
