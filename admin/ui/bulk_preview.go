@@ -40,12 +40,17 @@ type preview struct {
 
 	resolution *resolve.Resolution // nil for a removal
 	size       int
+	failedCall bool // true of some target
 }
 
 // Steps states what the request does to the operations with finished steps.
 func (p *preview) Steps() []string {
 	if p.Remove {
-		return p.Operations.Describe(shown.Progress.IfRemoved)
+		lines := p.Operations.Describe(shown.Progress.IfRemoved)
+		if p.failedCall {
+			lines = append(lines, shown.StartsOver)
+		}
+		return lines
 	}
 	lines := p.Operations.Describe(p.resolution.Choice())
 	if p.Verdict == verdictRetry && p.Operations.Ended {
@@ -116,6 +121,7 @@ func (p *preview) add(ctx context.Context, s idem.Store, f *admin.Found) {
 		p.Unknown++
 	}
 	p.Periodic = p.Periodic || shown.Periodic(&f.Record)
+	p.failedCall = p.failedCall || shown.FailedCall(&f.Record)
 	p.Deletion.Add(&f.Record)
 	if len(p.First) < pageRecords {
 		p.First = append(p.First, *f)

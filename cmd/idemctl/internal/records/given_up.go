@@ -6,6 +6,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // GivenUpHelp prints the two ways out for a key that was given up.
@@ -14,10 +15,18 @@ func GivenUpHelp(a *app.App, e *Entry, now time.Time) {
 		app.FlagHint("--scope", e.Key.Scope), app.FlagHint("--key", e.Key.ID), retentionCovering(e.ValidUntil().Sub(now)))
 	a.Note(`Later calls replay this failure. To let the next call retry the command:
   %s
-If the work was done by hand, record that instead:
-  %s
-For a key of run, pass the job's exact COMMAND, and its --input and --env flags.
-For an item of each, any COMMAND will do. It is not run.`, a.KeyHint("purge", e.Key, ""), a.Hint(mark))
+If the work was done by hand, record that instead with --mark-done, which runs nothing.
+For an item of each, repeat the job's own call as each --mark-done, with only that item.
+For a key of run, pass the job's exact COMMAND, and its --input and --env flags:
+  %s`, a.KeyHint("purge", e.Key, ""), a.Hint(mark))
+}
+
+// FailedCallHelp prints how to retry the permanent failure of a program or a service.
+func FailedCallHelp(a *app.App, key idem.Key) {
+	a.Note(`Later calls replay this failure.
+%s
+If that is safe and the cause is gone, let the next call retry:
+  %s`, shown.StartsOver, a.KeyHint("purge", key, ""))
 }
 
 // retentionCovering rounds a record's remaining life up to a value of --retention.

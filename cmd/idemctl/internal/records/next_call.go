@@ -30,7 +30,7 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	case action == verdict.Run, action == verdict.Rerun:
 		return shown.NextCall(&e.Record, does) + resolve.StillRunning(&e.Record)
 	case action == verdict.Replay && e.ValueOmitted > 0:
-		does = "reports that the work was done, without its result,"
+		does = "reports " + shown.WithoutResult + ","
 	}
 	if shown.Periodic(&e.Record) {
 		return periodText(e, does, pr)
