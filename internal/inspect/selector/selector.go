@@ -20,7 +20,7 @@ type Selector struct {
 	Scope         string // * stands for any characters of the scope
 	Prefix        string
 	Match         string // a glob for the whole key
-	ID            string // see keyid.Matches
+	ID            string // see keyid.Matches and hashedID
 	Kinds, States []string
 	// OlderThan bounds the first claim, Since the last activity, and ExpiresWithin the expiry.
 	OlderThan, Since, ExpiresWithin spelling.Cutoff

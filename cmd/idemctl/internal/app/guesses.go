@@ -65,7 +65,8 @@ func meantFlag(cmd *cobra.Command, guess string) string {
 // can select a whole scope itself.
 func (a *App) InvalidKeyHint(text string, hasPrefixFlag bool) string {
 	first, id, hasSlash := strings.Cut(text, "/")
-	onlyScope := hasSlash && id == "" && idem.Key{Scope: first, ID: "id"}.Validate() == nil
+	hasScope := hasSlash && idem.Key{Scope: first, ID: "id"}.Validate() == nil
+	onlyScope := hasScope && id == ""
 	onlyID := !hasSlash && idem.Key{Scope: "scope", ID: first}.Validate() == nil
 	switch {
 	case onlyScope && hasPrefixFlag:
@@ -74,6 +75,8 @@ func (a *App) InvalidKeyHint(text string, hasPrefixFlag bool) string {
 		return a.Hint("ls " + FlagHint("--prefix", text))
 	case onlyID && !isConnectionString(text): // a hint must not repeat a password
 		return a.Hint("ls " + FlagHint("--id", text))
+	case hasScope:
+		return a.Hint("ls --id TEXT") + ", which finds a key by the text that its id was derived from"
 	}
 	return "idemctl help keys"
 }

@@ -16,7 +16,7 @@ func GivenUpHelp(a *app.App, e *Entry, now time.Time) {
 	a.Note(`Later calls replay this failure. To let the next call retry the command:
   %s
 If the work was done by hand, record that instead with --mark-done, which runs nothing.
-For an item of each, repeat the job's own call as each --mark-done, with only that item.
+For an item of each, repeat the job's own call as each --mark-done, with only that item in its list.
 For a key of run, pass the job's exact COMMAND, and its --input and --env flags:
   %s`, a.KeyHint("purge", e.Key, ""), a.Hint(mark))
 }
