@@ -38,6 +38,18 @@
 // An expired or deleted record can stay in the file until [BoltStore.Compact] erases it,
 // which is not supported on Windows. For idemctl compact, a service without admin.Socket must stop.
 //
+// # Inspecting the file
+//
+// The command idemctl lists a program's records, reports what needs attention, and purges keys so
+// that they run again:
+//
+//	idemctl ls --db payments.db
+//	idemctl report --db payments.db
+//	idemctl purge --db payments.db charge/order-1042
+//
+// The first two also read the file of a running service. For purge, a service that called [Open]
+// must stop, or pass the option admin.Socket. See docs/inspecting.md.
+//
 // # Opening a store
 //
 //   - [Open] is for a service. It locks the file until [Guard.Close] and supports

@@ -1,7 +1,8 @@
 //go:build linux
 
-// Package manual_test executes the "Start here" pages of the manual, Deploying, and the references of jobs and the library. Each page is
-// one bash session in a new directory, without a terminal, and each of its fenced blocks is one of these:
+// Package manual_test executes the "Start here" pages of the manual, the guides, Deploying, and the
+// references of jobs and the library. Each page is one bash session in a new directory, without a
+// terminal, and each of its fenced blocks is one of these:
 //
 //   - sh: commands. Each must exit with 0, unless its last line ends with the comment "# exit status N".
 //   - text, as the next block after sh: lines that the block prints on either stream, in this order. Other lines may lie between
