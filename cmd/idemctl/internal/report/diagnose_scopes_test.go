@@ -20,9 +20,9 @@ func TestOutageAfterAGoodMorning(t *testing.T) {
 	}{
 		"two bad hours": {
 			hoursAgo{2: {idem.EventExecuted: 900, idem.EventFailed: 7}, 1: {idem.EventReleased: 1000}, 0: {idem.EventFailed: 1000}},
-			`shop \(its latest 2,000 calls failed\)`,
+			`shop \(its latest 2,000 attempts failed\)`,
 		},
-		"ten failures":  {hoursAgo{3: {idem.EventReplayed: 1}, 2: {idem.EventFailed: 10}}, `shop \(its latest 10 calls failed\)`},
+		"ten failures":  {hoursAgo{3: {idem.EventReplayed: 1}, 2: {idem.EventFailed: 10}}, `shop \(its latest 10 attempts failed\)`},
 		"nine failures": {hoursAgo{4: {idem.EventFailed: 50}, 3: {idem.EventReplayed: 1}, 2: {idem.EventFailed: 9}}, "^$"},
 		"recovered":     {hoursAgo{1: {idem.EventFailed: 50}, 0: {idem.EventExecuted: 1, idem.EventFailed: 50}}, "^$"},
 		"a day ago":     {hoursAgo{24: {idem.EventFailed: 50}}, "^$"},
@@ -41,7 +41,7 @@ func TestOutageAfterAGoodMorning(t *testing.T) {
 
 func TestOnlyAReplayedResultEndsAnOutage(t *testing.T) {
 	t.Parallel()
-	for resultReplayedAgo, seen := range map[time.Duration]string{0: "^$", 2 * time.Hour: `its latest 10 calls failed`} {
+	for resultReplayedAgo, seen := range map[time.Duration]string{0: "^$", 2 * time.Hour: `its latest 10 attempts failed`} {
 		all := found(t, func(s *statistics) {
 			for ago, events := range []map[idem.EventKind]uint64{{idem.EventReplayed: 2}, {idem.EventFailed: 10}} {
 				hour := s.now().Truncate(time.Hour).Add(-time.Duration(ago) * time.Hour)

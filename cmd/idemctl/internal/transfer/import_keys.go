@@ -136,7 +136,8 @@ func (c *importCommand) readKeys(ctx context.Context, name string) (*importSourc
 		return nil, err
 	}
 	c.Note("Read %s.", render.Printable(keys.Layout))
-	return &importSource{total: keys.Keys, close: f.Close, records: func(each func(idem.Record) error) error {
+	plainList := keys.Layout == keylist.ListLayout
+	return &importSource{total: keys.Keys, plainList: plainList, close: f.Close, records: func(each func(idem.Record) error) error {
 		return keys.Records(io.NewSectionReader(f, 0, math.MaxInt64), each)
 	}}, nil
 }

@@ -22,6 +22,8 @@ type importSource struct {
 	records func(each func(idem.Record) error) error
 	close   func() error
 
+	plainList bool // it has only ids, all of them completed
+
 	// Only an export has the rest.
 	contents     archive.Contents
 	entries      func(each func(transfer.Entry) error) error
