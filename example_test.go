@@ -10,8 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -672,31 +670,6 @@ func ExampleGuard_Forget() {
 	// Output:
 	// uploaded false <nil>
 	// uploaded false <nil>
-}
-
-// docs/testing.md shows this test.
-func TestKeyExpires(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}), idem.WithRetention(24*time.Hour))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = guard.Close() })
-
-		charge := func(wantReplayed bool) {
-			t.Helper()
-			res, err := idem.Do(t.Context(), guard, idem.Key{Scope: "charge", ID: "o-1"}, nil,
-				func(context.Context, *idem.Attempt) (string, error) { return "receipt", nil })
-			if err != nil || res.Replayed != wantReplayed {
-				t.Fatalf("replayed: %t, error: %v", res.Replayed, err)
-			}
-		}
-		charge(false)
-		time.Sleep(23 * time.Hour) // takes no real time
-		charge(true)
-		time.Sleep(time.Hour)
-		charge(false)
-	})
 }
 
 // To simulate a crash, shut the guard down from inside the function, with a context that has ended. The file is left

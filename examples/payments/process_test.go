@@ -120,7 +120,7 @@ func TestProviderTimeout(t *testing.T) {
 	require.Equal(t, []string{"invoice-1 charged as ch-1"}, service.kill(t))
 }
 
-// TestInterrupted starts the service as docs/operating.md does, and settles the key beside it.
+// TestInterrupted starts the service as README.md does, and settles the key beside it.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	dir := needs.SocketDir(t)

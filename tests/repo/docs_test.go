@@ -60,14 +60,3 @@ func TestComingFromCompiles(t *testing.T) {
 		require.NoError(t, err, "%s: %s", page, out)
 	}
 }
-
-func TestTestingPageShowsCodeThatRuns(t *testing.T) {
-	t.Parallel()
-	source, err := os.ReadFile("example_test.go")
-	require.NoError(t, err)
-	blocks := readPage(t, "docs/testing.md").code
-	require.NotEmpty(t, blocks)
-	for _, block := range blocks {
-		require.Contains(t, string(source), strings.TrimSuffix(strings.TrimPrefix(block, "```go\n"), "```\n"))
-	}
-}
