@@ -37,7 +37,8 @@ Time added to an unfinished operation with steps also applies to its result.
 Conditions select idempotency keys only. Table rows, state machines and other
 data are extended only if --kind names their kind, and their next write sets
 their retention again. Extending a debounce record lengthens its quiet period;
-extending a token does not make it valid for longer.
+extending a token does not make it valid for longer. Unused tokens and open
+intents count as running attempts, and are skipped.
 
 The markers of idemsql are in the application's database and keep their expiry.
 After it, only calls that use this store are still replayed.
@@ -54,6 +55,8 @@ stopped and rerun at any time.`,
 		ValidArgsFunction: records.CompleteKeys(a),
 	}
 	c.filter.AddFlags(a, cmd)
+	cmd.Flags().Lookup("state").Usage = "only these `STATES`: completed, failed, interrupted, retryable"
+	cmd.Flags().Lookup("kind").Usage = "only records of these `KINDS`, such as func, http, run, token, fsm or table"
 	flags := cmd.Flags()
 	flags.Var(app.NewDurationFlag(&c.retention, 0), "retention", "keep the records at least this long from now (required)")
 	flags.BoolVarP(&c.dryRun, "dry-run", "n", false, "show what would be extended; with -o name, list every key")

@@ -39,7 +39,7 @@ func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 	flags.StringVar(&f.Prefix, "prefix", "", "only keys that begin with `PREFIX`")
 	flags.StringVar(&f.Match, "match", "", "only keys that match `GLOB`; * matches anything, slashes too")
 	flags.Var(app.NewTextFlag("id", &f.ID), "id", "only keys with this `ID` in any scope, or with this id_hash from a log line; "+
-		"any @SUFFIX may follow, so ada also selects ada@x.org")
+		"any @SUFFIX may follow, so ada also selects ada@x.org; a text that idem.IDFor hashes selects its hashed id")
 	app.AddList(cmd, "kind", &f.Kinds, "only records of these `KINDS`: "+strings.Join(KindNames(), ", ")+", or your own")
 	app.AddList(cmd, "state", &f.States, "only these `STATES`: "+strings.Join(selector.States(), ", "), selector.States()...)
 	flags.Var(app.NewCutoffFlag(&f.OlderThan), "older-than", "only records older than this, such as 10m, 30d or 2026-11-30")

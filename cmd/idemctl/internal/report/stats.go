@@ -27,8 +27,9 @@ func newStatsCommand(a *app.App) *cobra.Command {
 		GroupID: app.GroupInspect,
 		Short:   "Count records and call outcomes",
 		Long: `Counts records by state, and the calls of the last 14 days by outcome and scope.
-Lists the largest, most replayed and most mismatched keys, and the progress and
-errors of each batch of commands. --scope without * shows one scope as a batch.
+Lists the largest and most replayed keys, keys used with many different inputs,
+and the progress and errors of each batch of commands. --scope without * shows
+one scope as a batch, which omits table rows, tokens and other data.
 
 Filters narrow the counts: see "idemctl help filters".`,
 		Example: "  idemctl stats\n  idemctl stats --scope thumbnails\n  idemctl stats --prefix charge: --since 12h\n  idemctl stats --top 3 -o json",

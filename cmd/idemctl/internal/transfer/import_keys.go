@@ -32,20 +32,20 @@ type keyFlags struct {
 func (k *keyFlags) add(cmd *cobra.Command) {
 	k.set = cmd.Flags()
 	k.set.Var(app.NewTextFlag("scope", &k.Scope), "scope", "import a list, JSON Lines or CSV into `SCOPE`")
-	k.set.Var(app.NewTextFlag("scope-header", &k.scopeHeader), "scope-header", "add the tenant column to the scope, as the proxy adds `HEADER`")
-	app.AddChoice(cmd, "format", &k.Format, keylist.Auto, "`FORMAT` of the keys: auto, list, jsonl or csv", keylist.Auto, keylist.List, keylist.JSONL, keylist.CSV)
-	k.set.StringToStringVar(&k.Columns, "column", nil, "`FIELD=NAME` chooses the column for key, body, status, code, created, expires or tenant")
+	k.set.Var(app.NewTextFlag("scope-header", &k.scopeHeader), "scope-header", "with --scope: add the tenant column to the scope, as the proxy adds `HEADER`")
+	app.AddChoice(cmd, "format", &k.Format, keylist.Auto, "with --scope: `FORMAT` of the keys: auto, list, jsonl or csv", keylist.Auto, keylist.List, keylist.JSONL, keylist.CSV)
+	k.set.StringToStringVar(&k.Columns, "column", nil, "with --scope: `FIELD=NAME` chooses the column for key, body, status, code, created, expires or tenant")
 	k.set.Lookup("column").DefValue = ""
-	k.set.StringToStringVar(&k.Statuses, "map-status", nil, "`VALUE=STATUS` reads a status as completed, failed, processing or skip; * is any other value")
+	k.set.StringToStringVar(&k.Statuses, "map-status", nil, "with --scope: `VALUE=STATUS` reads a status as completed, failed, processing or skip; * is any other value")
 	k.set.Lookup("map-status").DefValue = ""
-	app.AddChoice(cmd, "encoding", &k.Encoding, "", "`ENCODING` of keys without a byte order mark: utf-8, windows-1252 or gb18030",
+	app.AddChoice(cmd, "encoding", &k.Encoding, "", "with --scope: `ENCODING` of keys without a byte order mark: utf-8, windows-1252 or gb18030",
 		sheet.EncodingUTF8, sheet.EncodingWindows1252, sheet.EncodingGB18030)
-	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `remove what spreadsheets and statements add to keys, as in ="007", '007 and 7.0`)
-	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "`ORDER` of dates such as 01/02/2026: dmy or mdy", sheet.DayFirst, sheet.MonthFirst)
-	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "time `ZONE` of dates without one (default UTC)")
-	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "keep every key at least this long from now; without it, keys that have no expiry are kept for 30d")
-	k.set.IntVar(&k.HTTPStatus, "status", 0, "HTTP status `CODE` of completed keys that have none")
-	k.set.BoolVar(&k.LowerUUIDs, "lower-uuids", false, "convert UUIDs to lower case, as routes that require UUIDs do")
+	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `with --scope: remove what spreadsheets and statements add to keys, as in ="007", '007 and 7.0`)
+	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "with --scope: `ORDER` of dates such as 01/02/2026: dmy or mdy", sheet.DayFirst, sheet.MonthFirst)
+	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "with --scope: time `ZONE` of dates without one (default UTC)")
+	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "with --scope: keep every key at least this long from now; without it, keys that have no expiry are kept for 30d")
+	k.set.IntVar(&k.HTTPStatus, "status", 0, "with --scope: HTTP status `CODE` of completed keys that have none")
+	k.set.BoolVar(&k.LowerUUIDs, "lower-uuids", false, "with --scope: convert UUIDs to lower case, as routes that require UUIDs do")
 	// A full-width comma separates pairs only before a field or after a status, because names and values may contain one.
 	k.respell("column", `，\s*([a-z]+=)`, ",$1")
 	k.respell("map-status", `(=\s*[A-Za-z]+\s*)，`, "$1,")
