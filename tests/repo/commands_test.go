@@ -13,6 +13,7 @@ import (
 // TestChosenTestsExist looks for the tests that the Makefile and CI choose by name: go test
 // is content with a name that matches nothing, so one that has changed would end unnoticed.
 func TestChosenTestsExist(t *testing.T) {
+	enterRoot(t)
 	t.Parallel()
 	files, err := filepath.Glob("tests/store/*_test.go")
 	require.NoError(t, err)

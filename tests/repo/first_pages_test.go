@@ -12,6 +12,7 @@ import (
 
 // An interactive zsh, which is the shell of a Mac, passes a comment to the command as arguments.
 func TestFirstPagesWorkInZsh(t *testing.T) {
+	enterRoot(t)
 	t.Parallel()
 	block, comment := regexp.MustCompile("(?s)```sh\n(.*?)```"), regexp.MustCompile(`(?m)(^|\s)#.*`)
 	const option = "setopt interactive_comments"

@@ -33,6 +33,7 @@ const pinnedRepository = `
 `
 
 func TestCheckPins(t *testing.T) {
+	enterRoot(t)
 	needs.Programs(t, "bash", "git", "go")
 	script, err := filepath.Abs(".ci/check-pins")
 	require.NoError(t, err)
@@ -70,6 +71,7 @@ const releasablePages = `
 `
 
 func TestPinChecksInstallCommands(t *testing.T) {
+	enterRoot(t)
 	needs.Programs(t, "bash", "git", "perl", "tsort")
 	script, err := filepath.Abs(".ci/pin")
 	require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 
 // A program's go.mod selects the version of bbolt, whose private fields may change in any release.
 func TestEngineDoesNotImportReflect(t *testing.T) {
+	enterRoot(t)
 	t.Parallel()
 	require.NoError(t, filepath.WalkDir("internal/engine", func(file string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {

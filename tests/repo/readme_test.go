@@ -17,6 +17,7 @@ import (
 // TestReadmeProgram runs each program that the README shows, twice. It only builds the service,
 // which tests/manual runs.
 func TestReadmeProgram(t *testing.T) {
+	enterRoot(t)
 	needs.Programs(t, "go")
 	t.Parallel()
 	const core = `^completed "sent" 1h0m0s <nil>\n<nil>\n$`
@@ -43,6 +44,7 @@ func TestReadmeProgram(t *testing.T) {
 // TestReadmeListsAdapters: each adapter has one line with one link in the README, and begins its own with a program that one
 // command runs.
 func TestReadmeListsAdapters(t *testing.T) {
+	enterRoot(t)
 	t.Parallel()
 	_, list, _ := strings.Cut(readme.Text(t), "\n## Integrations\n")
 	list, _, _ = strings.Cut(list, "\n## ")

@@ -15,6 +15,7 @@ import (
 )
 
 func TestReleaseNotes(t *testing.T) {
+	enterRoot(t)
 	needs.Programs(t, "bash", "perl")
 	t.Parallel()
 	script, err := os.ReadFile(".ci/release-notes")

@@ -12,6 +12,7 @@ import (
 
 // The manual calls a release by its number, and only the table of Upgrading has its commit.
 func TestReleasesHaveNumbers(t *testing.T) {
+	enterRoot(t)
 	t.Parallel()
 	releases, err := os.ReadFile(".ci/releases")
 	require.NoError(t, err)

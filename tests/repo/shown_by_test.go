@@ -15,6 +15,7 @@ var linkToTest = regexp.MustCompile(`\[(Test\w+)\]\(([^)]*)\)`)
 
 // TestDocumentsNameTests: where a page says which test shows a promise, the test is where the link leads.
 func TestDocumentsNameTests(t *testing.T) {
+	enterRoot(t)
 	t.Parallel()
 	found := 0
 	require.NoError(t, filepath.WalkDir(".", func(page string, _ fs.DirEntry, err error) error {
@@ -40,6 +41,7 @@ func TestDocumentsNameTests(t *testing.T) {
 
 // TestFaultsAreShown: each fault of a server in docs/cluster.md has a test.
 func TestFaultsAreShown(t *testing.T) {
+	enterRoot(t)
 	t.Parallel()
 	page, err := os.ReadFile(filepath.Join("docs", "cluster.md"))
 	require.NoError(t, err)

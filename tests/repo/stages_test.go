@@ -15,6 +15,7 @@ import (
 
 // TestStages runs the stage runner of .ci/full on three small stages, of which the second fails until it is repaired.
 func TestStages(t *testing.T) {
+	enterRoot(t)
 	needs.Programs(t, "bash", "git")
 	runner, err := filepath.Abs(".ci/stages")
 	require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 
 // TestCoreNeedsNoCgo checks that importing the root package leaves a program statically linked under a plain go build.
 func TestCoreNeedsNoCgo(t *testing.T) {
+	enterRoot(t)
 	needs.Programs(t, "go")
 	t.Parallel()
 	for _, goos := range []string{"linux", "darwin", "windows"} {

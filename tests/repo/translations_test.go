@@ -69,6 +69,7 @@ func readPage(t *testing.T, file string) page {
 // TestTranslations holds the Chinese pages to the English ones: the same blocks of code, comments included, a heading for
 // each heading, and a link to each file that the original links to, so that nothing new is left out.
 func TestTranslations(t *testing.T) {
+	enterRoot(t)
 	t.Parallel()
 	for original, translation := range translations {
 		t.Run(original, func(t *testing.T) {
@@ -103,6 +104,7 @@ func targets(file string, p page) []string {
 
 // TestLinks follows the relative links of the documentation, to headings too.
 func TestLinks(t *testing.T) {
+	enterRoot(t)
 	t.Parallel()
 	var paths []string
 	for _, pattern := range []string{"*.md", "docs/*.md", "docs/zh/*.md", "docs/adr/*.md", "docs/coming-from/*.md", "docs/prometheus/*.md",
