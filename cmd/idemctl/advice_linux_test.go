@@ -105,7 +105,7 @@ func TestPrintedMergeNeedsPreparedJobs(t *testing.T) {
 
 // TestRecipesKeepTheirRecordsWithoutAList has an outage that outlasts the retention of each recipe but that of the migrations.
 func TestRecipesKeepTheirRecordsWithoutAList(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	recipes := printedRecipes(t)
 	recipes["folder"] = printedFrom(t, "jobs.md", "find -H", "```")

@@ -24,7 +24,7 @@ import (
 // succeed. "!" means that cron mailed a message from idemctl, "?" that it mailed only an exit code, and "-" that nothing happened.
 // The second expectation has the findings of the report after each call, as in findingLetters.
 func TestRecipesThroughBadNights(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	recipes := printedRecipes(t)
 	type outcome struct{ calls, findings string }
@@ -153,7 +153,7 @@ var findingLetters = strings.NewReplacer(
 )
 
 func TestRecipesThroughGoodNights(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	for recipe, script := range printedRecipes(t) {
 		t.Run(recipe, func(t *testing.T) {

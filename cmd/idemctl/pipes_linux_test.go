@@ -37,7 +37,7 @@ func (j *cronJob) failAt(program, script string) {
 // TestPrintedCopiesSurviveFailures breaks each stage of the commands that replace a file every night. The earlier copy must
 // remain, and a retry must replace it.
 func TestPrintedCopiesSurviveFailures(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	needs.Programs(t, "bash", "gzip", "tar")
 	t.Parallel()
 	const half = "printf half"
@@ -105,7 +105,7 @@ func TestPrintedCopiesSurviveFailures(t *testing.T) {
 // TestPrintedListsSurviveFailures breaks each stage that produces a list, after it has named an item. That item must not run
 // until the list is complete.
 func TestPrintedListsSurviveFailures(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	folder := printedFrom(t, "jobs.md", "find -H", "```")
 	for name, c := range map[string]struct{ script, program, partial string }{
@@ -136,7 +136,7 @@ func TestPrintedListsSurviveFailures(t *testing.T) {
 
 // TestPrintedCommandsReportFailures breaks each stage of the printed commands that an operator runs.
 func TestPrintedCommandsReportFailures(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	needs.Programs(t, "bash", "gzip")
 	t.Parallel()
 	idemctl, err := exec.LookPath("idemctl")
@@ -178,7 +178,7 @@ func TestPrintedCommandsReportFailures(t *testing.T) {
 }
 
 func TestRecipeMigrationsStopAtResolvedFailure(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ command, want string }{
 		"repair": {"idemctl purge migrate/b.sh --yes", "aB! ! ! bc -"},
@@ -201,7 +201,7 @@ func TestRecipeMigrationsStopAtResolvedFailure(t *testing.T) {
 }
 
 func TestRecipeLastSuccessOfWeeklyJob(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	daily := printedFrom(t, "recipes.md", "idemctl -q ls --scope run", "#")
 	j := newCronJob(t, strings.Replace(daily, "--since 26h", fromGuide(t, "recipes.md", "check it with `", "`"), 1))

@@ -87,7 +87,7 @@ func (e *example) curls(t *testing.T) map[answer]int {
 // What examples/proxy/README.md tells: a service in Python is asked ten times at
 // once, and again after the proxy was killed, and does its work once.
 func TestProxyExample(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	needs.Programs(t, "python3", "curl")
 	s := newShop(t)

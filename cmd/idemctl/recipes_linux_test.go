@@ -72,7 +72,7 @@ func cronLine(t *testing.T, script string) string {
 }
 
 func TestRecipeBackupMailsOnlyFailures(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	i := install(t)
 	mail := i.cron(t)
@@ -88,7 +88,7 @@ func TestRecipeBackupMailsOnlyFailures(t *testing.T) {
 }
 
 func TestRecipeQuotaSurvivesSignals(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	const runPID = "$(cut -d' ' -f4 /proc/$PPID/stat)" // the parent of each
 	for name, fault := range map[string]string{
@@ -120,7 +120,7 @@ func TestRecipeQuotaSurvivesSignals(t *testing.T) {
 }
 
 func TestRecipeAlertsOncePerState(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	j := newCronJob(t, printedScript(t, "alert.sh"))
 	j.machine.write(t, "notify.sh", "#!/bin/sh\n"+`echo "$1"; [ "$1" != killed ] || exit 137`)
@@ -131,7 +131,7 @@ func TestRecipeAlertsOncePerState(t *testing.T) {
 }
 
 func TestRecipeRedoesOnlyDeletedOutputs(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	j := newCronJob(t, fromGuide(t, "recipes.md", "cat >redo.sh <<'END'\n", "END\n"))
 	j.machine.write(t, "copy.sh", printedScript(t, "copy.sh"))

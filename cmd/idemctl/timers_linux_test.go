@@ -51,7 +51,7 @@ func (i *installed) file(t *testing.T, name string) string {
 // TestTimers runs what the examples for systemd and cron have these run, twice. The backup is made once, and there is what monitors
 // read.
 func TestTimers(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	i, zone := install(t), noonZone()
 	command := regexp.MustCompile(`(?m)^(?:ExecStart=-?|[0-9*/,]+ (?:\S+ ){4} *)(.*)$`)

@@ -163,7 +163,7 @@ func writeReport(ctx context.Context, guard *idem.Guard) error {
 // TestMovingGuide runs the code of docs/moving.md, one release after the other, and then an earlier one, which somebody goes back to. The
 // program itself stays as it was.
 func TestMovingGuide(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	guide, err := os.ReadFile("../../docs/moving.md")
 	require.NoError(t, err)
 	source, err := os.ReadFile("moving_test.go")

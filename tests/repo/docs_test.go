@@ -39,7 +39,7 @@ var _ idem.Key
 // TestComingFromCompiles builds the code of the pages for those who know something else.
 func TestComingFromCompiles(t *testing.T) {
 	enterRoot(t)
-	needs.Time(t)
+	needs.Page(t)
 	needs.Programs(t, "go")
 	t.Parallel()
 	pages, err := filepath.Glob("docs/coming-from/*.md")

@@ -65,6 +65,15 @@ func Time(t testing.TB) {
 	}
 }
 
+// Page is Time for a test that executes a page, an example or the help. An edit of the text can
+// break it, so IDEM_NEEDS_PAGES also runs it.
+func Page(t testing.TB) {
+	t.Helper()
+	if os.Getenv("IDEM_NEEDS_PAGES") == "" {
+		Time(t)
+	}
+}
+
 // Missing is Programs for a caller that has looked for the program itself.
 func Missing(t testing.TB, format string, args ...any) {
 	t.Helper()

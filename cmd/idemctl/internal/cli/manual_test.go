@@ -15,7 +15,7 @@ import (
 
 // TestManual has troff read the pages, which must show every command with its flags and complain of nothing.
 func TestManual(t *testing.T) {
-	needs.Time(t)
+	needs.Page(t)
 	t.Parallel()
 	needs.Programs(t, "groff")
 	dir := t.TempDir()
