@@ -1,4 +1,7 @@
-// Package repo_test checks the repository itself: its documentation, import (
+// Package repo_test checks the repository itself: its documentation, imports and build commands.
+package repo_test
+
+import (
 	"os"
 	"path/filepath"
 	"testing"
