@@ -30,7 +30,7 @@ func TestPrintedErasure(t *testing.T) {
 	for start, remains := range map[string][]string{
 		"idemctl purge --scope '*:acme'": {"reason"},
 		"idemctl purge --keep-keys":      {"reason"},
-		"idemctl purge --kind":           {"boot", "error", "large", "periodic", "result"},
+		"idemctl purge --kind idem.":     {"boot", "error", "large", "periodic", "result"},
 	} {
 		t.Run(start, func(t *testing.T) {
 			t.Parallel()

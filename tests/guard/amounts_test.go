@@ -92,7 +92,7 @@ type (
 		By string
 	}
 	quoted[T any] struct {
-		Amount T `json:",string"`
+		Amount T `json:",string"` //nolint:staticcheck // T is a number
 	}
 )
 

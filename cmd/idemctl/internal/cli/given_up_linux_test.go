@@ -29,7 +29,7 @@ func TestGetPrintsBothWaysOutOfGivingUp(t *testing.T) {
 		{"row", "id,v\n" + id + ",a\n", "{v}", []string{"each", "--format", "csv", "--key", "{id}"}},
 		{"run", "", "a", []string{"run", "--key=" + id, "--retention", "30d"}},
 	} {
-		for way, runs := range map[string]int{"purge": 2, "run": 1} {
+		for way, runs := range map[string]int{"purge": 2, "mark": 1} {
 			t.Run(job.name+"/"+way, func(t *testing.T) {
 				m := newMailer(t)
 				failsOnce := []string{"sh", "-c", `echo ran >>"$0"; [ $(wc -l <"$0") -gt 1 ]`, m.log, job.item}
@@ -40,14 +40,17 @@ func TestGetPrintsBothWaysOutOfGivingUp(t *testing.T) {
 				}
 				refusal := m.call("", "resolve", "s/"+id, "--retry", "--reason", "repaired")
 				require.Contains(t, refusal.err, "get shows how")
-				args := advisedArgs(t, m.call("", advisedArgs(t, refusal.err, "get")...).err, way)
+				advice := m.call("", advisedArgs(t, refusal.err, "get")...).err
+				require.Contains(t, advice, "repeat the job's own call with --mark-done")
+				args := slices.Insert(slices.Clone(call), 1, "--mark-done")
 				switch {
 				case way == "purge":
-					args = append(args, "--yes") // there is no terminal
+					args = append(advisedArgs(t, advice, "purge"), "--yes") // there is no terminal
 				case job.name == "run":
-					args = append(args[:len(args)-1], failsOnce...)
+					require.Contains(t, advice, "For run, add --force too")
+					args = slices.Insert(args, 1, "--force")
 				}
-				p := m.call("", args...)
+				p := m.call(job.list, args...)
 				require.Zero(t, p.code, p.err)
 				require.Len(t, m.sent(), 1)
 
