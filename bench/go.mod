@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270104114350-3e9a45f48465
+	github.com/idembolt/idem v0.0.0-20270104172033-bcd1288e1e7f
 	github.com/idembolt/idem/idempg v0.0.0-20270104121142-5f0ab0bf07bd
 	github.com/idembolt/idem/idemredis v0.0.0-20270104121142-1488b41a2070
 	github.com/jackc/pgx/v5 v5.13.0

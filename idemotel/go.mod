@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemotel
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270104114350-3e9a45f48465
+	github.com/idembolt/idem v0.0.0-20270104172033-bcd1288e1e7f
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/exporters/stdout/stdouttrace v1.46.0
 	go.opentelemetry.io/otel/metric v1.46.0

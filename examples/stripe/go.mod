@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/stripe
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270104114350-3e9a45f48465
+	github.com/idembolt/idem v0.0.0-20270104172033-bcd1288e1e7f
 	github.com/stretchr/testify v1.12.1
 	github.com/stripe/stripe-go/v85 v85.0.0
 )

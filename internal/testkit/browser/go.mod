@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/chromedp/cdproto v0.160.12
 	github.com/chromedp/chromedp v0.24.2
-	github.com/idembolt/idem v0.0.0-20270104114350-3e9a45f48465
+	github.com/idembolt/idem v0.0.0-20270104172033-bcd1288e1e7f
 	github.com/stretchr/testify v1.12.1
 )
 
