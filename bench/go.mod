@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270104172033-bcd1288e1e7f
-	github.com/idembolt/idem/idempg v0.0.0-20270104121142-5f0ab0bf07bd
+	github.com/idembolt/idem/idempg v0.0.0-20270104172049-af4655e2d3df
 	github.com/idembolt/idem/idemredis v0.0.0-20270104172049-f4a16074e0a9
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
