@@ -59,7 +59,8 @@ func testZoneWarning(t *testing.T, server string) {
 	job := func(db string, flags ...string) string {
 		return run(t, 0, db, append(append([]string{"run", "-q", "--key", "job"}, flags...), "--", "true")...)
 	}
-	assert.Contains(t, job(server, "--once-per", "day"), "--tz UTC")
+	assert.Contains(t, job(server, "--once-per", "day"), "pass the same --tz on every host")
+	assert.Contains(t, job(server, "--once-per", "day"), "runs the current period once more")
 	assert.Empty(t, job(server, "--once-per", "day", "--tz", "UTC"))
 	assert.Empty(t, job(server, "--once-per", "boot"))
 	assert.Empty(t, job(filepath.Join(t.TempDir(), "idem.db"), "--once-per", "day"))
