@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270104172033-bcd1288e1e7f
+	github.com/idembolt/idem v0.0.0-20270104182543-5ae6118dcd99
 	github.com/idembolt/idem/idempg v0.0.0-20270104172049-af4655e2d3df
 	github.com/idembolt/idem/idemredis v0.0.0-20270104172049-f4a16074e0a9
 	github.com/jackc/pgx/v5 v5.13.0
