@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270104182543-5ae6118dcd99
-	github.com/idembolt/idem/idempg v0.0.0-20270104172049-af4655e2d3df
+	github.com/idembolt/idem/idempg v0.0.0-20270104182545-92c41a273008
 	github.com/idembolt/idem/idemredis v0.0.0-20270104182544-297dca51cfd7
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
