@@ -178,7 +178,8 @@ func BenchmarkRepeatTypical(b *testing.B) {
 	b.Run("ratio=cache-to-json", func(b *testing.B) { repeatsAgainstJSON(b, benchGuard(b, idem.BoltConfig{}), input, charge) })
 }
 
-// BenchmarkRepeatUntyped replays a request that was decoded into an any, so that every value in it has to be inspected.
+// BenchmarkRepeatUntyped replays a request that was decoded into an any, so that every value in it
+// has to be inspected.
 func BenchmarkRepeatUntyped(b *testing.B) {
 	var input any
 	require.NoError(b, json.Unmarshal([]byte(`{"order": "order-1042", "amount": 12050, "capture": true, "tags": ["gift", "express"],

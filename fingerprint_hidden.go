@@ -37,7 +37,8 @@ func (f *Fingerprint) partFor(field string) *partSum {
 	case len(f.parts) < maxParts:
 		f.parts = slices.Insert(f.parts, i, partSum{name: name})
 	default:
-		if i, found = slices.BinarySearchFunc(f.parts, otherMembers, byName); !found {
+		i, found = slices.BinarySearchFunc(f.parts, otherMembers, byName)
+		if !found {
 			i = maxParts - 1
 		}
 	}

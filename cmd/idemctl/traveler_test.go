@@ -9,9 +9,9 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// traveler is a Go program with the steps seat and charge. It prints each step that takes effect, and
-// then the error of its call. With a FAULT, which is permanent, unknown or plain, the second step
-// returns such an error instead.
+// traveler is a Go program with the steps seat and charge. It prints each step that takes effect,
+// and then the error of its call. With a FAULT, which is permanent, unknown or plain, the second
+// step returns such an error instead.
 //
 //	traveler FILE KEY [FAULT]
 func traveler() {

@@ -12,7 +12,8 @@ import (
 	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
-// sweepers returns a sweeper for each kind of chunk that a deleted record can leave. The zero key stands for all records.
+// sweepers returns a sweeper for each kind of chunk that a deleted record can leave. The zero key
+// stands for all records.
 func sweepers(only idem.Key) []*chunks.Sweeper {
 	return []*chunks.Sweeper{
 		{Kind: kind.HTTPChunk, Refers: refersToBody, Only: only},

@@ -135,7 +135,8 @@ func (c *Clock) Now() time.Time {
 	return v.base.Add(max(up, v.pausedUntil))
 }
 
-// change accounts for a suspend and for drift, then lets edit modify the view and report whether it did.
+// change accounts for a suspend and for drift, then lets edit modify the view and report whether it
+// did.
 func (c *Clock) change(edit func(*view, Reading) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -3,7 +3,8 @@ package clock
 import "time"
 
 const (
-	// driftDivisor limits corrections to 100 ppm of elapsed time, several times a crystal's usual error.
+	// driftDivisor limits corrections to 100 ppm of elapsed time, several times a crystal's usual
+	// error.
 	driftDivisor = 10_000
 	// driftInterval is how often a running clock is corrected. It allows more than smallestSkip.
 	driftInterval = 10 * time.Minute
