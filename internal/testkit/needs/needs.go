@@ -1,7 +1,8 @@
-// Package needs is for tests that need more than Go. Two environment variables prevent skips:
+// Package needs is for tests that need more than Go. These environment variables prevent skips:
 //
 //   - IDEM_NEEDS_PROGRAMS makes a missing program, file or privilege a failure.
 //   - IDEM_NEEDS_ALL does the same, and also runs slow tests under -short.
+//   - IDEM_NEEDS_PAGES runs the slow tests that read a page under -short.
 package needs
 
 import (
