@@ -132,6 +132,35 @@ func TestOnlyCrashRenewsGrace(t *testing.T) {
 	})
 }
 
+// After a boot with a wrong clock, store time resumes exactly where the service stopped.
+func TestVisitorKeepsTheGraceOfADowntimeThatBeginsWithIt(t *testing.T) {
+	t.Parallel()
+	for name, wrong := range map[string]time.Duration{"right": 0, "behind": -4 * oneDay, "far ahead": tenYears} {
+		t.Run(name, func(t *testing.T) {
+			onBox(t, func(t *testing.T, b *box) {
+				s := b.service()
+				keep(t, s, "expired while served", time.Minute)
+				key := keep(t, s, "k", time.Hour)
+				time.Sleep(2 * time.Minute)
+				require.NoError(t, s.Close())
+				b.reboot(time.Minute, wrong)
+
+				visitor, err := idem.OpenShared(b.path, idem.WithBolt(b.config()))
+				require.NoError(t, err)
+				keep(t, visitor.Store(), "visit", oneDay)
+				time.Sleep(2 * time.Hour)
+				require.NoError(t, visitor.Close())
+
+				s = b.service()
+				require.True(t, isThere(t, s, key))
+				info, err := s.Info(t.Context())
+				require.NoError(t, err)
+				require.EqualValues(t, 2, info.Records, "the visitor removes what expired before the downtime")
+			})
+		})
+	}
+}
+
 func TestVisitorsExpireAbandonedFile(t *testing.T) {
 	t.Parallel()
 	onBox(t, func(t *testing.T, b *box) {

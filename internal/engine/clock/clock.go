@@ -96,6 +96,11 @@ func (m Machine) Start(source Source, last State, role Role) *Clock {
 	case !last.ServedUntil.IsZero() && role.Grace > 0 && !abandoned:
 		v.downtimes = last.Downtimes
 		v.wasDown(Span{last.ServedUntil, now})
+		// After a boot with a wrong clock, the present downtime has no length yet. Removable still
+		// needs it, because it lasts as long as the visitor stays.
+		if role.Visitor && now.Equal(last.ServedUntil) {
+			v.downtimes = appendBounded(v.downtimes, Span{now, now}, MaxDowntimes)
+		}
 	}
 	c.view.Store(v)
 	c.nextWake.Store(int64(wakeInterval))
