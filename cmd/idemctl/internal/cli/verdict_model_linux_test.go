@@ -490,6 +490,9 @@ func (m *verdictModel) operate() {
 			write(append(resolve, "--failed", "declined")...)
 		}
 		m.ran(k, end, k.viaOpen)
+		if s.GraceUntil.After(k.ends) { // a resolution never shortens the life of a record
+			k.ends = s.GraceUntil
+		}
 	case n == 1:
 		m.reached["purge"+suffix]++
 		write("purge", k.String())
