@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270104182543-5ae6118dcd99
+	github.com/idembolt/idem v0.0.0-20270104195555-5a02b50c8fd0
 	github.com/idembolt/idem/idempg v0.0.0-20270104182545-92c41a273008
 	github.com/idembolt/idem/idemredis v0.0.0-20270104182544-297dca51cfd7
 	github.com/jackc/pgx/v5 v5.13.0

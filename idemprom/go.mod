@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemprom
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270104182543-5ae6118dcd99
+	github.com/idembolt/idem v0.0.0-20270104195555-5a02b50c8fd0
 	github.com/prometheus/client_golang v1.24.1
 	github.com/prometheus/client_model v0.6.2
 	github.com/prometheus/common v0.70.1

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270104182543-5ae6118dcd99
+	github.com/idembolt/idem v0.0.0-20270104195555-5a02b50c8fd0
 	github.com/idembolt/idem/idempg v0.0.0-20270104182545-92c41a273008
 	github.com/idembolt/idem/idemredis v0.0.0-20270104182544-297dca51cfd7
 	github.com/jackc/pgx/v5 v5.12.0
