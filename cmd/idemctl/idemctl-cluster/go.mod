@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270104195555-5a02b50c8fd0
-	github.com/idembolt/idem/idempg v0.0.0-20270104182545-92c41a273008
+	github.com/idembolt/idem/idempg v0.0.0-20270104195556-0ed4bd02861d
 	github.com/idembolt/idem/idemredis v0.0.0-20270104195556-2b15cf7ab635
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
