@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"sync"
 )
 
 // rawLimit is no store but what the disk allows: claims and results written one
@@ -11,6 +12,7 @@ import (
 // write and one fdatasync. A lone caller is a group of one; many callers are
 // grouped as well as could be, all of them in every write.
 type rawLimit struct {
+	mu     sync.Mutex // held by Do; DoGroup has a single caller
 	file   *os.File
 	offset int64
 	buf    []byte
@@ -61,7 +63,11 @@ func (s *rawLimit) append(size int) error {
 	return syncData(s.file)
 }
 
-func (s *rawLimit) Do(string, []byte, []byte) error { return s.DoGroup(1) }
+func (s *rawLimit) Do(string, []byte, []byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.DoGroup(1)
+}
 
 func (s *rawLimit) Read(string) ([]byte, error) { return nil, errors.ErrUnsupported }
 
