@@ -118,23 +118,36 @@ func inspect(tree string) (s surface, err error) {
 	return s, err
 }
 
-// unpackRelease keeps the release's source in the user's cache directory: Go reuses builds only if their path is the same.
-func unpackRelease(root, commit string) (string, error) {
+// unpackRelease keeps the release's source in the user's cache directory: Go reuses builds only if
+// their path is the same. Concurrent runs share the tree, so it appears whole and never changes.
+func unpackRelease(root, commit string) (tree string, err error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
-	tree := filepath.Join(cache, "idem-releases", commit)
-	if err := os.MkdirAll(tree, 0o700); err != nil {
+	tree = filepath.Join(cache, "idem-compat", commit)
+	if exists(tree) {
+		return tree, nil
+	}
+	if err := os.MkdirAll(filepath.Dir(tree), 0o700); err != nil {
 		return "", err
 	}
-	if _, err := output(root, "git", "archive", "-o", tree+".tar", commit); err != nil {
+	work, err := os.MkdirTemp(filepath.Dir(tree), "unpacking")
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
+	if _, err := output(root, "git", "archive", "--prefix=tree/", "-o", filepath.Join(work, "tree.tar"), commit); err != nil {
 		return "", fmt.Errorf("%w\nIn a shallow clone, run git fetch --unshallow", err)
 	}
-	if _, err := output(tree, "tar", "-xf", tree+".tar"); err != nil {
+	if _, err := output(work, "tar", "-xf", "tree.tar"); err != nil {
 		return "", err
 	}
-	return tree, nil
+	err = os.Rename(filepath.Join(work, "tree"), tree)
+	if exists(tree) { // another run may have been faster
+		return tree, nil
+	}
+	return "", err
 }
 
 // goEnv lets each module use its go.work, which points to the other modules of the same tree.
