@@ -78,7 +78,7 @@ func graft(tree, root string, tests suite) (map[string][]string, error) {
 			}
 		}
 	}
-	return tested, errors.Join(rewriteScripts(tree), replaceProduct(tree, root, released, product))
+	return tested, errors.Join(rewriteScripts(tree), correctRecipeZone(tree), replaceProduct(tree, root, released, product))
 }
 
 // isIn reports whether a test file has something to run. An Example runs only if it states its output.
@@ -95,6 +95,18 @@ func rewriteScripts(tree string) error {
 		"RequireExplicitExec:", "ContinueOnError: true, RequireExplicitExec:", // an accepted difference must not hide the rest of its script
 		"needs.Time(script)", "_ = needs.Time", // every script runs, also under -short
 	).Replace))
+}
+
+// correctRecipeZone repairs tests that fail in releases 18 and 19 with any product. They advance
+// the date through the zone Nights, so the day never changes for a recipe that says --tz UTC.
+func correctRecipeZone(tree string) error {
+	const name = "cmd/idemctl/nights_linux_test.go"
+	if !exists(filepath.Join(tree, name)) {
+		return nil
+	}
+	return editFile(tree, name, strings.NewReplacer(
+		"i.paths.Replace(script)", `i.paths.Replace(strings.ReplaceAll(script, "--tz UTC", "--tz Nights"))`,
+	).Replace)
 }
 
 // replaceProduct leaves the released packages that the working tree no longer has, because a test may use one: see asGoodAsPublic.
