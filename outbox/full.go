@@ -19,7 +19,8 @@ func (o *Outbox) maintain(ctx context.Context, fn func(*idem.Tx) error) error {
 	return o.store.Update(housekeeping.Mark(ctx), fn)
 }
 
-// patiently writes again while the disk is full, until stop is closed.
+// patiently writes again while the disk is full, until stop is closed. It then tries once more,
+// because space may have returned, and events that stay unmarked are published again.
 func (s *session) patiently(stop <-chan struct{}, write func() error) error {
 	for failures := 0; ; failures++ {
 		err := write()
@@ -32,7 +33,7 @@ func (s *session) patiently(stop <-chan struct{}, write func() error) error {
 		case <-again.C:
 		case <-stop:
 			again.Stop()
-			return err
+			return write()
 		}
 	}
 }

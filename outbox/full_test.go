@@ -14,8 +14,8 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// TestFullDisk: marks are written when there is room again, or given up when the
-// relay is to stop.
+// TestFullDisk: marks are written when there is room again, or given up after a last
+// try when the relay is to stop.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	full := fmt.Errorf("commit: %w", idem.ErrFull)
@@ -31,7 +31,8 @@ func TestFullDisk(t *testing.T) {
 		{"room", []error{nil}, time.Hour, nil, 1, 0},
 		{"room later", []error{full, full, full, nil}, time.Hour, nil, 4, 3500 * time.Millisecond},
 		{"another error", []error{full, fatal}, time.Hour, fatal, 2, 500 * time.Millisecond},
-		{"stopped", []error{full}, 100 * time.Millisecond, idem.ErrFull, 1, 100 * time.Millisecond},
+		{"stopped", []error{full}, 100 * time.Millisecond, idem.ErrFull, 2, 100 * time.Millisecond},
+		{"room when stopped", []error{full, nil}, 100 * time.Millisecond, nil, 2, 100 * time.Millisecond},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -55,4 +56,25 @@ func TestFullDisk(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The relay's own read keeps freed pages from being reused, so the last try must follow it.
+func TestLastTryFollowsTheRead(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newSession(&Relay{settings: Settings{MinBackoff: time.Hour, MaxBackoff: time.Hour, Grace: time.Minute}}, "")
+		s.publishing = t.Context()
+		s.reading, s.marking = true, true
+		readEnds := time.Now().Add(time.Second)
+		time.AfterFunc(time.Until(readEnds), func() { s.chunks <- chunk{} })
+		go func() {
+			s.marked <- marks{err: s.patiently(s.stopped, func() error {
+				if time.Now().Before(readEnds) {
+					return idem.ErrFull
+				}
+				return nil
+			})}
+		}()
+		require.NoError(t, s.stop(nil))
+	})
 }

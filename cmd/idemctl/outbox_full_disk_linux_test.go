@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
@@ -208,6 +209,33 @@ func TestFullOutboxParksInShortRuns(t *testing.T) {
 		}
 		require.EqualValues(t, 1, p.stats().Parked)
 		require.Equal(t, p.sold[1:], p.published)
+	})
+}
+
+// Reads keep the relay's commits from reusing pages, and end while the relay waits for space. Each
+// commit needs a read of its own, because bbolt reuses the pages that no read can see.
+func TestFullOutboxMarksWhenItStops(t *testing.T) {
+	onSmallVolumes(t, func(t *testing.T, p *till) {
+		p.fill(1)
+		readsEnd := time.Now().Add(time.Minute - time.Second)
+		read := func(*idem.Tx) error {
+			time.Sleep(time.Until(readsEnd))
+			return nil
+		}
+		var reads sync.WaitGroup
+		whileReading := func(outbox.Event) bool {
+			reads.Go(func() { assert.NoError(t, p.store.View(t.Context(), read)) })
+			time.Sleep(time.Millisecond)
+			return false
+		}
+		var log bytes.Buffer
+		logger := outbox.WithLogger(slog.NewTextHandler(&log, nil))
+		err := p.relay(time.Minute, whileReading, logger, outbox.WithBackoff(time.Hour, time.Hour))
+		reads.Wait()
+		require.NoError(t, err)
+		require.Contains(t, log.String(), "waits for space")
+		p.drain()
+		require.Equal(t, p.sold, p.published)
 	})
 }
 
