@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemotel
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270104195555-5a02b50c8fd0
+	github.com/idembolt/idem v0.0.0-20270104233824-1aa4245f1d17
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/exporters/stdout/stdouttrace v1.46.0
 	go.opentelemetry.io/otel/metric v1.46.0

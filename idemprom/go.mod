@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemprom
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270104195555-5a02b50c8fd0
+	github.com/idembolt/idem v0.0.0-20270104233824-1aa4245f1d17
 	github.com/prometheus/client_golang v1.24.1
 	github.com/prometheus/client_model v0.6.2
 	github.com/prometheus/common v0.70.1

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemredis
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270104195555-5a02b50c8fd0
+	github.com/idembolt/idem v0.0.0-20270104233824-1aa4245f1d17
 	github.com/redis/rueidis v1.0.78
 	github.com/stretchr/testify v1.12.1
 )

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/tests/compat
 go 1.26.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270104195555-5a02b50c8fd0
+	github.com/idembolt/idem v0.0.0-20270104233824-1aa4245f1d17
 	github.com/stretchr/testify v1.12.1
 	go.yaml.in/yaml/v3 v3.0.5
 	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
