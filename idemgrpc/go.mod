@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270104233824-1aa4245f1d17
-	github.com/idembolt/idem/idemrpc v0.0.0-20270104195555-01c35d01d115
+	github.com/idembolt/idem/idemrpc v0.0.0-20270104233824-53ed744f622c
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260921155816-b14227669459
 	google.golang.org/grpc v1.86.0
