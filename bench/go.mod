@@ -8,7 +8,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270104233824-1aa4245f1d17
 	github.com/idembolt/idem/idempg v0.0.0-20270104195556-0ed4bd02861d
-	github.com/idembolt/idem/idemredis v0.0.0-20270104195556-2b15cf7ab635
+	github.com/idembolt/idem/idemredis v0.0.0-20270104233824-0cc8d88c25ed
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53
 	github.com/redis/go-redis/v9 v9.23.0
