@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270104233824-1aa4245f1d17
-	github.com/idembolt/idem/idempg v0.0.0-20270104195556-0ed4bd02861d
+	github.com/idembolt/idem/idempg v0.0.0-20270104233824-a3867d3e4ef3
 	github.com/idembolt/idem/idemredis v0.0.0-20270104233824-0cc8d88c25ed
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-sqlite3 v1.14.53

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270104233824-1aa4245f1d17
-	github.com/idembolt/idem/idempg v0.0.0-20270104195556-0ed4bd02861d
+	github.com/idembolt/idem/idempg v0.0.0-20270104233824-a3867d3e4ef3
 	github.com/idembolt/idem/idemredis v0.0.0-20270104233824-0cc8d88c25ed
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/redis/rueidis v1.0.78
