@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -122,43 +124,41 @@ func TestNetworkFaults(t *testing.T) {
 	}
 }
 
-// TestRollingUpgrade has processes of each release compete with current ones for a key.
+// TestRollingUpgrade has processes of the baseline compete with current ones for a key.
 func TestRollingUpgrade(t *testing.T) {
 	needs.Time(t)
 	const lease = 24 * time.Second // on PostgreSQL it decides between different versions
 	current := buildHolder(t, ".")
-	released := make(map[string]string)
-	for _, commit := range []string{"ad5e184", "92833ef"} {
-		released[commit] = buildHolder(t, filepath.Join(checkOut(t, commit), "examples", "cluster"))
-	}
+	old := buildHolder(t, filepath.Join(checkOutBaseline(t), "examples", "cluster"))
 	for _, engine := range serverEngines {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()
 			server := startSite(t, engine)
 			all := together{t: t}
 			defer all.Wait()
-			for commit, old := range released {
-				all.run(commit+" waits for a holder that is reset", func(t *testing.T) {
-					c := newContest(t, server, 200*time.Millisecond, lease, current, old)
-					c.survives(t, c.network.Reset)
-				})
-				all.run(commit+" takes over", func(t *testing.T) {
-					c := newContest(t, server, 200*time.Millisecond, lease, current, old)
-					c.yields(t, c.network.Partition)
-				})
-				all.run(commit+" is taken over", func(t *testing.T) {
-					c := newContest(t, server, time.Millisecond, lease, old, current)
-					c.yields(t, c.network.Partition)
-				})
-			}
+			all.run("the baseline waits for a holder that is reset", func(t *testing.T) {
+				c := newContest(t, server, 200*time.Millisecond, lease, current, old)
+				c.survives(t, c.network.Reset)
+			})
+			all.run("the baseline takes over", func(t *testing.T) {
+				c := newContest(t, server, 200*time.Millisecond, lease, current, old)
+				c.yields(t, c.network.Partition)
+			})
+			all.run("the baseline is taken over", func(t *testing.T) {
+				c := newContest(t, server, time.Millisecond, lease, old, current)
+				c.yields(t, c.network.Partition)
+			})
 		})
 	}
 }
 
-// checkOut returns a directory with the files of a commit.
-func checkOut(t *testing.T, commit string) string {
+// checkOutBaseline returns a directory with the files of the commit in .ci/baseline.
+func checkOutBaseline(t *testing.T) string {
 	t.Helper()
 	needs.Programs(t, "git", "tar")
+	baseline, err := os.ReadFile("../../.ci/baseline")
+	require.NoError(t, err)
+	commit := strings.TrimSpace(string(baseline))
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "release.tar")
 	if out, err := exec.Command("git", "-C", "../..", "archive", "-o", archive, commit).CombinedOutput(); err != nil {
