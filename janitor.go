@@ -45,7 +45,7 @@ func (c JanitorConfig) withDefaults() (JanitorConfig, error) {
 }
 
 // Janitor removes expired records of a store in the background. A round that
-// finds nothing writes nothing. It leaves a file of an earlier format alone until a write has converted it.
+// finds nothing writes nothing.
 //
 // To spare the disk, it removes most records of a file in bulk, so a record can
 // stay for a day after it has expired, or for weeks in a running service. Its key is

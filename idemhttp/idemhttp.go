@@ -153,7 +153,7 @@ func New(g *idem.Guard, scope ScopeFunc, opts ...Option) (func(http.Handler) htt
 	if c.policy != nil {
 		policy = *c.policy
 	}
-	g.Sweep(ChunkKind, func(ctx context.Context) error { return sweepUnasked(ctx, g.Store()) })
+	g.Sweep(ChunkKind, func(ctx context.Context) error { return Sweep(ctx, g.Store()) })
 	m.failsClosed = policy.OnInterrupted.FailsClosed()
 	m.call = []idem.CallOption{idem.WithKind(kind), idem.WithClassifier(idem.Classify), idem.WithPolicy(policy)}
 	if c.webhook {

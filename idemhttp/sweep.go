@@ -2,12 +2,10 @@ package idemhttp
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/chunks"
-	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 // ChunkKind is the kind of the records that hold parts of a body, which is too large
@@ -28,14 +26,6 @@ func Sweep(ctx context.Context, store idem.Store) error {
 		err := r.UnmarshalBinary(rec.Value)
 		return r.ChunkSet, err == nil && r.Omitted == InChunks
 	})
-}
-
-// sweepUnasked is Sweep for the janitor.
-func sweepUnasked(ctx context.Context, store idem.Store) error {
-	if err := Sweep(housekeeping.Mark(ctx), store); !errors.Is(err, housekeeping.ErrPostponed) {
-		return err
-	}
-	return nil
 }
 
 // newChunks returns where the response of an attempt goes if it is large, or nil. They

@@ -74,9 +74,6 @@ func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte,
 		return 0, nil, err
 	}
 	defer db.w.Health.Leave()
-	if db.postpones(ctx) {
-		return 0, nil, housekeeping.ErrPostponed
-	}
 	w := &opWrite{op: op, write: write{
 		size: len(op.Key) + len(op.Value), relaxed: op.Relaxed && !db.merger.IsShort(), // on a full disk the caller must learn the outcome
 		direct: int64(len(op.Value)) >= min(format.DirectBytes, db.w.Config.Log.SegmentBytes/4) || op.If.kind == damaged, // damage is in the file
@@ -148,11 +145,6 @@ func (db *DB) writeDirect(ctx context.Context, size int, plan func(*batch.Batch)
 	}
 	defer db.w.Health.Leave()
 	return db.write(ctx, &write{size: size, direct: true, housekeeping: housekeeping.Marked(ctx), plan: plan})
-}
-
-// postpones reports whether the writes of ctx must wait for the conversion.
-func (db *DB) postpones(ctx context.Context) bool {
-	return db.w.KeepsFormat() && housekeeping.Marked(ctx)
 }
 
 // discard applies an Op whose condition is Damaged. It accepts the loss of its key, or all of the loss that the key names.

@@ -37,14 +37,6 @@ func (t *thisProcess) expire(ctx context.Context, limit int) (removed int, err e
 	if err := db.w.SaveClock(); err != nil {
 		return 0, err
 	}
-	if db.postpones(ctx) {
-		return 0, db.w.CheckIdentity()
-	}
-	if db.w.KeepsFormat() && !db.readOnly {
-		if err := db.Flush(ctx); boltfile.UnlessNoSpace(err) != nil { // a postponed flush hides items from expiry
-			return 0, err
-		}
-	}
 	removed, err = db.expireDue(ctx, limit)
 	if db.merger.IsShort() || boltfile.NoSpace(err) {
 		n, err := db.expireShort(ctx, limit-removed, err)

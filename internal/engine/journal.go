@@ -32,7 +32,7 @@ type journal struct {
 	log      *wal.Log     // nil until it is begun
 	logging  atomic.Bool  // there is a log; for others than the leader
 	flushing *flush       // the last one, or nil
-	leftover bool         // the log of an earlier holder is still there, for lack of space or until the conversion; flushing is about it
+	leftover bool         // the log of an earlier holder is still there, for lack of space; flushing is about it
 }
 
 // flush is a merge.Flush and its outcome.
@@ -113,7 +113,7 @@ func (j *journal) switchSegments() {
 }
 
 // finishFlush returns a channel to wait for if the last flush is still running, and otherwise its outcome. It retries a flush that found no
-// space: immediately if now is set, or else when its pause is over. It also makes a postponed one.
+// space: immediately if now is set, or else when its pause is over.
 func (j *journal) finishFlush(now bool) (busy <-chan struct{}, err error) {
 	f := j.flushing
 	if f == nil {
@@ -125,7 +125,7 @@ func (j *journal) finishFlush(now bool) (busy <-chan struct{}, err error) {
 	default:
 		return f.done, nil
 	}
-	if (errors.Is(f.err, errFlushPostponed) || boltfile.NoSpace(f.err) && (now || f.pause.isOver())) && j.w.Health.Usable() == nil {
+	if boltfile.NoSpace(f.err) && (now || f.pause.isOver()) && j.w.Health.Usable() == nil {
 		j.redoFlush(f)
 	}
 	return nil, f.err
@@ -163,27 +163,16 @@ func (j *journal) recover(found *writer.Found) error {
 // takeOver flushes and removes a closed log, whose items are in the active segment. If there is no space for that, they stay in
 // memory as the frozen segment, and writes go to the file until finishFlush succeeds.
 func (j *journal) takeOver(exists bool, generation uint64, last format.State) error {
-	f := j.adopt(generation)
-	if j.redoFlush(f); !boltfile.NoSpace(f.err) || !exists {
-		return boltfile.AsFull(f.err)
-	}
-	j.continueFrom(last)
-	return nil
-}
-
-// adopt freezes the items of a closed log, and returns their flush, which has not been tried.
-func (j *journal) adopt(generation uint64) *flush {
 	f := j.freeze(generation, view.NewSegment())
 	close(f.done)
 	j.leftover = true
-	return f
-}
-
-// continueFrom makes the next commit follow the last batch of a log that is not flushed.
-func (j *journal) continueFrom(last format.State) {
+	if j.redoFlush(f); !boltfile.NoSpace(f.err) || !exists {
+		return boltfile.AsFull(f.err)
+	}
 	newest := *j.w.Stored()
-	newest.Follow(last)
+	newest.Follow(last) // the next commit continues after the log's last batch
 	j.w.SetStored(newest)
+	return nil
 }
 
 // flushLog puts all that the log has into the file.

@@ -1,18 +1,9 @@
-// Package housekeeping marks writes that no caller has asked for, such as the removal of expired records. They never convert a file
-// of an earlier format, because a running program of an earlier release could then not record its result. They also spare the disk,
-// by removing expired records from a sorted run only in bulk.
-//
-// For a transaction, the mark has only one effect: on a full disk, its bucket writes may use part
-// of the reserve. It converts a file like any other transaction.
+// Package housekeeping marks writes that no caller has asked for. Marked expiry spares the disk, by
+// removing expired records from a sorted run only in bulk. On a full disk, the bucket writes of a
+// marked transaction may use part of the reserve.
 package housekeeping
 
-import (
-	"context"
-	"errors"
-)
-
-// ErrPostponed is returned for a marked write that would convert the file. Nothing was written. Expire reports no records instead.
-var ErrPostponed = errors.New("housekeeping waits for the first write to a file of an earlier format")
+import "context"
 
 type marker struct{}
 

@@ -237,7 +237,7 @@ func TestCrashAfterFailedSyncOfBatch(t *testing.T) {
 	}
 }
 
-// TestBatchConvertsAnEarlierFormat checks that only a change converts the file, and that the next batch can write a run.
+// TestBatchConvertsAnEarlierFormat checks that the commit which converts a file can write a run.
 func TestBatchConvertsAnEarlierFormat(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"../upgrade/testdata/eda1c37/killed.db", "../upgrade/testdata/ad5e184/killed.db", format2Runs} {
@@ -252,17 +252,9 @@ func TestBatchConvertsAnEarlierFormat(t *testing.T) {
 					want = append(want, rec)
 				}
 			}
-			batch, to := beginBatch(s, engine.InRun)
-			_, err := to.Create(ctx, want[0])
-			require.ErrorIs(t, err, idem.ErrConflict)
-			info, err := s.Info(ctx)
-			require.NoError(t, err)
-			require.Less(t, info.Format, 3)
-			want[0], err = to.Swap(ctx, want[0].Version, want[0])
-			require.NoError(t, errors.Join(err, batch.Commit()))
-
 			runs := len(hook.Runs(s))
-			want[1], err = batchingStore{s, engine.InRun}.Swap(ctx, want[1].Version, want[1])
+			var err error
+			want[0], err = batchingStore{s, engine.InRun}.Swap(ctx, want[0].Version, want[0])
 			require.NoError(t, err)
 			require.Len(t, hook.Runs(s), runs+1)
 			require.NoError(t, s.Close())

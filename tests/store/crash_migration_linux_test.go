@@ -27,18 +27,21 @@ func TestTortureMigration(t *testing.T) {
 	for name, format := range map[string]int{
 		"../upgrade/testdata/eda1c37/killed.db": 1, "../upgrade/testdata/ad5e184/killed.db": 2, format2Runs: 2,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			old := readDisk(t, stored.Unpack(t, name))
-			torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) { crashMigration(t, old, format, random) })
-		})
+		for first, logAfter := range map[string]int{"a write": 0, "a new journal": -1} {
+			t.Run(name+" by "+first, func(t *testing.T) {
+				t.Parallel()
+				old := readDisk(t, stored.Unpack(t, name))
+				torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) { crashMigration(t, old, format, logAfter, random) })
+			})
+		}
 	}
 }
 
-func crashMigration(t *testing.T, old disk, format int, random *rand.Rand) {
+func crashMigration(t *testing.T, old disk, format, logAfter int, random *rand.Rand) {
 	path := filepath.Join(hook.MemoryDir(t), "idem.db")
 	config := func(readOnly bool) idem.BoltConfig { // the clock is behind the store's time, so nothing expires
-		return hook.With(idem.BoltConfig{ReadOnly: readOnly}, engine.Hooks{Wall: func() time.Time { return killedOpened }})
+		return hook.With(idem.BoltConfig{ReadOnly: readOnly, SegmentBytes: 128 << 10},
+			engine.Hooks{LogAfter: logAfter, Wall: func() time.Time { return killedOpened }})
 	}
 	read := func() (records map[string]idem.Record, format int) {
 		s := openFault(t, path, config(true))
@@ -59,6 +62,9 @@ func crashMigration(t *testing.T, old disk, format int, random *rand.Rand) {
 	}
 	write := func(c idem.BoltConfig) {
 		s := openFault(t, path, c)
+		if logAfter < 0 {
+			require.ErrorIs(t, s.Delete(t.Context(), idem.Key{Scope: "no", ID: "record"}, 1), idem.ErrNotFound) // it begins the journal
+		}
 		require.NoError(t, s.Update(t.Context(), func(tx *idem.Tx) error { return tx.Bucket("new").Append([]byte("v")) }))
 		require.NoError(t, s.Close())
 	}

@@ -71,12 +71,8 @@ func (b *Batch) addTo(segment *view.Segment, entries []wal.Entry) {
 // is set.
 func (b *Batch) Commit(withCounts bool) (committed bool, err error) {
 	w := b.w
-	switch empty := len(b.order)+len(b.User.List) == 0; {
-	case empty && !b.skips:
+	if len(b.order)+len(b.User.List) == 0 && !b.skips {
 		return false, nil
-	case empty && w.KeepsFormat():
-		err = w.UpdateClock(func(s *format.State) { s.Follow(b.State) })
-		return err == nil, err
 	}
 	var counts format.Counts
 	var l *view.View // which only a commit can change, but for the segments

@@ -38,13 +38,13 @@ var MetaAbandoned = []byte("abandoned")
 
 var metaLapses = []byte("unresolved")
 
-// Formats of the file as a whole; see docs/format.md. The first change converts an earlier one: see Rewrite and writer.Writer.KeepsFormat.
+// Formats of the file as a whole; see docs/format.md. The first commit converts an earlier one: see Rewrite.
 const (
 	First   = 1
 	Current = 3
 )
 
-// IsEarlier reports whether a write converts a file of this format.
+// IsEarlier reports whether a commit converts a file of this format.
 func IsEarlier(format int) bool { return format >= First && format < Current }
 
 // ReservedPrefix begins the names of the buckets that are not a caller's.

@@ -103,7 +103,7 @@ func (c *compactor) letRead() bool {
 
 // step makes the next step of what there is to do, and reports whether there was anything.
 func (c *compactor) step() (worked bool, err error) {
-	if c.m.w.KeepsFormat() || !c.m.merging.TryRLock() {
+	if !c.m.merging.TryRLock() {
 		return false, nil
 	}
 	defer c.m.merging.RUnlock()

@@ -50,7 +50,7 @@ func (w *Writer) AddToMemo(counts format.Counts) (bool, error) {
 	if w.HasRewrites() || !w.ClockIsSaved() {
 		return false, nil // a commit is due anyway
 	}
-	if len(counts.Keys) < memo.HeadKeys && w.SetMemo(w.WithMemo(counts)) || w.appendToMemo(counts) {
+	if len(counts.Keys) < memo.HeadKeys && w.setMemo(w.withMemo(counts)) || w.appendToMemo(counts) {
 		return true, nil
 	}
 	if err := w.foldAppendices(); err != nil {
@@ -60,20 +60,20 @@ func (w *Writer) AddToMemo(counts format.Counts) (bool, error) {
 }
 
 func (w *Writer) appendToMemo(counts format.Counts) bool {
-	counts.Hours = w.WithMemo(format.Counts{Hours: counts.Hours}).Hours
+	counts.Hours = w.withMemo(format.Counts{Hours: counts.Hours}).Hours
 	return w.changeMemo(func(m *memo.Memo) bool { return m.Append(w.File, counts, w.Counter) })
 }
 
-// WithMemo returns the sum of the memo's head and counts.
-func (w *Writer) WithMemo(counts format.Counts) format.Counts {
+// withMemo returns the sum of the memo's head and counts.
+func (w *Writer) withMemo(counts format.Counts) format.Counts {
 	var all view.PendingCounts
 	all.Add(w.Memo().Head, w.Counter)
 	all.Add(counts, w.Counter)
 	return all.Copy()
 }
 
-// SetMemo replaces the memo's head and reports whether that was possible.
-func (w *Writer) SetMemo(counts format.Counts) bool {
+// setMemo replaces the memo's head and reports whether that was possible.
+func (w *Writer) setMemo(counts format.Counts) bool {
 	return w.changeMemo(func(m *memo.Memo) bool { return m.SetHead(w.File, counts) })
 }
 

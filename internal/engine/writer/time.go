@@ -30,13 +30,9 @@ func (w *Writer) SaveClock() error {
 	return w.Health.ReadError(err)
 }
 
-// UpdateClock is Update for a change of the state alone. Every format can store that, so it converts nothing.
+// UpdateClock is Update for a change of the state alone.
 func (w *Writer) UpdateClock(change func(*format.State)) error {
-	fn := func(tx *format.Tx) error { change(tx.State); return nil }
-	if w.KeepsFormat() {
-		return w.UpdateOnce(inFormat, fn, nil)
-	}
-	return w.Update(Ordinary, fn, nil)
+	return w.Update(Ordinary, func(tx *format.Tx) error { change(tx.State); return nil }, nil)
 }
 
 // TimeState returns what a commit says of the time. A visitor leaves what only a service knows as it is.

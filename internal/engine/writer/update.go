@@ -22,7 +22,6 @@ type Kind int
 const (
 	Ordinary Kind = iota
 	Bulk          // see boltfile.File.Update
-	inFormat      // rewrites nothing, so it may change only the metadata
 )
 
 // Update is UpdateOnce, repeated after a repair if it meets corruption.
@@ -64,9 +63,7 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 			w.writeFence()
 			next.Version = w.resumed
 		}
-		if kind != inFormat {
-			rewrites = w.rewrites.Load()
-		}
+		rewrites = w.rewrites.Load()
 		meta, err := format.LoadMeta(checked.Root(raw))
 		if err != nil {
 			return err
@@ -87,9 +84,6 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 		return meta.Put(raw)
 	}, func() {
 		w.rewrites.And(^rewrites)
-		if kind != inFormat {
-			w.AllowConversion()
-		}
 		w.SetStored(next)
 		w.savedMachine.Store(machine)
 		w.wrote.Store(true)
@@ -114,14 +108,6 @@ func (w *Writer) HasRewrites() bool { return w.rewrites.Load() != 0 }
 
 // HasCommitted reports whether there was a commit since the opening.
 func (w *Writer) HasCommitted() bool { return w.wrote.Load() }
-
-// KeepsFormat reports whether the file has an earlier format, and no caller has tried to change it. Programs of an earlier release can
-// then finish their work: nothing is merged, expired, repaired or flushed unasked, counts go to the memo, and only the clock is
-// committed.
-func (w *Writer) KeepsFormat() bool { return w.keepsFormat.Load() }
-
-// AllowConversion ends KeepsFormat.
-func (w *Writer) AllowConversion() { w.keepsFormat.Store(false) }
 
 // Observe calls commit through Config.Observe.
 func (w *Writer) Observe(keys [][]byte, buckets []string, commit func()) {

@@ -11,7 +11,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/verdict"
 )
@@ -48,7 +47,7 @@ func (b *Blockers) Add(rec *idem.Record) {
 func (b *Blockers) Mark(store *app.Handle) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	ctx, cancel := context.WithTimeout(housekeeping.Mark(context.Background()), longestMarking)
+	ctx, cancel := context.WithTimeout(context.Background(), longestMarking)
 	defer cancel()
 	marks := app.Bulk[idem.Key, idem.Record]{
 		Apply: func(s idem.Store, key *idem.Key) (idem.Record, error) {

@@ -12,7 +12,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/housekeeping"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
@@ -92,13 +91,13 @@ func (b *batch) discountStarted(n int64) {
 	_ = b.storeSize(*list) // the job's next call counts again
 }
 
-// storeSize updates the value of the scope's record if it differs. It creates no record and converts no file.
+// storeSize updates the value of the scope's record if it differs. It creates no record.
 func (b *batch) storeSize(list summary.StoredList) error {
 	value, err := json.Marshal(list)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(housekeeping.Mark(context.Background()), sizeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), sizeTime)
 	defer cancel()
 	rec, err := b.store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: b.flags.Scope})
 	for (err == nil || errors.Is(err, idem.ErrConflict)) && rec.Version != 0 && !bytes.Equal(rec.Value, value) {
@@ -107,7 +106,7 @@ func (b *batch) storeSize(list summary.StoredList) error {
 			break
 		}
 	}
-	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrConflict) || errors.Is(err, housekeeping.ErrPostponed) {
+	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrConflict) {
 		return nil
 	}
 	return err
