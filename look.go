@@ -42,8 +42,8 @@ func orZero(rec Record, err error) (Record, error) {
 	return Record{}, err
 }
 
-// adoptFormerKey redirects a call for a broker message to the record that release 2 stored for that
-// message, if there is one.
+// adoptFormerKey redirects a call for a broker message to the record under that message's former,
+// shorter ID, if there is one.
 func (g *Guard) adoptFormerKey(ctx context.Context, c *call) error {
 	message, ok := position.Handling(ctx, c.key.ID)
 	if !ok {

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,7 +16,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
-// TestBatchesOfAService reads a batch from this service, and from an older one that knows neither groups of errors nor lists of states.
+// TestBatchesOfAService reads a batch from this service, and from an older one whose summary lacks a field.
 func TestBatchesOfAService(t *testing.T) {
 	t.Parallel()
 	store, now := idem.NewMemoryStore(idem.MemoryConfig{}), time.Now().UTC().Truncate(time.Second)
@@ -35,7 +34,6 @@ func TestBatchesOfAService(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, api.Close()); require.NoError(t, g.Close()) })
 	without := func(field string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
-			r.URL.RawQuery = strings.ReplaceAll(r.URL.RawQuery, "%2C", "-")
 			if r.URL.Path != "/v1/summary" {
 				api.ServeHTTP(w, r)
 				return
@@ -52,7 +50,7 @@ func TestBatchesOfAService(t *testing.T) {
 		require.NoError(t, err)
 		sum := summary.New(now, 3, nil)
 		for !sum.Done {
-			require.NoError(t, admin.NewJudge(client, false).Summarize(t.Context(), sum))
+			require.NoError(t, admin.NewJudge(client).Summarize(t.Context(), sum))
 		}
 		require.Len(t, sum.Batches.First, 1)
 		require.Len(t, sum.Attention.Scopes.First, 1)
@@ -62,7 +60,7 @@ func TestBatchesOfAService(t *testing.T) {
 		require.Equal(t, []*summary.ErrorGroup{{State: "failed", Error: "exit 1", Count: 1, Retryable: 1, Example: "job/2"}}, sum.Batches.First[0].Errors)
 		sum = summary.New(now, 3, nil)
 		for sum.LastLines = true; !sum.Done; {
-			require.NoError(t, admin.NewJudge(client, false).Summarize(t.Context(), sum))
+			require.NoError(t, admin.NewJudge(client).Summarize(t.Context(), sum))
 		}
 		require.Equal(t, "exit 1: private", sum.Errors[0].Text())
 		part, err := client.Search(t.Context(), idem.Query{}, admin.Filter{State: "failed,retryable"}, 10)

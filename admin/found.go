@@ -38,9 +38,8 @@ type Judge struct {
 	isSource bool // see shown.Source
 }
 
-// NewJudge returns a judge of the records of a store, as it is now. The second argument has no effect, because a record
-// shows its own grace period: see idem.Record.GraceUntil.
-func NewJudge(s idem.Store, _ bool) Judge {
+// NewJudge returns a judge of the records of a store, as it is now.
+func NewJudge(s idem.Store) Judge {
 	source, isSource := s.(shown.Source)
 	if isSource {
 		s = source.Store

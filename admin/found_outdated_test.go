@@ -80,7 +80,7 @@ func TestOwnerExitsWhileItsRecordIsJudged(t *testing.T) {
 			t.Run(name+"/"+reader, func(t *testing.T) {
 				store, rec := storeWithAttempt(t)
 				lastWrite := sync.OnceFunc(func() { require.NoError(t, tt.last(t.Context(), store, rec)) })
-				require.Equal(t, tt.interrupted, read(t, admin.NewJudge(shown.Source{Store: exitingOwner{store, lastWrite}}, false), rec))
+				require.Equal(t, tt.interrupted, read(t, admin.NewJudge(shown.Source{Store: exitingOwner{store, lastWrite}}), rec))
 			})
 		}
 	}
@@ -89,7 +89,7 @@ func TestOwnerExitsWhileItsRecordIsJudged(t *testing.T) {
 func TestLookJudgesTheRecordThatAProgramPasses(t *testing.T) {
 	t.Parallel()
 	_, rec := storeWithAttempt(t)
-	judge := admin.NewJudge(exitingOwner{idem.NewMemoryStore(idem.MemoryConfig{}), func() {}}, false)
+	judge := admin.NewJudge(exitingOwner{idem.NewMemoryStore(idem.MemoryConfig{}), func() {}})
 	for name, ctx := range map[string]context.Context{"from another store": t.Context(), "without a context": nil} {
 		t.Run(name, func(t *testing.T) {
 			require.Equal(t, idem.Interrupted.String(), judge.Look(ctx, rec, nil).State)
@@ -102,7 +102,7 @@ func TestAttemptStaysInterruptedIfTheSecondReadFails(t *testing.T) {
 	store, rec := storeWithAttempt(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	judge := admin.NewJudge(shown.Source{Store: exitingOwner{store, cancel}}, false)
+	judge := admin.NewJudge(shown.Source{Store: exitingOwner{store, cancel}})
 	require.Equal(t, idem.Interrupted.String(), judge.Look(ctx, rec, nil).State)
 }
 
@@ -110,7 +110,7 @@ func TestAttemptThatExpiresWhileItIsJudgedWasNotReleased(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store, rec := storeWithAttempt(t)
-		judge := admin.NewJudge(shown.Source{Store: exitingOwner{store, func() { time.Sleep(2 * time.Hour) }}}, false)
+		judge := admin.NewJudge(shown.Source{Store: exitingOwner{store, func() { time.Sleep(2 * time.Hour) }}})
 		require.Equal(t, idem.Interrupted.String(), judge.Look(t.Context(), rec, nil).State)
 	})
 }

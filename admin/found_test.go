@@ -35,7 +35,7 @@ func TestWhoDealsWithAnInterruption(t *testing.T) {
 			t.Parallel()
 			rec, now := tt.rec, store.Now()
 			rec.Key, rec.State, rec.ExpiresAt = idem.Key{Scope: "order", ID: "7"}, idem.Interrupted, now.Add(time.Hour)
-			found := admin.NewJudge(store, false).Look(t.Context(), rec, nil)
+			found := admin.NewJudge(store).Look(t.Context(), rec, nil)
 			require.Equal(t, tt.state, found.State)
 			require.Equal(t, tt.nextCall, found.NextCall())
 			require.Equal(t, rec.Kind != "lock", found.LeftOpen())
@@ -44,9 +44,9 @@ func TestWhoDealsWithAnInterruption(t *testing.T) {
 				return // which only an attempt that has ended can say
 			}
 			rec.State, rec.LeaseUntil = idem.Processing, now.Add(-time.Second)
-			require.Equal(t, tt.state, admin.NewJudge(store, false).Look(t.Context(), rec, nil).State)
+			require.Equal(t, tt.state, admin.NewJudge(store).Look(t.Context(), rec, nil).State)
 			rec.LeaseUntil = now.Add(time.Minute)
-			running := admin.NewJudge(store, false).Look(t.Context(), rec, nil)
+			running := admin.NewJudge(store).Look(t.Context(), rec, nil)
 			require.Equal(t, "processing", running.State)
 			require.Empty(t, running.NextCall())
 			require.False(t, running.LeftOpen())

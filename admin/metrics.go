@@ -165,8 +165,7 @@ func ofFile(f func(*idem.BoltInfo) float64) func(*Metrics) []Sample {
 	}
 }
 
-// ofCache reports zeroes only for a running guard. Those of an earlier service, or of a file at
-// rest, would be false.
+// ofCache reports zeroes only for a running guard. A file at rest has no cache to report on.
 func ofCache(f func(*idem.BoltInfo) int64) func(*Metrics) []Sample {
 	return func(m *Metrics) []Sample {
 		if m.Info == nil || m.Counters == nil && m.Info.CacheMisses == 0 {

@@ -184,7 +184,6 @@ func (c *Client) page(ctx context.Context, q idem.Query, conditions url.Values, 
 		return Part{}, unreachable(ctx, err)
 	}
 	for i := range part.Found {
-		c.assumeGrace(&part.Found[i].Record, part.Found[i].State)
 		c.noteEnded(&part.Found[i].Record, part.Found[i].State)
 	}
 	return part, nil

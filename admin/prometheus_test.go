@@ -106,6 +106,6 @@ func TestCacheMetricsHaveNoFalseZeroes(t *testing.T) {
 		}
 		return samples
 	}
-	require.Empty(t, ofCache(idem.BoltInfo{Records: 5}), "an earlier service")
+	require.Empty(t, ofCache(idem.BoltInfo{Records: 5}), "a file at rest")
 	require.Equal(t, []admin.Sample{{Value: 0}, {Value: 1}, {Value: 700}}, ofCache(idem.BoltInfo{CacheMisses: 1, CacheUsedBytes: 700}))
 }

@@ -88,7 +88,8 @@ func (h *Handler) list(r *http.Request) (any, error) {
 }
 
 // selectorOf returns the selector of a list, and the parameters that have no effect. An empty condition would widen the selection, so
-// it is an error, except for those that clients of earlier releases send.
+// it is an error. The exceptions are prefix, which Client sends even if it is empty, and id, kind
+// and state, which the API reports as ignored.
 func selectorOf(query string) (s selector.Selector, ignored []string, err error) {
 	form, err := url.ParseQuery(query) // URL.Query would drop a malformed condition
 	if err != nil {
@@ -144,7 +145,7 @@ func newItem(f Found, stored bool) (item, error) {
 	return i, err
 }
 
-func (h *Handler) judge() Judge { return NewJudge(shown.Source{Store: h.guard.Store()}, false) }
+func (h *Handler) judge() Judge { return NewJudge(shown.Source{Store: h.guard.Store()}) }
 
 func (h *Handler) get(r *http.Request) (any, error) {
 	ctx, form := r.Context(), r.URL.Query()

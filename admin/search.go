@@ -100,8 +100,9 @@ func (f *Found) IsPart() bool { return idem.IsPart(f.BuiltinKind()) }
 // Search is the function Search in the service: only what it has found is sent. Limit is at most 1000.
 func (c *Client) Search(ctx context.Context, q idem.Query, f Filter, limit int) (Part, error) {
 	m := f.matcher()
-	part, err := c.selectedPage(ctx, m.Narrow(q), m, limit)
-	// An older service ignores the conditions that it does not know, so the client applies them all.
+	part, err := c.page(ctx, m.Narrow(q), m.Form(), limit)
+	// Form omits what it cannot express, and a service ignores the conditions that it does not know,
+	// so the client applies them all.
 	sent := part.Found
 	part.Found = nil
 	for i := 0; i < len(sent) && err == nil; i++ {

@@ -15,7 +15,7 @@ func TestSearch(t *testing.T) {
 	a := newAPI(t, admin.Config{})
 	c, err := admin.Connect(t.Context(), a.Client(), a.URL+"/admin")
 	require.NoError(t, err)
-	near, err := admin.Search(t.Context(), a.guard.Store(), admin.NewJudge(a.guard.Store(), false), idem.Query{}, admin.Filter{State: "interrupted"}, 10)
+	near, err := admin.Search(t.Context(), a.guard.Store(), admin.NewJudge(a.guard.Store()), idem.Query{}, admin.Filter{State: "interrupted"}, 10)
 	require.NoError(t, err)
 	far, err := c.Search(t.Context(), idem.Query{}, admin.Filter{State: "interrupted"}, 10)
 	require.NoError(t, err)

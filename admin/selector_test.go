@@ -14,7 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
-// TestOlderServiceCannotWiden searches through a service that ignores every condition added since the last release.
+// TestOlderServiceCannotWiden searches through a service that ignores most conditions.
 func TestOlderServiceCannotWiden(t *testing.T) {
 	t.Parallel()
 	a := newAPI(t, admin.Config{})
@@ -77,7 +77,7 @@ func TestListReportsIgnoredParameters(t *testing.T) {
 	}
 }
 
-// TestListRejectsEmptyConditions excepts those that clients of earlier releases send empty, which the response reports instead.
+// TestListRejectsEmptyConditions excepts those that the response reports as ignored.
 func TestListRejectsEmptyConditions(t *testing.T) {
 	t.Parallel()
 	a := newAPI(t, admin.Config{})

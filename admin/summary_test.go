@@ -40,7 +40,7 @@ func TestSummary(t *testing.T) {
 	count := func(s idem.Store, deadline time.Time) *summary.Summary {
 		sum := summary.New(now, 3, nil)
 		for sum.Deadline = deadline; !sum.Done; {
-			require.NoError(t, admin.NewJudge(s, false).Summarize(t.Context(), sum))
+			require.NoError(t, admin.NewJudge(s).Summarize(t.Context(), sum))
 		}
 		return sum
 	}

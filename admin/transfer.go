@@ -26,7 +26,7 @@ func (h *Handler) visible(ctx context.Context) (transfer.Inventory, error) {
 }
 
 // inventory omits buckets only for a client that accepts a partial answer. Any other client would conclude that the store has
-// none, whereas "unsupported" makes every release of idemctl mark its export as incomplete.
+// none, and take an incomplete export for a complete one.
 func (h *Handler) inventory(r *http.Request) (any, error) {
 	has, err := h.visible(r.Context())
 	if has.Withheld && !isSet(r.URL.Query(), "partial") {
@@ -94,12 +94,9 @@ func (c *Client) Transfer() transfer.Service { return transferClient{c} }
 
 type transferClient struct{ client *Client }
 
-// Inventory implements transfer.Store. It returns errors.ErrUnsupported for a service that predates the route.
+// Inventory implements transfer.Store.
 func (t transferClient) Inventory(ctx context.Context) (has transfer.Inventory, err error) {
 	err = t.client.call(ctx, http.MethodGet, "v1/transfer", url.Values{"partial": {"true"}}, nil, &has)
-	if problem := (*Error)(nil); errors.As(err, &problem) && problem.Code == "unknown_path" {
-		err = errors.ErrUnsupported
-	}
 	return has, err
 }
 

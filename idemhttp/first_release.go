@@ -12,13 +12,13 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// This file reads the records of the first release, eda1c37. Its rules are a stored format: do not correct them.
+// This file reads the records of eda1c37. Its rules are a stored format: do not correct them.
 
-// fromFirstRelease reports whether the first release claimed the record. The fingerprint version does not show
+// fromFirstRelease reports whether eda1c37 claimed the record. The fingerprint version does not show
 // that, but every later claim stores OnInterrupted together with its fingerprint.
 func fromFirstRelease(rec *idem.Record) bool { return rec.Kind == kind && rec.OnInterrupted == 0 }
 
-// firstParts splits the request as the first release did, or returns nil if a later one claimed rec. That release
+// firstParts splits the request as eda1c37 did, or returns nil if a later release claimed rec. That release
 // ignored host and credentials, and parsed only JSON bodies that fit in memory.
 func (x *exchange) firstParts(rec idem.Record) idem.Parts {
 	if !fromFirstRelease(&rec) {
@@ -69,7 +69,7 @@ func firstPartName(prefix, name string) string {
 	return prefix + "sha256:" + hex.EncodeToString(sum[:16])
 }
 
-// completeFirst adds what the first release implied rather than stored: it replayed every body with its length,
+// completeFirst adds what eda1c37 implied rather than stored: it replayed every body with its length,
 // and in its content coding even to a client that sent no Accept-Encoding.
 func (r *Response) completeFirst() {
 	r.AsIs = true

@@ -17,6 +17,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/imported"
 )
 
@@ -111,18 +112,18 @@ func TestWebhookRetriesImportedFailures(t *testing.T) {
 		runs  bool
 		body  []byte
 	}{
-		{idem.Failed, imported.Note(0), true, nil},
-		{idem.Failed, imported.Note(500), true, nil},
-		{idem.Completed, imported.Note(429), true, nil},
-		{idem.Completed, imported.Note(0), false, nil},
-		{idem.Completed, imported.Note(201), false, nil},
-		{idem.Completed, imported.Note(409), false, nil},
-		{idem.Failed, imported.Note(504), false, nil},
+		{idem.Failed, note.Imported(0), true, nil},
+		{idem.Failed, note.Imported(500), true, nil},
+		{idem.Completed, note.Imported(429), true, nil},
+		{idem.Completed, note.Imported(0), false, nil},
+		{idem.Completed, note.Imported(201), false, nil},
+		{idem.Completed, note.Imported(409), false, nil},
+		{idem.Failed, note.Imported(504), false, nil},
 		{idem.Failed, "resolved: refunded", false, nil},
-		{idem.Completed, imported.Note(200), true, []byte("fail")},
-		{idem.Completed, imported.Note(200), false, []byte("success")},
-		{idem.Completed, imported.Note(0), false, []byte("fail")}, // without a status, the value may not be a response
-		{idem.Interrupted, imported.Note(0), false, nil},
+		{idem.Completed, note.Imported(200), true, []byte("fail")},
+		{idem.Completed, note.Imported(200), false, []byte("success")},
+		{idem.Completed, note.Imported(0), false, []byte("fail")}, // without a status, the value may not be a response
+		{idem.Interrupted, note.Imported(0), false, nil},
 	} {
 		g, now, calls := newGuard(t), time.Now().UTC().Truncate(time.Second), 0
 		_, err := g.Store().Create(t.Context(), idem.Record{

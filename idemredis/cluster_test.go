@@ -90,7 +90,7 @@ func TestSlotsMovedUnderLoad(t *testing.T) {
 func TestNodeOfClusterKilled(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 1)
-	config := idemredis.Config{Replicas: 1, Timeout: 20 * time.Second, Heartbeat: time.Minute}
+	config := idemredis.Config{Replicas: 1, Timeout: 20 * time.Second, SessionTimeout: time.Minute}
 	calls := newTally()
 	store := open(t, c.client(t), config)
 	stop := calls.load(t, store, open(t, c.client(t), config))

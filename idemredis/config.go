@@ -25,8 +25,6 @@ type Config struct {
 	// waiting for their leases. It cancels them itself after seven tenths of that time: choose about twice what a restart or a
 	// failover takes. 0 means 10 s, less than 0 that only leases count. At least 1 s. Processes may differ in it.
 	SessionTimeout time.Duration
-	// Heartbeat is the older name of SessionTimeout, and applies if that is 0.
-	Heartbeat time.Duration
 	// Replicas is how many replicas must have a write before it is acknowledged. A write that fewer have
 	// within Timeout returns ErrOutcomeUnknown. 0 does not ask: a failover then loses what had not reached the replica.
 	// Reads and heartbeats wait for the replicas too.
@@ -58,7 +56,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Timeout == 0 {
 		c.Timeout = 5 * time.Second
 	}
-	c.SessionTimeout = cmp.Or(c.SessionTimeout, c.Heartbeat, liveness.DefaultTimeout)
+	c.SessionTimeout = cmp.Or(c.SessionTimeout, liveness.DefaultTimeout)
 	if c.CacheBytes == 0 {
 		c.CacheBytes = resultcache.DefaultBytes
 	}
@@ -78,7 +76,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, errors.New("open redis store: Timeout, Replicas and MaxAge must not be negative")
 	}
 	if c.SessionTimeout > 0 && c.SessionTimeout < liveness.MinTimeout {
-		return c, fmt.Errorf("open redis store: SessionTimeout or Heartbeat must be at least %s, it is %s: an ordinary pause would look like death",
+		return c, fmt.Errorf("open redis store: SessionTimeout must be at least %s, it is %s: an ordinary pause would look like death",
 			liveness.MinTimeout, c.SessionTimeout)
 	}
 	return c, nil

@@ -117,7 +117,7 @@ func (c *tally) load(t *testing.T, stores ...*idemredis.Store) (stop func()) {
 func TestServerKilledUnderLoad(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "--appendfsync", "always")
-	config := idemredis.Config{Timeout: time.Minute, Heartbeat: time.Minute} // however long the server needs
+	config := idemredis.Config{Timeout: time.Minute, SessionTimeout: time.Minute} // however long the server needs
 	calls := newTally()
 	store := open(t, server.client(), config)
 	stop := calls.load(t, store, open(t, server.client(), config))

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// ownerPrefix begins an owner that has a heartbeat. A random ID follows, then a colon and Config.SessionTimeout, which the first release omits.
+	// ownerPrefix begins an owner that has a heartbeat. A random ID follows, then a colon and Config.SessionTimeout, which a stored owner may lack.
 	ownerPrefix = "redis:"
 	// leaseOwnerPrefix begins an owner without a heartbeat. Every release judges it by its leases alone.
 	leaseOwnerPrefix = "redis-lease:"

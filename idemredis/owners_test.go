@@ -15,7 +15,7 @@ import (
 func TestOwnerWithoutHeartbeat(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "--rename-command", "INFO", "") // a server that has just started would report nobody dead
-	leases, beats := open(t, server.client(), idemredis.Config{Heartbeat: -1}), open(t, server.client(), idemredis.Config{})
+	leases, beats := open(t, server.client(), idemredis.Config{SessionTimeout: -1}), open(t, server.client(), idemredis.Config{})
 	require.True(t, beats.Alive(leases.Owner()))
 	require.True(t, leases.Alive(beats.Owner()))
 	require.False(t, beats.Alive("redis:0123"))
@@ -26,7 +26,7 @@ func TestOwnerWithoutHeartbeat(t *testing.T) {
 func TestRestartLosesHeartbeat(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "--appendfsync", "always")
-	holder := open(t, server.client(), idemredis.Config{Heartbeat: time.Hour})
+	holder := open(t, server.client(), idemredis.Config{SessionTimeout: time.Hour})
 	require.Equal(t, "1", server.must("DEL", "{idem:"+holder.Owner()+"}alive"))
 	server.Kill()
 	server.start()
@@ -34,7 +34,7 @@ func TestRestartLosesHeartbeat(t *testing.T) {
 	require.NoError(t, holder.OwnerContext(holder.Owner()).Err())
 	require.True(t, other.Alive(holder.Owner()))
 
-	closed := open(t, server.client(), idemredis.Config{Heartbeat: time.Hour})
+	closed := open(t, server.client(), idemredis.Config{SessionTimeout: time.Hour})
 	require.NoError(t, closed.Close())
 	require.Eventually(t, func() bool { return !other.Alive(closed.Owner()) }, time.Minute, time.Millisecond)
 }
@@ -43,7 +43,7 @@ func TestRestartLosesHeartbeat(t *testing.T) {
 func TestHeartbeatNotReplicated(t *testing.T) {
 	t.Parallel()
 	primary, replica, _ := startPair(t)
-	holder := openImpatient(t, primary.client(), idemredis.Config{Replicas: 1, Heartbeat: time.Second})
+	holder := openImpatient(t, primary.client(), idemredis.Config{Replicas: 1, SessionTimeout: time.Second})
 	alive := holder.OwnerContext(holder.Owner())
 	replica.must("REPLICAOF", "NO", "ONE")
 	require.Eventually(t, func() bool { return alive.Err() != nil }, time.Minute, time.Millisecond)
@@ -65,7 +65,7 @@ func (c stuckRenewals) Do(ctx context.Context, command rueidis.Completed) rueidi
 
 func TestHeartbeatStuck(t *testing.T) {
 	t.Parallel()
-	holder := open(t, stuckRenewals{startServer(t).client(), t.Context().Done()}, idemredis.Config{Heartbeat: time.Second})
+	holder := open(t, stuckRenewals{startServer(t).client(), t.Context().Done()}, idemredis.Config{SessionTimeout: time.Second})
 	alive := holder.OwnerContext(holder.Owner())
 	require.Eventually(t, func() bool { return alive.Err() != nil }, time.Minute, time.Millisecond)
 }
@@ -74,7 +74,7 @@ func TestHeartbeatStuck(t *testing.T) {
 func TestReplayWithoutHeartbeat(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
-	store := open(t, server.client(), idemredis.Config{Heartbeat: time.Second, Timeout: time.Minute})
+	store := open(t, server.client(), idemredis.Config{SessionTimeout: time.Second, Timeout: time.Minute})
 	rec, err := store.Create(t.Context(), record(store, "a"))
 	require.NoError(t, err)
 	server.must("CONFIG", "SET", "min-replicas-to-write", "1")

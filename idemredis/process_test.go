@@ -42,7 +42,7 @@ func work(socket string) {
 	if err != nil {
 		panic(err)
 	}
-	store, err := idemredis.Open(context.Background(), client, idemredis.Config{Heartbeat: heartbeat})
+	store, err := idemredis.Open(context.Background(), client, idemredis.Config{SessionTimeout: heartbeat})
 	if err != nil {
 		panic(err)
 	}
@@ -107,7 +107,7 @@ func (w *worker) expect(t *testing.T, line string, n int) {
 func TestProcessKilled(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
-	store := open(t, server.client(), idemredis.Config{Heartbeat: heartbeat})
+	store := open(t, server.client(), idemredis.Config{SessionTimeout: heartbeat})
 	guard, err := idem.New(store)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, guard.Close()) })
@@ -141,7 +141,7 @@ func TestProcessKilled(t *testing.T) {
 func TestProcessPaused(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
-	store := open(t, server.client(), idemredis.Config{Heartbeat: heartbeat})
+	store := open(t, server.client(), idemredis.Config{SessionTimeout: heartbeat})
 	policy := idem.API
 	policy.OnInterrupted = idem.Rerun()
 	guard, err := idem.New(store, idem.WithPolicy(policy))

@@ -102,7 +102,7 @@ func TestConnectionCutAfterSending(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, startServer(t))
 	// Without a cache there is no subscription, whose answers might be lost in place of those that the test is about.
-	store := open(t, p.client(t), idemredis.Config{Heartbeat: -1, CacheBytes: -1})
+	store := open(t, p.client(t), idemredis.Config{SessionTimeout: -1, CacheBytes: -1})
 	warm(t, store)
 	rec := record(store, "a")
 
@@ -135,7 +135,7 @@ func TestServerForgetsScriptAfterExecuting(t *testing.T) {
 	server := startServer(t)
 	p := startProxy(t, server)
 	p.lost = func() { _, _ = server.command("SCRIPT", "FLUSH") }
-	store := open(t, p.client(t), idemredis.Config{Heartbeat: -1})
+	store := open(t, p.client(t), idemredis.Config{SessionTimeout: -1})
 	warm(t, store)
 	p.cutAfter(0)
 	rec, err := store.Create(t.Context(), record(store, "a"))
@@ -159,7 +159,7 @@ func warm(t *testing.T, store *idemredis.Store) {
 func TestGuardOverCutConnections(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, startServer(t))
-	store := open(t, p.client(t), idemredis.Config{Heartbeat: -1})
+	store := open(t, p.client(t), idemredis.Config{SessionTimeout: -1})
 	warm(t, store)
 	guard, err := idem.New(store)
 	require.NoError(t, err)
@@ -195,7 +195,7 @@ func TestProcessCutOff(t *testing.T) {
 	policy := idem.API
 	policy.OnInterrupted = idem.Rerun()
 	guardOver := func(client rueidis.Client) (*idemredis.Store, *idem.Guard) {
-		store := open(t, client, idemredis.Config{Heartbeat: heartbeat})
+		store := open(t, client, idemredis.Config{SessionTimeout: heartbeat})
 		guard, err := idem.New(store, idem.WithPolicy(policy))
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, guard.Close()) })

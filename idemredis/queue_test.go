@@ -88,7 +88,7 @@ func TestNamesAreDropped(t *testing.T) {
 	clock := setclock.New(t, server.Dir)
 	server.Env = clock.Env()
 	server.start()
-	store := open(t, server.client(), idemredis.Config{Heartbeat: -1})
+	store := open(t, server.client(), idemredis.Config{SessionTimeout: -1})
 	create := func(id string, life time.Duration) idem.Record {
 		t.Helper()
 		rec := record(store, id)

@@ -162,7 +162,7 @@ func TestFailoverBySentinel(t *testing.T) {
 	primary, _, ports := startPair(t)
 	client, sentinel := sentinelClient(t, ports[0])
 	calls := newTally()
-	config := idemredis.Config{Replicas: 1, Timeout: 20 * time.Second, Heartbeat: time.Minute}
+	config := idemredis.Config{Replicas: 1, Timeout: 20 * time.Second, SessionTimeout: time.Minute}
 	store := open(t, client, config)
 	stop := calls.load(t, store, open(t, client, config))
 	calls.progress(t, 200)
@@ -220,7 +220,7 @@ func sentinelClient(t *testing.T, primary string) (client rueidis.Client, run fu
 func TestUnreplicatedWriteOfAnotherConnection(t *testing.T) {
 	t.Parallel()
 	primary, replica, _ := startPair(t)
-	config := idemredis.Config{Replicas: 1, Timeout: time.Second, Heartbeat: -1}
+	config := idemredis.Config{Replicas: 1, Timeout: time.Second, SessionTimeout: -1}
 	reader, claimer := openImpatient(t, primary.client(), config), openImpatient(t, primary.client(), config)
 	writer := open(t, primary.client(), idemredis.Config{})
 	replica.must("CLIENT", "PAUSE", "600000", "ALL")
@@ -237,7 +237,7 @@ func TestUnreplicatedWriteOfAnotherConnection(t *testing.T) {
 func TestTooFewReplicasToWrite(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
-	store := open(t, server.client(), idemredis.Config{Timeout: time.Minute, Heartbeat: -1})
+	store := open(t, server.client(), idemredis.Config{Timeout: time.Minute, SessionTimeout: -1})
 	rec, err := store.Create(t.Context(), record(store, "a"))
 	require.NoError(t, err)
 	server.must("CONFIG", "SET", "min-replicas-to-write", "1")

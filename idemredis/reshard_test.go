@@ -31,7 +31,7 @@ func newMigration(t *testing.T, c *cluster, prefix string) *migration {
 	about := client.B().Hset().Key("{"+prefix+"}about").FieldValue().
 		FieldValue("epoch", strings.Repeat("e", 16)).FieldValue("secret", strings.Repeat("s", 32)).FieldValue("partitions", "1")
 	require.NoError(t, client.Do(t.Context(), about.Build()).Error())
-	open(t, client, idemredis.Config{Prefix: prefix, Heartbeat: -1, Timeout: time.Minute})
+	open(t, client, idemredis.Config{Prefix: prefix, SessionTimeout: -1, Timeout: time.Minute})
 	slot := c.nodes[0].must("CLUSTER", "KEYSLOT", "{"+prefix+":00}")
 	i := slices.IndexFunc(c.nodes, func(node *server) bool { return node.must("CLUSTER", "COUNTKEYSINSLOT", slot) != "0" })
 	_, port, err := net.SplitHostPort(c.addresses[(i+1)%3])
@@ -67,7 +67,7 @@ func TestSlotHalfMigrated(t *testing.T) {
 		require.Eventually(t, func() bool { return strings.Contains(primary.must("INFO", "replication"), "state=online") }, time.Minute, 50*time.Millisecond)
 	}
 	for replicas, order := range [][]string{{"}names:", "}r:", "}state"}, {"}state", "}r:", "}names:"}} {
-		config := idemredis.Config{Prefix: fmt.Sprint("half", replicas), Replicas: replicas, Timeout: time.Minute, Heartbeat: -1, CacheBytes: -1}
+		config := idemredis.Config{Prefix: fmt.Sprint("half", replicas), Replicas: replicas, Timeout: time.Minute, SessionTimeout: -1, CacheBytes: -1}
 		m := newMigration(t, c, config.Prefix)
 		store, ctx := open(t, c.client(t), config), t.Context()
 		require.NoError(t, store.SkipVersions(ctx, 1<<52)) // the clock must not be what keeps versions rising
@@ -111,7 +111,7 @@ func TestSlotHalfMigrated(t *testing.T) {
 		exercise()
 	}
 
-	config := idemredis.Config{Timeout: time.Minute, Heartbeat: -1, CacheBytes: -1}
+	config := idemredis.Config{Timeout: time.Minute, SessionTimeout: -1, CacheBytes: -1}
 	newMigration(t, c, "idem").begin()
 	other := open(t, c.client(t), config)
 	t.Run("a claim is overtaken after reserving its version", func(t *testing.T) {

@@ -60,7 +60,7 @@ func TestOpenRefusesBadConfigurations(t *testing.T) {
 		"the prefix":           {Prefix: "a{b}"},
 		"at most 64":           {Prefix: strings.Repeat("a", 65)},
 		"must not be negative": {Replicas: -1},
-		"at least 1s":          {Heartbeat: 1},
+		"at least 1s":          {SessionTimeout: 1},
 	} {
 		_, err := idemredis.Open(t.Context(), nil, c)
 		require.ErrorContains(t, err, says)

@@ -26,7 +26,7 @@ func TestClientClocksDoNotMatter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		require.Greater(t, present.Sub(time.Now()), 20*365*24*time.Hour)
 		client := server.client()
-		old, err := idemredis.Open(t.Context(), client, idemredis.Config{Heartbeat: -1})
+		old, err := idemredis.Open(t.Context(), client, idemredis.Config{SessionTimeout: -1})
 		require.NoError(t, err)
 		require.WithinDuration(t, present, old.Now(), time.Minute)
 		found, err := old.Get(t.Context(), held.Key)

@@ -18,7 +18,7 @@ func upgradeGuard(t *testing.T, socket string) *idem.Guard {
 	client, err := rueidis.NewClient(rueidis.MustParseURL("unix://" + socket))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	store, err := idemredis.Open(t.Context(), client, idemredis.Config{Timeout: time.Minute, Heartbeat: time.Minute})
+	store, err := idemredis.Open(t.Context(), client, idemredis.Config{Timeout: time.Minute, SessionTimeout: time.Minute})
 	require.NoError(t, err)
 	g, err := idem.Start(store, stored.Options()...)
 	require.NoError(t, err)
@@ -30,7 +30,7 @@ func upgradeConnect(socket string) stored.Connect {
 	return func(t *testing.T, sessionTimeout time.Duration) stored.Server {
 		client, err := rueidis.NewClient(rueidis.MustParseURL("unix://" + socket))
 		require.NoError(t, err)
-		store, err := idemredis.Open(t.Context(), client, idemredis.Config{Timeout: time.Minute, Heartbeat: sessionTimeout})
+		store, err := idemredis.Open(t.Context(), client, idemredis.Config{Timeout: time.Minute, SessionTimeout: sessionTimeout})
 		require.NoError(t, err)
 		return store
 	}

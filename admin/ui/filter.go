@@ -42,11 +42,8 @@ func (h *Handler) filterOf(request url.Values) (filter, error) {
 	for _, name := range parameters() {
 		f.form.Set(name, request.Get(name))
 	}
-	if older := request.Get("older"); older != "" { // its name in earlier releases
-		if f.Get("older_than") != "" {
-			return f, invalid("Give older or older_than, not both")
-		}
-		f.form.Set("older_than", older)
+	if request.Has("older") { // ignoring it would offer recent records for removal
+		return f, invalid("There is no condition older: use older_than")
 	}
 	var err error
 	if f.Selector, err = selector.Parse(f.form); err != nil {

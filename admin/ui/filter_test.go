@@ -60,7 +60,7 @@ func TestBulkKeepsEveryCondition(t *testing.T) {
 	s := newSite(t, ui.Config{AllowWrites: true})
 	s.item(t, "1", "interrupted", "killed", nil)
 	for _, query := range []string{
-		"scope=orde", "prefix=order/2", "match=*2", "id=2", "kind=func,http", "state=retryable", "older=1h", "older_than=1h",
+		"scope=orde", "prefix=order/2", "match=*2", "id=2", "kind=func,http", "state=retryable", "older_than=1h",
 		"since=2999-01-01", "expires_within=1m", "error=timeout", "contains=absent", "shown=failed", "cause=kill",
 	} {
 		form, err := url.ParseQuery(query + "&match=order/*")
@@ -72,7 +72,7 @@ func TestBulkKeepsEveryCondition(t *testing.T) {
 	require.Equal(t, []string{"bulk?do=remove&error=kill&kind=run%2Cfunc&scope=order&since=1h&all=yes"}, link)
 	require.Equal(t, []string{"order/1"}, listed(t, s.page(t, link[0])))
 
-	for _, query := range []string{"scope=", "older=0", "items=yes", "since=0&scope=order", "state=,&scope=order", "state=don&scope=order", "match=[", "older=1h&older_than=1s"} {
+	for _, query := range []string{"scope=", "older_than=0", "items=yes", "since=0&scope=order", "state=,&scope=order", "state=don&scope=order", "match=[", "older=1h&scope=order"} {
 		status, _ := s.get(t, "bulk?do=remove&all=yes&"+query)
 		require.Equal(t, http.StatusBadRequest, status, query)
 	}

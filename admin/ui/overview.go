@@ -75,8 +75,8 @@ func (h *Handler) count(ctx context.Context) (*tally, error) {
 	return h.counted, nil
 }
 
-// concealSummary applies conceal to the errors that the overview shows, which a service of an earlier release sends whole.
-// A summary does not name their kinds, so it reads the records.
+// concealSummary applies conceal to the errors that the overview shows, because a summary does not
+// mask their URLs. It does not name their kinds either, so concealSummary reads the records.
 func (h *Handler) concealSummary(ctx context.Context, sum *summary.Summary) {
 	read := func(key idem.Key) *admin.Found {
 		rec, err := h.guard.Store().Get(ctx, key)

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,5 +52,19 @@ func TestOverviewMarksPartialCounts(t *testing.T) {
 			require.NoError(t, g.Close())
 			require.Regexp(t, want, w.Body.String())
 		})
+	}
+}
+
+func TestOverviewMasksURLsInErrors(t *testing.T) {
+	t.Parallel()
+	// An interrupted key is listed by itself, and a retryable one only as the error of its batch.
+	for _, state := range []string{"interrupted", "retryable"} {
+		for _, hidden := range []bool{false, true} {
+			s := newSite(t, ui.Config{HideValues: hidden})
+			s.item(t, "1", state, "no answer: https://a.example/?k=s3cret", nil)
+			page := s.page(t, "")
+			require.Contains(t, page, "no answer", state)
+			require.Equal(t, !hidden, strings.Contains(page, "s3cret"), "%s, HideValues: %t", state, hidden)
+		}
 	}
 }

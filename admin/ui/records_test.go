@@ -68,15 +68,18 @@ func TestFilters(t *testing.T) {
 		"?state=interrupted":                {"order/a3"},
 		"?prefix=order%2Fa&state=completed": {"order/a1", "order/a2"},
 		"?kind=http":                        nil,
-		"?older=1h":                         nil,
+		"?older_than=1h":                    nil,
 		"?after=order%2Fa2":                 {"order/a3", "order/b1"},
 	} {
 		status, page := s.get(t, "records"+query)
 		require.Equal(t, http.StatusOK, status, query)
 		require.Equal(t, keys, listed(t, page), query)
 	}
-	status, _ := s.get(t, "records?older=soon")
-	require.Equal(t, http.StatusBadRequest, status)
+	for _, query := range []string{"older_than=soon", "older=1h&scope=order"} {
+		status, page := s.get(t, "records?"+query)
+		require.Equal(t, http.StatusBadRequest, status, query)
+		require.Contains(t, page, "older_than", query)
+	}
 }
 
 var next = regexp.MustCompile(`<a rel="next" href="([^"]*)"`)

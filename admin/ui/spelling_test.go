@@ -17,7 +17,7 @@ func TestSearchSpellings(t *testing.T) {
 	require.NoError(t, err)
 	for query, want := range map[string][]string{
 		"prefix=7": {"order/7"}, "prefix=id_hash%3D7902699be42c": {"order/7"}, "id=77": {"order/77"},
-		"state=Failed,+Completed": {"order/77"}, "older=30D": nil, "older=2001-01-01": nil,
+		"state=Failed,+Completed": {"order/77"}, "older_than=30D": nil, "older_than=2001-01-01": nil,
 	} {
 		status, page := s.get(t, "records?"+query)
 		require.Equal(t, http.StatusOK, status, query)

@@ -137,8 +137,8 @@ func TestAdminShowsWallClockDates(t *testing.T) {
 		for _, path := range []string{"", "records", "record?key=old/9", "record?key=parcel/old", "tokens", "outbox?parked=true"} {
 			requireDates(t, "page "+path, get(pages, "/"+path))
 		}
-		require.Contains(t, get(pages, "/records?older="+time.Now().Add(2*fullDay).Format(time.DateOnly)), "old/1")
-		require.NotContains(t, get(pages, "/records?older="+time.Now().Add(-2*fullDay).Format(time.DateOnly)), "old/1")
+		require.Contains(t, get(pages, "/records?older_than="+time.Now().Add(2*fullDay).Format(time.DateOnly)), "old/1")
+		require.NotContains(t, get(pages, "/records?older_than="+time.Now().Add(-2*fullDay).Format(time.DateOnly)), "old/1")
 
 		server := httptest.NewServer(api)
 		defer server.Close()

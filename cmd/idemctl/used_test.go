@@ -195,7 +195,7 @@ func (f fields) add(path string, value any) {
 
 // incidental matches the fields that may differ between accesses.
 var incidental = regexp.MustCompile(strings.Join([]string{
-	`_ms\b|_ns$|\.seen$|^advice\.|created_per_hour`,    // durations and ages
+	`_ms\b|_ns$|\.seen$|created_per_hour`,              // durations and ages
 	`\b(owner|held|holder|path)\b`,                     // the process and its address
 	`(bytes|pages|index_entries)$|\b(areas|largest)\.`, // physical layout
 	`\b(activity|hours|days|scopes)\.`,                 // call counters, the newest of which a kill loses

@@ -68,7 +68,7 @@ func redisOutages(t *testing.T) promise.System {
 	for i, dir := range []string{forwarded, pair.leader().dir, pair.leader().dir} {
 		client, err := redisClient(dir)
 		require.NoError(t, err)
-		system.Stores = append(system.Stores, redisStore(t, client, idemredis.Config{Replicas: 1, Heartbeat: heartbeats[i]}))
+		system.Stores = append(system.Stores, redisStore(t, client, idemredis.Config{Replicas: 1, SessionTimeout: heartbeats[i]}))
 	}
 	return system
 }

@@ -110,7 +110,7 @@ func startRedis(t *testing.T) connect {
 		require.NoError(t, err)
 		t.Cleanup(client.Close)
 		store, err := idemredis.Open(t.Context(), client, idemredis.Config{
-			Secret: secret, Replicas: 1, Heartbeat: time.Minute, Timeout: time.Minute,
+			Secret: secret, Replicas: 1, SessionTimeout: time.Minute, Timeout: time.Minute,
 		})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, store.Close()) })

@@ -75,7 +75,7 @@ func resharding(t *testing.T) (system promise.System) {
 	for _, heartbeat := range heartbeats {
 		client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{"127.0.0.1:" + from.port}, DisableCache: true})
 		require.NoError(t, err)
-		system.Stores = append(system.Stores, redisStore(t, client, idemredis.Config{Heartbeat: heartbeat}))
+		system.Stores = append(system.Stores, redisStore(t, client, idemredis.Config{SessionTimeout: heartbeat}))
 	}
 	system.Faults = []promise.Fault{func(ctx context.Context) (err error) {
 		for i := 0; i < 12 && err == nil; i++ {

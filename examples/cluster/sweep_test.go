@@ -19,7 +19,7 @@ func TestSweepDownloadsNoValues(t *testing.T) {
 		"redis": func(t *testing.T, dir string) idem.Store {
 			client, err := redisClient(dir)
 			require.NoError(t, err)
-			return redisStore(t, client, idemredis.Config{Heartbeat: -1})
+			return redisStore(t, client, idemredis.Config{SessionTimeout: -1})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -31,7 +31,7 @@ type search struct {
 }
 
 // mark is found wherever a value is hidden, even an empty one. Without it, the record of an input
-// with an empty amount would look like that of an earlier release, which matches every amount.
+// with an empty amount would look like one without hidden values, which matches every amount.
 var mark = canonjson.Member{}
 
 func (s *search) in(v reflect.Value, c Choice) (found []canonjson.Member) {

@@ -153,7 +153,7 @@ func (p *payer) pay(input any, opts ...idem.CallOption) error {
 	return err
 }
 
-// asJSON returns an input that has the fingerprint which release 19 gives to v.
+// asJSON returns an input that has the fingerprint of v without its hidden values.
 func asJSON(t *testing.T, v any) json.RawMessage {
 	data, err := json.Marshal(v)
 	require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/inbox"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/imported"
 )
 
@@ -50,7 +51,7 @@ func TestImportedErrorStatusIsAFailure(t *testing.T) {
 	} {
 		key, now := idem.Key{Scope: scope, ID: strconv.Itoa(i)}, time.Now().UTC().Truncate(time.Second)
 		rec := idem.Record{
-			Key: key, State: c.state, Kind: imported.Kind, Attempt: 1, Note: imported.Note(c.status), Value: []byte(c.body),
+			Key: key, State: c.state, Kind: imported.Kind, Attempt: 1, Note: note.Imported(c.status), Value: []byte(c.body),
 			CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(time.Hour),
 		}
 		if c.body == "" {

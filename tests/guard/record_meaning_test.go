@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/imported"
 )
 
@@ -39,7 +40,7 @@ func TestInterruptedImportIsNoFailure(t *testing.T) {
 	g := memoryGuard(t)
 	planted(t, g.Store(), func(r *idem.Record) {
 		asImported(r)
-		r.State, r.Note = idem.Interrupted, imported.Note(504)
+		r.State, r.Note = idem.Interrupted, note.Imported(504)
 	})
 	_, err := idem.Do(t.Context(), g, listedKey, nil, mustNotRun[int](t))
 	require.ErrorIs(t, err, idem.ErrInterrupted)

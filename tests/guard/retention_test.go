@@ -19,6 +19,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
@@ -42,7 +43,7 @@ func planted(t *testing.T, s idem.Store, edit func(*idem.Record)) idem.Record {
 }
 
 func asImported(rec *idem.Record) {
-	rec.Kind, rec.Note, rec.Value, rec.ValueOmitted = imported.Kind, imported.Note(0), nil, 1
+	rec.Kind, rec.Note, rec.Value, rec.ValueOmitted = imported.Kind, note.Imported(0), nil, 1
 }
 
 func TestSlidingRetentionByState(t *testing.T) {
@@ -63,7 +64,7 @@ func TestSlidingRetentionByState(t *testing.T) {
 		"imported":    {asImported, idem.ErrValueNotKept, true},
 		"imported 402": {func(r *idem.Record) {
 			asImported(r)
-			r.Note = imported.Note(402)
+			r.Note = note.Imported(402)
 		}, idem.ErrFailed, true},
 		"table row": {func(r *idem.Record) { r.Kind = "table" }, nil, false},
 	} {

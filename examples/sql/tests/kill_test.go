@@ -129,7 +129,7 @@ func TestTortureKillAtEveryStep(t *testing.T) {
 					rec, err := g.Store().Get(t.Context(), keyOf(id))
 					require.NoError(t, err)
 					require.False(t, rec.Unresolved(), step)
-					shown := admin.NewJudge(g.Store(), false).Look(t.Context(), rec, nil).State
+					shown := admin.NewJudge(g.Store()).Look(t.Context(), rec, nil).State
 					require.Contains(t, []string{admin.StateRetryable, idem.Completed.String()}, shown, step)
 					duplicates(g, g)
 					calls.Wait()

@@ -181,7 +181,7 @@ func describeLock(f *admin.Found, _ time.Time, d *Detail) error {
 	s, err := lock.Describe(f.Record)
 	held := f.State == idem.Processing.String()
 	d.Brief = choose(held, "held", "free")
-	d.Members = map[string]any{"held": held, "since": d.date(s.Since), "fence": nil, "fence_at_most": f.Version}
+	d.Members = map[string]any{"held": held, "since": d.date(s.Since), "fence": nil}
 	d.Add("Lock", choose(held, "held since %v", "free: its last holder, since %v, is gone or has lost it"), s.Since)
 	if s.Fence != 0 {
 		d.Members["fence"] = s.Fence

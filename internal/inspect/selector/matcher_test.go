@@ -28,7 +28,7 @@ func TestIDSelectsAHashedText(t *testing.T) {
 		for _, id := range ids {
 			if m.selectsKey(idem.Key{Scope: "s", ID: id}) {
 				got = append(got, id)
-				require.True(t, keyid.Matches(m.Form().Get("id"), id), "an older service omits %q for %q", id, query)
+				require.True(t, keyid.Matches(m.Form().Get("id"), id), "the service omits %q for %q", id, query)
 			}
 		}
 		require.Equal(t, want, got, "%q", query)

@@ -49,7 +49,7 @@ type Summary struct {
 	Stuck       Top[Entry] `json:"stuck"`
 	Unresolved  Top[Entry] `json:"expired_unresolved"` // expired and not yet removed
 
-	Attention *Attention `json:"attention"` // nil from a service of an earlier release
+	Attention *Attention `json:"attention"` // nil if a service omits it: see Attention.Complete
 
 	calls map[string]idem.CallCounts // the history, by scope
 	met   map[string]bool            // those of its scopes in which a record was counted

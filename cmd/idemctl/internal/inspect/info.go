@@ -40,7 +40,7 @@ func lockedJSON(f *fileJSON) map[string]any {
 	return map[string]any{
 		"path": f.Path, "held": true, "holder": f.Holder, "file_bytes": f.FileBytes, "mode": f.Mode, "warnings": []string{},
 		"id": nil, "format": nil, "created_at": nil, "used_bytes": nil, "record_bytes": nil, "records": nil, "version": nil,
-		"store_time": nil, "ahead_ms": nil, "grace_until": nil,
+		"store_time": nil, "ahead_ns": nil, "grace_until": nil,
 	}
 }
 

@@ -16,9 +16,8 @@ import (
 // takesEvents reports whether the route's keys are ids that others than their sender can know.
 func (r *Route) takesEvents() bool { return r.webhook.on || r.keyFields }
 
-// detourCaution names the changes after which the record of a detour cannot be told from a forgery.
-const detourCaution = "events that were recorded as detours run again if you change the sender's URL instead, or if an earlier release " +
-	"recorded them and the route changes before they expire"
+// detourCaution names the change after which the record of a detour cannot be told from a forgery.
+const detourCaution = "events that were recorded as detours run again if you change the sender's URL instead"
 
 // logDetours logs the 1st, 10th, 100th and so on of a route's detours. It omits the path, which may hold a token.
 func logDetours(route *Route, log *slog.Logger, next http.Handler) http.Handler {

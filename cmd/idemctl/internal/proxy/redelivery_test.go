@@ -275,12 +275,12 @@ func TestCorrectedRouteWaitsForARunningDetour(t *testing.T) {
 	require.ElementsMatch(t, []string{"200 executed", "200 replayed"}, []string{<-outcomes, <-outcomes})
 }
 
-// These changes make the record of a detour indistinguishable from a forgery, so the advice in the log names them.
+// A changed URL makes the record of a detour indistinguishable from a forgery, so the log says so.
 func TestDetourAdviceNamesItsLimits(t *testing.T) {
 	t.Parallel()
 	p := newRig(t, nil, "POST /h"+unverifiedHook)
 	require.Equal(t, "200 executed", p.outcome("POST /h/", nil, paidEvent))
-	require.Regexp(t, "correct the route.*run again if you change the sender's URL.*an earlier release", p.log.String())
+	require.Regexp(t, "correct the route.*run again if you change the sender's URL", p.log.String())
 	_, err := p.guard.Store().Get(t.Context(), idem.Key{Scope: proxied.DetourScope("shop"), ID: "evt_1"})
 	require.NoError(t, err)
 	require.Equal(t, "200 executed", p.outcome("POST /h", nil, paidEvent))

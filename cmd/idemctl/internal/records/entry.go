@@ -33,7 +33,7 @@ type Entry struct {
 }
 
 // NewJudge returns what judges the records of a store.
-func NewJudge(s idem.Store) admin.Judge { return admin.NewJudge(shown.Source{Store: s}, false) }
+func NewJudge(s idem.Store) admin.Judge { return admin.NewJudge(shown.Source{Store: s}) }
 
 // Overdue is how long the lease of a Processing record has been over, or 0.
 func (e *Entry) Overdue(now time.Time) time.Duration {

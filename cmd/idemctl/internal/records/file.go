@@ -50,7 +50,7 @@ func FileBlock(info *idem.BoltInfo, heldBy string) *render.KeyValue {
 	if !info.GraceUntil.IsZero() {
 		line("Grace until", "%s", walltime.Of(info).Format(info.GraceUntil))
 	}
-	if info.CacheMisses > 0 { // the first read always misses, and an earlier service reports nothing
+	if info.CacheMisses > 0 { // the first read always misses, so the cache is unused otherwise
 		counts := ", hits: " + render.Count(info.CacheHits) + ", misses: " + render.Count(info.CacheMisses)
 		line("Cache", "%s", render.Bytes(info.CacheUsedBytes)+counts)
 	}

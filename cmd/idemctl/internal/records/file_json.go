@@ -13,7 +13,6 @@ type FileJSON struct {
 	idem.BoltInfo
 	Held       bool           `json:"held"`
 	Holder     *admin.Process `json:"holder"`
-	AheadMS    int64          `json:"ahead_ms"`    // superseded by ahead_ns
 	GraceUntil *string        `json:"grace_until"` // null where BoltInfo omits it
 }
 
@@ -24,7 +23,7 @@ func NewFileJSON(info idem.BoltInfo, holder *admin.Process) FileJSON {
 	if holder != nil && holder.PID == 0 {
 		known = nil
 	}
-	return FileJSON{info, holder != nil, known, info.Ahead.Milliseconds(), admin.Time(info.GraceUntil)}
+	return FileJSON{info, holder != nil, known, admin.Time(info.GraceUntil)}
 }
 
 // Holder returns the process that holds the store, or nil if idemctl has locked the file itself. Its PID is 0 if it is unknown.

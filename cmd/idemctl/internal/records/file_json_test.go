@@ -25,7 +25,7 @@ func TestFileShowsItsCacheOnlyIfKnown(t *testing.T) {
 func TestFileJSONTimes(t *testing.T) {
 	text, err := json.Marshal(NewFileJSON(idem.BoltInfo{Ahead: 2 * time.Second, GraceUntil: time.Unix(60, 0)}, nil))
 	require.NoError(t, err)
-	for _, field := range []string{`"ahead_ms":2000,`, `"ahead_ns":2000000000,`, `"grace_until":"1970-01-01T00:01:00Z"`} {
+	for _, field := range []string{`"ahead_ns":2000000000,`, `"grace_until":"1970-01-01T00:01:00Z"`} {
 		require.Contains(t, string(text), field)
 	}
 }

@@ -58,7 +58,7 @@ func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 }
 
 // Validate returns an error of usage for a condition that nothing could fulfil. It warns of a flag that is repeated or whose value
-// makes it no condition, which the flags of earlier releases allow.
+// makes it no condition.
 func (f *Filter) Validate(a *app.App) error {
 	if now := time.Now(); f.OlderThan.Ago(now).After(now) {
 		return app.Usage("--older-than %s is in the future and would select every record", f.OlderThan)

@@ -20,8 +20,7 @@ import (
 )
 
 func newVerifyCommand(a *app.App) *cobra.Command {
-	check := &checkCommand{App: a}
-	cmd := &cobra.Command{
+	return &cobra.Command{
 		Use:     "verify FILE",
 		GroupID: app.GroupMaintain,
 		Short:   "Check a snapshot or an export",
@@ -29,25 +28,16 @@ func newVerifyCommand(a *app.App) *cobra.Command {
 FILE is - for standard input.
 
 Exit code 0 means that it is intact, 4 that it has problems, 1 that it could not
-be read.
-
-Without FILE, verify is a deprecated alias of idemctl check.`,
+be read.`,
 		Example: "  idemctl verify /backup/idem.db\n  idemctl verify /backup/idem.jsonl -o json",
-		Args:    cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				a.Note("No FILE given: checking the store instead. This form is deprecated; use idemctl check.")
-				return check.run(cmd.Context())
+				return app.Fail(app.ExitUsage, "idemctl verify FILE, or "+a.Hint("check")+" for the store itself", "no FILE given")
 			}
-			if cmd.Flags().Changed("strict") || cmd.Flags().Changed("timeout") {
-				return app.Usage("--strict and --timeout do not apply to verify FILE: use idemctl check --db FILE")
-			}
-			return verify(cmd.Context(), a, args[0])
+			return cobra.ExactArgs(1)(cmd, args)
 		},
+		RunE: func(cmd *cobra.Command, args []string) error { return verify(cmd.Context(), a, args[0]) },
 	}
-	check.addFlags(cmd)
-	cmd.Flag("strict").Hidden, cmd.Flag("timeout").Hidden = true, true
-	return cmd
 }
 
 // verifyJSON is the result in JSON; docs/json.md describes it.

@@ -45,7 +45,7 @@ func (l *loader) planBuckets(ctx context.Context, predicted *tally) (*bucketImpo
 		return b, nil
 	}
 	if !l.has.File {
-		return nil, app.Fail(app.ExitFailure, "a file store of this release, or --records-only",
+		return nil, app.Fail(app.ExitFailure, "a file store, or --records-only",
 			"this store cannot take the export's outbox events and application buckets: nothing was imported")
 	}
 	l.plan.Buckets.Total, predicted.Total = c.Entries, c.Entries

@@ -25,7 +25,7 @@ func (l *loader) planLost(ctx context.Context) ([]byte, error) {
 	}
 	if !l.has.File {
 		return nil, app.Fail(app.ExitFailure, acceptLossHint,
-			"this store cannot block the keys that the source lost to corruption, as a file store of this release can: nothing was imported")
+			"this store cannot block the keys that the source lost to corruption, as a file store can: nothing was imported")
 	}
 	known, err := format.DecodeLost(l.has.Lost)
 	if err != nil {

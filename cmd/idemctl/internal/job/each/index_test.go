@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/imported"
 )
 
@@ -23,7 +24,7 @@ func TestDoneIndexHoldsOnlyCompletedItems(t *testing.T) {
 		all := []idem.Record{
 			{Key: key("done"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later, Fingerprint: row},
 			{Key: key("imported"), State: idem.Completed, Kind: imported.Kind, UpdatedAt: now, ExpiresAt: later},
-			{Key: key("declined"), State: idem.Completed, Kind: imported.Kind, Note: imported.Note(402), UpdatedAt: now, ExpiresAt: later},
+			{Key: key("declined"), State: idem.Completed, Kind: imported.Kind, Note: note.Imported(402), UpdatedAt: now, ExpiresAt: later},
 			{Key: key("short"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later.Add(-time.Minute)},
 			{Key: key("killed"), State: idem.Interrupted, Kind: runlog.Kind, ExpiresAt: later},
 			{Key: key("expiring"), State: idem.Completed, Kind: runlog.Kind, ExpiresAt: now.Add(time.Second)},

@@ -128,9 +128,6 @@ func (c *Exporter) describe(ctx context.Context, s app.Store, h *archive.Header)
 	}
 	has, err := TransferOf(s).Inventory(ctx)
 	switch {
-	case errors.Is(err, errors.ErrUnsupported):
-		h.Omits = append(h.Omits, "any outbox events and application buckets: the service is too old to export them")
-		return nil
 	case errors.Is(err, idem.ErrCorrupt) && c.RecordsOnly:
 		h.Omits = append(h.Omits, "any outbox events and application buckets")
 		return nil
