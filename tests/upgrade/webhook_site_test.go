@@ -1,11 +1,9 @@
-//go:build unix
-
-package main
+package upgrade_test
 
 import (
-	"bufio"
 	"cmp"
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
@@ -18,7 +16,6 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -35,7 +32,7 @@ type hookRoute struct {
 
 // readWebhookGuide returns the settings of the guide's first YAML block, and the routes of each block by name.
 func readWebhookGuide(t *testing.T) (settings map[string]any, blocks []map[string]hookRoute) {
-	guide, err := os.ReadFile("../../docs/webhooks.md")
+	guide, err := os.ReadFile(root + "/docs/webhooks.md")
 	require.NoError(t, err)
 	for i, match := range regexp.MustCompile("(?s)```ya?ml\n(.*?)```").FindAllSubmatch(guide, -1) {
 		var config struct {
@@ -159,36 +156,27 @@ func (d delivery) sign(h http.Header, body string) {
 	}
 }
 
-// hookSite is a service that accepts every event, and the directory of its proxy.
+// hookSite is a service that accepts every event, and the proxy in front of it.
 type hookSite struct {
-	sharedFile
+	*testing.T
+	proxy    idemctl
 	settings map[string]any
-
-	mu     sync.Mutex
-	served []string
+	served   chan string // the responses to the current delivery
 }
 
-func newHookSite(t *testing.T, settings map[string]any) *hookSite {
-	s := &hookSite{sharedFile: sharedFile{t, t.TempDir()}, settings: maps.Clone(settings)}
+func newHookSite(t *testing.T, proxy idemctl, settings map[string]any) *hookSite {
+	s := &hookSite{T: t, proxy: proxy, settings: maps.Clone(settings), served: make(chan string, 100)}
 	service := httptest.NewServer(s)
 	t.Cleanup(service.Close)
-	s.settings["listen"], s.settings["to"] = "127.0.0.1:0", service.URL
+	s.settings["listen"], s.settings["to"], s.settings["db"] = "127.0.0.1:0", service.URL, proxy.db
 	return s
 }
 
 func (s *hookSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	answer := cmp.Or(hookEvents[r.UserAgent()].answer, fmt.Sprint("response ", len(s.served)))
-	s.served = append(s.served, answer)
+	answer := cmp.Or(hookEvents[r.UserAgent()].answer, rand.Text())
+	s.served <- answer
 	_, err := io.WriteString(w, answer)
 	assert.NoError(s, err)
-}
-
-func (s *hookSite) responses() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.served
 }
 
 // receipt is what the sender got for a delivery, and the responses that the service wrote meanwhile.
@@ -198,76 +186,67 @@ type receipt struct {
 	served []string
 }
 
-// deliver starts a proxy with the routes of the deliveries, sends them one at a time, and stops it.
-func (s *hookSite) deliver(idemctl string, deliveries []delivery) (receipts []receipt) {
-	proxy, stop := s.startProxy(idemctl, s.writeConfig(deliveries))
+// deliver starts the proxy with the picked deliveries' routes, sends them in turn, and stops it.
+func (s *hookSite) deliver(cells []redelivery, pick func(redelivery) delivery) (receipts []receipt) {
+	routes := map[string]map[string]any{}
+	for _, c := range cells {
+		r := pick(c).route
+		routes[r.method+" "+r.path] = r.settings
+	}
+	proxy, stop := s.startProxy(s.writeConfig(routes))
 	defer stop()
 	client := &http.Client{Transport: new(http.Transport), Timeout: time.Minute}
 	defer client.CloseIdleConnections()
-	for _, d := range deliveries {
-		earlier := len(s.responses())
-		response, err := client.Do(d.request(s.T, proxy))
+	for _, c := range cells {
+		response, err := client.Do(pick(c).request(s.T, proxy))
 		require.NoError(s, err)
 		body, err := io.ReadAll(response.Body)
 		require.NoError(s, err)
 		require.NoError(s, response.Body.Close())
-		receipts = append(receipts, receipt{response.StatusCode, string(body), s.responses()[earlier:]})
+		got := receipt{status: response.StatusCode, body: string(body)}
+		for len(s.served) > 0 {
+			got.served = append(got.served, <-s.served)
+		}
+		receipts = append(receipts, got)
 	}
 	return receipts
 }
 
-func (s *hookSite) writeConfig(deliveries []delivery) (file string) {
-	routes := map[string]map[string]any{}
-	for _, d := range deliveries {
-		routes[d.route.method+" "+d.route.path] = d.route.settings
-	}
+func (s *hookSite) writeConfig(routes map[string]map[string]any) (file string) {
+	dir := s.TempDir()
 	for _, route := range routes {
 		if name, ok := route["secret-file"].(string); ok {
 			secret := hookSecret
 			if route["signature"] == "standard-webhooks" {
 				secret = "whsec_" + base64.StdEncoding.EncodeToString([]byte(secret))
 			}
-			require.NoError(s, os.WriteFile(filepath.Join(s.dir, name), []byte(secret), 0o600))
+			require.NoError(s, os.WriteFile(filepath.Join(dir, name), []byte(secret), 0o600))
 		}
 	}
 	s.settings["routes"] = routes
 	text, err := yaml.Marshal(s.settings)
 	require.NoError(s, err)
-	file = filepath.Join(s.dir, "webhooks.yaml")
+	file = filepath.Join(dir, "webhooks.yaml")
 	require.NoError(s, os.WriteFile(file, text, 0o600))
 	return file
 }
 
-func (s *hookSite) startProxy(idemctl, config string) (url string, stop func()) {
-	cmd := s.command(idemctl, "proxy", "--config", config)
-	cmd.Env = []string{"HOME=" + s.dir} // the configuration names the store
+func (s *hookSite) startProxy(config string) (url string, stop func()) {
+	cmd := s.proxy.command("proxy", "--config", config)
+	cmd.Dir = filepath.Dir(config)
 	stderr, err := cmd.StderrPipe()
 	require.NoError(s, err)
 	require.NoError(s, cmd.Start())
-
-	var log strings.Builder
+	host := listenAddress(s.T, stderr)
+	if host == "" {
+		s.Fatalf("the proxy did not start: %v", cmd.Wait())
+	}
+	var log []byte
 	var reading sync.WaitGroup
-	listening, address := make(chan string, 1), regexp.MustCompile(`listening on (http://[\d.:]+)`)
-	reading.Go(func() {
-		defer close(listening)
-		for lines := bufio.NewScanner(io.TeeReader(stderr, &log)); lines.Scan(); {
-			if match := address.FindStringSubmatch(lines.Text()); match != nil {
-				listening <- match[1]
-			}
-		}
-	})
-	stop = func() {
-		assert.NoError(s, cmd.Process.Signal(syscall.SIGTERM))
+	reading.Go(func() { log, _ = io.ReadAll(stderr) })
+	return "http://" + host, func() {
+		assert.NoError(s, cmd.Process.Signal(os.Interrupt))
 		reading.Wait()
-		assert.NoError(s, cmd.Wait(), log.String())
+		assert.NoError(s, cmd.Wait(), "%s", log)
 	}
-	select {
-	case url = <-listening:
-	case <-time.After(time.Minute):
-	}
-	if url == "" {
-		stop()
-		s.Fatalf("the proxy did not report its address:\n%s", &log)
-	}
-	return url, stop
 }
