@@ -26,8 +26,8 @@ func commandsPage() string {
 	r.filters = slices.DeleteFunc(manpage.Flags(export.LocalFlags()), func(f manpage.Flag) bool { return !strings.HasPrefix(f.Meaning, "only ") })
 
 	r.block("# Commands")
-	r.block("This is the help of `idemctl`, which `idemctl help` and the man pages also show. See also [JSON output](json.md),\n" +
-		"[Exit codes](exit-codes.md) and the deprecated forms in [Upgrading](upgrading.md).")
+	r.block("This is the help of `idemctl`, which `idemctl help` and the man pages also show. See also [JSON output](json.md)\n" +
+		"and [Exit codes](exit-codes.md).")
 	var listed []*cobra.Command
 	for _, group := range append(r.root.Groups(), &cobra.Group{Title: "Other"}) {
 		listed = append(listed, r.group(group)...)
