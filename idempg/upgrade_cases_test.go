@@ -34,8 +34,15 @@ func upgradeGuard(t *testing.T, address string) *idem.Guard {
 	return g
 }
 
-// upgradeConnect is replaced by upgrade_session_test.go, which releases without sessions cannot compile.
-var upgradeConnect = func(string) stored.Connect { return nil }
+func upgradeConnect(address string) stored.Connect {
+	return func(t *testing.T, sessionTimeout time.Duration) stored.Server {
+		pool, err := pgxpool.New(context.Background(), address)
+		require.NoError(t, err)
+		store, err := idempg.Open(t.Context(), pool, idempg.Config{Timeout: time.Minute, SessionTimeout: sessionTimeout})
+		require.NoError(t, err)
+		return store
+	}
+}
 
 func upgradeCases(address string) stored.Cases {
 	return stored.Join(stored.Records(), stored.Sessions(upgradeConnect(address)), stored.Cases{

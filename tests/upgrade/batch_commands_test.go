@@ -13,11 +13,8 @@ import (
 	"github.com/idembolt/idem/internal/testkit/stored"
 )
 
-// sinceThirdRelease returns the cases of the commands and flags that 92833ef added.
-func (c idemctl) sinceThirdRelease() stored.Cases {
-	if !stored.SinceThirdRelease {
-		return nil
-	}
+// batchesAndImports returns the cases of batches, imported keys, webhooks and marked jobs.
+func (c idemctl) batchesAndImports() stored.Cases {
 	return stored.Cases{
 		"each":          c.each,
 		"each-braces":   c.resumedWithBraces,

@@ -33,8 +33,8 @@ const plainScript = `echo $EFFECT; printf 'error \377\n' >&2`
 // cases returns those of the commands that run work.
 func (c idemctl) cases() stored.Cases {
 	longName := strings.Repeat("LONG", 20)
-	added := stored.Join(c.sinceThirdRelease(), c.sinceFourthRelease(), c.sinceFifthRelease(), c.sinceSixthRelease(), c.sinceSeventhRelease())
-	return stored.Join(added, stored.Cases{
+	added := stored.Join(c.batchesAndImports(), c.rowsAndSignatures(), c.batchDetails(), c.batchMarks(), c.batchLimits())
+	return stored.Join(added, stored.Batches(c.program, c.db), stored.Cases{
 		"run":         c.run(plainScript),
 		"run-inputs":  c.run(`echo $EFFECT`, "--scope", "jobs", "--input", "in.csv", "--env", "REGION", "--env", longName),
 		"run-large":   c.run(`yes $EFFECT | head -n 130000`, "--max-output", "4MiB"),

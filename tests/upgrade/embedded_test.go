@@ -11,7 +11,7 @@ import (
 
 func onEmbeddedStores(t *testing.T, test func(*testing.T, *idem.Guard)) {
 	t.Parallel()
-	for _, release := range stored.Releases(t, root)[8:] {
+	for _, release := range stored.ReleasesSince(t, root, "4e3fd3a2") {
 		t.Run(release, func(t *testing.T) {
 			g, err := idem.Open(stored.Unpack(t, "testdata/"+release+"/embedded.db"))
 			require.NoError(t, err)

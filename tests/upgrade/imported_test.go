@@ -13,11 +13,11 @@ import (
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
-func sinceEighth(t *testing.T) []string { return stored.Releases(t, root)[7:] }
+func withImportedLists(t *testing.T) []string { return stored.ReleasesSince(t, root, "47a5a46c") }
 
 func TestImportedListIsASortedRun(t *testing.T) {
 	t.Parallel()
-	for _, release := range sinceEighth(t) {
+	for _, release := range withImportedLists(t) {
 		t.Run(release, func(t *testing.T) {
 			s, err := idem.OpenBoltStore(t.Context(), stored.Unpack(t, "testdata/"+release+"/imported.db"), idem.BoltConfig{ReadOnly: true})
 			require.NoError(t, err)
@@ -41,7 +41,7 @@ func TestImportedKeysReplayUntilTheyExpire(t *testing.T) {
 	const newResult = -1
 	work := func(context.Context, *idem.Attempt) (int, error) { return newResult, nil }
 	opens := map[string]func(string, ...idem.Option) (*idem.Guard, error){"Open": idem.Open, "OpenShared": idem.OpenShared}
-	for _, release := range sinceEighth(t) {
+	for _, release := range withImportedLists(t) {
 		for name, open := range opens {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				db := stored.Unpack(t, "testdata/"+release+"/imported.db")

@@ -14,10 +14,7 @@ import (
 // eachSeenList runs a test on a copy of every seen.db, at the time at which it was closed. The test closes the guards that it opens.
 func eachSeenList(t *testing.T, test func(t *testing.T, open func() *idem.Guard)) {
 	opens := map[string]func(string, ...idem.Option) (*idem.Guard, error){"Open": idem.Open, "OpenShared": idem.OpenShared}
-	for _, release := range sinceFifth(t) {
-		if release == stored.FifthRelease {
-			continue
-		}
+	for _, release := range stored.ReleasesSince(t, root, "3b4a6536") {
 		for name, open := range opens {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				db := stored.Unpack(t, "testdata/"+release+"/seen.db")

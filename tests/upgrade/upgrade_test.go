@@ -1,4 +1,4 @@
-// Package upgrade_test replays the file stores and exports of every release in .ci/releases.
+// Package upgrade_test replays the file stores and exports of every release in .ci/recorded.
 // The script "record" writes them; internal/testkit/stored explains the method.
 package upgrade_test
 
@@ -29,6 +29,9 @@ func eachStore(t *testing.T, test func(t *testing.T, db, dir string)) {
 			t.Run(release+"/"+ending, func(t *testing.T) {
 				t.Parallel()
 				dir := "testdata/" + release + "/"
+				if ending == "killed" {
+					stored.Fixture(t, dir+"killed.db-wal.gz") // Unpack accepts a missing journal
+				}
 				test(t, stored.Unpack(t, dir+ending+".db"), dir)
 			})
 		}
@@ -110,15 +113,15 @@ func TestCLI(t *testing.T) {
 	}
 }
 
-// sinceFifth lists the releases that have purge backups and tell a service from a short program.
-func sinceFifth(t *testing.T) []string {
-	return stored.Releases(t, root, stored.FirstRelease, stored.SecondRelease, stored.ThirdRelease, stored.FourthRelease)
+// withPurgeBackups lists the releases that have purge backups and tell a service from a short program.
+func withPurgeBackups(t *testing.T) []string {
+	return stored.ReleasesSince(t, root, "451926f2")
 }
 
 func TestPurgeBackup(t *testing.T) {
 	t.Parallel()
 	program := buildIdemctl(t)
-	for _, release := range sinceFifth(t) {
+	for _, release := range withPurgeBackups(t) {
 		t.Run(release, func(t *testing.T) {
 			dir, backup := "testdata/"+release+"/", filepath.Join(t.TempDir(), "backup")
 			require.NoError(t, os.WriteFile(backup, stored.Fixture(t, dir+"backup.jsonl.gz"), 0o600))
@@ -135,7 +138,7 @@ func TestPurgeBackup(t *testing.T) {
 // A key expired while the file was closed. Only the file of a service keeps it, and only for that service's grace period.
 func TestGracePeriod(t *testing.T) {
 	t.Parallel()
-	for _, release := range sinceFifth(t) {
+	for _, release := range withPurgeBackups(t) {
 		for name, h := range holders {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				db := stored.Unpack(t, "testdata/"+release+"/"+name+".db")

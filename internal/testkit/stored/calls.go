@@ -20,7 +20,8 @@ type order struct {
 // Records returns the cases that work on every store.
 func Records() Cases {
 	at := time.Date(2020, 2, 29, 1, 2, 3, 4, time.UTC)
-	return Join(middleware(), patterns(), halfDone(), sinceSecondRelease(), sinceThirdRelease(), sinceNineteenthRelease(), Cases{
+	shapes := Join(hiddenShapes(), hiddenResults(), invalidText(), unfinished())
+	return Join(shapes, middleware(), patterns(), halfDone(), credentialsAndOutcomes(), derivedKeys(), amountCases(), Cases{
 		"input-nil":    input(nil, 0),
 		"input-bytes":  input([]byte("a\xff"), []byte("a\xfe")),
 		"input-string": input("<é\u2028😀\xff>", "e"),

@@ -14,11 +14,14 @@ import (
 // FileStore returns the cases that need a file store. The writer must be killed afterwards: it leaves an attempt
 // running and a lock held.
 func FileStore() Cases {
-	return Cases{"bucket": bucket, "inbox": messages, "outbox": events, "running": running, "running-lock": heldLock}
+	return Cases{
+		"bucket": bucket, "inbox": messages, "outbox": events, "running": running, "running-lock": heldLock,
+		"running-steps": abandoned(lease, func(r *Run) (*idem.Guard, func()) { return r.Guard, func() {} }),
+	}
 }
 
 // Shared returns the cases for a shared journal: enough writes to begin one, and too few to fill it.
-func Shared() Cases { return Join(sinceThirdRelease(), Cases{"steps": steps, "running": running}) }
+func Shared() Cases { return Join(derivedKeys(), Cases{"steps": steps, "running": running}) }
 
 // lease is short because a replay may have to wait until it expires.
 const lease = 2 * time.Second

@@ -22,7 +22,7 @@ func Fixture(t *testing.T, file string) []byte {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		SkipIfOmitted(t, file)
-		t.Fatalf("%v: run tests/upgrade/record for this release", err)
+		t.Fatalf("%v: restore the fixture from git, or run tests/upgrade/record for a new commit", err)
 	}
 	if filepath.Ext(file) != ".gz" {
 		return data
@@ -44,7 +44,7 @@ func SkipIfOmitted(t *testing.T, path string) {
 	if !found {
 		return
 	}
-	_, err = os.Stat(filepath.Join(root, "tests", "compat", "go.mod"))
+	_, err = os.Stat(filepath.Join(root, "idempg", "go.mod"))
 	if os.IsNotExist(err) {
 		t.Skip("the downloaded module omits tests/upgrade/testdata: run this test in a git clone")
 	}

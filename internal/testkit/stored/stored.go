@@ -2,8 +2,8 @@
 //
 // tests/upgrade/record compiles this package against a release and runs every case twice: once to write a store,
 // and once more on that store to record the release's own answers. Tests run the cases on the same store and
-// require the same answers. Cases therefore use only API that every release has, or exclude earlier releases with
-// a build tag. After changing a case, record every release again; a new case counts only for releases recorded since.
+// require the same answers. A store is verified with the cases that it has answers for. Older
+// stores cannot be recorded again, so never change the keys or inputs of a case: add another one.
 package stored
 
 import (
@@ -33,9 +33,6 @@ const ThirdRelease = "92833ef"
 
 // FourthRelease has no purge backups, and gives every file grace periods.
 const FourthRelease = "2157fa0"
-
-// FifthRelease neither renews records nor appends replay counts.
-const FifthRelease = "451926f2"
 
 // Cases maps a name to calls that first write records and later meet them again. Cases run in the order of their names.
 type Cases map[string]func(*Run)
@@ -181,15 +178,26 @@ func (r *Run) sameAnswer(released, current string) bool {
 	return expiryHeader.ReplaceAllString(released, "$1") == expiryHeader.ReplaceAllString(current, "$1")
 }
 
-// Releases lists the released commits of the repository at root, without the given ones.
+// Releases lists the commits whose stores are recorded in the repository at root, oldest first and
+// without the given ones.
 func Releases(t *testing.T, root string, except ...string) []string {
-	list, err := os.ReadFile(filepath.Join(root, ".ci", "releases"))
+	list, err := os.ReadFile(filepath.Join(root, ".ci", "recorded"))
 	Check(t, err)
 	releases := slices.DeleteFunc(strings.Fields(string(list)), func(r string) bool { return slices.Contains(except, r) })
 	if len(releases) == 0 {
-		t.Fatal(".ci/releases lists no release")
+		t.Fatal(".ci/recorded lists no release")
 	}
 	return releases
+}
+
+// ReleasesSince is Releases from the given commit on, which is the first to have some fixture.
+func ReleasesSince(t *testing.T, root, first string) []string {
+	releases := Releases(t, root)
+	i := slices.Index(releases, first)
+	if i < 0 {
+		t.Fatalf(".ci/recorded does not list %s", first)
+	}
+	return releases[i:]
 }
 
 // Within runs the cases as parts of another one, which has set up something that they share.
