@@ -29,7 +29,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
-          fetch-depth: 0 # the lint and compatibility checks read released commits
+          fetch-depth: 0 # the lint and compatibility checks read earlier commits
           persist-credentials: false
       - name: Take ownership of the checkout, as git requires
         run: chown -R root:root .

@@ -9,17 +9,16 @@ import (
 )
 
 const (
-	acceptedFile   = "tests/compat/accepted.txt"
-	guideFile      = "docs/upgrading.md"
-	olderGuideFile = "docs/upgrading-older.md"
-	guideName      = "the upgrade guide (" + guideFile + " and " + olderGuideFile + ")"
+	acceptedFile  = "tests/compat/accepted.txt"
+	changelogFile = "CHANGELOG.md"
+	stepsHeading  = "Upgrade steps"
 )
 
-// A difference is something that a release does and the working tree does not.
+// A difference is something that the baseline does and the working tree does not.
 type difference struct {
-	name    string // a lost fact, or a test
-	failure string // one way in which that test failed, on one line; empty for a fact
-	detail  string // output of the failed test
+	name    string // a lost fact, a block of a page, or an Example
+	failure string // how the block or Example failed, on one line; empty for a fact
+	detail  string // its output
 }
 
 // String returns the difference as a line of acceptedFile must match it.
@@ -33,7 +32,6 @@ func (d difference) String() string {
 // An accepted difference is a line of acceptedFile.
 type accepted struct {
 	line          int
-	releases      []string
 	name, failure *regexp.Regexp // they match whole texts
 }
 
@@ -41,15 +39,19 @@ func (a accepted) matches(d difference) bool {
 	return a.name.MatchString(d.name) && a.failure.MatchString(d.failure)
 }
 
-var acceptedLine = regexp.MustCompile(`^(\S+) +(.+?)(?: :: (.+?))? => (corrected|changed|conflict): (.+)$`)
+var (
+	acceptedLine = regexp.MustCompile(`^(.+?)(?: :: (.+?))? => "(\S.*)"$`)
+	heading      = regexp.MustCompile(`^(#+) (.*)`)
+)
 
-// parseAccepted reads acceptedFile. guide is the text of guideFile and olderGuideFile, which its lines cite.
-func parseAccepted(text, guide string, releases []string) (known []accepted, err error) {
+// parseAccepted reads acceptedFile, whose lines cite the changelog.
+func parseAccepted(text, changelog string) (known []accepted, err error) {
+	steps := upgradeSteps(changelog)
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
-		a, err := parseAcceptedLine(line, guide, releases)
+		a, err := parseAcceptedLine(line, steps)
 		if err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", acceptedFile, i+1, err)
 		}
@@ -59,77 +61,61 @@ func parseAccepted(text, guide string, releases []string) (known []accepted, err
 	return known, nil
 }
 
-func parseAcceptedLine(line, guide string, releases []string) (a accepted, err error) {
+func parseAcceptedLine(line string, steps []string) (a accepted, err error) {
 	m := acceptedLine.FindStringSubmatch(line)
 	if m == nil {
-		return a, errors.New(`write "RELEASES NAME :: FAILURE => CATEGORY: TEXT", as the top of the file describes`)
+		return a, errors.New(`write NAME :: FAILURE => "WORDS OF AN UPGRADE STEP", as the top of the file describes`)
 	}
-	name, failure, category, text := m[2], m[3], m[4], m[5]
-	a.releases = strings.Split(m[1], ",")
-	if slices.ContainsFunc(a.releases, func(commit string) bool { return !slices.Contains(releases, commit) }) {
-		return a, fmt.Errorf("%s names a commit that is not in .ci/releases", m[1])
-	}
+	name, failure, words := m[1], m[2], m[3]
 	if a.name, err = regexp.Compile("^(?:" + name + ")$"); err != nil {
 		return a, err
 	}
 	if a.failure, err = regexp.Compile("^(?:" + failure + ")$"); err != nil {
 		return a, err
 	}
-	if a.failure.MatchString("any_test.go:1: any failure") || a.failure.MatchString("any failure") {
-		return a, errors.New("the pattern matches every failure: name the one that is expected")
+	if a.name.MatchString("any name") || a.name.MatchString("lost: any fact") || a.failure.MatchString("any failure") {
+		return a, errors.New("the pattern matches everything: name the difference that is expected")
 	}
-	switch category {
-	case "conflict":
-		if slices.Contains(a.releases, releases[len(releases)-1]) {
-			return a, errors.New("the newest release wins every conflict: restore its behaviour")
+	if !slices.ContainsFunc(steps, func(step string) bool { return strings.Contains(step, words) }) {
+		return a, fmt.Errorf("%s has no entry with %q under %q", changelogFile, words, stepsHeading)
+	}
+	return a, nil
+}
+
+// upgradeSteps returns the list items under stepsHeading and its subheadings, each on one line.
+func upgradeSteps(changelog string) (steps []string) {
+	level, inItem := 0, false // level is that of stepsHeading, or 0 outside its section
+	for line := range strings.Lines(changelog) {
+		switch m := heading.FindStringSubmatch(line); {
+		case m != nil && oneLine(m[2]) == stepsHeading:
+			level, inItem = len(m[1]), false
+		case m != nil && len(m[1]) <= level:
+			level, inItem = 0, false
+		case level > 0 && strings.HasPrefix(line, "- "):
+			steps, inItem = append(steps, oneLine(line)), true
+		case inItem && (line[0] == ' ' || oneLine(line) == ""):
+			steps[len(steps)-1] = oneLine(steps[len(steps)-1] + " " + line)
+		default:
+			inItem = false
 		}
-		_, err = section(guide, text)
-	case "changed":
-		err = checkCitation(guide, text)
 	}
-	return a, err
-}
-
-// section returns the text under a heading of the guide.
-func section(guide, heading string) (string, error) {
-	_, rest, found := strings.Cut(guide, "# "+heading+"\n")
-	if !found {
-		return "", fmt.Errorf("%s has no heading %q", guideName, heading)
-	}
-	text, _, _ := strings.Cut(rest, "\n#")
-	return text, nil
-}
-
-// checkCitation returns an error unless citation is a heading of the guide and, in double quotes, words of an entry under it.
-func checkCitation(guide, citation string) error {
-	heading, words, _ := strings.Cut(citation, `, "`)
-	words, quoted := strings.CutSuffix(words, `"`)
-	if !quoted || words == "" {
-		return fmt.Errorf(`cite the entry in %s: changed: HEADING, "WORDS OF THE ENTRY"`, guideName)
-	}
-	text, err := section(guide, heading)
-	if err == nil && !strings.Contains(oneLine(text), words) {
-		return fmt.Errorf("%s has no entry %q under %q", guideName, words, heading)
-	}
-	return err
+	return steps
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// judge returns the differences from a release that are not accepted. If the slow tests ran too, it adds the accepted ones that do not occur.
-func judge(commit string, found []difference, known []accepted, complete bool) (problems []string) {
+// judge returns the differences that are not accepted, and the accepted ones that do not occur.
+func judge(found []difference, known []accepted) (problems []string) {
 	open := slices.Clone(found)
 	for _, a := range known {
-		if !slices.Contains(a.releases, commit) {
-			continue
-		}
-		if complete && !slices.ContainsFunc(found, a.matches) {
-			problems = append(problems, fmt.Sprintf("%s:%d: %s has no such difference: remove it", acceptedFile, a.line, commit))
+		if !slices.ContainsFunc(found, a.matches) {
+			problems = append(problems, fmt.Sprintf("%s:%d: there is no such difference: remove the line", acceptedFile, a.line))
 		}
 		open = slices.DeleteFunc(open, a.matches)
 	}
 	for _, d := range open {
-		problems = append(problems, strings.TrimSpace(commit+" "+d.String()+"\n"+d.detail))
+		detail := strings.ReplaceAll("\n"+d.detail, "\n", "\n\t")
+		problems = append(problems, strings.TrimSpace(d.String()+detail))
 	}
 	return problems
 }

@@ -1,42 +1,65 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestAccepted(t *testing.T) {
-	parse := func(text string) ([]accepted, error) {
-		return parseAccepted(text, "## Mode\n- The mode is\n  a number.\n## Size\n- It is positive.\n", []string{"v1", "v2", "v3"})
-	}
-	known, err := parse("# comment\r\n\r\nv1,v2 mode => conflict: Mode\r\nv3 size \\d => corrected: it was negative\r\n")
-	require.NoError(t, err)
-	require.Empty(t, judge("v2", []difference{{name: "mode"}}, known, true))
-	require.Empty(t, judge("v3", []difference{{name: "size 1"}, {name: "size 2"}}, known, true))
-	require.Equal(t, []string{"v1 modes\nwhy", "v1 size 1"}, judge("v1", []difference{{name: "mode"}, {name: "modes", detail: "why"}, {name: "size 1"}}, known, true))
-	require.Equal(t, []string{acceptedFile + ":3: v1 has no such difference: remove it"}, judge("v1", nil, known, true))
-	require.Empty(t, judge("v1", nil, known, false))
+const changelog = `## Unreleased
+- Colours are new.
+### Upgrade steps
+Read them all.
+- The mode is
+  a number.
+#### Jobs
+- The size is positive.
+### Fixes
+- The name is kept.
+`
 
-	known, err = parse(`v3 TestMode :: got \d+ => changed: Mode, "mode is a number"` + "\nv3 TestSize => corrected: it was negative")
+func TestAccepted(t *testing.T) {
+	known, err := parseAccepted("# comment\r\n\r\n"+`mode => "mode is a number"`+"\r\n"+`ExampleSize :: prints \d+ => "size is positive"`, changelog)
 	require.NoError(t, err)
-	require.Equal(t, []string{"v3 TestMode :: got nil", "v3 TestSize :: got 1"}, judge("v3", []difference{
-		{name: "TestMode", failure: "got 384"}, {name: "TestMode", failure: "got nil"}, {name: "TestSize", failure: "got 1"},
-	}, known, false))
+	found := []difference{{name: "mode"}, {name: "ExampleSize", failure: "prints 1"}}
+	require.Empty(t, judge(found, known))
+	require.Equal(t, []string{acceptedFile + ":4: there is no such difference: remove the line"}, judge(found[:1], known))
+	require.Equal(t, []string{"modes\n\twhy", "mode :: prints 1", "ExampleSize :: prints nil"}, judge(append(found,
+		difference{name: "modes", detail: "why"},
+		difference{name: "mode", failure: "prints 1"},
+		difference{name: "ExampleSize", failure: "prints nil"},
+	), known))
 
 	for line, want := range map[string]string{
-		"v1 mode":                                    "RELEASES NAME",
-		"v1 mode => faster: no need":                 "RELEASES NAME",
-		"v1 mode => corrected: ":                     "RELEASES NAME",
-		"v1 mode( => conflict: Mode":                 "missing closing )",
-		"v0 mode => conflict: Mode":                  "not in .ci/releases",
-		"v3 mode => conflict: Mode":                  "the newest release wins",
-		"v1 mode => conflict: Modes":                 `no heading "Modes"`,
-		"v1 mode :: .* => conflict: Mode":            "matches every failure",
-		"v1 mode => changed: Mode":                   "cite the entry",
-		`v1 mode => changed: Mode, "It is positive"`: "has no entry",
+		`mode`:                         "WORDS OF AN UPGRADE STEP",
+		`mode => corrected: no need`:   "WORDS OF AN UPGRADE STEP",
+		`mode => ""`:                   "WORDS OF AN UPGRADE STEP",
+		`mode( => "mode"`:              "missing closing )",
+		`.* => "mode"`:                 "matches everything",
+		`lost: .* => "mode"`:           "matches everything",
+		`mode :: .* => "mode"`:         "matches everything",
+		`mode => "Colours are new"`:    "has no entry",
+		`mode => "Read them all"`:      "has no entry",
+		`mode => "The name is kept"`:   "has no entry",
+		`mode => "number. - The size"`: "has no entry",
 	} {
-		_, err := parse(line)
+		_, err := parseAccepted(line, changelog)
 		require.ErrorContains(t, err, want, line)
+	}
+}
+
+func TestOwnNames(t *testing.T) {
+	for change, own := range map[string]bool{
+		"MODULE: ParseState: removed":                           true,
+		"MODULE/admin: (*Client).Search: removed":               true,
+		`lost: MODULE/admin.Part.Next is "next" in JSON`:        true,
+		"MODULE/admin: (*Client).Get: removed":                  false,
+		"MODULE/admin: Partial: removed":                        false,
+		"MODULE/admin: removed":                                 false,
+		"MODULE/outbox: Describe: removed":                      false,
+		"MODULE/admin: Record: changed from Found to something": false,
+	} {
+		require.Equal(t, own, concernsOwnName(strings.Replace(change, "MODULE", "github.com/idembolt/idem", 1)), change)
 	}
 }

@@ -22,7 +22,9 @@ type api map[string]*types.Package
 var (
 	privateDir   = regexp.MustCompile(`^(internal|cmd|examples?|bench|tests|testdata|docs|node_modules|\..+)$`)
 	internalPath = regexp.MustCompile(`/internal/(\w+/)*`)
-	typeChange   = regexp.MustCompile(`: changed from (.*) to (.*)$`)
+	// internalPackage matches the qualifier of a type in an internal package, which may move or be renamed.
+	internalPackage = regexp.MustCompile(`/internal/[\w/]+\.`)
+	typeChange      = regexp.MustCompile(`: changed from (.*) to (.*)$`)
 )
 
 // publicDirs returns the directories of a tree's public packages, by the directory of their module.
@@ -88,10 +90,10 @@ func (a api) brokenBy(current api) (changes []string) {
 	return changes
 }
 
-// onlyMoved reports whether a type differs only in the directory of an internal package, which no program can name. apidiff
+// onlyMoved reports whether a type differs only in the path of an internal package, which no program can name. apidiff
 // prints an alias by its name, so the two types may read the same; facts compares what the alias stands for.
 func onlyMoved(message string) bool {
-	m := typeChange.FindStringSubmatch(internalPath.ReplaceAllString(message, "/internal/"))
+	m := typeChange.FindStringSubmatch(internalPackage.ReplaceAllString(message, "/internal."))
 	return m != nil && m[1] == m[2]
 }
 
@@ -127,7 +129,7 @@ func (f facts) addTags(name string, t types.Type) {
 }
 
 func (f facts) addAlias(name string, t types.Type) {
-	text := func(t types.Type) string { return internalPath.ReplaceAllString(t.String(), "/internal/") }
+	text := func(t types.Type) string { return internalPackage.ReplaceAllString(t.String(), "/internal.") }
 	member := func(o types.Object) {
 		if o.Exported() {
 			f.add("%s.%s is %s", name, o.Name(), text(o.Type()))

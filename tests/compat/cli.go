@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,8 +23,7 @@ func (s *surface) addCLI(tree string) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
 
-	overlay := fmt.Appendf(nil, `{"Replace": {"cmd/idemctl/internal/cli/zz_compat.go": %q}}`, testdata+"/commands.go")
-	if err := os.WriteFile(work+"/overlay.json", overlay, 0o600); err != nil {
+	if err := overlayCommands(tree, testdata, work); err != nil {
 		return err
 	}
 	for _, program := range []string{"./cmd/idemctl", testdata + "/fixture.go"} {
@@ -47,6 +48,27 @@ func (s *surface) addCLI(tree string) (err error) {
 		s.addStep(step[0], step[1], step[2], step[3], step[4])
 	}
 	return nil
+}
+
+// overlayCommands writes work/overlay.json, which adds testdata/commands.go to the package that
+// declares newRootCommand, wherever the tree has it.
+func overlayCommands(tree, testdata, work string) error {
+	found, err := output(tree, "grep", "-rl", "--include=*.go", "^func newRootCommand(", "cmd/idemctl")
+	if err != nil {
+		return fmt.Errorf("testdata/commands.go calls newRootCommand, which idemctl lacks: %w", err)
+	}
+	file := strings.TrimSpace(string(found))
+	syntax, err := parser.ParseFile(token.NewFileSet(), filepath.Join(tree, file), nil, parser.PackageClauseOnly)
+	if err != nil {
+		return err
+	}
+	source, err := os.ReadFile(testdata + "/commands.go")
+	if err != nil {
+		return err
+	}
+	renamed := strings.Replace(string(source), "package cli", "package "+syntax.Name.Name, 1)
+	replace := fmt.Appendf(nil, `{"Replace": {%q: %q}}`, filepath.Dir(file)+"/zz_compat.go", work+"/commands.go")
+	return errors.Join(os.WriteFile(work+"/commands.go", []byte(renamed), 0o600), os.WriteFile(work+"/overlay.json", replace, 0o600))
 }
 
 func (s *surface) addStep(name, expected, code, stdout, stderr string) {

@@ -53,6 +53,7 @@ func TestGoAPI(t *testing.T) {
 	testChanges(t, map[string]change{
 		"function added":    {[]string{"func Get", "func Put() {}; func Get"}, ""},
 		"internal moved":    {[]string{"internal/item", "internal/engine/item"}, ""},
+		"internal renamed":  {[]string{"item", "thing"}, ""},
 		"moved and changed": {[]string{"internal/item", "internal/engine/item", "int64", "int32"}, "Item.Size is int64"},
 		"alias redirected":  {[]string{"= item.T", "= *item.T"}, "Item is an alias of"},
 		"method of alias":   {[]string{"Close", "Stop"}, "Item.Close"},

@@ -98,15 +98,10 @@ func crashStates(before, after []byte) (states [][]byte) {
 	return states
 }
 
-// Whatever a crash leaves of appended replay counts, a release and the working tree miss at most those counts.
+// Whatever a crash leaves of appended replay counts, the baseline and the working tree miss at most those counts.
 func TestCrashStatesOfAppendedCounts(t *testing.T) {
 	current := buildPrograms(t, "../..")
-	openers := map[string]programs{"working tree": current}
-	for _, release := range []string{"2157fa0", "451926f2"} {
-		tree, err := unpackRelease("../..", release)
-		require.NoError(t, err)
-		openers[release] = buildPrograms(t, tree)
-	}
+	openers := map[string]programs{"working tree": current, "baseline": buildPrograms(t, unpackNewestRelease(t))}
 
 	f := newBatchFile(t, nil)
 	f.runBatch(current, "idem.db", batchItems)

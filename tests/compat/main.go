@@ -1,18 +1,10 @@
-// Command compat reports how the working tree differs from the commits in .ci/releases. Run it with .ci/compat.
-//
-// It builds and runs the releases themselves, so there are no expected results to update. It makes four comparisons:
-//
-//   - Go APIs, with apidiff.
-//   - Facts, one line each, about flags, routes, exit codes and JSON. Every fact about a release must hold for the working tree.
-//   - Adapters. The release's nested modules must compile with the working tree's root module, whose internal packages they import.
-//   - Behaviour. The release's Examples must pass with the working tree's product. So must the black-box tests, example programs and
-//     CLI scripts of the newest two releases.
-//
-// Text for people is not compared. Every other difference fails, unless accepted.txt lists it.
+// Command compat reports how the working tree differs from the manual of the commit in .ci/baseline.
+// Run it with .ci/compat. README.md describes the comparisons.
 package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log"
@@ -25,78 +17,87 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) < 2 {
-		log.Fatal("usage: .ci/compat [COMMIT...]")
+	if len(os.Args) != 1 {
+		log.Fatal("usage: .ci/compat")
 	}
-	if err := check(os.Args[1], os.Args[2:]); err != nil {
+	root, err := filepath.Abs("../..")
+	if err == nil {
+		err = check(context.Background(), root)
+	}
+	if err != nil {
 		log.Fatal(err)
 	}
 }
 
-func check(root string, commits []string) error {
-	files := make(map[string]string)
-	for _, name := range []string{".ci/releases", guideFile, olderGuideFile, acceptedFile} {
-		text, err := os.ReadFile(filepath.Join(root, name))
-		if err != nil {
-			return err
-		}
-		files[name] = string(text)
-	}
-	releases := strings.Fields(files[".ci/releases"])
-	if len(commits) == 0 {
-		commits = releases
-	}
-	for _, commit := range commits {
-		if !slices.Contains(releases, commit) {
-			return fmt.Errorf("%s is not in .ci/releases: choose from %s", commit, strings.Join(releases, ", "))
-		}
-	}
-	known, err := parseAccepted(files[acceptedFile], files[guideFile]+files[olderGuideFile], releases)
+func check(ctx context.Context, root string) error {
+	lines, err := os.ReadFile(filepath.Join(root, acceptedFile))
 	if err != nil {
 		return err
 	}
-	current, err := inspect(root)
+	changelog, err := os.ReadFile(filepath.Join(root, changelogFile))
 	if err != nil {
-		return fmt.Errorf("working tree: %w", err)
+		return err
 	}
-	if hidden := current.api.unnameable(); len(hidden) > 0 {
-		return errors.New(strings.Join(hidden, "\n"))
+	known, err := parseAccepted(string(lines), string(changelog))
+	if err != nil {
+		return err
 	}
-	problems := current.failedSteps
-	for _, commit := range commits {
-		found, err := compare(root, commit, current, suiteOf(commit, releases))
-		if err != nil {
-			return fmt.Errorf("release %s: %w", commit, err)
-		}
-		problems = append(problems, judge(commit, found, known, os.Getenv("IDEM_NEEDS_ALL") != "")...)
+	baseline, err := unpackBaseline(root)
+	if err != nil {
+		return err
 	}
-	if len(problems) > 0 {
-		return fmt.Errorf("%s\n\nRestore what the release did, as a deprecated form if necessary. If its result was wrong, add a line to %s",
-			strings.Join(problems, "\n"), acceptedFile)
+	changed, problems, err := compareInterfaces(root, baseline)
+	if err != nil {
+		return err
 	}
+	failed, err := followManual(ctx, root, baseline)
+	if err != nil {
+		return err
+	}
+	if problems = append(problems, judge(slices.Concat(changed, failed), known)...); len(problems) > 0 {
+		return fmt.Errorf("%s\n\nRestore what the baseline does. If users gain from a difference, add an upgrade step to %s and cite it in %s",
+			strings.Join(problems, "\n"), changelogFile, acceptedFile)
+	}
+	fmt.Printf("the contract holds, with %d lines in %s\n", len(known), acceptedFile)
 	return nil
 }
 
-// compare returns how the working tree differs from a release.
-func compare(root, commit string, current surface, tests suite) (found []difference, err error) {
-	tree, err := unpackRelease(root, commit)
+// compareInterfaces returns the names, flags, exit codes and JSON fields that the working tree has
+// lost. It also returns the problems that the working tree has by itself, which no line can accept.
+func compareInterfaces(root, baseline string) (found []difference, problems []string, err error) {
+	current, err := inspect(root)
 	if err != nil {
-		return nil, err
+		return nil, nil, fmt.Errorf("working tree: %w", err)
 	}
-	released, err := inspect(tree)
+	released, err := inspect(baseline)
 	if err != nil {
-		return nil, err
+		return nil, nil, fmt.Errorf("baseline: %w", err)
 	}
-	fmt.Printf("%s: compared %d packages and %d facts\n", commit, len(released.api), len(released.facts))
+	fmt.Printf("compared %d packages and %d facts\n", len(released.api), len(released.facts))
 	for _, change := range append(released.api.brokenBy(current.api), released.facts.missingFrom(current.facts)...) {
-		found = append(found, difference{name: change})
+		if !concernsOwnName(change) {
+			found = append(found, difference{name: change})
+		}
 	}
-	broken, err := compileAdapters(root, tree)
+	return found, append(current.api.unnameable(), current.failedSteps...), nil
+}
+
+// followManual runs the baseline's Examples, programs and pages with the working tree's product.
+func followManual(ctx context.Context, root, baseline string) (found []difference, err error) {
+	work, err := os.MkdirTemp("", "compat")
 	if err != nil {
 		return nil, err
 	}
-	failed, err := runReleasedTests(root, commit, tree, tests)
-	return slices.Concat(found, broken, failed), err
+	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
+	programs, err := findPrograms(os.DirFS(baseline))
+	if err != nil {
+		return nil, err
+	}
+	if found, err = runPrograms(ctx, root, programs, work); err != nil {
+		return nil, err
+	}
+	blocks, err := runPages(ctx, root, baseline, work)
+	return append(found, blocks...), err
 }
 
 // surface is what programs can depend on in one source tree.
@@ -118,9 +119,14 @@ func inspect(tree string) (s surface, err error) {
 	return s, err
 }
 
-// unpackRelease keeps the release's source in the user's cache directory: Go reuses builds only if
+// unpackBaseline keeps the baseline's source in the user's cache directory: Go reuses builds only if
 // their path is the same. Concurrent runs share the tree, so it appears whole and never changes.
-func unpackRelease(root, commit string) (tree string, err error) {
+func unpackBaseline(root string) (tree string, err error) {
+	name, err := os.ReadFile(filepath.Join(root, ".ci/baseline"))
+	if err != nil {
+		return "", err
+	}
+	commit := strings.TrimSpace(string(name))
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
@@ -148,6 +154,11 @@ func unpackRelease(root, commit string) (tree string, err error) {
 		return tree, nil
 	}
 	return "", err
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
 }
 
 // goEnv lets each module use its go.work, which points to the other modules of the same tree.

@@ -2,9 +2,7 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path"
 	"slices"
@@ -40,12 +38,9 @@ type schema struct {
 	AnyOf, OneOf, AllOf  []schema
 }
 
-// addOpenAPI adds routes, parameters and fields. A release without the file has no admin API.
+// addOpenAPI adds routes, parameters and fields.
 func (f facts) addOpenAPI(file string) error {
 	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestConcurrentRunsShareARelease(t *testing.T) {
+func TestConcurrentRunsShareTheBaseline(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	trees := make([]string, 4)
 	var runs sync.WaitGroup
 	for i := range trees {
 		runs.Go(func() {
 			var err error
-			trees[i], err = unpackRelease("../..", "eda1c37")
+			trees[i], err = unpackBaseline("../..")
 			assert.NoError(t, err)
 		})
 	}
@@ -33,7 +33,7 @@ func TestConcurrentRunsShareARelease(t *testing.T) {
 	inUse, err := os.Open(filepath.Join(trees[0], "go.mod"))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, inUse.Close()) }()
-	_, err = unpackRelease("../..", "eda1c37")
+	_, err = unpackBaseline("../..")
 	require.NoError(t, err)
 	before, err := inUse.Stat()
 	require.NoError(t, err)

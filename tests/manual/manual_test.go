@@ -1,13 +1,8 @@
 //go:build linux
 
 // Package manual_test executes the "Start here" pages of the manual, the guides, Deploying, and the
-// references of jobs and the library. Each page is one bash session in a new directory, without a
-// terminal, and each of its fenced blocks is one of these:
-//
-//   - sh: commands. Each must exit with 0, unless its last line ends with the comment "# exit status N".
-//   - text, as the next block after sh: lines that the block prints on either stream, in this order. Other lines may lie between
-//     them, runs of blanks are equal, and "…" matches any text within a line.
-//   - Any other language: a whole file, whose first line is a comment with its relative path. A later command must run it.
+// references of jobs and the library, each in a new directory. Package pages has the rules for their
+// fenced blocks.
 //
 // The quick start begins in a copy of the working tree and installs idemctl. The other pages have idemctl in PATH, and those with
 // Go files begin in a module "hello" that requires idem. A free port replaces 8080.
@@ -17,19 +12,17 @@
 package manual_test
 
 import (
-	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/internal/testkit/needs"
+	"github.com/idembolt/idem/tests/manual/pages"
 )
 
 // optionalProgram matches a call of a program that a machine with only Go may lack.
@@ -66,7 +59,7 @@ func TestPages(t *testing.T) {
 			switch {
 			case name == "quickstart":
 				dir, bin = filepath.Join(dir, "idem"), gobin
-				clone(t, root, dir)
+				require.NoError(t, pages.Clone(root, dir))
 			case strings.Contains(page, "\n```go\n"):
 				helloModule(t, root, dir)
 			}
@@ -175,40 +168,15 @@ func TestFaultsAreDetected(t *testing.T) {
 	}
 }
 
-// clone copies the working tree without what a fresh clone lacks, and without the tests, so that no page can run this one.
-func clone(t *testing.T, root, dir string) {
+// execute runs a page until its first fault, which it returns. Its errors begin with a line number.
+func execute(t *testing.T, page, dir string, env []string) error {
 	t.Helper()
-	omitted := []string{".git", "dist", "node_modules", "testdata", "tests"}
-	require.NoError(t, fs.WalkDir(os.DirFS(root), ".", func(file string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && slices.Contains(omitted, entry.Name()):
-			return fs.SkipDir
-		case entry.IsDir():
-			return os.Mkdir(filepath.Join(dir, file), 0o700)
-		case entry.Type().IsRegular() && !strings.Contains(entry.Name(), ".db"):
-			return copyFile(file, root, dir)
-		}
-		return nil
-	}))
+	return pages.Session{Dir: dir, Env: env}.Check(t.Context(), page)
 }
 
-// helloModule creates the quick start's module. It takes idem's requirements and checksums, so it needs no go mod tidy.
 func helloModule(t *testing.T, root, dir string) {
 	t.Helper()
-	require.NoError(t, copyFile("go.mod", root, dir))
-	require.NoError(t, copyFile("go.sum", root, dir))
-	const idem = "github.com/idembolt/idem"
-	goCommand(t, dir, "mod", "edit", "-module=hello", "-require="+idem+"@v0.0.0-00010101000000-000000000000", "-replace="+idem+"="+root)
-}
-
-func copyFile(file, from, to string) error {
-	data, err := os.ReadFile(filepath.Join(from, file))
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(to, file), data, 0o600)
+	require.NoError(t, pages.HelloModule(t.Context(), root, dir))
 }
 
 func goCommand(t *testing.T, dir string, args ...string) {
@@ -221,10 +189,7 @@ func goCommand(t *testing.T, dir string, args ...string) {
 
 func freePort(t *testing.T) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer func() { require.NoError(t, listener.Close()) }()
-	_, port, err := net.SplitHostPort(listener.Addr().String())
+	port, err := pages.FreePort()
 	require.NoError(t, err)
 	return port
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/tests/manual/pages"
 )
 
 // A procedure is a script in which a line "<TEXT>" stands for the first block of Backup, Recovery
@@ -217,15 +219,15 @@ func blockWith(t *testing.T, blocks []string, part string) string {
 	return blocks[i]
 }
 
-func shellBlocks(t *testing.T, root string, pages ...string) (texts []string) {
-	for _, name := range pages {
+func shellBlocks(t *testing.T, root string, names ...string) (texts []string) {
+	for _, name := range names {
 		page, err := os.ReadFile(filepath.Join(root, name))
 		require.NoError(t, err)
-		blocks, err := fencedBlocks(string(page))
+		blocks, err := pages.Blocks(string(page))
 		require.NoError(t, err)
 		for _, b := range blocks {
-			if b.language == "sh" {
-				texts = append(texts, strings.Join(b.lines, "\n"))
+			if b.Language == "sh" {
+				texts = append(texts, strings.Join(b.Lines, "\n"))
 			}
 		}
 	}

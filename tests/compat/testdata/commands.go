@@ -11,13 +11,13 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// This file is overlaid on idemctl's package cli. "idemctl __commands" then lists all commands and flags, including the
+// This file is overlaid on the package of idemctl's root command. "idemctl __commands" then lists all commands and flags, including the
 // deprecated ones that help omits.
 func init() {
 	if len(os.Args) != 2 || os.Args[1] != "__commands" {
 		return
 	}
-	build := reflect.ValueOf(newRootCommand) // the type of its argument differs between releases
+	build := reflect.ValueOf(newRootCommand) // the type of its argument may move
 	root := build.Call([]reflect.Value{reflect.New(build.Type().In(0).Elem())})[0].Interface().(*cobra.Command)
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()

@@ -1,5 +1,5 @@
-// Command fixture provides stores and a service for scenario.sh. It is compiled against every release, so it may use only the
-// API of the oldest.
+// Command fixture provides stores and a service for scenario.sh. It is compiled against the baseline and
+// the working tree, so it may use only the API that both have.
 //
 //	fixture seed     writes records of every kind, and outbox events, to $IDEM_DB
 //	fixture corrupt  adds the unreadable record charge/corrupt

@@ -1,5 +1,5 @@
-# Uses idemctl as scripts do. It runs once for each release and once for the working tree, in an empty directory.
-# Add a step for every new exit code and JSON document. A release that rejects a step as a usage error is not compared on it.
+# Uses idemctl as scripts do. It runs once for the baseline and once for the working tree, in an empty directory.
+# Add a step for every new exit code and JSON document. If the baseline rejects a step as a usage error, that step is not compared.
 set -euo pipefail
 trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
 trap 'echo "scenario.sh:$LINENO: $BASH_COMMAND failed" >&2' ERR
@@ -77,12 +77,13 @@ for format in json jsonl csv; do
   step 0 "idemctl outbox ls --parked -o $format"
 done
 step 0 'idemctl ls -o json'
-for command in info stats report check verify 'fsm show fsm/1'; do
+for command in info stats report check 'fsm show fsm/1'; do
   step 0 "idemctl $command -o json"
 done
 step 0 'idemctl report --format json'
 step 4 'idemctl check --strict'
-step 4 'idemctl verify --strict --timeout 5m'
+step 2 'idemctl verify --strict --timeout 5m'
+step 2 'idemctl verify -o json'
 step 4 'idemctl doctor -o json'
 step 3 'idemctl fsm show fsm/none'
 step 6 'idemctl top'
@@ -144,7 +145,7 @@ for command in check 'purge --expired --yes'; do
 done
 
 section=proxy IDEM_DB=idem.db
-idemctl proxy --listen 127.0.0.1:0 --to "$service" --scope shop >proxy.log 2>&1 &
+idemctl proxy --listen 127.0.0.1:0 --to "$service" --scope shop --credentials Authorization >proxy.log 2>&1 &
 proxy_pid=$! proxy=$(url proxy.log)
 step 0 'curl -sf $proxy -H "Idempotency-Key: order-0123456789abcdef" -d amount=5'
 step 0 'curl -s $proxy -H "Idempotency-Key: order-0123456789abcdef" -d amount=500'
@@ -155,34 +156,32 @@ step 0 'idemctl probe --yes --only repeat -o json -- $proxy -d amount=5'
 # api METHOD PATH [BODY] prints the response of the admin API, then its status. It exits with 22 if the status is an error.
 api() { curl -sS --fail-with-body -w '{"status": %{http_code}}' --unix-socket idem.db.sock -X "$1" "http://idem/v1/$2" ${3:+-d "$3"}; }
 
-if [ -S idem.db.sock ]; then # the oldest release has no admin API
-  section=service
-  for command in info stats top; do
-    step 0 "idemctl $command -o json"
-  done
-  for path in info counters history attempts check metrics outboxes 'records?prefix=charge/&values=true&stored=true' \
-    'outbox?bucket=outbox&parked=true&payloads=true' 'owner?name=r:gone' 'record?key=charge/completed&stored=true'; do
-    step 0 "api GET '$path'"
-  done
-  stored="{$(grep -o '"stored": *"[^"]*"' stdout)}"
-  step 22 'api PUT record?key=charge/completed "$stored"'
-  step 22 'api DELETE "record?key=charge/completed&version=999999"'
-  step 22 'api GET record?key=charge/none'
-  step 22 'api POST discard?key=charge/completed'
-  step 0 'api GET snapshot >/dev/null'
-  step 0 'api POST settle?key=charge/interrupted "{\"verdict\": \"failed\", \"error\": \"declined\", \"reason\": \"checked\"}"'
-  for path in 'outbox/retry?bucket=outbox&id=e3' 'outbox/drop?bucket=outbox&id=e4' expire?limit=10 versions?above=1000 compact; do
-    step 0 "api POST '$path'"
-  done
-  step 0 'api POST event "{\"event\": \"replayed\", \"key\": \"charge/completed\"}"'
-  idemctl tail --event replayed -o jsonl >tail.jsonl &
-  until [ -s tail.jsonl ]; do
-    kill -0 $!
-    idemctl run --quiet --key ok -- echo hello >/dev/null
-  done
-  step 0 'head -n 1 tail.jsonl'
-  step 143 'kill $! && wait $! # tail'
-fi
+section=service
+for command in info stats top; do
+  step 0 "idemctl $command -o json"
+done
+for path in info counters history attempts check metrics outboxes 'records?prefix=charge/&values=true&stored=true' \
+  'outbox?bucket=outbox&parked=true&payloads=true' 'owner?name=r:gone' 'record?key=charge/completed&stored=true'; do
+  step 0 "api GET '$path'"
+done
+stored="{$(grep -o '"stored": *"[^"]*"' stdout)}"
+step 22 'api PUT record?key=charge/completed "$stored"'
+step 22 'api DELETE "record?key=charge/completed&version=999999"'
+step 22 'api GET record?key=charge/none'
+step 22 'api POST discard?key=charge/completed'
+step 0 'api GET snapshot >/dev/null'
+step 0 'api POST settle?key=charge/interrupted "{\"verdict\": \"failed\", \"error\": \"declined\", \"reason\": \"checked\"}"'
+for path in 'outbox/retry?bucket=outbox&id=e3' 'outbox/drop?bucket=outbox&id=e4' expire?limit=10 versions?above=1000 compact; do
+  step 0 "api POST '$path'"
+done
+step 0 'api POST event "{\"event\": \"replayed\", \"key\": \"charge/completed\"}"'
+idemctl tail --event replayed -o jsonl >tail.jsonl &
+until [ -s tail.jsonl ]; do
+  kill -0 $!
+  idemctl run --quiet --key ok -- echo hello >/dev/null
+done
+step 0 'head -n 1 tail.jsonl'
+step 143 'kill $! && wait $! # tail'
 
 section=stopped
 step 0 'kill $proxy_pid && wait $proxy_pid'
