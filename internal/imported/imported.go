@@ -11,9 +11,6 @@ import (
 // Kind is the kind of such records.
 const Kind = "imported"
 
-// Note is note.Imported, for the tests of released adapters.
-func Note(status int) string { return note.Imported(status) }
-
 // Failure returns the error of a completed record whose HTTP status reports one, or "". HTTP replays such a response like any
 // other, but for every other caller it is a failure.
 func Failure(text string) string {
