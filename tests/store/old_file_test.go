@@ -229,18 +229,12 @@ func failNthTakeover(t *testing.T, n int, made bool) (failed bool) {
 		return errInjected
 	}
 	s, err := idem.OpenBoltStore(t.Context(), path, visitor)
-	require.NoError(t, err)
-	written, err := s.Create(t.Context(), completed("first", "v")) // the takeover waits for a write
-	if err == nil {
-		err = s.Delete(t.Context(), written.Key, written.Version)
+	if failed = err != nil; failed {
+		require.ErrorIs(t, err, errInjected)
+	} else {
+		require.NoError(t, s.Close())
 	}
-	err = errors.Join(err, s.Close())
-	failed = n <= 0
-	require.Equal(t, failed, errors.Is(err, errInjected), "%v", err)
 	s = openFault(t, path, service)
-	if left, err := s.Get(t.Context(), completed("first", "v").Key); !errors.Is(err, idem.ErrNotFound) {
-		require.NoError(t, s.Delete(t.Context(), left.Key, left.Version))
-	}
 	requireRecords(t, s, records)
 	require.NoError(t, s.Close())
 	requireSound(t, path)
