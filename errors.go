@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/mask"
 )
 
 // Errors of Do and of everything built on it.
@@ -243,7 +244,8 @@ type FailedError struct {
 	named []error
 }
 
-// Error says it in one line, the same in the first call and in repeats.
+// Error says it in one line, the same in the first call and in repeats. It quotes the stored text,
+// which has only the scheme and host of each URL.
 func (e *FailedError) Error() string {
 	return fmt.Sprintf("%q failed: %s", e.Record.Key.String(), e.Record.Error)
 }
@@ -397,6 +399,10 @@ func (g *Guard) failed(rec Record, cause error) error {
 	return &FailedError{Record: rec, Cause: cause, named: g.settings.errors.named(rec.ErrorNames)}
 }
 
+// storedError returns the text that a record keeps of an error. It masks before it cuts, because
+// the beginning of a URL does not always show which part is the password.
+func storedError(err error) string { return cutText(mask.URLs(err.Error()), maxErrorBytes) }
+
 // rememberedError is an error that was read back.
 type rememberedError struct {
 	Text  string   `json:"text"`
@@ -408,10 +414,10 @@ func (e *rememberedError) Error() string        { return e.Text }
 func (e *rememberedError) Is(target error) bool { return matchesAny(e.named, target) }
 
 // RememberError returns what can be kept of an error, as the result of a step for
-// instance: its text, cut to 4 KiB, and which of the errors named by WithError it
-// matches. RecallError reads it.
+// instance: its text, with only the scheme and host of each URL and cut to 4 KiB, and which of the
+// errors named by WithError it matches. RecallError reads it.
 func (a *Attempt) RememberError(err error) string {
-	enc, encErr := json.Marshal(rememberedError{Text: cutText(err.Error(), maxErrorBytes), Names: a.guard.settings.errors.namesOf(err)})
+	enc, encErr := json.Marshal(rememberedError{Text: storedError(err), Names: a.guard.settings.errors.namesOf(err)})
 	if encErr != nil {
 		panic(encErr) // strings always encode
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/mask"
 )
 
 // follower is a store that tells what happens in another process.
@@ -63,7 +63,7 @@ func (s concealedStream) Unwrap() http.ResponseWriter { return s.ResponseWriter 
 func (s concealedStream) Write(lines []byte) (n int, err error) {
 	for line := range bytes.Lines(lines) {
 		if e := new(admin.Event); json.Unmarshal(line, e) == nil && e.Error != "" {
-			e.Error = summary.MaskURLs(e.Error)
+			e.Error = mask.URLs(e.Error)
 			err = json.NewEncoder(s.ResponseWriter).Encode(e)
 		} else {
 			_, err = s.ResponseWriter.Write(line)
