@@ -23,7 +23,8 @@ func TestClassify(t *testing.T) {
 		want idem.Outcome
 	}{
 		{"plain", plain, idem.OutcomeNothing},
-		{"end of file", io.ErrUnexpectedEOF, idem.OutcomeNothing},
+		{"end of file", io.EOF, idem.OutcomeNothing},
+		{"truncated answer", io.ErrUnexpectedEOF, idem.OutcomeUnknown},
 		{"permanent", idem.Permanent(plain), idem.OutcomePermanent},
 		{"permanent, wrapped", fmt.Errorf("charge: %w", idem.Permanent(plain)), idem.OutcomePermanent},
 		{"unknown", idem.Unknown(plain), idem.OutcomeUnknown},
