@@ -12,6 +12,9 @@ const (
 	// MinLease is the shortest lease a policy may have. A shorter one would be
 	// lost to an ordinary pause of the process.
 	MinLease = time.Second
+	// MinRetention is the shortest retention a policy may have. A shorter one is usually a number
+	// without a unit, and would end before any retry arrives.
+	MinRetention = 100 * time.Millisecond
 	// MaxRetention is the longest retention a policy may have: five years. What
 	// must be kept longer is business data, not a deduplication record.
 	MaxRetention = 5 * 366 * 24 * time.Hour
@@ -21,7 +24,8 @@ const (
 // a preset and change what differs. The zero value is not valid.
 type Policy struct {
 	// Retention is how long a finished record answers repeats, from the time it
-	// finished. More than RetryWindow, at most MaxRetention. Required.
+	// finished. More than RetryWindow, from MinRetention to MaxRetention. Required.
+	// An unresolved record stays for at least 90 days, whatever this says.
 	Retention time.Duration
 	// Lease is how long a running attempt is trusted without a sign of life. It
 	// is renewed at a third of its length while the function runs, so it need
@@ -91,6 +95,8 @@ func (p Policy) Validate() error {
 	switch {
 	case p.Retention <= 0:
 		return broken("Retention", "must be positive, it is %s", p.Retention)
+	case p.Retention < MinRetention:
+		return broken("Retention", "must be at least %s, it is %s: check its unit", MinRetention, p.Retention)
 	case p.Retention > MaxRetention:
 		return broken("Retention", "must be at most %d days, it is %s: records are never kept indefinitely", MaxRetention/(24*time.Hour), p.Retention)
 	case p.RetryWindow < 0:
@@ -114,10 +120,9 @@ type Recovery struct {
 	reconcile ReconcileFunc
 }
 
-// FailClosed makes calls return *InterruptedError until somebody settles the key, or the
-// retention is over: then it is a new key, and a call runs the work again. It is right
-// when running twice is worse than not running. Whoever looks into interrupted keys only
-// on Mondays needs a retention that spans the weekend.
+// FailClosed makes calls return *InterruptedError until somebody settles the key. Its record stays
+// for at least 90 days after the attempt, and after the last call that it blocked. It is right when
+// running twice is worse than not running.
 func FailClosed() Recovery { return Recovery{} }
 
 // Rerun makes the next call run the function again, as a new attempt. It is

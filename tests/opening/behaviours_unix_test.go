@@ -78,8 +78,11 @@ var behaviours = []behaviour{
 		return swept
 	}},
 	{"removes expired records and counts them", []trait{started}, func(s *subject) bool {
-		g := s.guard(idem.WithPolicy(idem.Policy{Retention: time.Microsecond, Lease: time.Minute}), s.janitor())
-		s.run(g, "a")
+		g := s.guard(s.janitor()...)
+		_, err := g.Store().Create(s.Context(), idem.Record{
+			Key: key("a"), State: idem.Completed, Attempt: 1, ExpiresAt: idem.StoreNow(g.Store()).Add(time.Microsecond),
+		})
+		require.NoError(s, err)
 		s.awaitRound()
 		return g.Counters().Expired == 1
 	}},
@@ -91,7 +94,7 @@ var behaviours = []behaviour{
 	{"warns once about a step of the clock", []trait{started, file}, func(s *subject) bool {
 		var step atomic.Int64
 		s.config = hook.With(s.config, engine.Hooks{Wall: func() time.Time { return time.Now().Add(time.Duration(step.Load())) }})
-		s.run(s.guard(s.logger(), s.janitor()), "a")
+		s.run(s.guard(append(s.janitor(), s.logger())...), "a")
 		step.Store(int64(-time.Hour))
 		s.awaitRound()
 		s.awaitRound()
@@ -207,13 +210,17 @@ func (s *subject) makePublic() {
 	require.NoError(s, errors.Join(store.Close(), os.Chmod(s.path, 0o644)))
 }
 
-func (s *subject) janitor() idem.Option {
-	return idem.WithJanitor(idem.JanitorConfig{Interval: 5 * time.Millisecond, OnRound: func(int, error) {
+// janitor returns the options for awaitRound. New, which runs no janitor, gets none.
+func (s *subject) janitor() []idem.Option {
+	if !s.has(started) {
+		return nil
+	}
+	return []idem.Option{idem.WithJanitor(idem.JanitorConfig{Interval: 5 * time.Millisecond, OnRound: func(int, error) {
 		select {
 		case s.rounds <- struct{}{}:
 		default:
 		}
-	}})
+	}})}
 }
 
 // awaitRound returns after a round that began after the call, if there is a janitor.

@@ -36,7 +36,7 @@ var stalls = []struct {
 }{
 	{"untouched", time.Hour, false, "stepped=true lost=false recorded=true"},
 	{"purged", time.Hour, true, "stepped=false lost=true recorded=false"},
-	{"expired", time.Millisecond, false, "stepped=false lost=true recorded=false"},
+	{"expired", idem.MinRetention, false, "stepped=false lost=true recorded=false"},
 }
 
 func TestMain(m *testing.M) {

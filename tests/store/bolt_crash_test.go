@@ -260,8 +260,9 @@ func crashChild(t *testing.T, c idem.BoltConfig) {
 // crashJunk gives the janitor work to be killed in: a record that has expired
 // by its next round. Errors show as errors of the next key.
 func crashJunk(ctx context.Context, g *idem.Guard, id string) {
-	_, _ = idem.Do(ctx, g, faultKey("junk-"+id), nil, func(context.Context, *idem.Attempt) (int, error) { return 1, nil },
-		idem.WithPolicy(idem.Policy{Retention: time.Millisecond, Lease: time.Second}))
+	junk := completed("junk-"+id, "1")
+	junk.ExpiresAt = idem.StoreNow(g.Store()).Add(time.Millisecond)
+	_, _ = g.Store().Create(ctx, junk)
 }
 
 // crashValue is up to 8 KiB, so that some values fill pages of their own.
