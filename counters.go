@@ -26,8 +26,6 @@ type Counters struct {
 	Rejected    uint64 `json:"rejected"`
 	StoreError  uint64 `json:"store_error"`
 	Unprotected uint64 `json:"unprotected"`
-	// ExpiredUnresolved counts interrupted keys that expired before they were resolved. See ExpiryReporter.
-	ExpiredUnresolved uint64 `json:"expired_unresolved"`
 	// RejectedBy splits Rejected by reason.
 	RejectedBy map[RejectReason]uint64 `json:"rejected_by"`
 	// Ran has the functions by how long they ran, however they ended, and RanTotal is the sum. Both are nanoseconds in JSON.
@@ -96,7 +94,6 @@ type counters struct {
 	byKind   [eventKinds + 1]atomic.Uint64
 	ran      [durationBuckets]atomic.Uint64
 	ranTotal atomic.Int64
-	lapsed   atomic.Uint64
 
 	mu       sync.Mutex
 	rejected map[RejectReason]uint64
@@ -117,9 +114,6 @@ func (c *counters) add(e Event) {
 		n = uint64(e.Count)
 	}
 	c.byKind[e.Kind].Add(n)
-	if e.expiredUnresolved() {
-		c.lapsed.Add(1)
-	}
 	if e.Ran > 0 {
 		c.ran[durationBucket(e.Ran)].Add(1)
 		c.ranTotal.Add(int64(e.Ran))
@@ -145,9 +139,9 @@ func (c *counters) snapshot() Counters {
 		Mismatch: get(EventMismatch), Interrupted: get(EventInterrupted), Released: get(EventReleased),
 		Failed: get(EventFailed), Expired: get(EventExpired), LeaseLost: get(EventLeaseLost),
 		Rejected: get(EventRejected), StoreError: get(EventStoreError),
-		Unprotected: get(EventUnprotected), ExpiredUnresolved: c.lapsed.Load(),
-		RejectedBy: make(map[RejectReason]uint64),
-		Ran:        make(Durations), RanTotal: time.Duration(c.ranTotal.Load()),
+		Unprotected: get(EventUnprotected),
+		RejectedBy:  make(map[RejectReason]uint64),
+		Ran:         make(Durations), RanTotal: time.Duration(c.ranTotal.Load()),
 	}
 	for i := range c.ran {
 		if n := c.ran[i].Load(); n > 0 {

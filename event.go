@@ -34,8 +34,7 @@ const (
 	EventReleased
 	// EventFailed: the function failed for good and the failure was recorded.
 	EventFailed
-	// EventExpired: Count records were removed because their time was over. Each record that
-	// was Record.Unresolved has an additional event, with its Key, Count 0 and an Err that matches ErrInterrupted.
+	// EventExpired: Count records were removed because their time was over.
 	EventExpired
 	// EventLeaseLost: the attempt lost its key while the function ran.
 	EventLeaseLost
@@ -95,7 +94,7 @@ func (k *EventKind) UnmarshalText(name []byte) error {
 // Event tells an observer what happened to one call.
 type Event struct {
 	Kind EventKind
-	// Key is zero for an EventExpired that has a Count.
+	// Key is zero for EventExpired.
 	Key Key
 	// Version and Attempt are those of the record, 0 where there is none.
 	Version uint64
@@ -139,12 +138,9 @@ func (g *Guard) RecordEvent(e Event) {
 
 // emit counts, stores, logs and hands on one event.
 func (g *Guard) emit(e Event) {
-	if e.Kind != EventReplayed && e.Kind != EventExpired {
-		g.reportUnresolved()
-	}
 	g.counters.add(e)
 	planned := e.Kind == EventReleased && (errors.Is(e.Err, rules.ErrRerouted) || errors.Is(e.Err, rules.ErrUnlocked))
-	if g.recorder != nil && !planned && !e.expiredUnresolved() { // the store has counted the latter itself
+	if g.recorder != nil && !planned {
 		g.recorder.RecordEvent(e)
 	}
 	if g.settings.logger != nil {
@@ -156,22 +152,6 @@ func (g *Guard) emit(e Event) {
 	if listeners := g.listeners.Load(); listeners != nil {
 		for _, f := range *listeners {
 			(*f)(e)
-		}
-	}
-}
-
-var errExpiredUnresolved = fmt.Errorf("%w: the key expired unresolved, so a retry runs the work again", ErrInterrupted)
-
-func (e *Event) expiredUnresolved() bool { return e.Kind == EventExpired && e.Err != nil }
-
-// reportUnresolved emits an event for each key that the store has found expired and unresolved.
-func (g *Guard) reportUnresolved() {
-	for _, store := range g.expiries {
-		for _, rec := range store.TakeUnresolved() {
-			g.emit(Event{
-				Kind: EventExpired, Key: rec.Key, Version: rec.Version, Attempt: rec.Attempt,
-				RecordKind: rec.Kind, RecordTraceID: rec.TraceID, Err: errExpiredUnresolved,
-			})
 		}
 	}
 }
@@ -261,7 +241,7 @@ func logEvent(l *slog.Logger, e Event) {
 	case EventMismatch, EventInterrupted, EventLeaseLost, EventStoreError:
 		level = slog.LevelWarn
 	}
-	explained := e.expiredUnresolved() || e.Kind == EventUnprotected && e.Key.Scope == ConsumedBodyScope && e.Err != nil
+	explained := e.Kind == EventUnprotected && e.Key.Scope == ConsumedBodyScope && e.Err != nil
 	if explained {
 		level = slog.LevelWarn
 	}

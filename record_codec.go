@@ -332,12 +332,3 @@ func storedPunctual(value []byte) bool {
 	d.texts(&recordKind, &owner)
 	return punctual(recordKind, owner)
 }
-
-// storedUnresolved is Record.Unresolved for the stored form. It does not decode finished records.
-func storedUnresolved(key, value []byte) bool {
-	if len(value) < recordHeaderSize || State(value[1]) == Completed || State(value[1]) == Failed {
-		return false
-	}
-	rec, err := decodeRecord(key, value, false)
-	return err == nil && rec.Unresolved()
-}

@@ -195,14 +195,6 @@ type EventRecorder interface {
 	RecordEvent(e Event)
 }
 
-// ExpiryReporter is implemented by stores that notice when they remove or replace an expired record that is [Record.Unresolved].
-// A guard reports each as an EventExpired, also if the store is behind a wrapper.
-type ExpiryReporter interface {
-	// TakeUnresolved returns those records, each once, without Value and Steps. A guard calls it after every attempt, so it must
-	// be quick. A store may drop records if thousands are waiting.
-	TakeUnresolved() []Record
-}
-
 // storesOf returns every T among s and the stores that it wraps.
 func storesOf[T any](s Store) (all []T) {
 	if found, ok := s.(T); ok {

@@ -73,9 +73,6 @@ var metrics = []metric{
 	{"idem_expired_records_total", MetricCounter, "", "Expired records deleted.", counted(func(c *idem.Counters) []Sample {
 		return one(float64(c.Expired))
 	})},
-	{"idem_expired_unresolved_records_total", MetricCounter, "", "Interrupted keys that expired unresolved.", counted(func(c *idem.Counters) []Sample {
-		return one(float64(c.ExpiredUnresolved))
-	})},
 	{"idem_attempts_in_progress", MetricGauge, "", "Attempts in progress.", func(m *Metrics) []Sample {
 		if m.InProgress == nil {
 			return nil

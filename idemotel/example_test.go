@@ -67,7 +67,6 @@ func ExampleNewMetrics() {
 	// idem.calls {call}
 	// idem.rejected_calls {call}
 	// idem.expired_records {record}
-	// idem.expired_unresolved_records {record}
 	// idem.attempts_in_progress {attempt}
 	// idem.attempts_interrupted {attempt}
 	// idem.attempts_retryable {attempt}

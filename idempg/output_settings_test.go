@@ -19,7 +19,6 @@ func TestOutputSettings(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			substitutes.Store(t.Name(), poolWith(t, unusualOutput+" pool_max_conns=16 default_query_exec_mode="+mode))
 			t.Cleanup(func() { substitutes.Delete(t.Name()) })
-			t.Run("expiry", TestExpireReportsUnresolvedKeys)
 			t.Run("event", testEventIsUnchanged)
 			t.Run("DoTx", TestDoTx)
 			t.Run("inbox", TestInboxMark)

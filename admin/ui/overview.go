@@ -112,8 +112,6 @@ type overview struct {
 
 	Outboxes []admin.OutboxStats // that have something to show
 
-	UnresolvedCount int64    // keys that expired unresolved
-	UnresolvedKeys  []string // some of them
 }
 
 // ListsPeriodicKey reports whether one of the interrupted keys on the page has a period.
@@ -132,7 +130,6 @@ func (h *Handler) overview(r *http.Request) (answer, error) {
 	if err == nil && info.ID != "" {
 		o.Info = &info
 	}
-	o.UnresolvedCount, o.UnresolvedKeys = counted.ExpiredUnresolved(&info)
 	if o.Outboxes, err = h.usedOutboxes(ctx); err != nil {
 		return answer{}, err
 	}

@@ -123,15 +123,3 @@ func TestOverviewNamesStoppedOperations(t *testing.T) {
 		require.NotContains(t, record, "Step saga:")
 	}
 }
-
-func TestOverviewNamesASagaThatExpiredWhileUndoing(t *testing.T) {
-	t.Parallel()
-	s := newSite(t, ui.Config{})
-	rec := s.stopAfter(t, "seat", "saga: undo")
-	rec.Resume, rec.ExpiresAt = true, rec.UpdatedAt
-	_, err := s.guard.Store().Swap(t.Context(), rec.Version, rec)
-	require.NoError(t, err)
-	overview := s.page(t, "")
-	require.Regexp(t, "1 interrupted key expired unresolved.*order/7", overview)
-	require.NotContains(t, overview, "has a known outcome")
-}

@@ -90,12 +90,12 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				j.callOn(0, 1, 32)
 			},
 			map[string]outcome{
-				"backup":  {"B? ! b b", "i i i x"},
+				"backup":  {"B? ! b b", "i i i -"},
 				"inbox":   {"B? c! ! !", "i i i i"},
 				"dumps":   {"B? bc bc bc", "r - - -"},
 				"files":   {"B? c! ! !", "i i i i"},
 				"sheet":   {"B? c! ! !", "i i i i"},
-				"quota":   {"B! ! c! !", "i i ip ipx"},
+				"quota":   {"B! ! c! !", "i i ip ip"},
 				"migrate": {"B? ! ! !", "i iu iu iu"},
 			},
 		},
@@ -149,7 +149,7 @@ func TestRecipesThroughBadNights(t *testing.T) {
 // findingLetters abbreviates the findings that bad nights cause. Any other finding keeps its name.
 var findingLetters = strings.NewReplacer(
 	"note retryable", "r", "note given-up", "g", "note failed-period", "p", "note unfinished-batches", "u",
-	"problem interrupted", "i", "warning expired-unresolved", "x",
+	"problem interrupted", "i",
 )
 
 func TestRecipesThroughGoodNights(t *testing.T) {

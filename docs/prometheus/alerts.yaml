@@ -11,15 +11,6 @@ groups:
           description: >-
             An attempt was interrupted more than 10 minutes ago, and repeats of its key are refused until somebody settles it.
             Find it with "idemctl ls --state interrupted", then see "idemctl resolve --help".
-      - alert: IdemInterruptedRunsOut
-        expr: idem_interrupted_settle_by_timestamp_seconds - time() < 4 * 3600
-        labels:
-          severity: critical
-        annotations:
-          summary: Work may soon be done twice
-          description: >-
-            An interrupted attempt is still not settled, and its record runs out in less than 4 hours. A repeat of its key does the work again
-            after that. "idemctl doctor" says which key it is.
       - alert: IdemStoreErrors
         expr: increase(idem_calls_total{outcome="store-error"}[5m]) > 0
         labels:

@@ -139,36 +139,22 @@ func TestRetriedWritesBehindAFailedCommitFail(t *testing.T) {
 	})
 }
 
-// The journal has no place for a step of the clock or for a lapse, so a commit of the file precedes
-// the batch. The write must fail with that commit.
+// The journal has no place for a step of the clock, so a commit of the file precedes the batch. The
+// write must fail with that commit.
 func TestWriteFailsWithTheCommitAheadOfIt(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
-		name, key string
-		step      time.Duration
-	}{
-		{name: "the wall clock has stepped", key: "b", step: time.Hour},
-		{name: "an unresolved item is replaced", key: "a"},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				var step atomic.Int64
-				wall := func() time.Time { return time.Now().Add(time.Duration(step.Load())) }
-				s := openScripted(t, Config{
-					Unresolved: func(_, _ []byte) bool { return true },
-					Lapsed:     func(_, _ []byte) {},
-					Hooks:      Hooks{LogAfter: -1, Wall: wall},
-				})
-				require.NoError(t, s.create("a", Op{Expires: s.Clock().Now().Add(time.Second)}))
-				time.Sleep(2 * time.Second)
-				step.Store(int64(tt.step))
-				s.commits.add(stepFails(errDiskFailed))
-				err := s.create(tt.key, Op{})
-				require.ErrorIs(t, err, storage.ErrPoisoned)
-				require.ErrorIs(t, err, errDiskFailed)
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var step atomic.Int64
+		wall := func() time.Time { return time.Now().Add(time.Duration(step.Load())) }
+		s := openScripted(t, Config{Hooks: Hooks{LogAfter: -1, Wall: wall}})
+		require.NoError(t, s.create("a", Op{}))
+		time.Sleep(2 * time.Second)
+		step.Store(int64(time.Hour))
+		s.commits.add(stepFails(errDiskFailed))
+		err := s.create("b", Op{})
+		require.ErrorIs(t, err, storage.ErrPoisoned)
+		require.ErrorIs(t, err, errDiskFailed)
+	})
 }
 
 // Relaxed writes arrive faster than their timer, until they have filled the journal several times.

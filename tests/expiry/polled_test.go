@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/testkit/polled"
 	"github.com/idembolt/idem/migrate"
+	"github.com/idembolt/idem/tests/internal/hook"
 	"github.com/idembolt/idem/tiered"
 )
 
@@ -90,4 +91,18 @@ func chunkedResponses(t *testing.T, store idem.Store) polled.Call {
 		require.NotEmpty(t, expiries)
 		return nil
 	}
+}
+
+func storeFor(t *testing.T, place, path string) idem.Store {
+	switch place {
+	case "memory":
+		return idem.NewMemoryStore(idem.MemoryConfig{})
+	case "shared":
+		s, err := idem.OpenTransient(t.Context(), path, noGrace)
+		require.NoError(t, err)
+		return s
+	case "tree":
+		return open(t, path, noGrace)
+	}
+	return open(t, path, hook.WithJournal(noGrace))
 }

@@ -1,4 +1,4 @@
-// Package expiry_test covers expiry in short-lived programs, keys that expire unresolved, and flash wear.
+// Package expiry_test covers expiry in short-lived programs and flash wear.
 package expiry_test
 
 import (

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/saga"
 )
 
 // halfDone is an operation whose only step counts its runs.
@@ -93,29 +92,6 @@ func TestNotDoneChangesTheExpiryOnlyOnRequest(t *testing.T) {
 			rec, err := h.Settle(t.Context(), halfDoneKey, idem.NotDone(), "checked", c.opts...)
 			require.NoError(t, err)
 			require.Equal(t, c.lasts, time.Until(rec.ExpiresAt))
-		})
-	}
-}
-
-func TestOnlyAnUndoingSagaExpiresUnresolved(t *testing.T) {
-	t.Parallel()
-	later := errors.New("try later")
-	for failure, want := range map[error]uint64{later: 0, idem.Permanent(errors.New("declined")): 1} {
-		synctest.Test(t, func(t *testing.T) {
-			g, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}), idem.WithRetention(time.Hour))
-			require.NoError(t, err)
-			defer func() { require.NoError(t, g.Close()) }()
-			book := saga.Func(func(ctx context.Context, s *saga.Saga) (int, error) {
-				_, err := saga.Step(ctx, s, "seat", func(context.Context) (int, error) { return 0, nil }, func(context.Context, int) error { return later })
-				require.NoError(t, err)
-				return 0, failure
-			})
-			for range 2 {
-				_, err = idem.Do(t.Context(), g, halfDoneKey, nil, book)
-				require.ErrorIs(t, err, later)
-				time.Sleep(2 * time.Hour)
-			}
-			require.Equal(t, want, g.Counters().ExpiredUnresolved)
 		})
 	}
 }

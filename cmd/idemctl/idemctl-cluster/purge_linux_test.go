@@ -37,31 +37,22 @@ func TestScheduledPurge(t *testing.T) {
 	server.Run(t)
 	db := server.url("idem")
 	expired := func() string { return run(t, 0, db, "-q", "ls", "--state", "expired", "-o", "name") }
-	expire := func(key string, code int, script string) {
-		run(t, code, db, "run", "--key", key, "--retention", "1s", "--unknown-codes", "9", "--", "sh", "-c", script)
+	expire := func(key string) {
+		run(t, 0, db, "run", "--key", key, "--retention", "1s", "--", "true")
 		eventually(t, key+" to expire", func() bool { return strings.Contains(expired(), key) })
 		server.must(t, "UPDATE idem.records SET sweep_at = expires_at") // skips the delay of up to 5 minutes
 	}
 	run(t, 0, db, "run", "--key", "live", "--", "true")
 
-	expire("first", 0, "true")
-	scheduledPurge(t, 0, db)
+	expire("first")
+	scheduledPurge(t, db)
 	require.Empty(t, expired())
 
-	expire("lost", 9, "exit 9")
-	for range 2 {
-		require.Contains(t, scheduledPurge(t, 4, db), "expired unresolved: run/lost")
-	}
-	run(t, 0, db, "purge", "--expired", "--yes") // the operator
-
-	expire("second", 0, "true")
-	scheduledPurge(t, 0, db)
-	require.Empty(t, expired())
 	run(t, 0, db, "get", "run/live")
 }
 
-// scheduledPurge runs the printed command without a terminal, checks its exit code, and returns its output.
-func scheduledPurge(t *testing.T, code int, db string) string {
+// scheduledPurge runs the printed command without a terminal.
+func scheduledPurge(t *testing.T, db string) {
 	t.Helper()
 	page, err := os.ReadFile("../../../docs/cluster.md")
 	require.NoError(t, err)
@@ -70,6 +61,5 @@ func scheduledPurge(t *testing.T, code int, db string) string {
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(line, "idemctl-cluster", `"$0"`), os.Args[0])
 	cmd.Env = append(os.Environ(), "IDEM_TEST_MAIN=1", "IDEM_DB="+db)
 	out, err := cmd.CombinedOutput()
-	require.Equal(t, code, cmd.ProcessState.ExitCode(), "%v: %s", err, out)
-	return string(out)
+	require.NoError(t, err, "%s", out)
 }

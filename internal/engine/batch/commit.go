@@ -134,28 +134,6 @@ func isDense(tree pagewalk.Bucket, changes []format.Change) bool {
 	return false
 }
 
-// CommitLapses records the lapses of a batch ahead of it, because the log has no place for them. It fails only if the store is
-// poisoned: on a full disk they are reported without being recorded.
-func (b *Batch) CommitLapses() error {
-	if len(b.lapsed) == 0 {
-		return nil
-	}
-	err := b.w.Update(writer.Ordinary, func(tx *format.Tx) error {
-		for _, st := range b.lapsed {
-			if err := b.w.Lapse(tx, st.key, st.Value); err != nil {
-				return err
-			}
-		}
-		return nil
-	}, nil)
-	if b.w.Health.ReadError(err) != nil {
-		for _, st := range b.lapsed {
-			b.w.Config.Lapsed(st.key, st.Value)
-		}
-	}
-	return b.w.Health.Usable()
-}
-
 // keys returns the keys that the batch changes.
 func (b *Batch) keys() [][]byte {
 	keys := make([][]byte, len(b.order))

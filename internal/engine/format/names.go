@@ -36,8 +36,6 @@ var MetaLost = []byte("lost")
 // MetaAbandoned is present while pages that are not free may hold outdated items or index entries; see Tx.MarkAbandoned.
 var MetaAbandoned = []byte("abandoned")
 
-var metaLapses = []byte("unresolved")
-
 // Formats of the file as a whole; see docs/format.md. The first commit converts an earlier one: see Rewrite.
 const (
 	First   = 1

@@ -170,9 +170,6 @@ func (m *Merger) removeSome(keys [][]byte) (removed int, left [][]byte, err erro
 				if !item.IsRemoval(value) {
 					removed++
 					gone.Leave(m.w.Clock, value, tx.Now)
-					if err := m.w.Lapse(tx, key, value); err != nil {
-						return err
-					}
 				}
 				_, logged := l.InMemory(key) // the log has an older item
 				if err := tx.Tree.Expire(key, value, logged || inRuns(tx.Root, l.Runs, key)); err != nil {

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
-	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -44,22 +42,6 @@ func (r *Reader) Used(total format.Tally) int64 {
 		used -= in.Bytes()
 	}
 	return max(0, used)
-}
-
-// Lapses returns what the file has recorded since it was created.
-func (r *Reader) Lapses(ctx context.Context) (l format.Lapses, err error) {
-	if err := r.Health.Enter(ctx); err != nil {
-		return l, err
-	}
-	defer r.Health.Leave()
-	err = r.file.Read(func(root pagewalk.Bucket) error {
-		m, err := format.LoadMeta(root)
-		if err == nil {
-			l, err = m.Lapses()
-		}
-		return err
-	})
-	return l, r.Health.ReadError(err)
 }
 
 // LeftOpen reports whether the previous service exited without Close.

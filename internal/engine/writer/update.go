@@ -1,7 +1,6 @@
 package writer
 
 import (
-	"bytes"
 	"errors"
 	"maps"
 	"sync"
@@ -11,7 +10,6 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
-	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/memo"
 )
 
@@ -116,22 +114,4 @@ func (w *Writer) Observe(keys [][]byte, buckets []string, commit func()) {
 	} else {
 		w.Config.Observe(keys, buckets, commit)
 	}
-}
-
-// IsUnresolved reports whether Config.Unresolved selects an item.
-func (w *Writer) IsUnresolved(key, value []byte) bool {
-	return w.Config.Unresolved != nil && w.Config.Unresolved(key, value)
-}
-
-// Lapse must be called with every expired item that tx removes and that is the newest of its key.
-func (w *Writer) Lapse(tx *format.Tx, key, value []byte) error {
-	if !w.IsUnresolved(key, value) {
-		return nil
-	}
-	added, err := tx.Meta.AddLapse(format.Lapse{Key: string(key), Version: item.Version(value)}, w.Clock.Now())
-	if added {
-		key, value = bytes.Clone(key), bytes.Clone(value)
-		tx.Raw.OnCommit(func() { w.Config.Lapsed(key, value) })
-	}
-	return err
 }

@@ -8,14 +8,15 @@ import (
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
-// ExpiryNoticeDays is how long before the end of its default retention a row or a state is noted.
+// ExpiryNoticeDays is how long before the end of its five years a row or a state is noted.
 const ExpiryNoticeDays = 90
 
-// fiveYears is the least retention that counts as the default. It is five days below
-// idem.MaxRetention, because a migration shifts an expiry by the difference between two clocks.
+// fiveYears is the least retention that counts as the default of earlier releases, whose rows and
+// states keep it until their next write. It is five days below idem.MaxRetention, because a
+// migration shifts an expiry by the difference between two clocks.
 const fiveYears = 5 * 365 * 24 * time.Hour
 
-// ExpiringData counts the rows and states of one scope whose default retention is about to end.
+// ExpiringData counts the rows and states of one scope whose five years are about to end.
 type ExpiringData struct {
 	Scope     string    `json:"scope"`
 	Records   int64     `json:"records"`

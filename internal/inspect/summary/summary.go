@@ -47,7 +47,6 @@ type Summary struct {
 	Retryable   Top[Entry] `json:"retryable"`    // excludes locks
 	LateReplays Top[Entry] `json:"late_replays"` // in the last fifth of the retention
 	Stuck       Top[Entry] `json:"stuck"`
-	Unresolved  Top[Entry] `json:"expired_unresolved"` // expired and not yet removed
 
 	Attention *Attention `json:"attention"` // nil if a service omits it: see Attention.Complete
 
@@ -95,7 +94,7 @@ func New(now time.Time, limit int, history []idem.HourCounts) *Summary {
 	oldest := list(func(a, b *Entry) int { return a.StartedAt.Compare(b.StartedAt) })
 	s := &Summary{
 		At: now, States: map[string]*State{}, Hold: idem.Durations{}, calls: map[string]idem.CallCounts{}, met: map[string]bool{},
-		Attempts: Attempts{At: now}, Retryable: oldest, Stuck: oldest, Unresolved: oldest,
+		Attempts: Attempts{At: now}, Retryable: oldest, Stuck: oldest,
 		Attention:   newAttention(limit),
 		lastDay:     lastDay(now, history),
 		failing:     map[string]uint64{},
@@ -129,7 +128,7 @@ func (s *Summary) Query() idem.Query {
 
 func (s *Summary) lists() []*Top[Entry] {
 	return []*Top[Entry]{
-		&s.Largest, &s.Replayed, &s.Suspects, &s.Interrupted, &s.Retryable, &s.LateReplays, &s.Stuck, &s.Unresolved,
+		&s.Largest, &s.Replayed, &s.Suspects, &s.Interrupted, &s.Retryable, &s.LateReplays, &s.Stuck,
 		&s.Attention.Steps.Forward, &s.Attention.Steps.Undoing,
 	}
 }

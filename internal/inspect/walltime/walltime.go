@@ -84,7 +84,7 @@ func (o Offset) ConvertText(texts ...*string) {
 
 // Info converts the store times of a description, except Now. Its other times are dates already.
 func (o Offset) Info(info idem.BoltInfo) idem.BoltInfo {
-	o.Convert(&info.GraceUntil, &info.ExpiredUnresolved.LastAt)
+	o.Convert(&info.GraceUntil)
 	return info
 }
 

@@ -102,9 +102,6 @@ func (a *App) openServer(ctx context.Context, c ServerConfig) (*serverStore, err
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	a.server = &serverStore{Server: s, name: name, disconnect: sync.OnceFunc(func() {
-		if r, ok := s.(idem.ExpiryReporter); ok {
-			a.warnUnresolved(r)
-		}
 		_ = s.Close() // every write is already acknowledged
 		disconnect()
 	})}

@@ -1,48 +1,13 @@
 package cli_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/engine"
 )
-
-func TestUnresolvedExpiryIsShownBeforeItsRemoval(t *testing.T) {
-	m := newMachine(t)
-	m.virtually(func() {
-		g := m.open(idem.Open, 0)
-		call := func(id string, retention time.Duration, failure error) {
-			_, err := idem.Do(m.t.Context(), g, idem.Key{Scope: "pay", ID: id}, nil,
-				func(context.Context, *idem.Attempt) (int, error) { return 1, failure }, idem.WithRetention(retention))
-			require.ErrorIs(m.t, err, failure)
-		}
-		flush := func() { require.NoError(m.t, g.Store().(*idem.BoltStore).Transfer().(*engine.DB).Flush(m.t.Context())) }
-		for i := range 200 {
-			call(fmt.Sprint("before-", i), 100*time.Hour, nil)
-		}
-		flush()
-		for i := range 50 {
-			call(fmt.Sprint("same-run-", i), 100*time.Hour, nil)
-		}
-		call("lost", time.Hour, idem.Unknown(errors.New("timeout")))
-		flush()
-
-		for removed, wait := range []time.Duration{time.Hour + tick, 24 * time.Hour} {
-			m.sleep(wait)
-			require.EqualValues(m.t, removed, g.Counters().ExpiredUnresolved)
-			for _, command := range []string{"doctor", "report"} {
-				require.Contains(m.t, m.idemctl(nil, "", command).out, "1 interrupted key expired unresolved: pay/lost\n", command)
-			}
-		}
-	})
-}
 
 func TestImportsRemoveExpiredRecords(t *testing.T) {
 	const keys = 400

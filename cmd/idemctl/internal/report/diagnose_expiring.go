@@ -11,7 +11,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
-// diagnoseExpiringData reports the rows and states whose default retention is about to end. Each
+// diagnoseExpiringData reports the rows and states whose five years are about to end. Each
 // command names a scope, because other scopes may be meant to expire. It covers the whole scope,
 // because the next oldest row would otherwise bring the note back.
 func diagnoseExpiringData(a *app.App, f *findings, s *statistics) {
@@ -32,7 +32,7 @@ func diagnoseExpiringData(a *app.App, f *findings, s *statistics) {
 	}
 	seen := fmt.Sprintf("Table rows or state machines expire within %d days: %s", summary.ExpiryNoticeDays, firstFew(named, scopes.Count))
 	f.add(severityNote, "expiring-data", seen, advice{
-		why: "By default, they are kept for five years after their last write. " +
+		why: "They were stored for five years, which was the default of earlier releases. " +
 			"A row is then gone and can be inserted again, and a state machine can start again.",
 		fix: fix, commands: commands,
 	})

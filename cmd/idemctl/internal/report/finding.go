@@ -56,7 +56,6 @@ func diagnose(a *app.App, s *statistics) []finding {
 	diagnoseReruns(a, &f, s)
 	diagnoseBatches(a, &f, s)
 	diagnoseFailingScopes(a, &f, s)
-	diagnoseUnresolved(&f, s)
 	diagnoseExpiringData(a, &f, s)
 	diagnoseClients(a, &f, s)
 	if s.narrowed() {
