@@ -74,6 +74,9 @@
 // The input must be the same in every retry. [WithIgnoreFields] and
 // [WithCompareFields] limit the comparison to some of its fields.
 //
+// Inputs are compared, and results stored, as JSON. A type of which JSON would lose a part,
+// such as an unexported field, gets [ErrInvalidInput] before the work; see [WithLossyJSON].
+//
 // # What a duplicate gets
 //
 // [Do] writes a Processing record before the function runs and a final record
@@ -99,13 +102,9 @@
 // error means that nothing happened: the key is released and a retry runs
 // ([WithKeepFailure] leaves the error visible meanwhile), resuming after any
 // finished [Step]. An error that leaves the outcome open ([Unknown], an ended
-// context, a network timeout, a panic) makes the record Interrupted, because a
-// timeout from a payment provider does not mean "not charged". [Retryable] and
-// [WithClassifier] change how an error is classified.
-//
-// A lost connection is a plain error, although the server may have done the work.
-// Pass [Attempt.ChildKey] to a server that deduplicates, and otherwise use
-// idemhttp.Send or [Unknown]; see docs/library.md#calling-a-server.
+// context, a network timeout, a lost connection, a killed command, a panic) makes
+// the record Interrupted, because a timeout from a payment provider does not mean
+// "not charged". [Retryable] and [WithClassifier] change how an error is classified.
 //
 // # Interrupted attempts
 //
@@ -115,8 +114,8 @@
 // OpenShared. What then happens is chosen per operation with
 // [Policy.OnInterrupted] or [WithRecovery]: [FailClosed] reports
 // [*InterruptedError] until the key is resolved, with idemctl resolve or
-// [Guard.Settle], or expires; [Rerun] runs again; [Reconcile] queries the
-// external system.
+// [Guard.Settle]; [Rerun] runs again; [Reconcile] queries the external system.
+// An unresolved record stays for at least 90 days after the last call that it blocked.
 //
 // # Lease and retention
 //
