@@ -83,7 +83,7 @@ func run(ctx context.Context) error {
 	// The bill and the mark that the message was handled commit together.
 	consumer := []kgo.Opt{kgo.SeedBrokers(brokers...), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")}
 	return idemkafka.Consume(ctx, consumer, func(ctx context.Context, id string, r *kgo.Record) error {
-		outcome, err := billing.Handle(ctx, id, func(_ context.Context, tx *idem.Tx) error {
+		outcome, err := billing.Handle(ctx, id, func(ctx context.Context, tx *idem.Tx) error {
 			return tx.Bucket("bills").Put([]byte(id), r.Value)
 		})
 		fmt.Println(id, outcome, err)

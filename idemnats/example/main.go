@@ -98,7 +98,7 @@ func run(ctx context.Context) error {
 
 	// The bill and the mark that the message was handled commit together.
 	return idemnats.Consume(ctx, consumer, func(ctx context.Context, id string, msg jetstream.Msg) error {
-		outcome, err := billing.Handle(ctx, id, func(_ context.Context, tx *idem.Tx) error {
+		outcome, err := billing.Handle(ctx, id, func(ctx context.Context, tx *idem.Tx) error {
 			if _, err := strconv.Atoi(string(msg.Data())); err != nil {
 				return idem.Permanent(err) // a malformed amount becomes a dead letter
 			}

@@ -64,7 +64,7 @@ func run(ctx context.Context) (err error) {
 	// The bill and the mark that the message was handled commit together.
 	router.AddConsumerHandler("billing", "orders", broker, func(msg *message.Message) error {
 		id := idemwatermill.ID(msg)
-		outcome, err := billing.Handle(msg.Context(), id, func(_ context.Context, tx *idem.Tx) error {
+		outcome, err := billing.Handle(msg.Context(), id, func(ctx context.Context, tx *idem.Tx) error {
 			return tx.Bucket("bills").Put([]byte(id), msg.Payload)
 		})
 		fmt.Println(id, outcome, err)
