@@ -2,10 +2,12 @@ package idemconnect
 
 import (
 	"context"
+	"io"
 	"maps"
 
 	"connectrpc.com/connect"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/idemrpc"
 	"github.com/idembolt/idem/internal/protocol/reqheader"
@@ -34,6 +36,7 @@ func WithKey(ctx context.Context, key string) context.Context { return idemrpc.W
 //
 // If the key is random, CodeDeadlineExceeded and CodeCanceled also match the corresponding context errors. A guarded
 // function that returns one is then interrupted, because running it again would send another key.
+// For the same reason, any error matches io.ErrUnexpectedEOF once a try has broken off or timed out.
 func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 	return func(ctx context.Context, request connect.AnyRequest) (reply connect.AnyResponse, err error) {
 		if !request.Spec().IsClient {
@@ -57,14 +60,18 @@ func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		if len(header) > 0 {
 			registerKey(request.Header())
 		}
+		lost := false
 		err = c.rpc.Try(ctx, func() error {
 			reply, err = next(ctx, request)
+			lost = lost || err != nil && ctx.Err() == nil && idem.Classify(err) == idem.OutcomeUnknown
 			return withSingleMeta(err)
 		})
 		if key := addedKeyOf(request.Header()); key != nil {
 			key.finish(request, err)
 			if !given {
-				err = withContextError(err)
+				if err = withContextError(err); err != nil && lost {
+					err = alsoMatching(err, io.ErrUnexpectedEOF)
+				}
 			}
 		}
 		return reply, err

@@ -21,17 +21,17 @@ func withContextError(err error) error {
 	}
 }
 
-// alsoMatching returns an error like err that also matches contextErr. A *connect.Error keeps its type, which programs assert.
-func alsoMatching(err, contextErr error) error {
+// alsoMatching returns an error like err that also matches reason. A *connect.Error keeps its type, which programs assert.
+func alsoMatching(err, reason error) error {
 	original, ok := err.(*connect.Error) //nolint:errorlint // another interceptor's wrapper must be kept
 	if !ok {
-		return &cutOffError{err.Error(), err, contextErr}
+		return &cutOffError{err.Error(), err, reason}
 	}
 	newError := connect.NewError
 	if connect.IsWireError(original) {
 		newError = connect.NewWireError
 	}
-	matching := newError(original.Code(), &cutOffError{original.Message(), original, contextErr})
+	matching := newError(original.Code(), &cutOffError{original.Message(), original, reason})
 	maps.Copy(matching.Meta(), original.Meta())
 	for _, detail := range original.Details() {
 		matching.AddDetail(detail)
@@ -39,15 +39,15 @@ func alsoMatching(err, contextErr error) error {
 	return matching
 }
 
-// cutOffError wraps err and also matches contextErr. It is a net.Error, so that a guard disregards the mark of a context's cause
+// cutOffError wraps err and also matches reason. It is a net.Error, so that a guard disregards the mark of a context's cause
 // within it.
 type cutOffError struct {
-	message         string
-	err, contextErr error
+	message     string
+	err, reason error
 }
 
 func (e *cutOffError) Error() string        { return e.message }
 func (e *cutOffError) Unwrap() error        { return e.err }
-func (e *cutOffError) Is(target error) bool { return target == e.contextErr }
+func (e *cutOffError) Is(target error) bool { return target == e.reason }
 func (e *cutOffError) Timeout() bool        { return e.Is(context.DeadlineExceeded) }
 func (e *cutOffError) Temporary() bool      { return e.Timeout() }

@@ -20,12 +20,12 @@ func withContextError(err error) error {
 	}
 }
 
-// cutOffError is err, except that it also matches contextErr.
-type cutOffError struct{ err, contextErr error }
+// cutOffError is err, except that it also matches reason.
+type cutOffError struct{ err, reason error }
 
 func (e *cutOffError) Error() string        { return e.err.Error() }
 func (e *cutOffError) Unwrap() error        { return e.err }
-func (e *cutOffError) Is(target error) bool { return target == e.contextErr }
+func (e *cutOffError) Is(target error) bool { return target == e.reason }
 
 // GRPCStatus preserves the message, which status.FromError would replace with the whole text of a wrapped error.
 func (e *cutOffError) GRPCStatus() *status.Status { return status.Convert(e.err) }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/broken"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 	"github.com/idembolt/idem/internal/protocol/reqheader"
 )
@@ -252,7 +253,9 @@ func (s *Server) classify(err error) idem.Outcome {
 			return outcome
 		}
 	}
-	if outcome := idem.Classify(err); outcome != idem.OutcomeNothing {
+	// A broken exchange does not override the handler's code: INVALID_ARGUMENT may wrap the
+	// io.ErrUnexpectedEOF of a truncated document in the request.
+	if outcome := idem.Classify(broken.Disregard(err)); outcome != idem.OutcomeNothing {
 		return outcome
 	}
 	st := s.statusOf(err)
@@ -267,7 +270,7 @@ func (s *Server) classify(err error) idem.Outcome {
 	case code.Code_CANCELLED, code.Code_DEADLINE_EXCEEDED:
 		return idem.OutcomeUnknown
 	case code.Code_UNKNOWN, code.Code_INTERNAL, code.Code_DATA_LOSS:
-		if !s.failsClosed {
+		if !s.failsClosed || idem.Classify(err) == idem.OutcomeUnknown {
 			return idem.OutcomeUnknown
 		}
 	}
