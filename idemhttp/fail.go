@@ -7,9 +7,9 @@ import (
 
 // Fail tells the middleware how the handler's work has failed where the status of its response does
 // not. idem.Classify judges the error, not the guard's classifier: a plain one means that nothing
-// was done, so that a retry runs the handler again; idem.Unknown(err) or a timeout that nobody
-// knows; idem.Permanent(err) that the response is final, whatever its status. The client gets the
-// handler's response in each case.
+// was done, so that a retry runs the handler again; idem.Unknown(err), a timeout or a broken
+// exchange that nobody knows; idem.Permanent(err) that the response is final, whatever its status.
+// The client gets the handler's response in each case.
 //
 // The context is that of the handler's request, or one made from it. A later call
 // replaces an earlier one, and a nil error takes it back. Fail reports false, and

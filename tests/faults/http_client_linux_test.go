@@ -21,6 +21,7 @@ type overHTTP struct {
 	scheme string
 	reused bool // an earlier request has opened the connection
 	proxy  func(*testing.T, *site) *url.URL
+	plain  bool // the function returns the client's error without a mark
 }
 
 func (o overHTTP) start(t *testing.T, s *site) func() outcome {
@@ -39,7 +40,12 @@ func (o overHTTP) start(t *testing.T, s *site) func() outcome {
 		trace.GotConn = func(conn httptrace.GotConnInfo) { assert.True(t, conn.Reused, "the connection is reused") }
 	}
 	return guarded(t, s, func(ctx context.Context) error {
-		_, err := idemhttp.Send(httptrace.WithClientTrace(ctx, trace), func(ctx context.Context) ([]byte, error) {
+		ctx = httptrace.WithClientTrace(ctx, trace)
+		if o.plain {
+			_, err := post(ctx, s, client, origin+"/charge")
+			return err
+		}
+		_, err := idemhttp.Send(ctx, func(ctx context.Context) ([]byte, error) {
 			return post(ctx, s, client, origin+"/charge")
 		})
 		return err

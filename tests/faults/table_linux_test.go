@@ -99,12 +99,25 @@ func anyProtocol(f fault) bool  { return f.phase != responding }
 // ofCommand omits causes, which need a context.
 func ofCommand(f fault) bool { return f.cause == nil }
 
+// evident selects the faults that idem recognizes in an unmarked error of net/http. The others look
+// like an answer, a refused connection or the function's own error, and need idemhttp.Send.
+func evident(f fault) bool {
+	return f.cause == nil && f.garbage == "" && f.keep == 0 && (anyProtocol(f) || f.inBody || f.name == "aborted handler")
+}
+
+func evidentAfterEffect(f fault) bool { return evident(f) && afterEffect(f) }
+
 func TestNoEffectHappensTwice(t *testing.T) {
 	for _, c := range []client{
 		{name: "HTTP1", start: overHTTP{scheme: "http"}.start, meets: all, retries: whileDialing},
 		{name: "HTTP1 reused", start: overHTTP{scheme: "http", reused: true}.start, meets: afterDialing, retries: none},
 		{name: "HTTP2", start: overHTTP{scheme: "https"}.start, meets: all, retries: beforeEffect},
 		{name: "HTTP2 reused", start: overHTTP{scheme: "https", reused: true}.start, meets: afterEffect, retries: none},
+		// Without Send, a failed TLS handshake cannot be told from a lost answer.
+		{name: "plain HTTP1", start: overHTTP{scheme: "http", plain: true}.start, meets: evident, retries: refused},
+		{name: "plain HTTP1 reused", start: overHTTP{scheme: "http", plain: true, reused: true}.start, meets: evidentAfterEffect, retries: none},
+		{name: "plain HTTP2", start: overHTTP{scheme: "https", plain: true}.start, meets: evident, retries: refused},
+		{name: "plain HTTP2 reused", start: overHTTP{scheme: "https", plain: true, reused: true}.start, meets: evidentAfterEffect, retries: none},
 		{name: "guide HTTP", start: guide{scheme: "http"}.start, meets: all, retries: whileDialing, statusOnly: true},
 		{name: "guide HTTPS", start: guide{scheme: "https"}.start, meets: all, retries: beforeEffect, statusOnly: true},
 		{name: "guide HTTPS used", start: guide{scheme: "https", used: true}.start, meets: afterDialing, retries: beforeEffect, statusOnly: true},
