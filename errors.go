@@ -192,12 +192,16 @@ func (e *InProgressError) Is(target error) bool { return target == ErrInProgress
 // content.
 type MismatchError struct {
 	Record Record
-	// Parts are the names of the parts of the input that differ, sorted.
+	// Parts are the names of the parts of the input that differ, sorted. For a row, a state, a
+	// token, a lock or a debounce record, which never answers a call, the only part is "kind".
 	Parts []string
 }
 
 // Error says it in one line.
 func (e *MismatchError) Error() string {
+	if !StandsForWork(e.Record.BuiltinKind()) {
+		return fmt.Sprintf("%q holds a record of kind %q, which is no idempotency key: use another scope", e.Record.Key.String(), e.Record.Kind)
+	}
 	return fmt.Sprintf("%q was used with different input: %q", e.Record.Key.String(), e.Parts)
 }
 
