@@ -25,6 +25,7 @@ var errorCodes = []struct {
 	{"invalid_input", idem.ErrInvalidInput, http.StatusBadRequest},
 	{"invalid_policy", idem.ErrInvalidPolicy, http.StatusBadRequest},
 	{"not_parked", outbox.ErrNotParked, http.StatusNotFound},
+	{"not_waiting", outbox.ErrNotWaiting, http.StatusNotFound},
 	{"invalid_event", outbox.ErrInvalidEvent, http.StatusConflict},
 	{"invalid_bucket", outbox.ErrInvalidConfig, http.StatusBadRequest},
 	{"full", idem.ErrFull, http.StatusInsufficientStorage},

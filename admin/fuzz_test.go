@@ -172,6 +172,7 @@ func FuzzAPI(f *testing.F) {
 		{"GET", "/v1/outbox", "parked=true&limit=1&after=1.MQ", ""},
 		{"POST", "/v1/outbox/retry", "id=1", ""},
 		{"POST", "/v1/outbox/drop", "bucket=orders&id=1", ""},
+		{"POST", "/v1/outbox/drop-waiting", "id=1&number=1", ""},
 		{"GET", "/v1//../v1/records", "", ""},
 		{"BREW", "*", "%zz;", ""},
 	} {

@@ -95,6 +95,7 @@ func New(g *idem.Guard, c Config) *Handler {
 	h.read("GET /v1/outbox", h.ofOutboxes(outboxEvents))
 	h.change("POST /v1/outbox/retry", h.ofOutboxes(retryEvent))
 	h.change("POST /v1/outbox/drop", h.ofOutboxes(dropEvent))
+	h.change("POST /v1/outbox/drop-waiting", h.ofOutboxes(dropWaitingEvent))
 	h.readAll("GET /v1/check", h.check)
 	h.readAll("GET /v1/summary", h.summary)
 	h.mux.HandleFunc("GET /v1/events", h.events)

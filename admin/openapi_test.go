@@ -158,6 +158,8 @@ func TestOpenAPI(t *testing.T) {
 		{"get", "/v1/outbox", "bucket=mails", ""},
 		{"post", "/v1/outbox/drop", "bucket=mails&id=e-2", ""},
 		{"post", "/v1/outbox/drop", "bucket=mails&id=e-2", ""},
+		{"post", "/v1/outbox/drop-waiting", "bucket=mails&id=e-1&number=3", ""},
+		{"post", "/v1/outbox/drop-waiting", "bucket=mails&id=e-1&number=3", ""},
 		{"get", "/v1/snapshot", "", ""},
 		{"post", "/v1/compact", "", ""},
 		{"get", "/v1/transfer", "partial=true", ""},

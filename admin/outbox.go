@@ -21,6 +21,8 @@ type Outboxes interface {
 	// RetryEvent and DropEvent are those of outbox.Outbox.
 	RetryEvent(ctx context.Context, bucket, id string) error
 	DropEvent(ctx context.Context, bucket, id string) error
+	// DropWaitingEvent is [outbox.Outbox.DropWaiting].
+	DropWaitingEvent(ctx context.Context, bucket, id string, number uint64) error
 }
 
 // OutboxStats is an outbox.Stats in JSON.
@@ -43,8 +45,8 @@ type OutboxEvent struct {
 	Type          *string    `json:"type"`
 	CreatedAt     *time.Time `json:"created_at"`
 	TraceID       *string    `json:"trace_id"`
-	Attempts      int        `json:"attempts"` // that have failed
-	Error         *string    `json:"error"`    // of the last one
+	Attempts      int        `json:"attempts"` // failures that count towards parking
+	Error         *string    `json:"error"`    // see outbox.Entry.LastError
 	ParkedAt      *time.Time `json:"parked_at"`
 	PayloadBytes  int        `json:"payload_bytes"`
 	HeaderNames   []string   `json:"header_names"`

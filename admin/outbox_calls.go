@@ -41,6 +41,15 @@ func dropEvent(r *http.Request, o Outboxes) (any, error) {
 	return struct{}{}, o.DropEvent(r.Context(), r.URL.Query().Get("bucket"), r.URL.Query().Get("id"))
 }
 
+func dropWaitingEvent(r *http.Request, o Outboxes) (any, error) {
+	form := r.URL.Query()
+	number, err := strconv.ParseUint(form.Get("number"), 10, 64)
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "invalid_parameter", "number must be that of a waiting event, as v1/outbox lists it")
+	}
+	return struct{}{}, o.DropWaitingEvent(r.Context(), form.Get("bucket"), form.Get("id"), number)
+}
+
 var _ Outboxes = (*Client)(nil)
 
 // OutboxStats implements Outboxes.
@@ -70,4 +79,11 @@ func (c *Client) RetryEvent(ctx context.Context, bucket, id string) error {
 // DropEvent implements Outboxes. See RetryEvent.
 func (c *Client) DropEvent(ctx context.Context, bucket, id string) error {
 	return c.call(ctx, http.MethodPost, "v1/outbox/drop", url.Values{"bucket": {bucket}, "id": {id}}, nil, &struct{}{})
+}
+
+// DropWaitingEvent implements Outboxes. Calling it again is safe, because no other event gets the
+// same number.
+func (c *Client) DropWaitingEvent(ctx context.Context, bucket, id string, number uint64) error {
+	query := url.Values{"bucket": {bucket}, "id": {id}, "number": {strconv.FormatUint(number, 10)}}
+	return c.call(ctx, http.MethodPost, "v1/outbox/drop-waiting", query, nil, &struct{}{})
 }

@@ -164,6 +164,14 @@ func (k keptOutboxes) DropEvent(ctx context.Context, bucket, id string) error {
 	return o.Drop(ctx, id)
 }
 
+func (k keptOutboxes) DropWaitingEvent(ctx context.Context, bucket, id string, number uint64) error {
+	o, err := k.open(ctx, bucket)
+	if err != nil {
+		return err
+	}
+	return o.DropWaiting(ctx, id, number)
+}
+
 // position is where a list goes on behind an event: its number, and the id of a parked one.
 func position(e *outbox.Entry, parked bool) string {
 	text := strconv.FormatUint(e.Number, 10)

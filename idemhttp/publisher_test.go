@@ -43,6 +43,8 @@ func eventSender(t *testing.T, c idemhttp.PublisherConfig) func(outbox.Event) st
 				return
 			}
 			require.NotContains(t, f.Text, "SECRET")
+			require.Equal(t, !f.Unavailable, f.Counted)
+			require.False(t, outbox.Settings{MaxAttempts: 2}.Parks(f, 1))
 			result = "fails"
 			if f.Unavailable {
 				result = "waits"

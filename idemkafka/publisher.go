@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/idembolt/idem/internal/rejection"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -32,7 +33,7 @@ func Publisher(client *kgo.Client, topic func(outbox.Event) string) func(context
 		if err != nil && !refused(err) {
 			return outbox.Unavailable(err)
 		}
-		return err
+		return rejection.Mark(err)
 	}
 }
 

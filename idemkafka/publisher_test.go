@@ -36,6 +36,7 @@ func TestPublisherErrors(t *testing.T) {
 		publish := idemkafka.Publisher(client, func(outbox.Event) string { return topic })
 		outbox.Settings{}.Attempt(ctx, publish, outbox.Event{ID: "e-1", AggregateID: "o-1", Payload: make([]byte, payload)}, func(f *outbox.Failure) { failure = f })
 		require.NotNil(t, failure)
+		require.Equal(t, !failure.Unavailable, failure.Counted)
 		return failure.Unavailable
 	}
 	require.False(t, unavailable("orders", 5000, time.Minute), "too large")

@@ -60,6 +60,7 @@ func TestPublisherErrors(t *testing.T) {
 		var failure *outbox.Failure
 		outbox.Settings{}.Attempt(t.Context(), publish, e, func(f *outbox.Failure) { failure = f })
 		require.NotNil(t, failure)
+		require.Equal(t, !failure.Unavailable, failure.Counted)
 		return failure.Unavailable
 	}
 	for name, change := range map[string]func(*outbox.Event){

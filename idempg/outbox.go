@@ -220,6 +220,7 @@ func (o *Outbox) Retry(ctx context.Context, id string) error {
 }
 
 // Drop removes a parked event for good. It returns outbox.ErrNotParked if there is none of this id.
+// It never removes an event that waits: see [Outbox.DropWaiting].
 func (o *Outbox) Drop(ctx context.Context, id string) error {
 	return o.unpark(ctx, "drop", id, func(ctx context.Context, tx pgx.Tx) (int64, error) {
 		tag, err := tx.Exec(ctx, o.sql.drop, id)

@@ -3,6 +3,7 @@ package idempg
 // outboxStatements are the texts of what an outbox and its relay run, for one schema.
 type outboxStatements struct {
 	add, list, listParked, stats, used, lockParked, retry, drop  string
+	lockWaiting, dropWaiting                                     string
 	register, sweep, leave, listen                               string
 	heads, take, load, suspect, remove, keep, fail, free, expire string
 }
@@ -55,6 +56,12 @@ UPDATE idem.outbox SET number = nextval(pg_get_serial_sequence('idem.outbox', 'n
 	attempts = 0, outages = 0, last_error = NULL, retry_at = NULL, suspect = false, parked_at = NULL
 FROM told WHERE id = $1::text AND parked_at IS NOT NULL`,
 		drop: `DELETE FROM idem.outbox WHERE id = $1::text AND parked_at IS NOT NULL`,
+
+		// A relay holds this lock as long as it has events of the aggregate in memory.
+		lockWaiting: `SELECT pg_advisory_xact_lock(` + aggregateLock("outbox_relays") + `) FROM idem.outbox
+WHERE` + waiting + `AND id = $1::text AND number = $2::bigint`,
+		dropWaiting: `WITH told AS MATERIALIZED (SELECT pg_notify($3::text, ''))
+DELETE FROM idem.outbox USING told WHERE` + waiting + `AND id = $1::text AND number = $2::bigint`,
 
 		register: `WITH alone AS MATERIALIZED (SELECT pg_advisory_lock($1::bigint))
 INSERT INTO idem.outbox_relays (id) SELECT $1::bigint FROM alone`,
@@ -133,7 +140,7 @@ WHERE o.number = f.number AND` + waiting,
 	}
 	for _, text := range []*string{
 		&s.add, &s.list, &s.listParked, &s.stats, &s.used, &s.lockParked, &s.retry, &s.drop, &s.register, &s.sweep, &s.leave, &s.listen,
-		&s.heads, &s.take, &s.load, &s.suspect, &s.remove, &s.keep, &s.fail, &s.free, &s.expire,
+		&s.lockWaiting, &s.dropWaiting, &s.heads, &s.take, &s.load, &s.suspect, &s.remove, &s.keep, &s.fail, &s.free, &s.expire,
 	} {
 		*text = inSchema(schema, *text)
 	}

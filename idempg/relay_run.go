@@ -152,9 +152,13 @@ func (r *relayRun) takeResults() {
 			f.outages++
 			r.failures = append(r.failures, f)
 		default:
-			f.pause = r.settings.Backoff(f.attempts)
-			f.attempts++
-			f.text, f.parked = res.failure.Text, r.settings.IsPoison(f.attempts)
+			count := &f.outages
+			if res.failure.Counted {
+				count = &f.attempts
+			}
+			f.pause = r.settings.Backoff(*count)
+			*count++
+			f.text, f.parked = res.failure.Text, r.settings.Parks(res.failure, f.attempts)
 			r.failures = append(r.failures, f)
 			r.failed++
 		}

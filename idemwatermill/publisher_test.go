@@ -9,6 +9,7 @@ import (
 	"github.com/ThreeDotsLabs/watermill/pubsub/gochannel"
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemwatermill"
 	"github.com/idembolt/idem/outbox"
 )
@@ -49,10 +50,12 @@ func TestPublisherErrors(t *testing.T) {
 		{errTooLarge, nil, true},
 		{errTooLarge, refused, false},
 		{errHandler, refused, true},
+		{idem.Permanent(errTooLarge), nil, true},
+		{idem.Permanent(errTooLarge), refused, false},
 	} {
 		var failure *outbox.Failure
 		publish := idemwatermill.Publisher(refusing{tt.err}, topic, tt.refused)
 		outbox.Settings{}.Attempt(t.Context(), publish, outbox.Event{ID: "e-1"}, func(f *outbox.Failure) { failure = f })
-		require.Equal(t, &outbox.Failure{Text: tt.err.Error(), Unavailable: tt.unavailable}, failure)
+		require.Equal(t, &outbox.Failure{Text: tt.err.Error(), Unavailable: tt.unavailable, Counted: !tt.unavailable}, failure)
 	}
 }

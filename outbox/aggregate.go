@@ -24,7 +24,7 @@ type aggregate struct {
 
 	unmarked int // published, and not yet removed from the file
 
-	outages int // unavailable in a row
+	outages int // failures in a row that were not counted
 	due     time.Time
 	bare    bool // it waits, and nothing of it is kept but where it stands
 }

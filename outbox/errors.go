@@ -18,11 +18,14 @@ var (
 	ErrAbandoned = errors.New("a publisher did not return")
 	// ErrNotParked is returned by Retry and Drop when no parked event has the id.
 	ErrNotParked = errors.New("no parked event has this id")
+	// ErrNotWaiting is returned by DropWaiting when no waiting event has the id and the number.
+	ErrNotWaiting = errors.New("no waiting event has this id and number")
 )
 
 // Unavailable marks a publisher's error as one that is not the event's fault: the
 // broker cannot be reached. The attempt does not count towards WithMaxAttempts, so
-// an outage parks nothing. Unavailable(nil) is nil.
+// an outage parks nothing. Without that option an unmarked error parks nothing either.
+// Unavailable(nil) is nil.
 func Unavailable(err error) error {
 	if err == nil {
 		return nil

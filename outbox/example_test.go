@@ -92,7 +92,7 @@ func ExampleRelay_Run() {
 	relay, err := outbox.NewRelay(events, func(_ context.Context, e outbox.Event) error {
 		if brokerDown {
 			brokerDown = false
-			return outbox.Unavailable(errors.New("connection refused")) // tried again, not counted
+			return errors.New("connection refused") // tried again, in order
 		}
 		fmt.Println("publish", e.Type)
 		if e.Type == "OrderPaid" {
@@ -143,12 +143,12 @@ func ExampleOutbox_Retry() {
 		defer stop()
 		relay, err := outbox.NewRelay(events, func(_ context.Context, e outbox.Event) error {
 			if e.ID == "e-1" && !mended {
-				return errors.New("unknown type") // for an outage, return outbox.Unavailable(err)
+				return idem.Permanent(errors.New("unknown type"))
 			}
 			fmt.Println("publish", e.ID)
 			stop() // there is no more
 			return nil
-		}, outbox.WithMaxAttempts(1))
+		})
 		if err != nil {
 			log.Fatal(err)
 		}

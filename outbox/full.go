@@ -48,15 +48,13 @@ func (s *session) write(ctx context.Context, m *marks) error {
 		}
 		s.settings.Warn(ctx, "outbox: the relay has no space to record failures or park events", "", err.Error())
 		m.notes, m.parked, m.unparked = nil, nil, m.parked
-		m.state.undoParking(len(m.unparked))
 	}
 	return s.writeRemovals(ctx, m)
 }
 
 // writeWithFailures commits all of the marks. It shortens their errors before it uses the reserve.
 func (s *session) writeWithFailures(ctx context.Context, m *marks) error {
-	stage := func(tx *idem.Tx) error { return s.stage(tx, m) }
-	if err := s.outbox.store.Update(ctx, stage); !errors.Is(err, idem.ErrFull) {
+	if err := s.commit(ctx, s.outbox.store.Update, m); !errors.Is(err, idem.ErrFull) {
 		return err
 	}
 	for number, note := range m.notes {
@@ -67,7 +65,7 @@ func (s *session) writeWithFailures(ctx context.Context, m *marks) error {
 		e := &m.parked[i].entry
 		e.LastError = shorten(e.LastError)
 	}
-	return s.outbox.maintain(ctx, stage)
+	return s.commit(ctx, s.outbox.maintain, m)
 }
 
 func shorten(failure string) string { return fmt.Sprintf("%.*s", shortError, failure) }
@@ -78,24 +76,17 @@ func (s *session) writeRemovals(ctx context.Context, m *marks) error {
 	for count := len(m.done); ; {
 		left := m.done[m.removed:]
 		count = min(count, len(left))
-		later := uint64(len(left) - count)
-		part := marks{done: left[:count], list: m.list, state: m.state}
-		part.state.Removed -= later
-		part.state.Published -= later
-		err := s.outbox.maintain(ctx, func(tx *idem.Tx) error { return s.stage(tx, &part) })
+		part := marks{done: left[:count], failed: m.failed, list: m.list, frontier: m.frontier, state: m.state}
+		err := s.commit(ctx, s.outbox.maintain, &part)
+		m.state = part.state
 		switch {
 		case errors.Is(err, idem.ErrFull) && count > 1:
 			count /= 2
-		case err != nil || later == 0:
+		case err != nil || count == len(left):
 			return err
 		default:
 			m.removed += count
+			m.failed = 0
 		}
 	}
-}
-
-// undoParking takes back the count of events that found no space among the parked ones.
-func (r *relayState) undoParking(events int) {
-	r.Removed -= uint64(events)
-	r.Parked -= uint64(events)
 }

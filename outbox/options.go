@@ -44,15 +44,20 @@ func WithWorkers(n int) RelayOption { return func(r *Relay) { r.settings.Workers
 // shortest after the first failure, twice as long after each further one, at most
 // longest, and each time a random part of up to half of it less. At least a
 // millisecond. The defaults are DefaultMinBackoff and DefaultMaxBackoff, with which
-// an event is parked after some five minutes.
+// ten attempts take some five minutes.
 func WithBackoff(shortest, longest time.Duration) RelayOption {
 	return func(r *Relay) { r.settings.MinBackoff, r.settings.MaxBackoff = shortest, longest }
 }
 
-// WithMaxAttempts sets after how many failed attempts an event is parked. 0 parks
-// none: the aggregate of a failing event waits until it succeeds. The default is
-// DefaultMaxAttempts. Errors that are marked [Unavailable] do not count.
-func WithMaxAttempts(n int) RelayOption { return func(r *Relay) { r.settings.MaxAttempts = n } }
+// WithMaxAttempts parks an event after n failed attempts, whatever their errors, except those
+// marked [Unavailable]. 0 parks none, not even on [idem.Permanent]: the aggregate of a failing
+// event waits until it succeeds or is dropped.
+//
+// Without this option the limit is DefaultMaxAttempts, and a relay counts only panics, crashes and
+// the rejections of idem's own publishers. A consumer counts every failure either way.
+func WithMaxAttempts(n int) RelayOption {
+	return func(r *Relay) { r.settings.MaxAttempts, r.settings.countsAll = n, true }
+}
 
 // WithGrace sets how long publishes that run may go on when Run is to stop. After
 // that their contexts end. The default is DefaultGrace; 0 ends them at once.
@@ -73,7 +78,8 @@ type Relay struct {
 // payload or headers. Its context has the values of Run's and ends when Run has to
 // stop and the grace period is over. Errors match ErrInvalidConfig.
 //
-// publish must mark an outage with [Unavailable], as idemhttp.Publisher does.
+// An error marked with [idem.Permanent] parks the event instead, and its aggregate continues
+// without it. So does the stored failure of a guarded call.
 func NewRelay(o *Outbox, publish func(context.Context, Event) error, opts ...RelayOption) (*Relay, error) {
 	r := &Relay{outbox: o, publish: publish, limits: defaultLimits}
 	if o == nil || publish == nil {

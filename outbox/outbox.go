@@ -99,6 +99,7 @@ type Inspector interface {
 	ListParked(ctx context.Context, after Entry, limit int) ([]Entry, error)
 	Retry(ctx context.Context, id string) error
 	Drop(ctx context.Context, id string) error
+	DropWaiting(ctx context.Context, id string, number uint64) error
 }
 
 var _ Inspector = (*Outbox)(nil)
@@ -110,7 +111,8 @@ type Entry struct {
 	Number uint64
 	// Event is zero if Err is set, but for the ID of a parked one.
 	Event Event
-	// Attempts is how many have failed, LastError the last one's error.
+	// Attempts is how many failures count towards parking it: see WithMaxAttempts. LastError is
+	// that of the last failure, counted or not, unless it was marked Unavailable.
 	Attempts  int
 	LastError string
 	// ParkedAt is when it was moved out of the way, in UTC with microseconds. It is

@@ -107,7 +107,7 @@ func (o *Outbox) Retry(ctx context.Context, id string) error {
 }
 
 // Drop removes a parked event for good. It returns ErrNotParked if there is none
-// of this id.
+// of this id. It never removes an event that waits: see [Outbox.DropWaiting].
 func (o *Outbox) Drop(ctx context.Context, id string) error {
 	return o.unpark(ctx, "drop", id, func(*idem.Tx, idem.Pair) error { return nil })
 }

@@ -229,7 +229,7 @@ func TestRelayBackoff(t *testing.T) {
 		relay, err := outbox.NewRelay(o, func(context.Context, outbox.Event) error {
 			at = append(at, time.Now())
 			return errors.New("no")
-		}, outbox.WithBackoff(time.Second, 10*time.Second))
+		}, outbox.WithBackoff(time.Second, 10*time.Second), outbox.WithMaxAttempts(outbox.DefaultMaxAttempts))
 		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()

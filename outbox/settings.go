@@ -7,6 +7,9 @@ import (
 	"math/rand/v2"
 	"strings"
 	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/rejection"
 )
 
 // Settings are what RelayOptions say. They and Attempt are for relays of outboxes that are kept elsewhere, such as that of
@@ -17,6 +20,7 @@ type Settings struct {
 	MaxAttempts            int // 0: no limit
 	Grace                  time.Duration
 	log                    *failureLog // nil logs nothing
+	countsAll              bool        // WithMaxAttempts was given, so unmarked errors count too
 }
 
 // NewSettings returns the defaults, changed by the options. Errors match ErrInvalidConfig.
@@ -61,22 +65,29 @@ func (s Settings) Backoff(failures int) time.Duration {
 	return d - rand.N(d/2+1)
 }
 
-// IsPoison reports whether an event that has failed so often is to be parked.
+// IsPoison reports whether so many counted failures reach the limit of attempts.
 func (s Settings) IsPoison(attempts int) bool { return s.MaxAttempts > 0 && attempts >= s.MaxAttempts }
+
+// Parks reports whether a failure parks its event, whose counted failures include this one.
+func (s Settings) Parks(f *Failure, attempts int) bool {
+	return f.Counted && s.IsPoison(attempts) || f.permanent && s.MaxAttempts > 0
+}
 
 // Failure says how a publish has failed.
 type Failure struct {
 	Text        string // what the error says, as UTF-8 of at most 4 KiB; never empty
 	Unavailable bool   // the error is marked so, see Unavailable
+	Counted     bool   // it counts towards the limit of attempts, see WithMaxAttempts
+	permanent   bool
 }
 
 // Attempt calls publish for an event, and ended when that has ended in whatever way: with nil if it has succeeded. After a
 // runtime.Goexit of the publisher it does not return.
 func (s Settings) Attempt(ctx context.Context, publish func(context.Context, Event) error, e Event, ended func(*Failure)) {
-	failure := &Failure{Text: "the publisher ended its goroutine"}
+	failure := &Failure{Text: "the publisher ended its goroutine", Counted: true}
 	defer func() {
 		if v := recover(); v != nil {
-			failure = &Failure{Text: cutText(fmt.Sprintf("panic: %v", v))}
+			failure = &Failure{Text: cutText(fmt.Sprintf("panic: %v", v)), Counted: true}
 		}
 		if failure != nil && ctx.Err() == nil {
 			s.Warn(ctx, "outbox: an event could not be published", e.ID, failure.Text)
@@ -94,9 +105,23 @@ func (s Settings) Attempt(ctx context.Context, publish func(context.Context, Eve
 		failure = nil
 		return
 	}
-	var away *unavailableError // its methods are the publisher's too: they may panic
-	unavailable := errors.As(err, &away)
-	failure = &Failure{Text: cutText(err.Error()), Unavailable: unavailable}
+	failure = s.failureOf(err) // its methods are the publisher's too: they may panic
+}
+
+// failureOf judges a publisher's error. Of several marks, the one that parks last decides.
+func (s Settings) failureOf(err error) *Failure {
+	f := &Failure{Text: cutText(err.Error())}
+	switch {
+	case errors.As(err, new(*unavailableError)):
+		f.Unavailable = true
+	case rejection.Is(err):
+		f.Counted = true
+	case idem.Classify(err) == idem.OutcomePermanent:
+		f.Counted, f.permanent = true, true
+	default:
+		f.Counted = s.countsAll
+	}
+	return f
 }
 
 // maxErrorBytes bounds what is kept of an error's text.

@@ -34,13 +34,14 @@ type Stats struct {
 	Published, Failed uint64
 }
 
-// relayState is kept with every commit of a relay.
+// relayState is kept with every commit of a relay, and by DropWaiting.
 type relayState struct {
 	Last      uint64 `json:"l"` // the highest number seen
-	Removed   uint64 `json:"r"` // events that were published or parked
+	Removed   uint64 `json:"r"` // events that were published, parked or dropped while they waited
 	Published uint64 `json:"p"`
 	Failed    uint64 `json:"f"`
 	Parked    uint64 `json:"k"`
+	Dropped   uint64 `json:"d,omitempty"` // while they waited
 	// Unnumbered means that Last and Removed were lost while the outbox was empty. The next event's number restores them.
 	Unnumbered bool `json:"u,omitempty"`
 }

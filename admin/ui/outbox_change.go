@@ -15,14 +15,15 @@ import (
 	"github.com/idembolt/idem/outbox"
 )
 
-// parkedEvent returns the event that a change is about.
-func (h *Handler) parkedEvent(r *http.Request) (*outboxEvent, error) {
+// changedEvent returns the event that an action is about. One that waits can only be dropped, and
+// only if it is readable: the relay parks the others.
+func (h *Handler) changedEvent(r *http.Request, action string) (*outboxEvent, error) {
 	if !h.config.AllowWrites {
 		return nil, errReadOnly
 	}
 	e, err := h.findEvent(r, false)
-	if err == nil && !e.Parked {
-		err = &problem{status: http.StatusConflict, title: "Not parked", look: e.To("event", e.OutboxEvent), text: "The relay will publish this event automatically."}
+	if err == nil && !e.Parked && (action != "drop" || e.ID == nil) {
+		err = &problem{status: http.StatusConflict, title: "Not parked", look: e.To("event", e.OutboxEvent), text: "The relay will publish or park this event automatically."}
 	}
 	return e, err
 }
@@ -41,12 +42,20 @@ func (h *Handler) dropForm(r *http.Request) (answer, error) {
 }
 
 func (h *Handler) confirmEvent(r *http.Request, c confirmation) (answer, error) {
-	e, err := h.parkedEvent(r)
+	e, err := h.changedEvent(r, c.Action)
 	if err != nil {
 		return answer{}, err
 	}
 	c.About, c.Back = e.Name(), e.To("event", e.OutboxEvent)
-	c.Fields = [][2]string{{"bucket", e.Bucket}, {"id", *e.ID}, {"number", strconv.FormatUint(e.Number, 10)}}
+	c.Fields = [][2]string{{"bucket", e.Bucket}, {"number", strconv.FormatUint(e.Number, 10)}}
+	if e.Parked {
+		c.Fields = append(c.Fields, [2]string{"id", *e.ID})
+	} else {
+		c.Says = []string{
+			"The event is deleted permanently, and the later events of its aggregate are published without it.",
+			"An attempt that has already begun can still deliver it.",
+		}
+	}
 	if e.Same > 1 {
 		c.Says = append(c.Says, quantity.Count(e.Same)+" events have this id. This applies to all of them.")
 	}
@@ -54,16 +63,23 @@ func (h *Handler) confirmEvent(r *http.Request, c confirmation) (answer, error) 
 }
 
 func (h *Handler) retry(r *http.Request) (answer, error) {
-	return h.changeEvent(r, "retry", admin.Outboxes.RetryEvent)
+	return h.changeEvent(r, "retry", func(o admin.Outboxes, e *outboxEvent) error {
+		return o.RetryEvent(r.Context(), e.Bucket, *e.ID)
+	})
 }
 
 func (h *Handler) drop(r *http.Request) (answer, error) {
-	return h.changeEvent(r, "drop", admin.Outboxes.DropEvent)
+	return h.changeEvent(r, "drop", func(o admin.Outboxes, e *outboxEvent) error {
+		if e.Parked {
+			return o.DropEvent(r.Context(), e.Bucket, *e.ID)
+		}
+		return o.DropWaitingEvent(r.Context(), e.Bucket, *e.ID, e.Number)
+	})
 }
 
 // changeEvent makes a change, unless the event was parked again since the person has looked at it.
-func (h *Handler) changeEvent(r *http.Request, what string, change func(o admin.Outboxes, ctx context.Context, bucket, id string) error) (answer, error) {
-	e, err := h.parkedEvent(r)
+func (h *Handler) changeEvent(r *http.Request, what string, change func(admin.Outboxes, *outboxEvent) error) (answer, error) {
+	e, err := h.changedEvent(r, what)
 	if err != nil {
 		return answer{}, err
 	}
@@ -75,18 +91,18 @@ func (h *Handler) changeEvent(r *http.Request, what string, change func(o admin.
 	}
 	o, err := h.outboxes()
 	if err == nil {
-		err = change(o, r.Context(), e.Bucket, *e.ID)
+		err = change(o, e)
 	}
 	h.tell(r, what, idem.Key{Scope: cmp.Or(e.Bucket, outbox.DefaultBucket), ID: *e.ID}, err)
 	switch {
 	case errors.Is(err, outbox.ErrInvalidEvent):
 		return answer{}, &problem{status: http.StatusConflict, title: "Not an event", look: e.To("event", e.OutboxEvent), text: "These bytes cannot be published. They can only be dropped."}
-	case errors.Is(err, outbox.ErrNotParked):
+	case errors.Is(err, outbox.ErrNotParked), errors.Is(err, outbox.ErrNotWaiting):
 		return answer{}, e.gone()
 	case err != nil:
 		return answer{}, err
 	}
-	return answer{goTo: e.List(true) + "&done=" + what}, nil
+	return answer{goTo: e.List(e.Parked) + "&done=" + what}, nil
 }
 
 func (h *Handler) retryAllForm(r *http.Request) (answer, error) {

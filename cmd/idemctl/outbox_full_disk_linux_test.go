@@ -205,7 +205,7 @@ func TestFullOutboxParksInShortRuns(t *testing.T) {
 		p.fill(1)
 		first := func(e outbox.Event) bool { return e.ID == p.sold[0] }
 		for range outbox.DefaultMaxAttempts {
-			require.NoError(t, p.relay(time.Millisecond, first))
+			require.NoError(t, p.relay(time.Millisecond, first, outbox.WithMaxAttempts(outbox.DefaultMaxAttempts)))
 		}
 		require.EqualValues(t, 1, p.stats().Parked)
 		require.Equal(t, p.sold[1:], p.published)

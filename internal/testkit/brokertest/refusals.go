@@ -58,7 +58,7 @@ func Outage(t *testing.T, d Destination, end func()) {
 	})
 	s, stop := startRelay(t, events, func(ctx context.Context, e outbox.Event) error {
 		return seen.attempt(e.ID)(ctx, func(ctx context.Context) error { return d.Publish(ctx, e) })
-	})
+	}, outbox.WithMaxAttempts(maxAttempts))
 	defer stop()
 
 	for _, id := range want {
@@ -86,6 +86,9 @@ func TooLarge(t *testing.T, d Destination, size int) {
 	s, stop := startRelay(t, []outbox.Event{event("a"), large, event("b")}, d.Publish)
 	defer stop()
 	await(t, "an empty outbox", func() bool { return s.stats(t).Depth == 0 })
+	if failed := s.stats(t).Failed; failed != outbox.DefaultMaxAttempts {
+		t.Errorf("the event was parked after %d attempts, not %d", failed, outbox.DefaultMaxAttempts)
+	}
 	expectArrivals(t, d, s, []string{"a", "b"}, 1)
 }
 
@@ -97,11 +100,13 @@ func separateEvent(id string) outbox.Event {
 }
 
 // startRelay publishes the events from a new outbox until stop is called.
-func startRelay(t *testing.T, events []outbox.Event, publish func(context.Context, outbox.Event) error) (s *service, stop func()) {
+func startRelay(t *testing.T, events []outbox.Event, publish func(context.Context, outbox.Event) error,
+	opts ...outbox.RelayOption,
+) (s *service, stop func()) {
 	t.Helper()
 	s = newService(t)
 	must(t, s.store.Update(t.Context(), func(tx *idem.Tx) error { return s.events.Append(tx, events...) }))
-	relay, err := outbox.NewRelay(s.events, publish, soon, outbox.WithMaxAttempts(maxAttempts))
+	relay, err := outbox.NewRelay(s.events, publish, append(opts, soon)...)
 	must(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	var relaying sync.WaitGroup

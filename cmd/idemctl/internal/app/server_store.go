@@ -77,3 +77,8 @@ func (noOutboxes) RetryEvent(context.Context, string, string) error { return err
 
 // DropEvent implements admin.Outboxes.
 func (noOutboxes) DropEvent(context.Context, string, string) error { return errNoOutboxes }
+
+// DropWaitingEvent implements admin.Outboxes.
+func (noOutboxes) DropWaitingEvent(context.Context, string, string, uint64) error {
+	return errNoOutboxes
+}

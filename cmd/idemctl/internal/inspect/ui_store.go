@@ -86,6 +86,11 @@ func (s pageStore) DropEvent(ctx context.Context, bucket, id string) error {
 	return s.Use(ctx, func(now app.Store) error { return app.Outboxes(now).DropEvent(ctx, bucket, id) })
 }
 
+// DropWaitingEvent implements admin.Outboxes.
+func (s pageStore) DropWaitingEvent(ctx context.Context, bucket, id string, number uint64) error {
+	return s.Use(ctx, func(now app.Store) error { return app.Outboxes(now).DropWaitingEvent(ctx, bucket, id, number) })
+}
+
 // Events yields what happens in the service that has the file open.
 func (s pageStore) Events(ctx context.Context) iter.Seq2[admin.Event, error] {
 	return func(yield func(admin.Event, error) bool) {

@@ -29,7 +29,7 @@ func newOutboxCommand(a *app.App) *cobra.Command {
 		Use:   "outbox",
 		Short: "List, retry and drop the events of an outbox",
 		Long: `Manages outbox events that are waiting to be published or were parked
-(dead-lettered) after repeated failures. The relay runs in the service.`,
+(dead-lettered) after a failure. The relay runs in the service.`,
 		Example: `  idemctl outbox stats
   idemctl outbox ls --parked
   idemctl outbox retry --all`,

@@ -15,27 +15,37 @@ import (
 
 type outboxDropCommand struct {
 	outboxCommand
-	dryRun bool
-	yes    bool
+	waiting bool
+	numbers map[string]uint64 // of the waiting events that the preview has found, by id
+	dryRun  bool
+	yes     bool
 }
 
 func newOutboxDropCommand(a *app.App) *cobra.Command {
 	c := &outboxDropCommand{outboxCommand: outboxCommand{App: a}}
 	cmd := &cobra.Command{
 		Use:   "drop ID…",
-		Short: "Remove parked events permanently",
+		Short: "Remove parked or waiting events permanently",
 		Long: `Removes parked events without publishing them. Shows a summary and prompts
 first; use --yes in scripts.
 
-Exit code 3 means that none of the ids is parked, 5 that only some are; those
+With --waiting, it removes the oldest waiting event with each id instead, and the
+later events of its aggregate are published without it. A relay may be running,
+but an attempt that has already begun can still deliver the event.
+
+Exit code 3 means that none of the ids was found, 5 that only some were; those
 are dropped.`,
 		Example: `  idemctl outbox drop 0199f0a2-7c1e-7b3a-9d52-2f6a1c0e4b11
-  idemctl outbox drop undecodable-17 --yes`,
-		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: c.completeParked,
-		RunE:              func(cmd *cobra.Command, args []string) error { return c.drop(cmd.Context(), unique(args)) },
+  idemctl outbox drop undecodable-17 --yes
+  idemctl outbox drop --waiting order-7-placed`,
+		Args: cobra.MinimumNArgs(1),
+		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+			return c.completeIDs(cmd, !c.waiting, args, prefix)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return c.drop(cmd.Context(), unique(args)) },
 	}
 	c.addFlags(cmd)
+	cmd.Flags().BoolVar(&c.waiting, "waiting", false, "drop waiting events instead of parked ones")
 	cmd.Flags().BoolVarP(&c.dryRun, "dry-run", "n", false, "show what would be dropped without dropping it")
 	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "do not prompt for confirmation")
 	return cmd
@@ -83,12 +93,57 @@ func (c *outboxDropCommand) drop(ctx context.Context, ids []string) error {
 	if c.dryRun {
 		done = len(plan.Matched)
 	}
-	return parkedError(done, plan.Missing, nil)
+	if done == 0 && !c.waiting {
+		c.Note("To drop an event that is still waiting, add --waiting.")
+	}
+	return unmatchedError(c.state(), done, plan.Missing, nil)
 }
 
-// preview finds out which of the ids are parked.
+// state names the events that the command drops.
+func (c *outboxDropCommand) state() string {
+	if c.waiting {
+		return "waiting"
+	}
+	return "parked"
+}
+
+// findWaiting notes the number of the oldest waiting event with each id. The drop takes exactly
+// these, whatever is appended or requeued while the operator reads the prompt.
+func (c *outboxDropCommand) findWaiting(ctx context.Context, ids []string, plan *droppedJSON) error {
+	sought := make(map[string]bool)
+	for _, id := range ids {
+		sought[id] = true
+	}
+	c.numbers = make(map[string]uint64)
+	listing := outboxLsCommand{outboxCommand: c.outboxCommand}
+	for e, err := range listing.events(ctx) {
+		if err != nil {
+			return err
+		}
+		if e.ID != nil && sought[*e.ID] {
+			c.numbers[*e.ID] = e.Number
+			delete(sought, *e.ID)
+		}
+		if len(sought) == 0 {
+			break
+		}
+	}
+	for _, id := range ids {
+		if sought[id] {
+			plan.Missing = append(plan.Missing, id)
+		} else {
+			plan.Matched = append(plan.Matched, id)
+		}
+	}
+	return nil
+}
+
+// preview finds out which of the ids can be dropped.
 func (c *outboxDropCommand) preview(ctx context.Context, ids []string) (*droppedJSON, error) {
 	plan := &droppedJSON{Bucket: c.bucket, DryRun: c.dryRun, Matched: []string{}, Dropped: []string{}, Missing: []string{}}
+	if c.waiting {
+		return plan, c.findWaiting(ctx, ids, plan)
+	}
 	err := c.readWith(ctx, app.Read|app.Locked, func(_ app.Store, o admin.Outboxes) error {
 		for _, id := range ids {
 			if id == "" {
@@ -111,7 +166,7 @@ func (c *outboxDropCommand) preview(ctx context.Context, ids []string) (*dropped
 }
 
 func (c *outboxDropCommand) describe(plan *droppedJSON) string {
-	return fmt.Sprintf("%s in %s would be dropped.", app.Plural(len(plan.Matched), "parked event"), render.Escape(c.bucket))
+	return fmt.Sprintf("%s in %s would be dropped.", app.Plural(len(plan.Matched), c.state()+" event"), render.Escape(c.bucket))
 }
 
 func (c *outboxDropCommand) consent(ctx context.Context, plan *droppedJSON) error {
@@ -119,17 +174,26 @@ func (c *outboxDropCommand) consent(ctx context.Context, plan *droppedJSON) erro
 		return nil
 	}
 	fmt.Fprintf(c.Err, "%s\n", c.describe(plan))
-	agreed, err := render.Confirm(ctx, c.In, c.Err, "A dropped event is never published. Drop?")
+	question := "A dropped event is never published. Drop?"
+	if c.waiting {
+		question = "Later events of the same aggregate are published without a dropped event. Drop?"
+	}
+	agreed, err := render.Confirm(ctx, c.In, c.Err, question)
 	return app.Agreement(ctx, agreed, err, "nothing was dropped")
 }
 
 func (c *outboxDropCommand) carryOut(ctx context.Context, plan *droppedJSON) error {
 	return c.write(ctx, plan.Matched, func(o admin.Outboxes, id string) error {
-		err := o.DropEvent(ctx, c.bucket, id)
+		var err error
+		if c.waiting {
+			err = o.DropWaitingEvent(ctx, c.bucket, id, c.numbers[id])
+		} else {
+			err = o.DropEvent(ctx, c.bucket, id)
+		}
 		switch {
 		case err == nil:
 			plan.Dropped = append(plan.Dropped, id)
-		case errors.Is(err, outbox.ErrNotParked):
+		case errors.Is(err, outbox.ErrNotParked), errors.Is(err, outbox.ErrNotWaiting):
 			plan.Missing = append(plan.Missing, id)
 		default:
 			return err

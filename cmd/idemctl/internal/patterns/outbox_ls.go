@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/outbox"
 )
 
 type outboxLsCommand struct {
@@ -21,6 +23,7 @@ type outboxLsCommand struct {
 	payload bool
 	limit   int
 	after   uint64
+	oldest  *admin.OutboxEvent // the first event that was listed
 }
 
 const (
@@ -110,6 +113,9 @@ func (c *outboxLsCommand) print(ctx context.Context, out *render.Records[admin.O
 			found.Cut = true
 			break
 		}
+		if c.oldest == nil {
+			c.oldest = &e
+		}
 		if found.Last = strconv.FormatUint(e.Number, 10); e.Problem != nil {
 			found.Damaged++
 		}
@@ -142,10 +148,30 @@ func (c *outboxLsCommand) footer(count int, found records.Listed) {
 func (c *outboxLsCommand) noteBacklog(listed int, parked uint64) {
 	if listed > 0 {
 		c.Note("The relay's log explains why events wait.")
+		c.noteOldest()
 	}
 	if parked > 0 {
 		c.Note("%s has %s, which --parked lists.", render.Escape(c.bucket), app.Plural(int(parked), "parked event"))
 	}
+}
+
+// noteOldest names the oldest event. It is the first of its aggregate, and one that can never be
+// published ends up in its place.
+func (c *outboxLsCommand) noteOldest() {
+	e := c.oldest
+	if c.after > 0 || e.ID == nil {
+		return
+	}
+	command := "outbox drop --waiting "
+	if c.bucket != outbox.DefaultBucket {
+		command += app.FlagHint("--bucket", c.bucket) + " "
+	}
+	if strings.HasPrefix(*e.ID, "-") {
+		command += "-- "
+	}
+	aggregate := *app.OrEmpty(e.AggregateType) + "/" + *app.OrEmpty(e.AggregateID)
+	c.Note("The oldest, %s, holds back any later events of %s. If it can never be published, this gives it up for good:\n  %s",
+		render.Escape(*e.ID), render.Escape(aggregate), c.Hint(command+render.ShellQuote(*e.ID)))
 }
 
 // events yields them. It holds a file only while it reads a page of them, never while the caller prints.

@@ -20,8 +20,13 @@ import (
 
 // completeParked offers the ids of parked events.
 func (c *outboxCommand) completeParked(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return c.completeIDs(cmd, true, args, prefix)
+}
+
+// completeIDs offers the ids of parked or of waiting events.
+func (c *outboxCommand) completeIDs(cmd *cobra.Command, parked bool, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	return records.Complete(c.App, cmd, func(ctx context.Context, s app.Store) (ids []string) {
-		q := admin.OutboxQuery{Bucket: c.bucket, Parked: true}
+		q := admin.OutboxQuery{Bucket: c.bucket, Parked: parked}
 		for more := true; more && len(ids) < records.CompletionNames; more = q.After != "" {
 			p, err := app.Outboxes(s).OutboxEvents(ctx, q)
 			if err != nil {
@@ -152,15 +157,15 @@ func (c *outboxRetryCommand) retry(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return parkedError(len(r.Retried), r.Missing, r.Refused)
+	return unmatchedError("parked", len(r.Retried), r.Missing, r.Refused)
 }
 
-// parkedError is the exit code of a retry or a drop that has come to its end.
-func parkedError(done int, missing, refused []string) error {
+// unmatchedError is the exit code of a retry or a drop that has come to its end.
+func unmatchedError(state string, done int, missing, refused []string) error {
 	var reasons []string
 	e := &app.ExitError{Code: app.ExitPartial}
 	if len(missing) > 0 {
-		reasons = append(reasons, "no parked event matches "+strings.Join(app.QuoteAll(missing), ", "))
+		reasons = append(reasons, "no "+state+" event matches "+strings.Join(app.QuoteAll(missing), ", "))
 	}
 	if len(refused) > 0 {
 		reasons = append(reasons, strings.Join(app.QuoteAll(refused), ", ")+" cannot be published: not a valid event")

@@ -17,8 +17,8 @@ func diagnoseOutboxes(a *app.App, f *findings, s *statistics) {
 	for _, o := range s.outboxes {
 		where, flag := outboxPlace(o.Bucket)
 		if o.Parked > 0 {
-			f.add(severityProblem, "parked-events", app.IsAre(int64(o.Parked), "event")+" parked"+where+": publishing failed too often", advice{
-				why:      "The relay does not retry an event that failed too often or is corrupt.",
+			f.add(severityProblem, "parked-events", app.IsAre(int64(o.Parked), "event")+" parked"+where+": publishing failed", advice{
+				why:      "The relay does not retry an event that was rejected, failed too often or is corrupt.",
 				fix:      "Fix the cause, then retry them all. They return in order, behind any newer events. A corrupt one cannot be retried, and must be dropped.",
 				commands: []string{a.Hint("outbox ls --parked" + flag), a.Hint("outbox retry --all" + flag)},
 			})
@@ -26,7 +26,8 @@ func diagnoseOutboxes(a *app.App, f *findings, s *statistics) {
 		if o.LagMS != nil && time.Duration(*o.LagMS)*time.Millisecond > longLag {
 			seen := fmt.Sprintf("%s not published%s; the oldest was created %s", app.IsAre(int64(o.Waiting), "event"), where, render.Relative(*o.OldestCreatedAt, s.now()))
 			f.add(severityWarning, "outbox-lag", seen, advice{
-				why: "Consumers have not received these events.", fix: "Check in the service's log that the relay is running and can reach the broker.",
+				why:      "Consumers have not received these events. One that keeps failing holds back the later events of its aggregate.",
+				fix:      "Check in the service's log that the relay is running and can reach the broker. The list names the oldest event, and how to drop it if it can never be published.",
 				commands: []string{a.Hint("outbox ls" + flag)},
 			})
 		}

@@ -21,7 +21,7 @@ func TestDiagnoseOutboxes(t *testing.T) {
 	}
 	names := outboxes(admin.OutboxStats{Bucket: "it's", Parked: 2, Waiting: 3}, time.Hour)
 	require.Equal(t, severityProblem, names["parked-events"].Severity)
-	require.Equal(t, `2 events are parked in 'it'\''s': publishing failed too often`, names["parked-events"].Seen)
+	require.Equal(t, `2 events are parked in 'it'\''s': publishing failed`, names["parked-events"].Seen)
 	require.Contains(t, names["parked-events"].Commands, `idemctl outbox ls --parked --bucket 'it'\''s'`)
 	require.Contains(t, names["parked-events"].Commands, `idemctl outbox retry --all --bucket 'it'\''s'`)
 	require.Equal(t, severityWarning, names["outbox-lag"].Severity)
