@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/mask"
 	"github.com/idembolt/idem/internal/rejection"
 )
 
@@ -75,7 +76,7 @@ func (s Settings) Parks(f *Failure, attempts int) bool {
 
 // Failure says how a publish has failed.
 type Failure struct {
-	Text        string // what the error says, as UTF-8 of at most 4 KiB; never empty
+	Text        string // what the error says, with URLs masked, as UTF-8 of at most 4 KiB; never empty
 	Unavailable bool   // the error is marked so, see Unavailable
 	Counted     bool   // it counts towards the limit of attempts, see WithMaxAttempts
 	permanent   bool
@@ -127,9 +128,10 @@ func (s Settings) failureOf(err error) *Failure {
 // maxErrorBytes bounds what is kept of an error's text.
 const maxErrorBytes = 4 << 10
 
-// cutText keeps an error's text to its limit, at a rune boundary, and makes it
-// UTF-8, as JSON would. It is never empty.
+// cutText keeps only the scheme and host of each URL in an error's text. It then keeps the text to
+// its limit, at a rune boundary, and makes it UTF-8, as JSON would. It is never empty.
 func cutText(text string) string {
+	text = mask.URLs(text)
 	if len(text) > maxErrorBytes {
 		text = text[:maxErrorBytes]
 	}

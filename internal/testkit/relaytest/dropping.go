@@ -48,6 +48,7 @@ func dropDuringBackoff(t *testing.T, o Outbox) {
 	}, outbox.WithBackoff(time.Hour, time.Hour))
 	require.Eventually(t, func() bool { return o.waiting(t)[0].LastError != "" }, hangLimit, time.Millisecond)
 	require.Contains(t, o.waiting(t)[0].LastError, "no such topic")
+	require.NotContains(t, o.waiting(t)[0].LastError, "SECRET")
 	require.NoError(t, o.drop(t, &events[2]))
 	require.NoError(t, o.drop(t, &events[0]))
 	o.awaitEmpty(t)
