@@ -30,7 +30,7 @@ func TestBrokenConnectionToTheDatabaseReleasesTheKey(t *testing.T) {
 	key := idem.Key{Scope: "cut", ID: "tx"}
 	p.cutAt("cut-statement", true)
 	_, err = idempg.DoTx(t.Context(), g, key, nil, func(ctx context.Context, tx pgx.Tx) (int, error) {
-		_, err := tx.Exec(ctx, "SELECT 'cut-statement'")
+		_, err := tx.Exec(ctx, "SELECT $1::text", "cut-statement")
 		return 0, err
 	})
 	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
