@@ -13,7 +13,7 @@ func (g *Guard) look(ctx context.Context, c *call) (Record, error) {
 	if err := g.adoptFormerKey(ctx, c); err != nil {
 		return Record{}, err
 	}
-	if remote, ok := g.store.(RemoteStore); ok && remote.Remote() && c.rules.Admit == nil {
+	if remote, ok := g.store.(RemoteStore); ok && remote.Remote() && c.rules.Admit == nil && c.rejects(&Record{}) == nil {
 		c.unread = true
 		return Record{}, nil
 	}

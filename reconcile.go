@@ -16,7 +16,7 @@ func (g *Guard) reconcile(ctx context.Context, c *call, rec *Record) (_ Record, 
 	if err == nil && v.known && v.end == 0 {
 		return *rec, true, nil
 	}
-	if unfit := v.checkValue(rec); err == nil && unfit != nil {
+	if unfit := v.checkValue(rec, c.lossy); err == nil && unfit != nil {
 		err = fmt.Errorf("store the reconciled value: %w", unfit)
 	}
 	if err != nil || !v.known {

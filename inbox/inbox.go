@@ -57,8 +57,6 @@ type Option func(*Inbox)
 
 // WithRetention sets how long a message is remembered after it was handled. The
 // default is DefaultRetention.
-//
-// The duration needs a unit, as in WithRetention(30*24*time.Hour): a bare 3600 means 3.6 µs.
 func WithRetention(d time.Duration) Option { return func(in *Inbox) { in.retention = d } }
 
 // New returns the inbox of a source, which names one handler of one queue, topic or
@@ -114,7 +112,8 @@ type delivery struct{ content any }
 // WithContent has the content compared with that of the first delivery, of which
 // only a keyed hash is kept. See idem.NewFingerprint for what it may be. All
 // deliveries of a source should come with content or none. Otherwise the redelivery of a handled
-// message gets a *idem.MismatchError, which IsFinal reports as a dead letter.
+// message gets a *idem.MismatchError, which IsFinal reports as a dead letter. For content that JSON
+// cannot hold whole, give the guard idem.WithLossyJSON.
 func WithContent(content any) HandleOption { return func(d *delivery) { d.content = content } }
 
 // Handle runs fn for a message unless it was handled before, and makes what fn

@@ -11,7 +11,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/canonjson"
-	"github.com/idembolt/idem/internal/fields"
 )
 
 // MaxReported is how many duplicates, and how many refused rows, an ImportReport
@@ -139,7 +138,7 @@ func (t *Table[T]) importOne(ctx context.Context, r importRow[T], report *Import
 	case !row.Existing:
 		report.Inserted++
 	default:
-		there, err := fields.Marshal(row.Value)
+		there, err := json.Marshal(&row.Value)
 		if err != nil {
 			return fmt.Errorf("%q: %w", r.id, err)
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/jsontype"
 )
 
 // MaxValueBytes bounds the JSON of a value.
@@ -26,6 +25,7 @@ type Table[T any] struct {
 type settings[T any] struct {
 	scope     string
 	retention time.Duration
+	lossy     bool
 	column    string         // name of the unique column, or ""
 	of        func(T) string // its value
 }
@@ -49,6 +49,7 @@ type Option func(*options)
 
 type options struct {
 	retention time.Duration
+	lossy     bool
 	columns   []string
 	of        any // func(T) string
 }
@@ -75,19 +76,19 @@ func WithUnique[T any](name string, of func(T) string) Option {
 // are tenants, the tenant. Nothing else may use it, nor, with a unique column, the
 // scope that ends in ":unique:" and its name. Errors: *idem.KeyError for a scope or
 // name that breaks a rule; *idem.PolicyError for a retention that a policy could not
-// have; ErrInvalidValue for a T that JSON can never hold or tell apart; an error for two
+// have; ErrInvalidValue for a T that JSON cannot hold whole; an error for two
 // unique columns, or one of another type.
 func New[T any](store idem.Store, scope string, opts ...Option) (*Table[T], error) {
 	o := options{retention: idem.MaxRetention}
 	for _, opt := range opts {
 		opt(&o)
 	}
-	t := &Table[T]{store: store, settings: settings[T]{scope: scope, retention: o.retention}}
+	t := &Table[T]{store: store, settings: settings[T]{scope: scope, retention: o.retention, lossy: o.lossy}}
 	if store == nil {
 		return nil, errors.New("a table needs a store")
 	}
-	if err := jsontype.Check(reflect.TypeFor[T]()); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalidValue, err)
+	if err := checkType(reflect.TypeFor[T](), t.lossy); err != nil {
+		return nil, err
 	}
 	if err := t.key("any").Validate(); err != nil {
 		return nil, err

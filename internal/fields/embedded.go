@@ -1,7 +1,6 @@
 package fields
 
 import (
-	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -70,12 +69,12 @@ func locate(t reflect.Type, path string, outer []reflect.Type) []string {
 // locateInStruct prefers the fields of the JSON object itself to promoted ones.
 func locateInStruct(t reflect.Type, path string, outer []reflect.Type) []string {
 	var own, promoted []string
-	for _, f := range objectFields(t, nil) {
-		name := cmp.Or(jsontype.TagOf(f).Name, f.Name)
+	for _, f := range jsontype.NamedFields(t) {
+		name := f.JSONName
 		if rest, _, exact := below(path, name); exact {
 			own = append(own, under(name, locate(f.Type, rest, nil))...)
 		}
-		if f.Anonymous && structOf(f) != nil {
+		if f.Anonymous && jsontype.StructOf(f.StructField) != nil {
 			promoted = append(promoted, under(name, locate(f.Type, path, outer))...)
 		}
 	}
@@ -83,46 +82,6 @@ func locateInStruct(t reflect.Type, path string, outer []reflect.Type) []string 
 		return own
 	}
 	return promoted
-}
-
-// objectFields returns the fields that have a name in the JSON object of a struct.
-func objectFields(t reflect.Type, outer []reflect.Type) (named []reflect.StructField) {
-	if slices.Contains(outer, t) {
-		return nil
-	}
-	for i := range t.NumField() {
-		f := t.Field(i)
-		tag, inner := jsontype.TagOf(f), structOf(f)
-		embedded := f.Anonymous && inner != nil
-		switch {
-		case tag.Omitted, !f.IsExported() && !embedded:
-		case embedded && tag.Name == "", tag.Embeds && inner != nil:
-			named = append(named, inField(i, objectFields(inner, append(outer, t)))...)
-		default:
-			named = append(named, f)
-		}
-	}
-	return named
-}
-
-// inField makes the indexes of promoted fields start at the struct whose field i has them.
-func inField(i int, promoted []reflect.StructField) []reflect.StructField {
-	for n := range promoted {
-		promoted[n].Index = append([]int{i}, promoted[n].Index...)
-	}
-	return promoted
-}
-
-// structOf returns the struct that a field holds or points to, or nil.
-func structOf(f reflect.StructField) reflect.Type {
-	t := f.Type
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if t.Kind() != reflect.Struct {
-		return nil
-	}
-	return t
 }
 
 // under puts a name in front of each path.

@@ -57,15 +57,16 @@ func (r reading) mayHave(t reflect.Type, path string) bool {
 	}
 }
 
-// mayHaveHidden reports whether path starts with a field that only Choice.Hidden can select.
+// mayHaveHidden reports whether path starts with an exported field that JSON hides. A call that names
+// it must still replay its records. An unexported field counts too if it is only declared.
 func (r reading) mayHaveHidden(t reflect.Type, path string) bool {
+	place := jsontype.Place{Type: t}
 	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
+		place = jsontype.Place{Type: t.Elem(), Addressable: true}
 	}
-	s := shapeOf(t)
-	return slices.ContainsFunc(s.fields, func(f member) bool {
-		rest, _, exact := below(path, f.name)
-		return exact && (f.outdone || s.byValue && len(s.encoders) > 0) && r.mayHave(f.Type, rest)
+	return slices.ContainsFunc(jsontype.ShapeOf(place).Losses, func(l jsontype.Loss) bool {
+		_, _, exact := below(path, l.Field)
+		return exact && (l.Hashed || r == asDeclared)
 	})
 }
 

@@ -4,7 +4,6 @@ package jsontype
 
 import (
 	"encoding"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -15,8 +14,7 @@ var ErrUnusable = errors.New("JSON cannot hold it")
 
 // Check returns an error that matches ErrUnusable for a type of which no value can be
 // encoded, because it holds a channel, a function, a complex number, a rejected tag or a map with keys
-// that are no text, and for one of which all values look alike, because it is or holds a
-// struct that has fields and shows none of them. Types that encode themselves are right.
+// that are no text. Types that encode themselves are right.
 // A pointer, slice or map is judged by its elements, except in a field, which may stay empty.
 func Check(t reflect.Type) error {
 	c := checker{seen: make(map[checked]bool)}
@@ -45,8 +43,6 @@ func RoundTrips(t reflect.Type) bool {
 	}
 	return false
 }
-
-var errAlike = errors.New("none of its fields is exported, so that all of its values look alike")
 
 type checker struct{ seen map[checked]bool }
 
@@ -83,7 +79,6 @@ func (c checker) check(t reflect.Type, always bool) error {
 }
 
 func (c checker) checkFields(t reflect.Type, always bool) error {
-	shown := 0
 	for i := range t.NumField() {
 		f := t.Field(i)
 		if !isShown(f) {
@@ -93,19 +88,11 @@ func (c checker) checkFields(t reflect.Type, always bool) error {
 			return fmt.Errorf("%s.%s: this version of Go rejects the tag %#q: remove the unsupported option", t, f.Name, f.Tag)
 		}
 		if err := c.check(f.Type, always); err != nil {
-			if f.Anonymous && !f.IsExported() || f.Anonymous && errors.Is(err, errAlike) {
+			if f.Anonymous && !f.IsExported() {
 				continue // as if it were not there
-			}
-			if f.Type.Kind() == reflect.Pointer && errors.Is(err, errAlike) {
-				shown++ // it may be nil, as the password of a url.URL is
-				continue
 			}
 			return fmt.Errorf("%s.%s: %w", t, f.Name, err)
 		}
-		shown++
-	}
-	if shown == 0 && t.NumField() > 0 {
-		return fmt.Errorf("%s: %w", t, errAlike)
 	}
 	return nil
 }
@@ -128,16 +115,6 @@ func isKey(t reflect.Type) bool {
 		return true
 	}
 	return t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
-}
-
-// encodesItself reports whether the type, or a pointer to it, has an encoding of its own.
-func encodesItself(t reflect.Type) bool {
-	for _, own := range []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()} {
-		if t.Implements(own) || t.Kind() != reflect.Interface && reflect.PointerTo(t).Implements(own) {
-			return true
-		}
-	}
-	return false
 }
 
 func hasMethods(t reflect.Type) bool { return reflect.PointerTo(t).NumMethod() > 0 }

@@ -13,11 +13,7 @@ import (
 )
 
 type (
-	hidden struct{ a, b int }
 	partly struct{ A, b int }
-	tagged struct {
-		A int `json:"-"`
-	}
 	embeds struct{ partly }
 	tree   struct {
 		Name string
@@ -77,25 +73,6 @@ func TestCheck(t *testing.T) {
 	require.NoError(t, Check(reflect.TypeFor[nested]()))
 	for _, v := range []any{&late{}, []complex128{1i}, map[string][]*late{}, new(*chan int)} {
 		require.ErrorIs(t, Check(reflect.TypeOf(v)), ErrUnusable, "%T", v)
-	}
-	for _, v := range []any{hidden{}, &hidden{}, []hidden{}, map[string]hidden{}, struct{ In hidden }{}, tagged{}, sync.WaitGroup{}, [1]hidden{}, struct{ sync.Mutex }{}} { //nolint:govet // types are meant
-		require.ErrorContains(t, Check(reflect.TypeOf(v)), "look alike", "%T", v)
-	}
-}
-
-// TestCheckValue: what is not there cannot look alike.
-func TestCheckValue(t *testing.T) {
-	t.Parallel()
-	type hook struct {
-		Callback *url.URL
-		Meta     map[string]string
-	}
-	plain, secret := &url.URL{Host: "a"}, &url.URL{Host: "a", User: url.UserPassword("a", "b")}
-	for _, v := range []any{nil, 1, hook{plain, nil}, &hook{}, []any{map[string]any{"a": struct{}{}}}, &locked{ID: "5"}, (*hidden)(nil), []hidden{}, time.Time{}} {
-		require.NoError(t, CheckValue(v), "%T", v)
-	}
-	for _, v := range []any{hidden{}, &hidden{}, hook{secret, nil}, []any{1, hidden{}}, map[string]any{"a": &hidden{}}, struct{ In any }{hidden{}}, tagged{}} {
-		require.ErrorContains(t, CheckValue(v), "look alike", "%T", v)
 	}
 }
 

@@ -254,7 +254,7 @@ func readStep[T any](r *Run, value T) {
 }
 
 func readRow[T any](r *Run, value T) {
-	amounts, err := table.New[T](r.Guard.Store(), r.Key.ID)
+	amounts, err := table.New[T](r.Guard.Store(), r.Key.ID, table.WithLossyJSON())
 	Check(r.T, err)
 	if r.Writing {
 		_, err = amounts.Insert(r.Context(), "1", value)

@@ -1,0 +1,88 @@
+package jsontype
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+	"strings"
+)
+
+// Stored returns the summary of a result or a row, which is encoded through a pointer to it.
+func Stored(t reflect.Type) Summary {
+	return ShapeOf(Place{Type: t, Addressable: true, Stored: true}).Summary()
+}
+
+// Unmarshal is json.Unmarshal, except that an integer in an interface becomes a json.Number if a
+// float64 would be encoded with other digits.
+func Unmarshal[T any](data []byte, v *T) error {
+	if !Stored(reflect.TypeFor[T]()).Open || !hasLongNumber(data) || !json.Valid(data) {
+		return json.Unmarshal(data, v)
+	}
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	err := decoder.Decode(v)
+	restoreFloats(reflect.ValueOf(v))
+	return err
+}
+
+// hasLongNumber reports whether data has more digits in a row than a float64 always holds.
+func hasLongNumber(data []byte) bool {
+	const exactDigits = 15
+	digits := 0
+	for _, b := range data {
+		if digits++; b < '0' || b > '9' {
+			digits = 0
+		}
+		if digits > exactDigits {
+			return true
+		}
+	}
+	return false
+}
+
+// restoreFloats replaces the numbers in the interfaces of a decoded value that a float64 can hold.
+func restoreFloats(v reflect.Value) {
+	shape := ShapeOf(Place{Type: v.Type(), Addressable: true, Stored: true})
+	if !shape.Summary().Open || decodesItself(v.Type()) {
+		return
+	}
+	switch v.Kind() {
+	case reflect.Interface, reflect.Pointer:
+		if v.IsNil() {
+			return
+		}
+		if v.Elem().Type() == reflect.TypeFor[json.Number]() {
+			restoreFloat(v, json.Number(v.Elem().String()))
+		} else {
+			restoreFloats(v.Elem())
+		}
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			restoreFloats(v.Index(i))
+		}
+	case reflect.Map:
+		entry := reflect.New(v.Type().Elem()).Elem()
+		for all := v.MapRange(); all.Next(); {
+			entry.SetIterValue(all)
+			restoreFloats(entry)
+			v.SetMapIndex(all.Key(), entry)
+		}
+	case reflect.Struct:
+		for _, child := range shape.Fields {
+			if f, err := v.FieldByIndexErr(child.Index); err == nil {
+				restoreFloats(f)
+			}
+		}
+	}
+}
+
+func restoreFloat(in reflect.Value, n json.Number) {
+	f, err := n.Float64()
+	if err != nil {
+		return
+	}
+	again, _ := json.Marshal(f) // it is finite
+	if string(again) == string(n) || strings.ContainsAny(string(n), ".eE") {
+		in.Set(reflect.ValueOf(f))
+	}
+}

@@ -1,0 +1,250 @@
+package jsontype
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync"
+)
+
+// ErrGarbled is matched by the loss of a value that a method would decode, although the encoder
+// skips its counterpart. Such a value comes back as another one.
+var ErrGarbled = errors.New("would be decoded by its method but encoded without it")
+
+// Place is a type where the encoder meets it.
+type Place struct {
+	Type reflect.Type
+	// Addressable is false in a value that is passed as such, in a map and in an interface. The
+	// encoder skips a method with a pointer receiver there.
+	Addressable bool
+	// Stored means that the value is decoded again, as a result or a row is.
+	Stored bool
+}
+
+// Shape is what the encoder does with a value in one place.
+type Shape struct {
+	Losses []Loss // in the value itself, without those in its children
+	Fields []Child
+	Elem   *Place // of a pointer, slice, array or map that the encoder looks into
+	Plain  bool   // no method encodes the value
+
+	// Summary covers the children too. They can form a cycle, so it is computed on first use.
+	Summary func() Summary
+}
+
+// Child is a field that the encoder writes. It has no JSONName if its method encodes the whole struct.
+type Child struct {
+	Field
+	Place Place
+}
+
+// Loss is something that the JSON of a value leaves out.
+type Loss struct {
+	// Field is the JSON name of what is lost, or empty if that is the value as a whole.
+	Field string
+	// Err names it and the smallest change. It is nil if no data is lost.
+	Err error
+	// Hashed reports that a fingerprint with hidden values includes it: see docs/format.md.
+	Hashed bool
+	// OnlyIfZero lists the fields that must be empty for that.
+	OnlyIfZero []Field
+}
+
+// Summary describes every value that a place can hold, up to its interfaces.
+type Summary struct {
+	Lost   error // one of the losses; it matches ErrGarbled if any does
+	Hashed bool  // a loss is Hashed
+	Open   bool  // it has an interface, whose value needs a separate look
+}
+
+var shapes sync.Map // from Place to *Shape
+
+// ShapeOf returns the shape of a place, which it works out once.
+func ShapeOf(p Place) *Shape {
+	known, ok := shapes.Load(p)
+	if !ok {
+		known, _ = shapes.LoadOrStore(p, newShape(p))
+	}
+	return known.(*Shape)
+}
+
+func newShape(p Place) *Shape {
+	s := &Shape{Plain: true, Summary: sync.OnceValue(func() Summary { return summarize(p, map[Place]bool{}) })}
+	t := p.Type
+	switch {
+	case t.Kind() == reflect.Interface:
+		return s
+	case t.Kind() == reflect.Pointer:
+		s.Elem = &Place{t.Elem(), true, p.Stored}
+		return s
+	}
+	s.Plain = methodOf(t) == noMethod && !(needsPointer(t) && p.Addressable)
+	s.judgePointerMethod(p)
+	if t.Kind() == reflect.Struct && s.judgeEmbeddedMethods(p) {
+		return s
+	}
+	if !s.Plain && (!p.Stored || decodesItself(t)) {
+		return s // the type's own methods decide
+	}
+	switch t.Kind() {
+	case reflect.Struct:
+		s.addFields(p)
+	case reflect.Slice, reflect.Array:
+		s.Elem = &Place{t.Elem(), p.Addressable || t.Kind() == reflect.Slice, p.Stored}
+	case reflect.Map:
+		s.Elem = &Place{t.Elem(), false, p.Stored}
+		s.judgeKeys(p)
+	}
+	return s
+}
+
+func (s *Shape) lose(l Loss) { s.Losses = append(s.Losses, l) }
+
+func (s *Shape) judgePointerMethod(p Place) {
+	switch t := p.Type; {
+	case !needsPointer(t):
+	case p.Stored && !decodesItself(t):
+		s.lose(Loss{Err: fmt.Errorf("only a pointer to %s encodes itself, and nothing decodes it: give it an UnmarshalJSON method", t)})
+	case p.Addressable:
+	case p.Stored:
+		s.lose(Loss{Err: fmt.Errorf("%s %w: use *%[1]s", t, ErrGarbled)})
+	default:
+		s.lose(Loss{Err: fmt.Errorf("the method that encodes %s needs a pointer: use *%[1]s", t), Hashed: hasState(t, nil)})
+	}
+}
+
+// judgeKeys looks at the keys of a map. The decoder always calls their UnmarshalText, but the encoder
+// calls MarshalText neither for a string nor through a pointer.
+func (s *Shape) judgeKeys(p Place) {
+	switch key := p.Type.Key(); {
+	case !p.Stored, !decodesItself(key):
+	case needsPointer(key):
+		s.lose(Loss{Err: fmt.Errorf("the key %s %w: give its MarshalText a value receiver, or use string keys", key, ErrGarbled)})
+	case key.Kind() == reflect.String && methodOf(key) > noMethod && !callsMethodOfStringKey():
+		s.lose(Loss{Err: fmt.Errorf("the encoder skips the MarshalText of the key %s: use string keys", key)})
+	}
+}
+
+// judgeEmbeddedMethods reports whether a struct is encoded or decoded by the method of an embedded
+// field, which hides the other fields.
+func (s *Shape) judgeEmbeddedMethods(p Place) (promoted bool) {
+	t := p.Type
+	for i := range t.NumField() {
+		embedded := t.Field(i)
+		encodes := !s.Plain && encodesItself(embedded.Type)
+		decodes := p.Stored && decodesItself(t) && decodesItself(pointee(embedded.Type))
+		if !embedded.Anonymous || !encodes && !decodes {
+			continue
+		}
+		others := slices.DeleteFunc(fieldsOf(t, nil), func(f Field) bool { return f.Index[0] == i })
+		if encodes && encodesLike(t, embedded, true) || decodes && decodesOnly(t, embedded) {
+			inner := Child{Field{StructField: embedded, Owner: t}, Place{embedded.Type, p.Addressable, p.Stored}}
+			s.Fields = append(s.Fields, inner)
+			s.loseBeside(inner.Field, others)
+			return true
+		}
+		if encodes && len(others) > 0 && encodesLike(t, embedded, false) {
+			s.lose(Loss{Hashed: true, OnlyIfZero: others}) // the struct's own method looked like a promoted one
+		}
+	}
+	return false
+}
+
+func (s *Shape) loseBeside(embedded Field, others []Field) {
+	for _, f := range others {
+		l := Loss{Field: f.JSONName, Hashed: f.role == named}
+		switch {
+		case f.role == flattened:
+			s.noteUncalled(f)
+			continue
+		case f.holdsData():
+			l.Err = fmt.Errorf("%s is hidden by the JSON method of the embedded %s: give that field a name", f, embedded.Type)
+		}
+		s.lose(l)
+	}
+}
+
+// noteUncalled looks at an embedded struct whose method, if it has one, is not called.
+func (s *Shape) noteUncalled(f Field) {
+	if encodesItself(f.Type) && hasState(pointee(f.Type), nil) {
+		s.lose(Loss{Hashed: true})
+	}
+}
+
+func (s *Shape) addFields(p Place) {
+	all := fieldsOf(p.Type, nil)
+	for _, f := range all {
+		l, rival := Loss{Field: f.JSONName}, slices.IndexFunc(all, f.yieldsTo)
+		switch {
+		case f.role == flattened:
+			s.noteUncalled(f)
+			continue
+		case f.role == unexported:
+			l.Err = fmt.Errorf("%s is unexported: export it, or tag it `json:\"-\"` if it does not matter", f)
+		case rival >= 0:
+			l.Err = fmt.Errorf("%s competes with %s for its JSON name: give it another with a tag, or the tag `json:\"-\"`", f, all[rival])
+			l.Hashed = !slices.ContainsFunc(all, f.maskedBy)
+		default:
+			s.Fields = append(s.Fields, Child{f, Place{f.Type, p.Addressable || f.behindPointer, p.Stored}})
+			continue
+		}
+		if !f.holdsData() {
+			l.Err = nil
+		}
+		s.lose(l)
+	}
+}
+
+// hasState reports whether t holds a field that only a method can show, other than in a value that
+// encodes itself. seen is nil for the outermost type.
+func hasState(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] || seen != nil && t.Kind() != reflect.Pointer && methodOf(t) > noMethod {
+		return false
+	}
+	if seen == nil {
+		seen = map[reflect.Type]bool{}
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return hasState(t.Elem(), seen)
+	case reflect.Struct:
+		return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+			hidden := TagOf(f).Omitted || !f.IsExported() && (!f.Anonymous || StructOf(f) == nil)
+			return f.Type.Size() > 0 && (hidden || hasState(f.Type, seen))
+		})
+	}
+	return false
+}
+
+func summarize(p Place, seen map[Place]bool) (sum Summary) {
+	if seen[p] {
+		return sum
+	}
+	seen[p] = true
+	s := ShapeOf(p)
+	sum.Open = p.Type.Kind() == reflect.Interface
+	for _, l := range s.Losses {
+		sum.add(Summary{Lost: l.Err, Hashed: l.Hashed})
+	}
+	if s.Elem != nil {
+		sum.add(summarize(*s.Elem, seen))
+	}
+	for _, child := range s.Fields {
+		below := summarize(child.Place, seen)
+		if below.Lost != nil {
+			below.Lost = fmt.Errorf("%s: %w", child.Field, below.Lost)
+		}
+		sum.add(below)
+	}
+	return sum
+}
+
+func (s *Summary) add(other Summary) {
+	if errors.Is(other.Lost, ErrGarbled) {
+		s.Lost = nil
+	}
+	s.Lost, s.Hashed, s.Open = cmp.Or(s.Lost, other.Lost), s.Hashed || other.Hashed, s.Open || other.Open
+}

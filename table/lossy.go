@@ -1,0 +1,36 @@
+package table
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/jsontype"
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+// WithLossyJSON accepts a type of which encoding/json leaves something out, such as an unexported
+// field. Rows are then stored without that. It follows the rules of idem.WithLossyJSON for results.
+func WithLossyJSON() Option { return func(o *options) { o.lossy = true } }
+
+// checkType returns an error if rows of a type would not be stored whole.
+func checkType(t reflect.Type, lossy bool) error {
+	if err := jsontype.Check(t); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalidValue, err)
+	}
+	lost := jsontype.Stored(t).Lost
+	if lost == nil || lossy && !errors.Is(lost, jsontype.ErrGarbled) {
+		return nil
+	}
+	return lossyRow(lost)
+}
+
+// lossyRow is the error for a row of which JSON leaves something out.
+func lossyRow(lost error) error {
+	advice := ". To keep only what JSON has, pass table.WithLossyJSON"
+	if errors.Is(lost, jsontype.ErrGarbled) {
+		advice = ""
+	}
+	return rules.Misuse(fmt.Errorf("%w: %w: JSON cannot store the whole row: %w%s", idem.ErrInvalidInput, ErrInvalidValue, lost, advice))
+}
