@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"time"
+
+	"github.com/idembolt/idem"
 )
 
 // Record is a record in JSON. What is absent is null or empty, so that every record has the same members. Times are RFC
@@ -69,7 +71,9 @@ func NewRecord(f *Found) Record {
 		r.ValueSize, r.ValueSHA256 = &size, optional(hex.EncodeToString(sum[:]))
 	}
 	r.ValueOmitted, r.Error, r.Note = f.ValueOmitted, optional(f.Error), optional(f.Note)
-	r.ErrorNames = append(r.ErrorNames, f.ErrorNames...)
+	if f.Record.State == idem.Failed { // an unfinished record keeps its retention there
+		r.ErrorNames = append(r.ErrorNames, f.ErrorNames...)
+	}
 	r.Replays, r.LastReplayAt = f.Replays, Time(f.LastReplayAt)
 	r.Mismatches, r.DistinctMismatches, r.SizeBytes = f.Mismatches, f.DistinctMismatches, f.Size
 	return r

@@ -21,7 +21,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
-// UnknownRetention is how long a loss lasts if nothing bounds its expiry: the longest retention of any record.
+// UnknownRetention is how long a loss lasts if nothing bounds its expiry: the longest retention of any key.
 const UnknownRetention = 5 * 366 * 24 * time.Hour
 
 // Tally is a number of items and what they take.

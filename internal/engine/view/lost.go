@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/forever"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
@@ -37,8 +38,12 @@ func (r *Reader) LossWarning() string {
 		return ""
 	}
 	last := slices.MaxFunc(lost, func(a, b format.LostRange) int { return a.Until.Compare(b.Until) })
+	until := r.Clock.Machine().Wall(last.Until).UTC().Format(time.RFC3339)
+	if forever.Is(last.Until) {
+		until = "an operator accepts the loss"
+	}
 	return fmt.Sprintf("records were lost to corruption, and their keys are rejected until %s; to let them run again: idemctl purge --damaged %s",
-		r.Clock.Machine().Wall(last.Until).UTC().Format(time.RFC3339), lost.Name())
+		until, lost.Name())
 }
 
 // lostError returns ErrCorrupt for a key that may have been lost, and for the name of the loss.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/convention/forever"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/spelling"
 	"github.com/idembolt/idem/internal/totals"
@@ -44,9 +45,9 @@ func OfStore(ctx context.Context, s idem.Store) Offset {
 // Matters reports whether the two clocks disagree. Smaller offsets are not applied, so that dates do not vary between commands.
 func (o Offset) Matters() bool { return time.Duration(o).Abs() > clock.Tolerance }
 
-// Wall returns the date of a store time. The zero time stays zero.
+// Wall returns the date of a store time. The zero time and a permanent expiry are unchanged.
 func (o Offset) Wall(t time.Time) time.Time {
-	if !o.Matters() || t.IsZero() {
+	if !o.Matters() || t.IsZero() || forever.Is(t) {
 		return t
 	}
 	if date := t.Add(time.Duration(o)); date.Year() <= lastYear {

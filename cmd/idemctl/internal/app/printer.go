@@ -8,6 +8,7 @@ import (
 
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/forever"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -105,7 +106,7 @@ func (pr Printer) Moment(t, now time.Time) string {
 	switch {
 	case t.IsZero():
 		return ""
-	case pr.Times == render.TimeRelative && pr.Term.IsTTY:
+	case pr.Times == render.TimeRelative && pr.Term.IsTTY && !forever.Is(t):
 		return pr.Offset.Format(t) + " (" + render.Relative(t, now) + ")"
 	}
 	return pr.Time(t, now)

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/forever"
 	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
@@ -38,10 +39,13 @@ func Age(d time.Duration) string {
 }
 
 // Relative is t as seen from now: "2h ago", "in 22h", "now" within a second of
-// it, "-" for the zero time.
+// it, "-" for the zero time, "never" for the expiry of data that is kept for good.
 func Relative(t, now time.Time) string {
 	if t.IsZero() {
 		return "-"
+	}
+	if forever.Is(t) {
+		return "never"
 	}
 	past := now.Sub(t).Truncate(time.Second)
 	switch {
