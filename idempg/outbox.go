@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -32,6 +33,7 @@ type OutboxOption func(*Outbox)
 
 // KeepPublished has relays keep the rows of published events for a while, to look them up or to publish them again
 // after the broker has lost them. The default is 0: they are removed at once.
+// Any other value is at least idem.MinRetention.
 func KeepPublished(d time.Duration) OutboxOption { return func(o *Outbox) { o.retention = d } }
 
 // NewOutbox returns the outbox of a store, which stays the caller's to close. It writes nothing.
@@ -45,8 +47,8 @@ func NewOutbox(store *Store, opts ...OutboxOption) (*Outbox, error) {
 	for _, opt := range opts {
 		opt(o)
 	}
-	if o.retention < 0 {
-		return nil, fmt.Errorf("%w: published events cannot be kept for %s", outbox.ErrInvalidConfig, o.retention)
+	if o.retention != 0 && o.retention < idem.MinRetention {
+		return nil, fmt.Errorf("%w: published events cannot be kept for %s: pass 0, or at least %s", outbox.ErrInvalidConfig, o.retention, idem.MinRetention)
 	}
 	return o, nil
 }

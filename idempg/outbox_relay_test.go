@@ -161,6 +161,8 @@ func TestRelayRefuses(t *testing.T) {
 	require.ErrorIs(t, err, outbox.ErrInvalidConfig)
 	_, err = idempg.NewOutbox(store, idempg.KeepPublished(-1))
 	require.ErrorIs(t, err, outbox.ErrInvalidConfig)
+	_, err = idempg.NewOutbox(store, idempg.KeepPublished(3600))
+	require.ErrorIs(t, err, outbox.ErrInvalidConfig)
 
 	relay, err := idempg.NewRelay(o, publish)
 	require.NoError(t, err)
