@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/floor"
 	"github.com/idembolt/idem/internal/platform/procid"
 	"github.com/idembolt/idem/internal/platform/sleep"
 )
@@ -51,11 +52,11 @@ type ownerLoss struct {
 	takeover time.Time
 }
 
-// leaseTerms are the length of a lease, and how long the claim is kept after it ends.
-type leaseTerms struct{ length, lifetime time.Duration }
+// leaseTerms are the length of a lease, and the lifetime and the retention of its call.
+type leaseTerms struct{ length, lifetime, retention time.Duration }
 
 func (c *call) leaseTerms() leaseTerms {
-	return leaseTerms{length: c.policy.Lease, lifetime: c.lifetime()}
+	return leaseTerms{length: c.policy.Lease, lifetime: c.lifetime(), retention: c.retention()}
 }
 
 // startLease begins to renew rec, which was sent to the store at the given
@@ -159,7 +160,9 @@ func (g *Guard) renewLateClaim(ctx context.Context, terms leaseTerms, rec *Recor
 // leased returns rec with a lease that begins now.
 func (g *Guard) leased(rec Record, terms leaseTerms) Record {
 	now := g.now()
-	rec.UpdatedAt, rec.LeaseUntil, rec.ExpiresAt = now, now.Add(terms.length), now.Add(terms.length).Add(terms.lifetime)
+	rec.UpdatedAt, rec.LeaseUntil = now, now.Add(terms.length)
+	rec.setExpiry(floor.Plain(rec.LeaseUntil.Add(terms.lifetime)))
+	rec.applyFloor(rec.LeaseUntil, terms.retention)
 	return rec
 }
 

@@ -21,7 +21,8 @@ func (g *Guard) reconcile(ctx context.Context, c *call, rec *Record) (_ Record, 
 	}
 	if err != nil || !v.known {
 		g.leaveToPerson(ctx, c, rec)
-		return *rec, false, g.interrupted(ctx, c, rec, err)
+		err = g.interrupted(ctx, c, rec, err)
+		return *rec, false, err
 	}
 	resolved := *rec
 	v.apply(&resolved, g.now(), c.lifetime(), g.settings.errors)

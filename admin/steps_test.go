@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/private"
 )
 
 func TestReleaseChangesTheExpiryOnlyOnRequest(t *testing.T) {
@@ -27,9 +28,8 @@ func TestReleaseChangesTheExpiryOnlyOnRequest(t *testing.T) {
 
 		status, rec := a.call(t, http.MethodPost, "/v1/settle?key=order/7", `{"verdict": "released", "reason": "r"`+field+`}`)
 		require.Equal(t, http.StatusOK, status, rec)
-		text, _ := rec["expires_at"].(string)
-		expires, err := time.Parse(time.RFC3339Nano, text)
+		stored, err := a.guard.Store().Get(t.Context(), idem.Key{Scope: "order", ID: "7"})
 		require.NoError(t, err)
-		require.WithinDuration(t, time.Now().Add(lasts), expires, 10*time.Minute, field)
+		require.WithinDuration(t, time.Now().Add(lasts), private.Expiry(&stored).Ordinary, 10*time.Minute, field)
 	}
 }

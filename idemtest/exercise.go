@@ -87,6 +87,7 @@ func contracts() []topic {
 		{"Optional", optionalChecks()},
 		{"Guard", guardChecks()},
 		{"Rerun", rerunChecks()},
+		{"Unresolved", unresolvedChecks()},
 	}
 }
 

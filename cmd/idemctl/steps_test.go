@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
 	"github.com/idembolt/idem/cmd/idemctl/internal/stepstest"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -265,11 +266,11 @@ func TestRetryChangesTheExpiryOnlyOnRequest(t *testing.T) {
 				require.Zero(t, code, out)
 				after := storedBook(t, s.DB)
 				if lasts == time.Hour {
-					require.Equal(t, before.ExpiresAt, after.ExpiresAt)
+					require.Equal(t, private.Expiry(&before), private.Expiry(&after))
 					require.Contains(t, out, after.ExpiresAt.UTC().Format(time.RFC3339))
 					return
 				}
-				require.WithinDuration(t, after.UpdatedAt.Add(lasts), after.ExpiresAt, time.Millisecond)
+				require.WithinDuration(t, after.UpdatedAt.Add(lasts), private.Expiry(&after).Ordinary, time.Millisecond)
 				require.Contains(t, out, after.ExpiresAt.UTC().Format("2006-01-"))
 			})
 		}

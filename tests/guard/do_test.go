@@ -138,7 +138,7 @@ func TestErrorsCarryTheRecord(t *testing.T) {
 	require.Equal(t, want, failed.Record)
 	require.EqualError(t, failed, `"charge/order-1" failed: declined`)
 
-	want = seed(t, store, idem.Interrupted, 0, time.Hour)
+	want = seed(t, store, idem.Interrupted, 0, 100*day)
 	var interrupted *idem.InterruptedError
 	require.ErrorAs(t, do(), &interrupted)
 	require.Equal(t, want, interrupted.Record)

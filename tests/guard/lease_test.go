@@ -63,7 +63,7 @@ func TestLeaseIsRenewedAtAThird(t *testing.T) {
 				if rec.State == idem.Processing {
 					renewals = append(renewals, time.Since(began))
 					require.Equal(t, lease, rec.LeaseUntil.Sub(store.Now()))
-					require.Equal(t, idem.API.Retention, rec.ExpiresAt.Sub(rec.LeaseUntil))
+					require.Equal(t, 97*day, rec.ExpiresAt.Sub(rec.LeaseUntil))
 				}
 				return store.MemoryStore.Swap(ctx, version, rec)
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/lock"
 )
 
@@ -77,7 +78,8 @@ func TestMismatchRenewsFinishedSteps(t *testing.T) {
 		})
 		_, err := idem.Do(t.Context(), g, listedKey, "other input", mustNotRun[int](t))
 		require.ErrorIs(t, err, idem.ErrMismatch)
-		require.Equal(t, monthWithSlack, time.Until(listedRecord(t, g).ExpiresAt))
+		rec := listedRecord(t, g)
+		require.Equal(t, monthWithSlack, time.Until(private.Expiry(&rec).Ordinary))
 	})
 }
 

@@ -66,7 +66,7 @@ func TestSlidingRetentionByState(t *testing.T) {
 			asImported(r)
 			r.Note = note.Imported(402)
 		}, idem.ErrFailed, true},
-		"table row": {func(r *idem.Record) { r.Kind = "table" }, nil, false},
+		"table row": {func(r *idem.Record) { r.Kind = "table" }, idem.ErrMismatch, false},
 	} {
 		g := memoryGuard(t, idem.WithRetention(4*day), idem.WithSlidingRetention())
 		before := planted(t, g.Store(), c.edit)

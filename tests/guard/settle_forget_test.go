@@ -105,7 +105,7 @@ func TestNotDoneKeepsTheExpiryDuringAGracePeriod(t *testing.T) {
 		g := open()
 		interrupt(t, g, "reserve")
 		require.NoError(t, g.Close())
-		time.Sleep(2 * time.Hour)
+		time.Sleep(97*day + time.Hour)
 
 		g = open()
 		defer func() { require.NoError(t, g.Close()) }()

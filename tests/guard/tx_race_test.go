@@ -19,6 +19,10 @@ func TestCommitOverAChangedRecord(t *testing.T) {
 		g := openTxGuard(t, idem.WithTracer(tracer), idem.WithRetention(time.Minute))
 		interrupt(t, g)
 		tracer.take(t)
+		rec := stored(t, g.Store())
+		rec.ExpiresAt = time.Now().Add(time.Minute)
+		_, err := g.Store().Swap(t.Context(), rec.Version, rec)
+		require.NoError(t, err)
 
 		runs := 0
 		res, err := idem.DoTx(t.Context(), g, order, nil, func(context.Context, *idem.Tx) (int, error) {

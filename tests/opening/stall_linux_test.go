@@ -71,7 +71,7 @@ func stall(path string) {
 					running.Done()
 					<-stopped
 					return idem.Step(ctx, a, "next", func(context.Context) (int, error) { stepped = true; return 1, nil })
-				}, idem.WithPolicy(idem.Policy{Retention: s.retention, Lease: lease}))
+				}, idem.WithPolicy(idem.Policy{Retention: s.retention, Lease: lease, OnInterrupted: idem.Rerun()})) // only such a claim expires
 				fmt.Printf("%s, %s: stepped=%t lost=%t recorded=%t\n", w.name, s.id, stepped, errors.Is(err, idem.ErrLeaseLost), err == nil)
 			})
 		}

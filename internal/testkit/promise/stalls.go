@@ -53,7 +53,10 @@ type interference struct {
 	do    func(context.Context, *idem.Guard, idem.Key) error
 }
 
-const successor = "the successor's result"
+const (
+	successor = "the successor's result"
+	expired   = "expired"
+)
 
 var stallPolicy = idem.Policy{Retention: 4 * lease, Lease: lease}
 
@@ -87,7 +90,7 @@ var interferences = []interference{
 		rec, err := g.Store().Get(ctx, key)
 		return errors.Join(err, g.Store().Delete(ctx, key, rec.Version))
 	}},
-	{"expired", true, func(context.Context, *idem.Guard, idem.Key) error { time.Sleep(stallPolicy.Retention); return nil }},
+	{expired, true, func(context.Context, *idem.Guard, idem.Key) error { time.Sleep(stallPolicy.Retention); return nil }},
 }
 
 // stallOwners stalls an owner at each point, with each interference.
@@ -110,6 +113,9 @@ func (r *run) stallOwner(ctx context.Context, key idem.Key, at stallPoint, other
 	}}
 	policy := stallPolicy
 	policy.OnInterrupted = reconciles(idem.StillUnknown())
+	if others.name == expired {
+		policy.OnInterrupted = idem.Rerun() // any other claim outlives its retention
+	}
 	owner, err := idem.New(store, idem.WithPolicy(policy))
 	if err != nil {
 		return err

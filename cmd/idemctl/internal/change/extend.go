@@ -33,6 +33,8 @@ that need them. extend shows a summary and prompts first. Use --yes in scripts.
 Running attempts are skipped, because their retention begins when they end.
 A record in a grace period is extended. An expired one is not revived.
 Time added to an unfinished operation with steps also applies to its result.
+An unresolved key stays for 90 days anyway, but its outcome does not: extend
+keeps that too, so it extends such a key even for a shorter --retention.
 
 Conditions select idempotency keys only. Table rows, state machines and other
 data are extended only if --kind names their kind, and their next write sets
@@ -66,8 +68,8 @@ stopped and rerun at any time.`,
 
 func (c *extendCommand) validate(args []string) error {
 	switch {
-	case c.retention <= 0 || c.retention > idem.MaxRetention:
-		return app.Fail(app.ExitUsage, "--retention 90d", "--retention is required, and must be more than 0 and at most %dd", idem.MaxRetention/(24*time.Hour))
+	case c.retention < idem.MinRetention || c.retention > idem.MaxRetention:
+		return app.Fail(app.ExitUsage, "--retention 90d", "--retention is required, and must be at least %s and at most %dd", idem.MinRetention, idem.MaxRetention/(24*time.Hour))
 	case len(args) > 0 && !c.filter.Empty():
 		return app.Usage("give keys or conditions, not both")
 	case len(args) == 0 && c.filter.Empty():

@@ -86,7 +86,7 @@ func (p *extendPlan) extend(ctx context.Context, s idem.Store, key idem.Key) (bo
 	}
 	rec, err = private.Amend(ctx, s, rec, func(next *idem.Record) bool {
 		due := idle(*next) && !p.lasts(next)
-		next.ExpiresAt = p.until
+		private.Retain(next, p.until)
 		return due
 	})
 	return err == nil && rec.Version != 0 && idle(rec), err

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/verdict"
 )
 
@@ -86,9 +87,10 @@ func mayFinish(f *admin.Found) bool {
 	return f.Action() == verdict.Wait || f.OwnerAlive != nil && *f.OwnerAlive
 }
 
-// lasts reports whether a record is kept for long enough. A write would end a grace period, and so could shorten it.
+// lasts reports whether a record, and any outcome that ends it, is kept for long enough.
+// A write would end a grace period, and so could shorten it.
 func (p *extendPlan) lasts(rec *idem.Record) bool {
-	return !rec.ExpiresAt.Before(p.until) || !rec.GraceUntil.Before(p.until)
+	return !private.Expiry(rec).Ordinary.Before(p.until) || !rec.GraceUntil.Before(p.until)
 }
 
 func (p *extendPlan) describe() string {

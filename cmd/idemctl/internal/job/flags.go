@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/private"
 )
 
 // Flags are the flags that run and each share.
@@ -129,11 +130,7 @@ func (f *Flags) CanReplay(err error) bool {
 // from the end of the run, so repeating a call extends nothing.
 func (f *Flags) Extend(rec *idem.Record) bool {
 	wanted := rec.UpdatedAt.Add(f.Retention).Truncate(time.Microsecond)
-	longer := f.RetentionSet && wanted.After(rec.ExpiresAt)
-	if longer {
-		rec.ExpiresAt = wanted
-	}
-	return longer
+	return f.RetentionSet && private.Retain(rec, wanted)
 }
 
 // Validate checks what the flags' own syntax does not.

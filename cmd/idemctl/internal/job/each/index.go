@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/verdict"
 )
 
@@ -79,7 +80,7 @@ func newScopeIndex(s *ledgerSettings, now time.Time, rows bool) *scopeIndex {
 func (x *scopeIndex) add(rec *idem.Record) error {
 	x.records++
 	byID := x.addDone(*rec)
-	if !x.mayBeDue(rec.ExpiresAt) {
+	if !x.mayBeDue(private.Expiry(rec).Ordinary) {
 		return nil
 	}
 	x.anyDue = true

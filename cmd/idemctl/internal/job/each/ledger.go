@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/private"
 )
 
 // ledgerStore is a store that can also make many writes with one sync, as app.Handle does.
@@ -114,7 +115,7 @@ func (l *ledger) scanHolders(ctx context.Context, visit func(*idem.Record) error
 func (l *ledger) expiresSoon() (left time.Duration, expiresSoon bool) {
 	now, errLasts := idem.StoreNow(l.store), errors.New("a record lasts longer")
 	err := l.scanHolders(l.ctx, func(rec *idem.Record) error {
-		left = max(left, rec.ExpiresAt.Sub(now))
+		left = max(left, private.Expiry(rec).Ordinary.Sub(now))
 		if left >= l.Retention/2 {
 			return errLasts
 		}
@@ -179,7 +180,7 @@ func (l *ledger) findDue(it item) (ids []string, err error) {
 	l.rows = len(it.columns) > 0
 	if l.trusted() == nil && l.readsLeft.Add(-1) > 0 {
 		rec, err := l.holder(l.ctx, it.id)
-		if rec != nil && l.isDue(rec.ExpiresAt, idem.StoreNow(l.store)) {
+		if rec != nil && l.isDue(private.Expiry(rec).Ordinary, idem.StoreNow(l.store)) {
 			return []string{it.id}, nil
 		}
 		if err != nil || rec != nil || l.newSpellings == nil {

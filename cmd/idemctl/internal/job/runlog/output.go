@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/private"
 )
 
 const (
@@ -71,7 +72,9 @@ func LargeResult(ctx context.Context, s idem.Store, rec *idem.Record, output []b
 	if err := errors.Join(large.Add(runvalue.Stdout, output), runvalue.SweepOutput(ctx, s, rec.Key)); err != nil {
 		return nil, err
 	}
-	keep := max(retention, rec.ExpiresAt.Sub(idem.StoreNow(s))) // a record that is kept for longer stays so
+	carried, now := rec.Carried(), idem.StoreNow(s)
+	kept := private.Expiry(&carried)
+	keep := max(retention, kept.OfOutcome(now).Sub(now)) // a record that is kept for longer stays so
 	stored, err := StoreOutput(ctx, s, OutputOf(rec.Key, rec.Version), keep, large)
 	if err != nil {
 		return nil, fmt.Errorf("value file: %w", err)

@@ -1,0 +1,105 @@
+// Package floor keeps an unresolved record beyond its retention, and remembers that retention for
+// the outcome that ends the record.
+//
+// The record's ExpiresAt is the raised expiry, so stores need to know nothing of this. The rest is
+// in an entry of its ErrorNames, which every release that knows the field carries along and drops
+// with the outcome. The entry is a stored format, described in docs/format.md.
+package floor
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	// Least is how long an unresolved record stays after its attempt and after a blocked call.
+	Least = 90 * 24 * time.Hour
+	// Lifetime is what a raised record gets, so that blocked calls write at most once a week.
+	Lifetime = Least + 7*24*time.Hour
+
+	prefix = "floor "
+	// leewayHours lets an expiry move with its record to a store that has another clock.
+	leewayHours = 2
+)
+
+// Expiry is how long a record is kept.
+type Expiry struct {
+	// At is when the record expires.
+	At time.Time
+	// Ordinary is when it would expire without the floor. It may have passed.
+	Ordinary time.Time
+	// Retention is that of the record's key. It is known only if the expiry is raised.
+	Retention time.Duration
+}
+
+// Plain returns an expiry that is not raised.
+func Plain(at time.Time) Expiry { return Expiry{At: at, Ordinary: at} }
+
+// Read returns the expiry of an unfinished record with the given ErrorNames, UpdatedAt and
+// ExpiresAt. If a tool that does not know the entry has extended the record, all of it is ordinary.
+func Read(names []string, updated, at time.Time) Expiry {
+	if len(names) != 1 || !strings.HasPrefix(names[0], prefix) {
+		return Plain(at)
+	}
+	fields := strings.Fields(names[0][len(prefix):])
+	if len(fields) != 3 {
+		return Plain(at)
+	}
+	bound, boundErr := strconv.ParseInt(fields[0], 10, 64)
+	surplus, surplusErr := time.ParseDuration(fields[1])
+	retention, retentionErr := time.ParseDuration(fields[2])
+	if boundErr != nil || surplusErr != nil || retentionErr != nil || hoursBetween(updated, at) >= bound {
+		return Plain(at)
+	}
+	return Expiry{At: at, Ordinary: at.Add(-surplus), Retention: retention}
+}
+
+// Names is the inverse of Read: it returns the ErrorNames of a record with the given UpdatedAt.
+func (e *Expiry) Names(updated time.Time) []string {
+	if !e.Raised() {
+		return nil
+	}
+	bound := hoursBetween(updated, e.At) + leewayHours
+	return []string{fmt.Sprintf(prefix+"%d %s %s", bound, e.At.Sub(e.Ordinary), e.Retention)}
+}
+
+func hoursBetween(from, to time.Time) int64 { return (to.Unix() - from.Unix()) / (60 * 60) }
+
+// Raised reports whether the record is kept beyond its ordinary expiry.
+func (e *Expiry) Raised() bool { return e.Ordinary.Before(e.At) }
+
+// Raise keeps the record for at least Least after from, and reports whether that changed anything.
+// It notes the given retention unless the record has one.
+func (e *Expiry) Raise(from time.Time, retention time.Duration) bool {
+	if !e.At.Before(from.Add(Least)) {
+		return false
+	}
+	if !e.Raised() {
+		e.Retention = retention
+	}
+	e.At = from.Add(Lifetime)
+	return true
+}
+
+// Retain moves the ordinary expiry to until, and reports whether that is later than it was.
+func (e *Expiry) Retain(until time.Time) bool {
+	if !until.After(e.Ordinary) {
+		return false
+	}
+	e.Ordinary = until
+	if until.After(e.At) {
+		e.At = until
+	}
+	return true
+}
+
+// OfOutcome returns the earliest expiry of an outcome that an operator records now. That is the
+// ordinary one. If only the floor has kept the record, its retention begins again.
+func (e *Expiry) OfOutcome(now time.Time) time.Time {
+	if e.Raised() && !e.Ordinary.After(now) {
+		return now.Add(e.Retention)
+	}
+	return e.Ordinary
+}
