@@ -3,6 +3,7 @@ package idem
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"time"
@@ -51,14 +52,21 @@ func fileSettings(opts []Option) (settings, error) {
 
 // Start is Open for a store that is there already, such as one of idempg: it returns a guard on it with a janitor
 // running. Close stops both, and closes the store if that has a method Close. If Start fails the store stays open.
+//
+// It takes the options of Open, except WithBolt.
 func Start(store Store, opts ...Option) (*Guard, error) {
 	s, err := newSettings(opts)
 	if err != nil {
 		return nil, err
 	}
-	s.bolt = BoltConfig{}
+	if s.bolts > 0 {
+		return nil, errStoreIsOpen
+	}
 	return start(store, s)
 }
+
+var errStoreIsOpen = fmt.Errorf("%w: WithBolt cannot configure a store that is already open: "+
+	"remove it, and pass the BoltConfig of a file to OpenBoltStore or OpenTransient", ErrInvalidInput)
 
 func start(store Store, s settings) (*Guard, error) {
 	g, err := newGuard(store, s)

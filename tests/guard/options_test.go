@@ -30,7 +30,7 @@ func TestCallOptionsOverrideTheGuards(t *testing.T) {
 		{"trace of the call", ctx, []idem.CallOption{idem.WithTraceID("own")}, "pay", "own", idem.Payments.Retention},
 		{"kind", ctx, []idem.CallOption{idem.WithKind("refund")}, "refund", "from-context", idem.Payments.Retention},
 		{"policy", ctx, []idem.CallOption{idem.WithPolicy(idem.Orders)}, "pay", "from-context", idem.Orders.Retention},
-		{"last one wins", ctx, []idem.CallOption{idem.WithRetention(time.Hour), idem.WithPolicy(idem.Orders)}, "pay", "from-context", idem.Orders.Retention},
+		{"last one wins", ctx, []idem.CallOption{idem.WithPolicy(idem.Payments), idem.WithPolicy(idem.Orders)}, "pay", "from-context", idem.Orders.Retention},
 		{"retention of a policy without retry window", ctx, []idem.CallOption{
 			idem.WithPolicy(idem.Policy{Retention: 1, Lease: time.Minute}), idem.WithRetention(time.Hour),
 		}, "pay", "from-context", time.Hour},

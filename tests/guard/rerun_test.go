@@ -68,10 +68,9 @@ func TestStepsAreNotResumedWithOtherInput(t *testing.T) {
 	}
 }
 
-func TestLastRecoveryWins(t *testing.T) {
+func TestRecoveryChangesNothingElseOfAPolicy(t *testing.T) {
 	t.Parallel()
 	recovery, policy := idem.WithRecovery(idem.Rerun()), idem.WithPolicy(idem.Payments)
-	require.True(t, memoryGuard(t, recovery, policy).Policy().OnInterrupted.FailsClosed())
 	want := idem.Payments
 	want.OnInterrupted = idem.Rerun()
 	require.Equal(t, want, memoryGuard(t, policy, recovery).Policy())

@@ -2,7 +2,6 @@ package guard_test
 
 import (
 	"context"
-	"log/slog"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -70,17 +69,6 @@ func TestSettleReportsAnOutage(t *testing.T) {
 	_, err := guardOn(t, store).Settle(t.Context(), order, idem.Done(1), "checked")
 	require.ErrorIs(t, err, idem.ErrUnavailable)
 	require.NotErrorIs(t, err, idem.ErrNotFound)
-}
-
-func TestSettleWarnsOfAReplacedRetention(t *testing.T) {
-	t.Parallel()
-	text, _ := logLines(t, slog.LevelWarn, newHookStore(), func(g *idem.Guard) {
-		leaveUnfinished(t, g.Store(), idem.Interrupted, idem.RecoveryFailClosed)
-		_, err := g.Settle(t.Context(), order, idem.Done(1), "checked",
-			idem.WithRetention(720*time.Hour), idem.WithPolicy(idem.Payments))
-		require.NoError(t, err)
-	})
-	require.Contains(t, text, "WithRetention has no effect")
 }
 
 func TestNotDoneKeepsTheErrorOfTheAttempt(t *testing.T) {

@@ -139,7 +139,11 @@ var behaviours = []behaviour{
 		return errors.Is(s.tryOpen(), idem.ErrLocked)
 	}},
 	{"serves admin.Socket, which any file accepts", []trait{started, held}, func(s *subject) bool {
-		if !s.has(file) && s.has(started) {
+		if !s.has(started) {
+			require.ErrorIs(s, s.tryOpen(admin.Socket(admin.Config{})), idem.ErrInvalidInput)
+			return false
+		}
+		if !s.has(file) {
 			require.ErrorContains(s, s.tryOpen(admin.Socket(admin.Config{})), "requires a file store")
 			return false
 		}

@@ -29,7 +29,8 @@ var (
 	// Small segments make kills land in flushes and merges.
 	config = idem.BoltConfig{SegmentBytes: 64 << 10, CacheBytes: 64 << 10, LockTimeout: time.Minute}
 	// No lease expires, so only the detection of dead owners can interrupt a key.
-	options = []idem.Option{idem.WithBolt(config), idem.WithPolicy(idem.Policy{Retention: 24 * time.Hour, Lease: time.Hour})}
+	policy  = idem.WithPolicy(idem.Policy{Retention: 24 * time.Hour, Lease: time.Hour})
+	options = []idem.Option{idem.WithBolt(config), policy}
 
 	errRetry = errors.New("failed without an effect")
 )
@@ -67,7 +68,7 @@ func (t task) run(ctx context.Context) {
 	visitor := config
 	visitor.Visitor, visitor.ReadOnly = true, t.Role != "compact"
 	if t.Seed%2 == 0 { // start a journal at the first write
-		options = append(options, idem.WithBolt(hook.With(config, engine.Hooks{LogAfter: -1})))
+		options = []idem.Option{idem.WithBolt(hook.With(config, engine.Hooks{LogAfter: -1})), policy}
 	}
 	switch t.Role {
 	case "sharer":
