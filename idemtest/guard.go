@@ -21,6 +21,8 @@ func guardChecks() []check {
 		{name: "permanent failure is replayed", run: guardFails},
 		{name: "released key runs again at the next call", run: guardReleases},
 		{name: "unknown outcome fails closed", run: guardUnknown},
+		{name: "broken exchange interrupts a key, except in a transaction", run: everyWay(brokenExchange)},
+		{name: "stored error has only the scheme and host of a URL", run: everyWay(maskedError)},
 		{name: "interrupted attempt is known by its fencing number", run: guardFence},
 		{name: "attempt past its lease fails closed", run: guardLeaseOver},
 		{name: "attempt that Rerun took over cannot write any more", run: guardTakeover},

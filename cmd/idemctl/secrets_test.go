@@ -29,7 +29,7 @@ import (
 const (
 	planted    = "PLANTED"
 	plantedURL = "https://" + planted + ":" + planted + "@h.invalid/a?key=" + planted
-	maskedURL  = "https://…@h.invalid/a?…"
+	maskedURL  = "https://…@h.invalid/…"
 )
 
 var errPlanted = &url.Error{Op: "Get", URL: plantedURL, Err: errors.New("refused")}
@@ -39,7 +39,7 @@ func failWith(t *testing.T, g *idem.Guard, id string, failure error) {
 		_, err := idem.Step(ctx, at, "first", func(context.Context) (int, error) { return 1, nil }) // keeps the record of a plain error
 		return 0, errors.Join(err, failure)
 	})
-	require.ErrorContains(t, err, planted)
+	require.ErrorContains(t, err, "h.invalid")
 }
 
 // plantSecrets returns a service whose store has every kind of error.
@@ -75,7 +75,36 @@ func plantSecrets(t *testing.T, s *shop) *idem.Guard {
 		stats, err := box.Stats(ctx)
 		return err == nil && stats.Depth == 0
 	}, time.Minute, time.Millisecond)
+	unmask(t, store)
 	return g
+}
+
+// unmask checks that no error was stored with its secrets, and then puts them back, as earlier releases stored them.
+func unmask(t *testing.T, store *idem.BoltStore) {
+	var records []idem.Record
+	for rec, err := range store.Scan(t.Context(), idem.Query{}) {
+		require.NoError(t, err)
+		require.NotContains(t, rec.Error, planted, rec.Key)
+		if strings.Contains(rec.Error, maskedURL) {
+			records = append(records, rec)
+		}
+	}
+	for _, listed := range records {
+		rec, err := store.Get(t.Context(), listed.Key)
+		require.NoError(t, err)
+		rec.Error = strings.ReplaceAll(rec.Error, maskedURL, plantedURL)
+		_, err = store.Swap(t.Context(), rec.Version, rec)
+		require.NoError(t, err)
+	}
+	require.NoError(t, store.Update(t.Context(), func(tx *idem.Tx) error {
+		parked := tx.Bucket("mails.parked")
+		for event, err := range parked.Range(nil, nil) {
+			require.NoError(t, err)
+			require.Contains(t, string(event.Value), maskedURL)
+			return parked.Put(event.Key, []byte(strings.ReplaceAll(string(event.Value), maskedURL, plantedURL)))
+		}
+		return errors.New("no event is parked")
+	}))
 }
 
 // followedService gives the web UI the events of a service, as idemctl ui does.
