@@ -143,3 +143,13 @@ func (d Definition) version() string {
 	}
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }
+
+// leadsTo reports whether any transition to the state is declared.
+func (d Definition) leadsTo(state string) bool {
+	for _, next := range d.Transitions {
+		if slices.Contains(next, state) {
+			return true
+		}
+	}
+	return false
+}

@@ -25,8 +25,9 @@
 // together. For rows with more content than a state use package table. For work
 // of several steps by one caller a plain [idem.Do] is simpler.
 //
-// A machine cannot join an SQL transaction, such as that of idempg.DoTx: its transitions
-// survive the rollback.
+// With the context of a running DoTx or inbox handler, Start and Fire return
+// [idem.ErrInvalidInput] unless the machine is on that transaction's tx.Records(). An SQL
+// transaction has none, so keep the state in an SQL table there.
 //
 // In an HTTP handler, use context.WithoutCancel(r.Context()) for Fire and for the work.
 // Otherwise a second click cancels the work, and then gets Already.
@@ -34,19 +35,20 @@
 // # What Fire answers
 //
 //   - Applied: this call has made the transition;
-//   - Already: the instance is in that state, or an earlier transition led there. That is
-//     success: a repeat of a finished transition changes nothing, whatever its
-//     payload;
+//   - Already: an earlier transition led to that state, or the instance is still in an
+//     initial state to which no transition returns. That is success: a repeat of a
+//     finished transition changes nothing, whatever its payload;
 //   - *[IllegalError]: the state can not follow the present one, which the error
 //     names;
-//   - [idem.ErrNotFound]: nobody has started that instance, or its retention is
-//     over;
+//   - [idem.ErrNotFound]: nobody has started that instance, or it has expired
+//     under [WithRetention];
 //   - [ErrUnknownState]: the machine does not know the name.
 //
 // A transition that is declared is made before it is asked whether it was made
 // earlier. So where states can be reached again (OPEN to CLOSED and back) a late
-// repeat of the first closing closes again, and a reopening that arrives before its
-// closing gets Already and is lost. An [idem.DoTx] per event prevents only the first.
+// repeat of the first closing closes again. The first reopening is illegal if it arrives
+// before its closing, so its sender can retry, but a later one gets Already and is lost.
+// An [idem.DoTx] per event prevents only the repeated closing.
 // If events can arrive out of order, keep the status and the sender's sequence number
 // in a row of package table: see "A status with cycles" in docs/library-reference.md.
 //
@@ -83,7 +85,6 @@
 //
 // # Limits
 //
-// An instance is kept for its retention after the last transition, at most and by
-// default [idem.MaxRetention]; what must be kept longer is business data. The
-// scope must be used by nothing else.
+// An instance is kept indefinitely, unless [WithRetention] makes it expire. The scope must
+// be used by nothing else.
 package fsm

@@ -14,7 +14,8 @@ var (
 )
 
 // Errors of Start, Get and Fire. They also return *idem.KeyError for a bad id,
-// idem.ErrNotFound, and the store's errors.
+// idem.ErrNotFound, idem.ErrInvalidInput for a write outside the running transaction, and the
+// store's errors.
 var (
 	// ErrIllegal is returned by Fire for a transition that is not declared. The
 	// error is a *IllegalError.

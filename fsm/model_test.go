@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -30,7 +31,7 @@ func (w way) fire(def fsm.Definition, to string) (string, way) {
 	switch {
 	case now != to && slices.Contains(def.Transitions[now], to):
 		return "applied", append(slices.Clone(w), to)
-	case now == to, slices.Contains(w[1:], to):
+	case now == to && !slices.Contains(slices.Concat(slices.Collect(maps.Values(def.Transitions))...), to), slices.Contains(w[1:], to):
 		return "already", w
 	}
 	return "illegal from " + now, w

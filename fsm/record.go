@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/forever"
 )
 
 // MaxHistory is how many transitions of an instance are kept.
@@ -39,7 +40,7 @@ type Instance struct {
 	Version   uint64
 	CreatedAt time.Time
 	UpdatedAt time.Time // of the last transition, or the start
-	ExpiresAt time.Time
+	ExpiresAt time.Time // in the year 9999 without WithRetention
 	// Existing is set by Start if the instance was there before.
 	Existing bool
 }
@@ -156,7 +157,10 @@ func (m *Machine) write(ctx context.Context, rec idem.Record, v *value, now time
 		return idem.Record{}, fmt.Errorf("encode the state: %w", err)
 	}
 	rec.Value, rec.TraceID = data, m.trace(ctx)
-	rec.UpdatedAt, rec.ExpiresAt = now, now.Add(m.retention)
+	rec.UpdatedAt, rec.ExpiresAt = now, forever.Time
+	if m.retention != nil {
+		rec.ExpiresAt = now.Add(*m.retention)
+	}
 	return rec, nil
 }
 

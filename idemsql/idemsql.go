@@ -23,6 +23,8 @@ import (
 	"fmt"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/broken"
+	"github.com/idembolt/idem/internal/opentx"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -36,6 +38,7 @@ import (
 //
 // fn must use only tx, return every error of a statement, and neither commit nor roll back. After a deadlock, a
 // serialization failure or a busy error the transaction is repeated, up to 10 times in all, so fn must have no other effects.
+// Packages table, fsm and token cannot join the transaction, and reject a write with fn's context.
 //
 // If fn fails, its writes are rolled back. An error marked with idem.Permanent is stored in the
 // marker and replayed. One marked with idem.Unknown reports an effect outside the transaction, and
@@ -72,11 +75,13 @@ func DoTx[T any](ctx context.Context, g *idem.Guard, db *sql.DB, key idem.Key, i
 	}
 	g.Sweep(t.name, t.sweeper(g.Store()))
 	return idem.Do(ctx, g, key, input, func(ctx context.Context, _ *idem.Attempt) (T, error) {
-		value, err := fn(ctx, t.tx)
+		var mark opentx.Mark
+		defer mark.Leave()
+		value, err := fn(mark.Enter(ctx), t.tx)
 		switch { // these must not reach the caller's classifier, which may take every error for permanent or unknown
 		case transient(err):
 			err = idem.Retryable(fmt.Errorf("the function of %q %s: %w", key.String(), contention(err), err))
-		case err != nil && ctx.Err() != nil && idem.Classify(err) == idem.OutcomeNothing:
+		case err != nil && ctx.Err() != nil && idem.Classify(broken.Disregard(err)) == idem.OutcomeNothing:
 			err = idem.Retryable(fmt.Errorf("%w: %w", ctx.Err(), err))
 		}
 		return value, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/broken"
 	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
@@ -49,7 +50,7 @@ var transientTexts = []struct{ text, meaning string }{
 
 // transient reports whether err is caused by another transaction, and is not marked as permanent or unknown.
 func transient(err error) bool {
-	return err != nil && idem.Classify(err) == idem.OutcomeNothing && contention(err) != ""
+	return err != nil && idem.Classify(broken.Disregard(err)) == idem.OutcomeNothing && contention(err) != ""
 }
 
 // contention returns conflicted or blocked if err reports that, and otherwise "".

@@ -29,6 +29,8 @@
 //     the store implements them. Checks of others are skipped, saying so.
 //   - A guard on the store runs one function once for a hundred callers, and
 //     refuses the late write of an attempt that was taken over.
+//   - Rows of package table and states of package fsm keep their expiry in the year 9999, and
+//     a unique column covers the rows that exist already.
 //
 // Durability cannot be seen from inside one process. [ExerciseReopen] comes
 // close: it runs the same checks on a store that is closed and opened again

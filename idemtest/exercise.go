@@ -88,6 +88,7 @@ func contracts() []topic {
 		{"Guard", guardChecks()},
 		{"Rerun", rerunChecks()},
 		{"Unresolved", unresolvedChecks()},
+		{"Data", dataChecks()},
 	}
 }
 

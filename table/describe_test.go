@@ -20,7 +20,7 @@ func TestDescribeReadsRowsAndTheirIndex(t *testing.T) {
 
 	key := idem.Key{Scope: "accounts", ID: "a-1"}
 	found := make(map[string]table.Status)
-	for rec, err := range store.Scan(t.Context(), idem.Query{}) {
+	for rec, err := range store.Scan(t.Context(), idem.Query{Prefix: "accounts"}) {
 		require.NoError(t, err)
 		found[rec.Kind], err = table.Describe(rec)
 		require.NoError(t, err)

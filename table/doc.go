@@ -16,8 +16,9 @@
 // many rows that are read by anything but their numbers use buckets of your own in
 // an [idem.DoTx], or a database: there are no other indexes, and no joins.
 //
-// A table cannot join an SQL transaction, such as that of idempg.DoTx: its writes survive
-// the rollback.
+// With the context of a running DoTx or inbox handler, a write returns [idem.ErrInvalidInput]
+// unless the table is on that transaction's tx.Records(). An SQL transaction has none, so keep
+// the rows in an SQL table there.
 //
 // # What a call finds
 //
@@ -36,6 +37,16 @@
 // caller who dies in the middle makes the next one for that row or value wait for
 // one or two seconds.
 //
+// A column may be added to a table that has rows. The first Insert, Update, Import or GetBy
+// indexes them, and other such calls wait. The indexing continues if their contexts end, and a
+// rollback does not undo it. Rows that already share a value keep it and can be updated. GetBy
+// for that value, and a write that gives it to another row, fail with [ErrDuplicate] and name them.
+//
+// A table without the column, or with another one, makes the next process that has it index the
+// rows again. While processes with and without the column run side by side, as in a rolling
+// deployment, a row that the latter write is covered only from its next Update. To cover all of
+// them, run "idemctl purge idem.table/SCOPE" afterwards, and restart one process.
+//
 // # What is stored
 //
 // A row is a record of kind "table" and state Completed, with the value
@@ -49,9 +60,15 @@
 //
 //	{"row":"o-1042","token":"9f2c41d077ab03e1"}
 //
+// Its field "also" lists further rows that had the value before the column was added. A record
+// of kind "idem.table" under idem.table/SCOPE marks that the existing rows are indexed:
+//
+//	{"column":"receipt"}
+//
 // # Costs
 //
-// Reads and repeated inserts write nothing. Other calls cost one synced write; with
+// A Table reads the marker once, so keep it instead of making one per call. Apart from the
+// indexing, reads and repeated inserts write nothing. Other calls cost one synced write; with
 // a unique column one commit on a *idem.BoltStore, and on other stores two for a
 // Delete and for an Update that leaves the column alone, three for an Insert, and up
 // to four for an Update that changes it.
@@ -59,7 +76,7 @@
 // # After a crash
 //
 // A call is done or not, and a repeat of it finds out. Index records that mean
-// nothing any more may stay until the value is used again or their retention is over.
+// nothing any more may stay until the value is used again or they expire.
 //
 // # After a lost answer
 //
@@ -80,8 +97,7 @@
 //
 // # Limits
 //
-// A row is kept for its retention after it was last written, at most and by default
-// [idem.MaxRetention]. A value is at most 16 MiB less 1 KiB of JSON; what JSON drops,
-// such as unexported fields, is not stored. Purging index records by hand frees their
+// A row is kept until it is deleted, unless [WithRetention] makes it expire.
+// A value is at most 16 MiB less 1 KiB of JSON. Purging index records by hand frees their
 // values although rows have them.
 package table

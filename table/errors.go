@@ -9,7 +9,8 @@ import (
 
 // Errors of a Table. Its methods also return *idem.KeyError for a bad id,
 // idem.ErrNotFound for a row that is not there, idem.ErrUndecodable for one whose
-// value does not fit the table's type, and the store's errors.
+// value does not fit the table's type, idem.ErrInvalidInput for a write outside the running
+// transaction, and the store's errors.
 var (
 	// ErrDuplicate is returned when another row has the value of the unique
 	// column. The error is a *DuplicateError.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/canonjson"
+	"github.com/idembolt/idem/internal/private"
 )
 
 // MaxReported is how many duplicates, and how many refused rows, an ImportReport
@@ -64,6 +65,9 @@ type Refusal struct {
 func (t *Table[T]) Import(ctx context.Context, rows iter.Seq2[string, T]) (ImportReport, error) {
 	const maxRows, maxBytes = 256, 1 << 20
 	var report ImportReport
+	if err := private.CheckWrite(ctx, t.store); err != nil {
+		return report, fmt.Errorf("import into %q: %w", t.scope, err)
+	}
 	var batch []importRow[T]
 	var size int
 	var err error
@@ -102,6 +106,9 @@ type importRow[T any] struct {
 
 // importBatch adds to the report what was committed.
 func (t *Table[T]) importBatch(ctx context.Context, batch []importRow[T], report *ImportReport) error {
+	if err := t.prepare(ctx); err != nil {
+		return err
+	}
 	var done ImportReport
 	inTx := false
 	err := t.transact(ctx, func(on *Table[T]) error {

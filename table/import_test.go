@@ -118,6 +118,7 @@ func TestImportGoesOn(t *testing.T) {
 		const count = 5
 		for point := 0; ; point++ {
 			store := watch()
+			markIndexed(t, store)
 			dying := &crashingStore{Store: store, left: point / 2, late: point%2 == 1}
 			first, err := newTable(t, dying, byEmail()).Import(t.Context(), numbered(count))
 			if !dying.dead {

@@ -165,7 +165,7 @@ func TestRecords(t *testing.T) {
 		require.NoError(t, err)
 		keys = append(keys, rec.Key.String())
 		require.Equal(t, idem.Completed, rec.State)
-		require.Equal(t, row.UpdatedAt.Add(idem.MaxRetention), rec.ExpiresAt)
+		require.Equal(t, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC), rec.ExpiresAt)
 		switch rec.Kind {
 		case "table":
 			require.Equal(t, fmt.Sprintf(`{"version":%d,"value":{"email":"a@x","cents":5}}`, row.Version), string(rec.Value))
@@ -174,10 +174,12 @@ func TestRecords(t *testing.T) {
 			require.NoError(t, json.Unmarshal(rec.Value, &v))
 			require.Equal(t, "1", v["row"])
 			require.NotContains(t, rec.Key.ID+string(rec.Value), "a@x", "it may be personal data")
+		case "idem.table":
+			require.Equal(t, `idem.table/accounts {"column":"email"}`, rec.Key.String()+" "+string(rec.Value))
 		default:
 			t.Error(rec.Kind)
 		}
 	}
-	require.Len(t, keys, 2)
+	require.Len(t, keys, 3)
 	require.True(t, slices.ContainsFunc(keys, func(k string) bool { return strings.HasPrefix(k, "accounts:unique:email/") }))
 }

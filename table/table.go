@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/forever"
 )
 
 // MaxValueBytes bounds the JSON of a value.
@@ -17,14 +18,15 @@ const MaxValueBytes = idem.MaxValueBytes - 1<<10
 // Table is a table of rows of one type. Make one with New. It is safe for
 // concurrent use, also by several processes if the store is.
 type Table[T any] struct {
-	store idem.Store
+	store    idem.Store
+	coverage *coverage
 	settings[T]
 }
 
 // settings are what New was given.
 type settings[T any] struct {
 	scope     string
-	retention time.Duration
+	retention *time.Duration // nil if rows do not expire
 	lossy     bool
 	column    string         // name of the unique column, or ""
 	of        func(T) string // its value
@@ -48,17 +50,15 @@ type Row[T any] struct {
 type Option func(*options)
 
 type options struct {
-	retention time.Duration
+	retention *time.Duration // nil if rows do not expire
 	lossy     bool
 	columns   []string
 	of        any // func(T) string
 }
 
-// WithRetention changes how long a row is kept after it was last written. The
-// default is idem.MaxRetention, and none may be longer.
-//
-// The duration needs a unit, as in WithRetention(30*24*time.Hour): a bare 3600 means 3.6 µs.
-func WithRetention(d time.Duration) Option { return func(o *options) { o.retention = d } }
+// WithRetention makes a row expire d after it was last written. Reading does not renew it. The
+// default is to keep a row until it is deleted. The limits of an idem.Policy's retention apply to d.
+func WithRetention(d time.Duration) Option { return func(o *options) { o.retention = &d } }
 
 // WithUnique adds a second unique column, whose value it takes from the row's: no
 // two rows have the same. "" is no value, and any number of rows may have none. The
@@ -66,8 +66,8 @@ func WithRetention(d time.Duration) Option { return func(o *options) { o.retenti
 // most.
 //
 // The function must always give the same answer for the same value, also in later
-// builds of the program. A column that is added to a table with rows covers each of
-// them from its next Update: see "Adding a unique column" in docs/library-reference.md.
+// builds of the program. A column may be added to a table that has rows: the first call
+// that needs it indexes them, as the package documentation describes.
 func WithUnique[T any](name string, of func(T) string) Option {
 	return func(o *options) { o.columns, o.of = append(o.columns, name), of }
 }
@@ -79,11 +79,11 @@ func WithUnique[T any](name string, of func(T) string) Option {
 // have; ErrInvalidValue for a T that JSON cannot hold whole; an error for two
 // unique columns, or one of another type.
 func New[T any](store idem.Store, scope string, opts ...Option) (*Table[T], error) {
-	o := options{retention: idem.MaxRetention}
+	var o options
 	for _, opt := range opts {
 		opt(&o)
 	}
-	t := &Table[T]{store: store, settings: settings[T]{scope: scope, retention: o.retention, lossy: o.lossy}}
+	t := &Table[T]{store: store, coverage: coverageOn(store, nil), settings: settings[T]{scope: scope, retention: o.retention, lossy: o.lossy}}
 	if store == nil {
 		return nil, errors.New("a table needs a store")
 	}
@@ -93,8 +93,10 @@ func New[T any](store idem.Store, scope string, opts ...Option) (*Table[T], erro
 	if err := t.key("any").Validate(); err != nil {
 		return nil, err
 	}
-	if err := (idem.Policy{Retention: t.retention, Lease: idem.MinLease}).Validate(); err != nil {
-		return nil, err
+	if t.retention != nil {
+		if err := (idem.Policy{Retention: *t.retention, Lease: idem.MinLease}).Validate(); err != nil {
+			return nil, err
+		}
 	}
 	if len(o.columns) == 0 {
 		return t, nil
@@ -124,12 +126,21 @@ func (s *settings[T]) setUnique(columns []string, of any) error {
 }
 
 // On returns the table on another store. On tx.Records() what it writes commits
-// with the rest of the transaction, or not at all. All is not possible there.
+// with the rest of the transaction, or not at all. All is not possible there. With the
+// context of a running transaction, a write to any other store is rejected.
 func (t *Table[T]) On(store idem.Store) *Table[T] {
-	return &Table[T]{store: store, settings: t.settings}
+	return &Table[T]{store: store, coverage: coverageOn(store, t.coverage), settings: t.settings}
 }
 
 func (s *settings[T]) key(id string) idem.Key { return idem.Key{Scope: s.scope, ID: id} }
+
+// expiry returns when a row that is written at the given time expires.
+func (s *settings[T]) expiry(written time.Time) time.Time {
+	if s.retention == nil {
+		return forever.Time
+	}
+	return written.Add(*s.retention)
+}
 
 // Get returns a row, or an error that matches idem.ErrNotFound.
 func (t *Table[T]) Get(ctx context.Context, id string) (Row[T], error) {
@@ -145,16 +156,23 @@ func (t *Table[T]) Get(ctx context.Context, id string) (Row[T], error) {
 }
 
 // GetBy returns the row that has the value in the unique column, or an error that
-// matches idem.ErrNotFound.
+// matches idem.ErrNotFound. If several rows still have the value from before the column
+// was added, the error names them, and wraps a *DuplicateError with the first.
 func (t *Table[T]) GetBy(ctx context.Context, value string) (Row[T], error) {
 	if t.of == nil {
 		return Row[T]{}, fmt.Errorf("get a row of %q: the table has no unique column", t.scope)
 	}
-	row, err := t.holder(ctx, value)
-	if err != nil {
-		return Row[T]{}, fmt.Errorf("get a row of %q by its %s: %w", t.scope, t.column, err)
+	rows, err := t.lookUp(ctx, value)
+	switch {
+	case err != nil:
+	case len(rows) == 0:
+		err = idem.ErrNotFound
+	case len(rows) > 1:
+		err = t.duplicate(rows)
+	default:
+		return rows[0], nil
 	}
-	return row, nil
+	return Row[T]{}, fmt.Errorf("get a row of %q by its %s: %w", t.scope, t.column, err)
 }
 
 // All yields the rows whose ids begin with the prefix, "" for all, in ascending

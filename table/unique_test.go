@@ -80,24 +80,6 @@ func TestUniqueColumn(t *testing.T) {
 	require.ErrorContains(t, err, "no unique column")
 }
 
-// TestColumnIsAddedLater: rows that were there are covered from their next update.
-func TestColumnIsAddedLater(t *testing.T) {
-	t.Parallel()
-	store := newMemory()
-	before, after := newTable(t, store), newTable(t, store, byEmail())
-	one := insert(t, before, "1", account{Email: "a@x"})
-	two := insert(t, before, "2", account{Email: "a@x"})
-	_, err := after.Update(t.Context(), "1", one.Version, account{Email: "a@x"})
-	require.NoError(t, err)
-	_, err = after.Insert(t.Context(), "3", account{Email: "a@x"})
-	require.ErrorIs(t, err, table.ErrDuplicate)
-	_, err = after.Update(t.Context(), "2", two.Version, account{Email: "a@x", Cents: 1})
-	require.ErrorIs(t, err, table.ErrDuplicate)
-	_, err = after.Update(t.Context(), "2", two.Version, account{Email: "b@x"})
-	require.NoError(t, err)
-	require.NoError(t, flawOf(store))
-}
-
 // action is a call on the row as it is when it begins.
 type action struct {
 	name string
@@ -281,6 +263,7 @@ func TestUnfinishedChangeIsEnded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store := watch()
+		markIndexed(t, store)
 		_, err := newTable(t, &crashingStore{Store: store, left: 2}, byEmail()).Insert(t.Context(), "1", account{"a@x", 1})
 		require.ErrorIs(t, err, errCrashed)
 		tab := newTable(t, store, byEmail())
@@ -307,6 +290,7 @@ func TestEndedChangeTakesNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store := watch()
+		markIndexed(t, store)
 		var s steppers
 		s.start(3, store, func(n int, on idem.Store) {
 			id := []string{"1", "1", "2"}[n]

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/retry"
 )
 
@@ -21,6 +22,9 @@ import (
 func (t *Tokens) Consume(ctx context.Context, text, subject string) error {
 	if err := t.checkSubject(subject); err != nil {
 		return err
+	}
+	if err := private.CheckWrite(ctx, t.store); err != nil {
+		return fmt.Errorf("consume a token of %q: %w", t.scope, err)
 	}
 	value, ok := parse(text)
 	if !ok {

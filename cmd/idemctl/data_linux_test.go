@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/debounce"
 	"github.com/idembolt/idem/fsm"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/retry"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/printed"
@@ -32,7 +33,9 @@ func (s *shop) recordsByKey() map[idem.Key]idem.Record {
 	s.withStore(func(store idem.Store) {
 		for rec, err := range store.Scan(s.t.Context(), idem.Query{}) {
 			require.NoError(s.t, err)
-			all[rec.Key] = rec
+			if rec.Kind != kind.TableIndexed {
+				all[rec.Key] = rec
+			}
 		}
 	})
 	return all

@@ -141,6 +141,8 @@ func (tr *trial) join(t *testing.T, guard *idem.Guard) *caller {
 	var err error
 	c.rows, err = table.New[int](store, scope, columns...)
 	require.NoError(t, err)
+	_, err = c.rows.Update(t.Context(), "absent", 1, 0) // only a table's first write reads the marker of its index
+	require.ErrorIs(t, err, idem.ErrNotFound)
 	c.states, err = fsm.New(store, scope, fsm.Definition{Initial: "NEW", Transitions: map[string][]string{"NEW": {"PAID"}, "PAID": nil}})
 	require.NoError(t, err)
 	c.debouncer, err = debounce.New(store, scope, time.Hour)

@@ -43,7 +43,7 @@ func TestExtendKeepsWhatARecordNeeds(t *testing.T) {
 	require.NoError(t, err)
 	r.ShowParts = true
 	seen := kindCounts{}
-	for e, err := range r.Entries(t.Context(), idem.Query{}, func(*records.Entry) bool { return true }) {
+	for e, err := range r.Entries(t.Context(), idem.Query{}, func(e *records.Entry) bool { return e.Kind != kind.TableIndexed }) {
 		require.NoError(t, err)
 		require.WithinDuration(t, time.Now().Add(retention), e.ExpiresAt, time.Hour, e.Key)
 		seen[e.Kind]++
