@@ -5,6 +5,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -23,6 +24,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/admin/ui"
+	"github.com/idembolt/idem/internal/engine/sealed"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -101,7 +103,11 @@ func unmask(t *testing.T, store *idem.BoltStore) {
 		for event, err := range parked.Range(nil, nil) {
 			require.NoError(t, err)
 			require.Contains(t, string(event.Value), maskedURL)
-			return parked.Put(event.Key, []byte(strings.ReplaceAll(string(event.Value), maskedURL, plantedURL)))
+			var fields map[string]json.RawMessage
+			require.NoError(t, json.Unmarshal([]byte(strings.ReplaceAll(string(event.Value), maskedURL, plantedURL)), &fields))
+			text, err := json.Marshal(fields)
+			require.NoError(t, err)
+			return parked.Put(event.Key, sealed.JSON(event.Key, text))
 		}
 		return errors.New("no event is parked")
 	}))
