@@ -88,7 +88,8 @@ func (s inputSource) input() any {
 		}
 		return parts
 	case 2:
-		return map[string]any{s.text(): s.text(), "amount": s.Int64(), "rate": s.Float64()}
+		valid := func() string { return string([]rune(s.text())) } // TestFingerprintsBeyondJSON has the other strings
+		return map[string]any{valid(): valid(), "amount": s.Int64(), "rate": s.Float64()}
 	case 3:
 		return json.RawMessage(s.object(62+s.IntN(6), 0)) // around the limit of parts
 	case 4, 5:

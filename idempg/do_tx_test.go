@@ -68,13 +68,15 @@ func TestDoTx(t *testing.T) {
 	require.Equal(t, 1, l.amount(t, "a"))
 }
 
-func TestDoTxWithAmountsPassedByValue(t *testing.T) {
+func TestDoTxWithAmounts(t *testing.T) {
 	type payment struct{ Amount big.Int }
 	l := newLedger(t)
 	pay := func(amount int64) (idem.Result[payment], error) {
 		p := payment{*big.NewInt(amount)}
-		return idempg.DoTx(t.Context(), l.Guard, order, p, func(ctx context.Context, tx pgx.Tx) (payment, error) { return p, l.add(ctx, tx, "a") })
+		return idempg.DoTx(t.Context(), l.Guard, order, &p, func(ctx context.Context, tx pgx.Tx) (payment, error) { return p, l.add(ctx, tx, "a") })
 	}
+	_, rejected := idempg.DoTx(t.Context(), l.Guard, order, payment{}, func(ctx context.Context, tx pgx.Tx) (int, error) { return 0, l.add(ctx, tx, "a") })
+	require.ErrorIs(t, rejected, idem.ErrInvalidInput)
 	for range 2 {
 		res, err := pay(10)
 		require.NoError(t, err)

@@ -151,8 +151,8 @@ func TestSagaKeepsRoomToUndo(t *testing.T) {
 			done, undone := 0, 0
 			g := newGuard(t, idem.FailClosed())
 			work := saga.Func(func(ctx context.Context, s *saga.Saga) (int, error) {
-				for range 12 {
-					_, err := saga.Step(ctx, s, strings.Repeat("n", 100), func(context.Context) (string, error) { done++; return strings.Repeat("x", size), nil },
+				for i := range 12 {
+					_, err := saga.Step(ctx, s, strings.Repeat("n", 99)+string(rune('a'+i)), func(context.Context) (string, error) { done++; return strings.Repeat("x", size), nil },
 						func(_ context.Context, result string) error {
 							require.Len(t, result, size)
 							undone++

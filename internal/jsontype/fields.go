@@ -117,6 +117,11 @@ func (f Field) maskedBy(outer Field) bool {
 	return f.yieldsTo(outer) && optional && outer.Type != f.Type && len(outer.Index) < len(f.Index)
 }
 
+// isQuoted reports whether the field has the option string, and a kind to which that applies.
+func (f Field) isQuoted() bool {
+	return slices.Contains(f.options, "string") && (f.Type.Kind() <= reflect.Float64 || f.Type.Kind() == reflect.String)
+}
+
 // In returns the field's value in the struct v, or the zero Value if the encoder does not look at it.
 func (f Field) In(v reflect.Value) reflect.Value {
 	value, err := v.FieldByIndexErr(f.Index)

@@ -186,6 +186,8 @@ func (s *Shape) addFields(p Place) {
 		case rival >= 0:
 			l.Err = fmt.Errorf("%s competes with %s for its JSON name: give it another with a tag, or the tag `json:\"-\"`", f, all[rival])
 			l.Hashed = !slices.ContainsFunc(all, f.maskedBy)
+		case p.Stored && f.isQuoted() && needsPointer(f.Type) && unquotesForMethods():
+			l.Err = fmt.Errorf("%s has the option string, which only the decoder applies to a type with methods: remove it", f)
 		default:
 			s.Fields = append(s.Fields, Child{f, Place{f.Type, p.Addressable || f.behindPointer, p.Stored}})
 			continue

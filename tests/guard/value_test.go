@@ -16,7 +16,7 @@ import (
 
 type shown struct {
 	Name   string
-	secret int
+	secret int `json:"-"`
 }
 
 // sameValue has Do, a step of it and DoTx return v, and a repeat read it: both must get
@@ -103,8 +103,7 @@ func TestSlipsAreToldBeforeTheWork(t *testing.T) {
 	refusedBefore(t, mustNotRun[func()](t), "func()")
 	refusedBefore(t, mustNotRun[struct{ At complex128 }](t), "At: complex128")
 	refusedBefore(t, mustNotRun[map[bool]string](t), "map[bool]string")
-	refusedBefore(t, mustNotRun[struct{ hidden int }](t), "look alike")
-	refusedBefore(t, mustNotRun[[]struct{ hidden int }](t), "look alike")
+	refusedBefore(t, mustNotRun[struct{ hidden int }](t), "hidden is unexported")
 
 	g := openTxGuard(t)
 	_, err := idem.DoTx[int](t.Context(), g, txKey("k"), nil, nil)
@@ -121,20 +120,4 @@ func TestSlipsAreToldBeforeTheWork(t *testing.T) {
 		return 1, nil
 	})
 	require.NoError(t, err)
-}
-
-// TestInputsThatLookAlike: of a struct without exported fields JSON has nothing, so two
-// requests would be one.
-func TestInputsThatLookAlike(t *testing.T) {
-	t.Parallel()
-	type hidden struct{ amount int }
-	for _, input := range []any{hidden{1}, &hidden{1}, []hidden{{1}}, map[string]hidden{"a": {1}}, struct{ In hidden }{hidden{1}}} {
-		_, err := idem.NewFingerprint([]byte("0123456789abcdef"), input)
-		require.ErrorIs(t, err, idem.ErrInvalidInput, "%T", input)
-		require.ErrorContains(t, err, "look alike")
-	}
-	for _, input := range []any{struct{}{}, map[string]any{}, []any{map[string]int{}}, "{}", time.Time{}, shown{"a", 1}} {
-		_, err := idem.NewFingerprint([]byte("0123456789abcdef"), input)
-		require.NoError(t, err, "%T", input)
-	}
 }

@@ -30,7 +30,7 @@ func TestValueBesideAnErrorIsWholeUnlessReplayed(t *testing.T) {
 	t.Parallel()
 	type progress struct {
 		Sent   int
-		cursor string
+		cursor string `json:"-"`
 	}
 	whole, cause := progress{3, "page-2"}, errors.New("stopped")
 	for name, c := range map[string]struct {

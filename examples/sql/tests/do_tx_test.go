@@ -65,13 +65,18 @@ func TestMismatchOnAnotherHost(t *testing.T) {
 	})
 }
 
-func TestAmountsPassedByValue(t *testing.T) {
+func TestAmountsAreWholeOrRejected(t *testing.T) {
 	type payment struct{ Amount big.Int }
 	onEach(t, func(t *testing.T, d *database) {
+		call := func(input any, p payment) (idem.Result[payment], error) {
+			return idemsql.DoTx(t.Context(), host(t), d.DB, keyOf("k"), input, func(context.Context, *sql.Tx) (payment, error) { return p, nil })
+		}
 		pay := func(amount int64) (idem.Result[payment], error) {
 			p := payment{*big.NewInt(amount)}
-			return idemsql.DoTx(t.Context(), host(t), d.DB, keyOf("k"), p, func(context.Context, *sql.Tx) (payment, error) { return p, nil })
+			return call(&p, p)
 		}
+		_, rejected := call(payment{}, payment{})
+		require.ErrorIs(t, rejected, idem.ErrInvalidInput)
 		for _, replayed := range []bool{false, true} {
 			res, err := pay(10)
 			require.NoError(t, err)
@@ -415,5 +420,19 @@ func TestSlidingRetentionIsRejected(t *testing.T) {
 		_, err := idemsql.DoTx(t.Context(), host(t), d.DB, keyOf("k"), order{}, insert("k"), idem.WithSlidingRetention())
 		require.ErrorIs(t, err, idem.ErrInvalidInput)
 		require.Zero(t, d.count("orders"))
+	})
+}
+
+// Each call comes from another host, so only the marker can answer it.
+func TestMarkerReplaysARejectedType(t *testing.T) {
+	type payment struct{ Amount big.Int }
+	onEach(t, func(t *testing.T, d *database) {
+		runs := 0
+		for _, opts := range [][]idem.CallOption{{idem.WithLossyJSON()}, nil} {
+			_, err := idemsql.DoTx(t.Context(), host(t), d.DB, keyOf("k"), payment{},
+				func(context.Context, *sql.Tx) (int, error) { runs++; return 0, nil }, opts...)
+			require.NoError(t, err)
+		}
+		require.Equal(t, 1, runs)
 	})
 }

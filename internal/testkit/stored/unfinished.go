@@ -35,7 +35,7 @@ func unfinished() Cases {
 		first.finished = 0
 		cases["unfinished-"+name] = parts(Join(op.endings(), Cases{
 			"interrupted-at-once": first.blocked(idem.Unknown(errWork), idem.ErrInterrupted),
-			"rerun-at-once":       first.with(idem.WithPolicy(rerun())).resumes(idem.Unknown(errWork)),
+			"rerun-at-once":       first.with(idem.WithPolicy(rerun())).with(idem.WithLossyJSON()).resumes(idem.Unknown(errWork)),
 		}))
 	}
 	for name, op := range map[string]operation{
@@ -45,7 +45,7 @@ func unfinished() Cases {
 		"ahead":        {steps: []string{"charge", "charge", "ship"}, finished: 1},
 		"another-name": {steps: []string{"charge", "charge", "ship", "ship"}, finished: 2},
 	} {
-		op.input = 1
+		op.input, op.renames = 1, name == "ahead"
 		cases["repeated-"+name] = parts(op.endings())
 	}
 	return cases
@@ -69,6 +69,7 @@ type operation struct {
 	steps    []string
 	finished int // the number of steps that succeed while the store is being written
 	saga     bool
+	renames  bool // the program has been upgraded: only its stored steps keep their names
 }
 
 // endings returns a case for each way in which the operation can stop, with plain steps and as a saga.
@@ -119,13 +120,17 @@ func (op operation) undoEffects() []string {
 // call runs the operation. If stop is not nil, it replaces the first unfinished step.
 func (op operation) call(ctx context.Context, g *idem.Guard, work *effects, stop func() error) (idem.Result[[]string], error) {
 	type step = func(context.Context) (string, error)
-	all := func(take func(name string, fn step) (string, error)) (results []string, err error) {
+	all := func(a *idem.Attempt, take func(name string, fn step) (string, error)) (results []string, err error) {
 		for i, effect := range op.effects() {
 			fn := work.step(effect)
 			if i == op.finished && stop != nil {
 				fn = func(context.Context) (string, error) { return "", stop() }
 			}
-			result, err := take(op.steps[i], fn)
+			name := op.steps[i]
+			if _, stored := a.NextStep(); op.renames && !stored && i > 0 {
+				name = effect
+			}
+			result, err := take(name, fn)
 			if err != nil {
 				return nil, err
 			}
@@ -134,12 +139,12 @@ func (op operation) call(ctx context.Context, g *idem.Guard, work *effects, stop
 		return results, nil
 	}
 	fn := func(ctx context.Context, a *idem.Attempt) ([]string, error) {
-		return all(func(name string, fn step) (string, error) { return idem.Step(ctx, a, name, fn) })
+		return all(a, func(name string, fn step) (string, error) { return idem.Step(ctx, a, name, fn) })
 	}
 	if op.saga {
 		undo := func(_ context.Context, result string) error { return work.perform("undo " + result) }
 		fn = saga.Func(func(ctx context.Context, s *saga.Saga) ([]string, error) {
-			return all(func(name string, fn step) (string, error) { return saga.Step(ctx, s, name, fn, undo) })
+			return all(s.Attempt(), func(name string, fn step) (string, error) { return saga.Step(ctx, s, name, fn, undo) })
 		})
 	}
 	return idem.Do(ctx, g, work.run.Key, op.input, fn, op.options...)
