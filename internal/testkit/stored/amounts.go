@@ -191,7 +191,10 @@ func hiddenResults() Cases {
 		Cases{ // the map's old type is rejected, except for a replay, but its rows are read by pointers
 			"result-int-map": func(r *Run) { readResult(r, map[string]big.Int{"net": ten}) },
 			"step-int-map":   func(r *Run) { readStep(r, map[string]big.Int{"net": ten}) },
-			"row-int-map":    func(r *Run) { readRow(r, map[string]*big.Int{"net": &ten}) },
+			"row-int-map": func(r *Run) {
+				r.Corrected(`{"net":{}}`, `{"net":10}`) // the answer itself skipped the method
+				readRow(r, map[string]*big.Int{"net": &ten})
+			},
 		},
 		amountResult("int-any", transfer[any]{"shop", ten}),
 		amountResult("large-number", transfer[any]{"shop", int64(1<<53 + 1)}),
