@@ -11,7 +11,6 @@ import (
 )
 
 func TestWritesInTransactions(t *testing.T) {
-	t.Parallel()
 	onEach(t, func(t *testing.T, d *database) {
 		g := host(t)
 		txwrites.Check(t, g.Store(), func(ctx context.Context, id string, fn func(context.Context, idem.Store) error) error {
