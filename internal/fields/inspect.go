@@ -27,9 +27,9 @@ type Omissions struct {
 	MayBeHashed bool
 }
 
-// Inspect returns the omissions of a value that json.Marshal has encoded, and follows only what that
+// inspect returns the omissions of a value that json.Marshal has encoded, and follows only what that
 // has followed. It looks at strings only if withStrings is set.
-func (c Choice) Inspect(value any, withStrings bool) Omissions {
+func (c Choice) inspect(value any, withStrings bool) Omissions {
 	if !withStrings && isGeneric(value) {
 		return Omissions{}
 	}
@@ -39,12 +39,26 @@ func (c Choice) Inspect(value any, withStrings bool) Omissions {
 	return in.Omissions
 }
 
+// Inspect is inspect for an input. One whose tags omit every field is lost too, because all of
+// its values would match.
+func (c Choice) Inspect(input any, withStrings bool) Omissions {
+	o := c.inspect(input, withStrings)
+	if v := reflect.Indirect(reflect.ValueOf(input)); o.Lost == nil && v.Kind() == reflect.Struct && shapeOf(v).Blank {
+		o.Lost = fmt.Errorf("every field of %s has the tag `json:\"-\"`: pass the values that identify the request, or nil", v.Type())
+	}
+	return o
+}
+
+func shapeOf(v reflect.Value) *jsontype.Shape {
+	return jsontype.ShapeOf(jsontype.Place{Type: v.Type(), Addressable: v.CanAddr()})
+}
+
 // Marshal encodes a result or a row. Unless lossy is set, lost reports a value in an interface that
 // would lose something. The caller has judged the type itself, with jsontype.Stored.
 func Marshal[T any](value T, lossy bool) (data []byte, lost, err error) {
 	data, err = json.Marshal(&value)
 	if sum := jsontype.Stored(reflect.TypeFor[T]()); err == nil && !lossy && sum.Open && sum.Lost == nil {
-		lost = Choice{}.Inspect(&value, false).Lost
+		lost = Choice{}.inspect(&value, false).Lost
 	}
 	return data, lost, err
 }
@@ -81,7 +95,7 @@ func (in *inspection) visit(v reflect.Value, c Choice, at position) {
 	if !v.IsValid() || c.None() {
 		return
 	}
-	shape := jsontype.ShapeOf(jsontype.Place{Type: v.Type(), Addressable: v.CanAddr()})
+	shape := shapeOf(v)
 	sum := shape.Summary()
 	if c.All() && sum.Lost != nil { // the type decides, so that a nil pointer delays no error
 		in.lose(sum.Lost, at)

@@ -29,6 +29,7 @@ type Shape struct {
 	Fields []Child
 	Elem   *Place // of a pointer, slice, array or map that the encoder looks into
 	Plain  bool   // no method encodes the value
+	Blank  bool   // it is a struct whose tags omit all of its data
 
 	// Summary covers the children too. They can form a cycle, so it is computed on first use.
 	Summary func() Summary
@@ -91,6 +92,7 @@ func newShape(p Place) *Shape {
 	switch t.Kind() {
 	case reflect.Struct:
 		s.addFields(p)
+		s.Blank = len(s.Fields) == 0 && slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return TagOf(f).Omitted })
 	case reflect.Slice, reflect.Array:
 		s.Elem = &Place{t.Elem(), p.Addressable || t.Kind() == reflect.Slice, p.Stored}
 	case reflect.Map:

@@ -382,3 +382,12 @@ func TestQuotedAmountFailsBeforeTheWorkOrNotAtAll(t *testing.T) {
 	}
 	require.Equal(t, want, res.Value)
 }
+
+func TestInputThatShowsNoFieldIsRejected(t *testing.T) {
+	t.Parallel()
+	type params struct {
+		Account string `json:"-"`
+	}
+	requireRejected(t, newPayer(t).pay(&params{"a"}), "every field of", "alone")
+	require.NoError(t, newPayer(t).pay(transfer[*params]{To: "shop"}))
+}
