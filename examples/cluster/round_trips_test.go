@@ -17,7 +17,7 @@ var healthyRequests = map[string]struct{ first, second int }{
 	"Insert, unique value":      {5, 1},
 	"Update":                    {3, 3},
 	"Update, new unique value":  {7, 7},
-	"Update, same unique value": {5, 5},
+	"Update, same unique value": {4, 4},
 	"Delete":                    {3, 1},
 	"Delete, unique value":      {5, 1},
 	"Start":                     {1, 1},
