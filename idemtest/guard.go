@@ -189,6 +189,12 @@ func guardLeaseOver(t *testing.T, s *subject) {
 	if !errors.Is(err, idem.ErrInterrupted) || ran {
 		t.Errorf("Do(%q) over an abandoned attempt = %v, ran %t, want ErrInterrupted without a run", rec.Key, err, ran)
 	}
+	kept, err := s.Get(t.Context(), rec.Key)
+	if err != nil {
+		t.Fatalf("Get(%q) = %v", rec.Key, err)
+	}
+	rec = rec.Carried()
+	rec.Version, rec.ExpiresAt, rec.ErrorNames = kept.Version, kept.ExpiresAt, kept.ErrorNames // the blocked call has renewed it
 	s.wantRecord(t, rec)
 }
 

@@ -45,7 +45,7 @@ func seed(t testing.TB, store *idem.MemoryStore, state idem.State, lease, left t
 // may find, for a policy, with the same and with other content.
 func TestDoByWhatItFinds(t *testing.T) {
 	t.Parallel()
-	const expired = -time.Second
+	const expired, renewed = -time.Second, 91 * 24 * time.Hour // a blocked call would renew a shorter expiry
 	tests := []struct {
 		name        string
 		state       idem.State // 0: no record
@@ -61,14 +61,14 @@ func TestDoByWhatItFinds(t *testing.T) {
 		{"processing", idem.Processing, time.Minute, time.Hour, nil, idem.ErrInProgress, "", 0},
 		{"processing, rerun", idem.Processing, time.Minute, time.Hour, []idem.CallOption{rerun()}, idem.ErrInProgress, "", 0},
 		{"processing beyond its expiry", idem.Processing, time.Minute, expired, nil, idem.ErrInProgress, "", 0},
-		{"lease over", idem.Processing, -1, time.Hour, nil, idem.ErrInterrupted, "", 0},
-		{"lease over, rerun", idem.Processing, -1, time.Hour, []idem.CallOption{rerun()}, nil, "ran", 2},
+		{"lease over", idem.Processing, -1, renewed, nil, idem.ErrInterrupted, "", 0},
+		{"lease over, rerun", idem.Processing, -1, renewed, []idem.CallOption{rerun()}, nil, "ran", 2},
 		{"completed", idem.Completed, 0, time.Hour, nil, nil, "kept", 0},
 		{"completed, rerun", idem.Completed, 0, time.Hour, []idem.CallOption{rerun()}, nil, "kept", 0},
 		{"failed", idem.Failed, 0, time.Hour, nil, idem.ErrFailed, "kept", 0},
 		{"failed, rerun", idem.Failed, 0, time.Hour, []idem.CallOption{rerun()}, idem.ErrFailed, "kept", 0},
-		{"interrupted", idem.Interrupted, 0, time.Hour, nil, idem.ErrInterrupted, "", 0},
-		{"interrupted, rerun", idem.Interrupted, 0, time.Hour, []idem.CallOption{rerun()}, nil, "ran", 2},
+		{"interrupted", idem.Interrupted, 0, renewed, nil, idem.ErrInterrupted, "", 0},
+		{"interrupted, rerun", idem.Interrupted, 0, renewed, []idem.CallOption{rerun()}, nil, "ran", 2},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -235,7 +235,7 @@ func TestValueThatIsNotKept(t *testing.T) {
 		_, err = idem.Do(t.Context(), g, order, nil, mustNotRun[float64](t))
 		require.ErrorIs(t, err, idem.ErrValueNotKept)
 
-		_, err = idem.Do(t.Context(), memoryGuard(t), order, nil, returns(failingMarshaler{cause}, nil))
+		_, err = idem.Do(t.Context(), memoryGuard(t), order, nil, returns(failingMarshaler{cause}, nil), idem.WithLossyJSON())
 		require.ErrorIs(t, err, idem.ErrValueNotKept)
 		require.ErrorIs(t, err, cause)
 	})
