@@ -3,7 +3,9 @@ package jsontype
 import (
 	"bytes"
 	"encoding/json"
+	"math"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -15,12 +17,14 @@ func Stored(t reflect.Type) Summary {
 // Unmarshal is json.Unmarshal, except that an integer in an interface becomes a json.Number if a
 // float64 would be encoded with other digits.
 func Unmarshal[T any](data []byte, v *T) error {
-	if !Stored(reflect.TypeFor[T]()).Open || !hasLongNumber(data) || !json.Valid(data) {
-		return json.Unmarshal(data, v)
+	err := json.Unmarshal(data, v)
+	if !Stored(reflect.TypeFor[T]()).Open || !hasLongNumber(data) || err != nil || !hasLargeFloat(reflect.ValueOf(v)) {
+		return err
 	}
+	*v = *new(T)
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
-	err := decoder.Decode(v)
+	err = decoder.Decode(v)
 	restoreFloats(reflect.ValueOf(v))
 	return err
 }
@@ -40,10 +44,58 @@ func hasLongNumber(data []byte) bool {
 	return false
 }
 
+// hasLargeFloat reports whether an interface in a decoded value holds a number that may be a rounded
+// integer. It spares most values the second decoding.
+func hasLargeFloat(v reflect.Value) bool {
+	shape := ShapeOf(Place{Type: v.Type(), Addressable: true, Stored: true})
+	switch {
+	case !shape.Summary().Open, shape.decodes:
+	case v.Kind() == reflect.Interface, v.Type() == reflect.TypeFor[map[string]any]():
+		return v.CanInterface() && isLarge(v.Interface())
+	case v.Kind() == reflect.Pointer:
+		return !v.IsNil() && hasLargeFloat(v.Elem())
+	case v.Kind() == reflect.Struct:
+		return slices.ContainsFunc(shape.Fields, func(child Child) bool {
+			f, err := v.FieldByIndexErr(child.Index)
+			return err == nil && hasLargeFloat(f)
+		})
+	case v.Kind() == reflect.Map:
+		for all := v.MapRange(); all.Next(); {
+			if hasLargeFloat(all.Value()) {
+				return true
+			}
+		}
+	default:
+		for i := range v.Len() {
+			if hasLargeFloat(v.Index(i)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isLarge is hasLargeFloat for what the decoder puts into an interface.
+func isLarge(v any) bool {
+	switch v := v.(type) {
+	case float64:
+		return math.Abs(v) >= 1<<53
+	case []any:
+		return slices.ContainsFunc(v, isLarge)
+	case map[string]any:
+		for _, entry := range v {
+			if isLarge(entry) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // restoreFloats replaces the numbers in the interfaces of a decoded value that a float64 can hold.
 func restoreFloats(v reflect.Value) {
 	shape := ShapeOf(Place{Type: v.Type(), Addressable: true, Stored: true})
-	if !shape.Summary().Open || decodesItself(v.Type()) {
+	if !shape.Summary().Open || shape.decodes {
 		return
 	}
 	switch v.Kind() {

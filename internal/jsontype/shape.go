@@ -33,6 +33,8 @@ type Shape struct {
 
 	// Summary covers the children too. They can form a cycle, so it is computed on first use.
 	Summary func() Summary
+
+	decodes bool // a method decodes the value
 }
 
 // Child is a field that the encoder writes. It has no JSONName if its method encodes the whole struct.
@@ -74,6 +76,7 @@ func ShapeOf(p Place) *Shape {
 func newShape(p Place) *Shape {
 	s := &Shape{Plain: true, Summary: sync.OnceValue(func() Summary { return summarize(p, map[Place]bool{}) })}
 	t := p.Type
+	s.decodes = decodesItself(t)
 	switch {
 	case t.Kind() == reflect.Interface:
 		return s
@@ -86,7 +89,7 @@ func newShape(p Place) *Shape {
 	if t.Kind() == reflect.Struct && s.judgeEmbeddedMethods(p) {
 		return s
 	}
-	if !s.Plain && (!p.Stored || decodesItself(t)) {
+	if !s.Plain && (!p.Stored || s.decodes) {
 		return s // the type's own methods decide
 	}
 	switch t.Kind() {
@@ -107,7 +110,7 @@ func (s *Shape) lose(l Loss) { s.Losses = append(s.Losses, l) }
 func (s *Shape) judgePointerMethod(p Place) {
 	switch t := p.Type; {
 	case !needsPointer(t):
-	case p.Stored && !decodesItself(t):
+	case p.Stored && !s.decodes:
 		s.lose(Loss{Err: fmt.Errorf("only a pointer to %s encodes itself, and nothing decodes it: give it an UnmarshalJSON method", t)})
 	case p.Addressable:
 	case p.Stored:
@@ -136,7 +139,7 @@ func (s *Shape) judgeEmbeddedMethods(p Place) (promoted bool) {
 	for i := range t.NumField() {
 		embedded := t.Field(i)
 		encodes := !s.Plain && encodesItself(embedded.Type)
-		decodes := p.Stored && decodesItself(t) && decodesItself(pointee(embedded.Type))
+		decodes := p.Stored && s.decodes && decodesItself(pointee(embedded.Type))
 		if !embedded.Anonymous || !encodes && !decodes {
 			continue
 		}
