@@ -20,13 +20,14 @@ func WithLossyJSON() CallOption { return callOption(func(c *callSettings) { c.lo
 
 // lossyInput is the error for an input of which JSON leaves something out.
 func lossyInput(lost error) error {
-	return rules.Misuse(fmt.Errorf("%w: JSON leaves out part of the input: %w. A new pointer or exported field is a changed input for existing keys. "+
-		"To compare only what JSON has, pass WithLossyJSON", ErrInvalidInput, lost))
+	return rules.Misuse(fmt.Errorf("%w: JSON leaves out part of the input: %w. "+
+		"A new pointer, exported field, name or tag can be a changed input for existing keys. "+
+		"Until those have expired, or to compare only what JSON has, pass WithLossyJSON instead", ErrInvalidInput, lost))
 }
 
 // lossyResult is the error for a result of which JSON leaves something out.
 func lossyResult(lost error) error {
-	advice := ". To keep only what JSON has, pass WithLossyJSON"
+	advice := ". Stored results may not fit a changed type. Until they have expired, or to keep only what JSON has, pass WithLossyJSON instead"
 	if errors.Is(lost, jsontype.ErrGarbled) {
 		advice = ""
 	}

@@ -28,7 +28,7 @@ func checkType(t reflect.Type, lossy bool) error {
 
 // lossyRow is the error for a row of which JSON leaves something out.
 func lossyRow(lost error) error {
-	advice := ". To keep only what JSON has, pass table.WithLossyJSON"
+	advice := ". Stored rows may not fit a changed type. To keep only what JSON has, pass table.WithLossyJSON instead"
 	if errors.Is(lost, jsontype.ErrGarbled) {
 		advice = ""
 	}
