@@ -107,7 +107,7 @@ func newDeflateReader(r io.Reader) (io.Reader, error) {
 // decodedHeader changes what is said of a body to what holds without its coding.
 func decodedHeader(h http.Header) http.Header {
 	h = h.Clone()
-	for _, name := range []string{"Content-Encoding", "Content-Length", "Content-Digest", "Repr-Digest", "Accept-Ranges"} {
+	for _, name := range []string{"Content-Encoding", "Content-Length", "Content-Digest", "Repr-Digest", "Digest", "Content-Md5", "Accept-Ranges"} {
 		h.Del(name)
 	}
 	if tag := h.Get("Etag"); tag != "" && !strings.HasPrefix(tag, "W/") {

@@ -25,10 +25,9 @@ const (
 	HeaderExpires = "Idempotency-Expires"
 )
 
-// keptHeaders are the response headers that are stored unless StoreHeaders adds
-// more: those that describe the content, what to do next, or what a browser may do
-// with it. An allow-list, because a header nobody thought of may belong to one client
-// only.
+// keptHeaders are the response headers that describe the content, what to do next, or what a
+// browser may do with it. They and those of StoreHeaders are stored with every response. The
+// handler's other headers are stored only beside a body, and only if the record has room for them.
 func keptHeaders() []string {
 	return []string{
 		"Allow", "Cache-Control", "Content-Digest", "Content-Disposition", "Content-Encoding",
@@ -42,24 +41,56 @@ func keptHeaders() []string {
 	}
 }
 
-// refusedHeaders are those that must never reach another client or another
-// connection, with the reason.
-func refusedHeaders() map[string]string {
-	const (
-		secret = "it may hold a secret of one client"
-		hop    = "it belongs to one connection"
-		own    = "it is generated for every response"
-	)
-	return map[string]string{
-		"Set-Cookie": secret, "Set-Cookie2": secret, "Authorization": secret, "Www-Authenticate": secret,
-		"Authentication-Info": secret, "Proxy-Authenticate": secret, "Proxy-Authentication-Info": secret,
-		"Connection": hop, "Keep-Alive": hop, "Proxy-Connection": hop, "Te": hop, "Trailer": hop,
-		"Transfer-Encoding": hop, "Upgrade": hop,
-		"Content-Length": own, "Date": own, HeaderStatus: own, HeaderReplayed: own, HeaderExpires: own,
+// whyRefused returns why a header must never reach another client or another connection, or "".
+// The name must be canonical.
+func whyRefused(name string) string {
+	switch name {
+	case "Set-Cookie", "Set-Cookie2", "Authorization", "Www-Authenticate",
+		"Authentication-Info", "Proxy-Authenticate", "Proxy-Authentication-Info":
+		return "it may hold a secret of one client"
+	case "Connection", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade":
+		return "it belongs to one connection"
+	case "Content-Length", "Date", HeaderStatus, HeaderReplayed, HeaderExpires:
+		return "it is generated for every response"
 	}
+	if strings.HasPrefix(name, "Access-Control-") {
+		return "it answers the origin of one request (CORS): set it around the middleware"
+	}
+	return ""
 }
 
-// headerSet is the allow-list with the given names added.
+// suggestsSecret reports whether a header's name is like that of a credential.
+func suggestsSecret(name string) bool {
+	name = strings.ToLower(name)
+	return slices.ContainsFunc([]string{"token", "key", "secret", "auth", "session"}, func(word string) bool {
+		return strings.Contains(name, word)
+	})
+}
+
+// isKept reports whether a header is stored with every response.
+func (m *middleware) isKept(name string) bool { return m.kept[name] }
+
+// isReplayed reports whether a header of the handler is stored with a response that can be
+// replayed. A handler can write any spelling of a name into the map.
+func (rec *recorder) isReplayed(name string) bool {
+	name = textproto.CanonicalMIMEHeaderKey(name)
+	return rec.m.isKept(name) || reqheader.IsToken(name) && whyRefused(name) == "" && !suggestsSecret(name) &&
+		!listsName(rec.written["Connection"], name) && !listsName(rec.written["Trailer"], name)
+}
+
+// listsName reports whether the lines of a header that lists other headers contain the name.
+func listsName(lines []string, name string) bool {
+	for _, line := range lines {
+		for listed := range strings.SplitSeq(line, ",") {
+			if strings.EqualFold(strings.TrimSpace(listed), name) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// headerSet is keptHeaders with the given names added.
 func headerSet(more []string) (map[string]bool, error) {
 	kept := make(map[string]bool)
 	for _, name := range keptHeaders() {
@@ -80,11 +111,7 @@ func checkStored(name string) error {
 	if !reqheader.IsToken(name) {
 		return fmt.Errorf("%q is not the name of a header", name)
 	}
-	why, refused := refusedHeaders()[name]
-	if strings.HasPrefix(name, "Access-Control-") {
-		why, refused = "it answers the origin of one request (CORS): set it around the middleware", true
-	}
-	if refused {
+	if why := whyRefused(name); why != "" {
 		return fmt.Errorf("%s cannot be stored: %s", name, why)
 	}
 	return nil

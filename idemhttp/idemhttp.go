@@ -62,8 +62,8 @@
 //
 // # What is stored
 //
-// Responses with 2xx, 3xx and 4xx, with their status, body and the headers that
-// describe the content. 401, 403, 407, 425 and 429 free the key: a request with a bad
+// Responses with 2xx, 3xx and 4xx, with their status, body and the handler's headers: see
+// StoreHeaders for the exceptions. 401, 403, 407, 425 and 429 free the key: a request with a bad
 // signature must not block the genuine one. So do 408 and 503 with a Retry-After
 // header; without one they leave the outcome unknown, as 504 does, since a timeout
 // answers so for a handler that goes on working. FreeOn has the list. Any other 5xx is

@@ -36,9 +36,14 @@ func MaxStored(bytes int64) Option { return func(c *config) { c.maxStored = byte
 // is lost. Repeats are told that the work was done. The default is Always.
 func StoreBody(k Keep) Option { return func(c *config) { c.keep = k } }
 
-// StoreHeaders adds names to the response headers that are stored. Headers that
-// hold secrets (Set-Cookie, Authorization, …) or belong to one connection are
-// refused. The default list describes content and where to find it.
+// StoreHeaders names further response headers to store. By default, a replay has every header that
+// the handler set, unless its name contains "token", "key", "secret", "auth" or "session", as
+// Lock-Token does. Cookies, authentication challenges, Access-Control-*, Date and the headers of
+// one connection are never stored, and are rejected here.
+//
+// Under StoreBody(Never), and where a record would exceed idem.MaxValueBytes, only these names and
+// the standard headers that describe the content, such as Content-Type and Location, are stored.
+//
 // A later StoreHeaders replaces the names that an earlier one has added.
 func StoreHeaders(names ...string) Option {
 	return func(c *config) { c.storeHeaders = slices.Clone(names) }

@@ -19,13 +19,13 @@ import (
 func TestStoreHeaders(t *testing.T) {
 	t.Parallel()
 	server := serve(t, newGuard(t), func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("X-Request-Cost", "7")
-		w.Header().Set("X-Other", "1")
-	}, idemhttp.StoreHeaders("x-request-cost"))
-	require.Equal(t, "1", post(t, server, "/", "k", "{}").header.Get("X-Other"))
+		w.Header().Set("Lock-Token", "7")
+		w.Header().Set("X-Other-Token", "1")
+	}, idemhttp.StoreHeaders("lock-token"))
+	require.Equal(t, "1", post(t, server, "/", "k", "{}").header.Get("X-Other-Token"))
 	again := post(t, server, "/", "k", "{}")
-	require.Equal(t, "7", again.header.Get("X-Request-Cost"))
-	require.Empty(t, again.header.Get("X-Other"))
+	require.Equal(t, "7", again.header.Get("Lock-Token"))
+	require.Empty(t, again.header.Get("X-Other-Token"))
 }
 
 // TestOuterHeaders: what middleware around sets is there once on every answer.

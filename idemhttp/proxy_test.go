@@ -45,7 +45,7 @@ func TestProxyForwardsAndReplays(t *testing.T) {
 		w.WriteHeader(http.StatusCreated)
 		_, _ = io.WriteString(w, "got "+string(body))
 	}))
-	proxy := proxyTo(t, newGuard(t), upstream.URL, idemhttp.StoreHeaders("X-Saw"))
+	proxy := proxyTo(t, newGuard(t), upstream.URL)
 	first := post(t, proxy, "/charges?b=%zz&a=;", "k", `{"a":1}`, "Expect", "100-continue", "X-Custom", "c", "X-Forwarded-For", "10.0.0.9")
 	require.Equal(t, http.StatusCreated, first.status)
 	require.Equal(t, `got {"a":1}`, first.body)

@@ -13,7 +13,11 @@ import (
 func (rec *recorder) response(asked http.Header) Response {
 	rec.finalStatus()
 	r := Response{Status: rec.status, Omitted: rec.omission()}
-	r.Header, r.Added = rec.ownHeader()
+	if r.Omitted == Kept || r.Omitted == InChunks {
+		r.Header, r.Added = rec.ownHeader(rec.isReplayed)
+	} else {
+		r.Header, r.Added = rec.ownHeader(rec.m.isKept)
+	}
 	if r.Omitted == Kept {
 		r.Body = rec.body.Bytes()
 	} else if r.Omitted != Hijacked {
@@ -59,7 +63,7 @@ func (rec *recorder) isCut() bool {
 
 // retryAfter reports whether the handler itself says when to come back.
 func (rec *recorder) retryAfter() bool {
-	own, _ := rec.ownHeader()
+	own, _ := rec.ownHeader(rec.m.isKept)
 	return len(own["Retry-After"]) > 0
 }
 
@@ -122,27 +126,26 @@ func (rec *recorder) sniff(next []byte) {
 	}
 }
 
-// ownHeader returns the headers that are stored: those of the handler that are in the
-// set, not what stood on the writer before it ran, which whoever set it will set again
+// ownHeader returns the headers that are stored: those of the handler that stores
+// selects, not what stood on the writer before it ran, which whoever set it will set again
 // for a repeat. A name without values is one that the handler took away. The length is
 // stored where the handler has announced it. added names those to whose values, set
 // before it ran, the handler has added.
-func (rec *recorder) ownHeader() (own http.Header, added []string) {
-	kept := rec.m.kept
+func (rec *recorder) ownHeader(stores func(name string) bool) (own http.Header, added []string) {
 	own = make(http.Header, len(rec.written))
 	for name, values := range rec.written {
-		if before, stood := rec.outer[name]; kept[name] && stood {
+		if before, stood := rec.outer[name]; stood && stores(name) {
 			if more := addedTo(before, values); more != nil {
 				own[name], added = more, append(added, name)
 			} else if !slices.Equal(before, values) {
 				own[name] = values
 			}
-		} else if kept[name] || name == "Content-Length" && rec.announced >= 0 {
+		} else if stores(name) || name == "Content-Length" && rec.announced >= 0 {
 			own[name] = values
 		}
 	}
 	for name := range rec.outer {
-		if _, stays := rec.written[name]; kept[name] && !stays && !rec.hijacked {
+		if _, stays := rec.written[name]; !stays && !rec.hijacked && stores(name) {
 			own[name] = nil
 		}
 	}

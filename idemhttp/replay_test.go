@@ -120,7 +120,7 @@ func TestReplayIsIdentical(t *testing.T) {
 				server := start(t, protect(t, boltGuard(t), func(w http.ResponseWriter, r *http.Request) {
 					runs.Add(1)
 					w.Header().Set("Set-Cookie", "session=secret")
-					w.Header().Set("X-Private", "first client only")
+					w.Header().Set("X-Private-Token", "first client only")
 					tt.handler(w, r)
 				}))
 				gzip := []string{"Accept-Encoding", "gzip"} // else the client decodes and drops the header
@@ -143,7 +143,7 @@ func TestReplayIsIdentical(t *testing.T) {
 					again.header.Del(idemhttp.HeaderExpires)
 					again.header.Del("Content-Length") // of a repeat the server knows it
 				}
-				for _, own := range []string{"Date", "Set-Cookie", "X-Private", idemhttp.HeaderStatus} {
+				for _, own := range []string{"Date", "Set-Cookie", "X-Private-Token", idemhttp.HeaderStatus} {
 					first.header.Del(own)
 				}
 				again.header.Del("Date")

@@ -167,7 +167,6 @@ func TestMiddlewareIsTransparent(t *testing.T) {
 				require.Equal(t, without, with, which)
 
 				c.length = int64(len(c.body)) // a retry may declare its length differently
-				want.header.Del("Upload-Offset")
 				want.header.Del("Trailer")
 				want.trailer = nil
 				require.Equal(t, want, protected(c.request(t, key)), "the replay of %s", which)
