@@ -21,6 +21,7 @@ type config struct {
 	compared       choice  // with every spelling of its paths
 	key            keySpec // parsed from keyFields
 	methods        []string
+	methodsChosen  bool // Methods replaced the default
 	keyHeader      string
 	keyFields      []string
 	webhook        bool

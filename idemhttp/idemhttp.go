@@ -183,7 +183,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		w.WriteHeader(http.StatusMethodNotAllowed)
 		return
 	}
-	if !slices.Contains(m.methods, r.Method) {
+	if !m.protects(r) {
 		if reqheader.CountUnrouted(m.guard, r, m.keyHeader) {
 			w.Header().Set(HeaderStatus, string(StatusIgnored)) // the client relies on what it does not get
 		}
@@ -230,6 +230,19 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		return
 	}
 	m.protect(w, r, next, idem.Key{Scope: scope, ID: id}, body)
+}
+
+// protects reports whether the middleware handles the request. A key that is present counts even if
+// it is unusable, so that the request is rejected instead of running without protection.
+func (m *middleware) protects(r *http.Request) bool {
+	if slices.Contains(m.methods, r.Method) {
+		return true
+	}
+	if m.methodsChosen || len(m.keyFields) > 0 || m.webhook {
+		return false
+	}
+	return (r.Method == http.MethodPut || r.Method == http.MethodDelete) &&
+		len(r.Header.Values(reqheader.SentAs(r.Header, m.keyHeader))) > 0
 }
 
 // unprotected passes a request that lacks its optional key.

@@ -56,12 +56,15 @@ const (
 	Never
 )
 
-// Methods replaces the methods that are protected. The default is POST and
-// PATCH. Safe methods (GET, HEAD, OPTIONS, TRACE) pass untouched and are
+// Methods replaces the methods that are protected. The default is POST and PATCH. Without
+// Methods, KeyFields and Webhook, a PUT or DELETE is protected too if it has the key's header, and
+// otherwise passes untouched.
+//
+// Safe methods (GET, HEAD, OPTIONS, TRACE) pass untouched and are
 // refused here, except for GET with KeyFields. HEAD then gets 405.
 // A later Methods replaces the whole list.
 func Methods(names ...string) Option {
-	return func(c *config) { c.methods = withUpperCase(names) }
+	return func(c *config) { c.methods, c.methodsChosen = withUpperCase(names), true }
 }
 
 // KeyHeader replaces the name of the header that carries the key, for instance

@@ -88,8 +88,7 @@ func TestOtherMethodsPass(t *testing.T) {
 		{http.MethodGet, ""},
 		{http.MethodHead, ""},
 		{http.MethodOptions, ""},
-		{http.MethodPut, idemhttp.StatusIgnored},
-		{http.MethodDelete, idemhttp.StatusIgnored},
+		{"MKCOL", idemhttp.StatusIgnored},
 	}
 	for _, tt := range tests {
 		before := runs.Load()

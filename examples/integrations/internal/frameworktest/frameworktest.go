@@ -136,6 +136,9 @@ type scenario struct {
 func (s scenario) sendFirst(t *testing.T, f *Fixture, start func(*testing.T, *Fixture) string) (Request, reply) {
 	t.Helper()
 	f.Stack, f.commitFails = s.stack, s.commitFails
+	if s.method != "" { // so that the request passes unprotected, although it has a key
+		f.Options = append(f.Options, idemhttp.Methods(http.MethodPost))
+	}
 	if s.timeout > 0 {
 		f.Options = append(f.Options, idemhttp.HandlerTimeout(s.timeout))
 	}
