@@ -44,7 +44,7 @@ const (
 	// key it is about the upkeep of the store, or says that it has no journal.
 	EventStoreError
 	// EventUnprotected: work was done without a key, or while the store could not
-	// be used, because the caller asked for that; or its key or body was ignored, see UnroutedScope and ConsumedBodyScope.
+	// be used, because the caller asked for that; or its key was ignored, see UnroutedScope.
 	EventUnprotected
 
 	eventKinds = int(EventUnprotected)
@@ -241,10 +241,6 @@ func logEvent(l *slog.Logger, e Event) {
 	case EventMismatch, EventInterrupted, EventLeaseLost, EventStoreError:
 		level = slog.LevelWarn
 	}
-	explained := e.Kind == EventUnprotected && e.Key.Scope == ConsumedBodyScope && e.Err != nil
-	if explained {
-		level = slog.LevelWarn
-	}
 	ctx := context.Background()
 	if !l.Enabled(ctx, level) {
 		return
@@ -265,7 +261,7 @@ func logEvent(l *slog.Logger, e Event) {
 	add(slog.Int("count", e.Count), e.Count != 0)
 	add(slog.String("reason", string(e.Reason)), e.Reason != "")
 	add(slog.Any("parts", e.Parts), len(e.Parts) > 0)
-	if e.Kind == EventStoreError && e.Err != nil || explained {
+	if e.Kind == EventStoreError && e.Err != nil {
 		attrs = append(attrs, slog.String("error", StoreCause(e.Err).Error()))
 	}
 	l.LogAttrs(ctx, level, "idem", attrs...)

@@ -22,13 +22,6 @@ const OtherScopes = "*"
 // route or method. The ID of the event's key is the method and path. The history never adds this scope to OtherScopes.
 const UnroutedScope = "idem.unrouted"
 
-// ConsumedBodyScope is the scope of the EventUnprotected for an HTTP request whose body was consumed before idemhttp could
-// read it. The event is in addition to that of the call, and is otherwise like those of UnroutedScope.
-const ConsumedBodyScope = "idem.consumed-body"
-
-// isDiagnostic reports whether a scope counts a misconfiguration rather than calls.
-func isDiagnostic(scope string) bool { return scope == UnroutedScope || scope == ConsumedBodyScope }
-
 // HourCounts say what happened in one hour.
 type HourCounts struct {
 	Hour time.Time `json:"hour"` // its beginning, UTC

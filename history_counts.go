@@ -260,7 +260,7 @@ func (h hourCounts) record(e *Event) {
 	counts, known := h[e.Key.Scope]
 	if !known {
 		scope := e.Key.clone().Scope
-		if len(h) >= countedScopes && !isDiagnostic(scope) || (Key{Scope: scope, ID: "any"}).Validate() != nil {
+		if len(h) >= countedScopes && scope != UnroutedScope || (Key{Scope: scope, ID: "any"}).Validate() != nil {
 			scope = OtherScopes
 		}
 		counts = h.of(scope)
@@ -337,7 +337,7 @@ func (h hourCounts) byWeight() []string {
 	for scope, c := range h {
 		switch {
 		case scope == OtherScopes, isRoute(scope):
-		case isDiagnostic(scope):
+		case scope == UnroutedScope:
 			weights[scope] = math.MaxUint64
 		default:
 			weights[scope] = c.Calls() + 9*c.Failed()

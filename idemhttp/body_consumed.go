@@ -2,6 +2,7 @@ package idemhttp
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -13,7 +14,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 var errBodyConsumed = errors.New("outer middleware or the scope function consumed the request body: " +
@@ -35,15 +36,21 @@ func (m *middleware) readBody(r *http.Request) (*spooled, error) {
 		body.close()
 		return nil, err
 	}
-	body.consumed = err != nil || body.parsed == nil && (closed || isRemainder(r, body))
+	body.consumed = err != nil || body.parsed == nil && (closed || isRemainder(r, body)) && !isEmptyMultipart(r)
 	return body, nil
 }
 
-// countConsumed counts a request under idem.ConsumedBodyScope.
-func (m *middleware) countConsumed(r *http.Request) {
-	m.guard.RecordEvent(idem.Event{
-		Kind: idem.EventUnprotected, RecordKind: kind, Key: reqheader.RequestKey(idem.ConsumedBodyScope, r), Err: errBodyConsumed,
-	})
+func isConsumedPart(p idem.Part) bool { return p.Name == consumedPart }
+
+// rejectConsumed implements rules.Call.Admit for a request whose body cannot be compared. Its
+// record would answer any other body, so it gets none. An existing record still answers it.
+func rejectConsumed(context.Context) error { return &rules.Refusal{Err: errBodyConsumed} }
+
+// isEmptyMultipart reports whether other code has parsed a multipart form that has no fields.
+// Request.MultipartReader leaves an empty form too, but ParseMultipartForm then fails.
+func isEmptyMultipart(r *http.Request) bool {
+	form := r.MultipartForm
+	return form != nil && len(form.Value)+len(form.File) == 0 && r.Form != nil && r.ParseMultipartForm(0) == nil
 }
 
 // compared returns the body by which duplicates are compared.

@@ -2,6 +2,7 @@ package idemhttp_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -127,16 +128,43 @@ func consumers() map[string]func(*http.Request) {
 	}
 }
 
-func TestConsumedBodyRunsOnce(t *testing.T) {
+func TestConsumedBodyNeverRunsTwice(t *testing.T) {
 	t.Parallel()
 	for name, read := range consumers() {
 		t.Run(name, func(t *testing.T) {
 			afterReading(t, read, func(t *testing.T, send sendFunc) {
-				require.Equal(t, idemhttp.StatusExecuted, send("application/json", `{"amount":5}`).said())
-				require.Equal(t, idemhttp.StatusReplayed, send("application/json", `{"amount":5}`).said())
+				first := send("application/json", `{"amount":5}`)
+				if strings.HasSuffix(t.Name(), "sized") { // otherwise the loss may not show
+					require.Equal(t, http.StatusInternalServerError, first.status)
+				}
+				require.NotEqual(t, idemhttp.StatusExecuted, send("application/json", `{"amount":5}`).said())
 			})
 		})
 	}
+}
+
+func TestParsedMultipartWithoutFieldsIsNotConsumed(t *testing.T) {
+	t.Parallel()
+	const contentType = "multipart/form-data; boundary=B"
+	afterReading(t, parseForm, func(t *testing.T, send sendFunc) {
+		require.Equal(t, idemhttp.StatusExecuted, send(contentType, "--B--\r\n").said())
+		require.Equal(t, idemhttp.StatusReplayed, send(contentType, "--B--\r\n").said())
+		require.Equal(t, idemhttp.StatusMismatch, send(invoiceForm(t, "5", "a")).said())
+	})
+}
+
+func TestStreamedMultipartIsConsumed(t *testing.T) {
+	t.Parallel()
+	stream := func(r *http.Request) {
+		require.NoError(t, r.ParseForm())
+		parts, err := r.MultipartReader()
+		require.NoError(t, err)
+		_, err = parts.ReadForm(1 << 20)
+		require.NoError(t, err)
+	}
+	contentType, body := invoiceForm(t, "5", "a")
+	got := serveAfter(stream, protect(t, newGuard(t), http.NotFound), "/", contentType, strings.NewReader(body))
+	require.Equal(t, http.StatusInternalServerError, got.status)
 }
 
 // serveAfter passes a request with the key "k" to read and then to h.
@@ -150,41 +178,68 @@ func serveAfter(read func(*http.Request), h http.Handler, target, contentType st
 
 func leaveUnread(*http.Request) {}
 
-func TestConsumedBodyIsReportedAndNotCompared(t *testing.T) {
+func TestConsumedBodyClaimsNoKey(t *testing.T) {
 	t.Parallel()
 	for name, read := range consumers() {
-		var guardLog, httpLog bytes.Buffer
-		guard := boltGuard(t, idem.WithLogger(slog.NewTextHandler(&guardLog, nil)))
-		h := protect(t, guard, http.NotFound, idemhttp.Logger(slog.New(slog.NewTextHandler(&httpLog, nil))))
-		send := func(target, body string) answer {
-			return serveAfter(read, h, target, "application/json", strings.NewReader(body))
-		}
-		require.Equal(t, idemhttp.StatusExecuted, send("/private", `{"amount":5}`).said(), name)
-		require.Equal(t, idemhttp.StatusReplayed, send("/private", `{"amount":500}`).said(), name)
-		require.Equal(t, []string{"query"}, send("/private?a=1", `{"amount":5}`).problem(t).Parts, name)
-		require.EqualValues(t, 3, guard.Counters().Unprotected, name)
-		for _, log := range []string{guardLog.String(), httpLog.String()} {
-			require.Equal(t, 3, strings.Count(log, "restore Request.Body"), log)
-			require.NotContains(t, log, "/private")
+		for _, opts := range []options{
+			nil, {idemhttp.FailOpen(true)}, {idemhttp.Webhook(nil)}, {idemhttp.CompareFields("amount")}, {idemhttp.KeyFields("query:id")},
+		} {
+			var log bytes.Buffer
+			guard, runs := newGuard(t), 0
+			h := protect(t, guard, receipts(&runs), append(opts, idemhttp.Logger(slog.New(slog.NewTextHandler(&log, nil))))...)
+			send := func(read func(*http.Request)) answer {
+				return serveAfter(read, h, "/private?id=1", "application/json", strings.NewReader(`{"amount":5}`))
+			}
+			got := send(read)
+			require.Equal(t, http.StatusInternalServerError, got.status, name)
+			require.Equal(t, "Request body already consumed", got.problem(t).Title, name)
+			require.Zero(t, runs, name)
+			require.Zero(t, guard.Counters().StoreError, name)
+			require.Equal(t, 1, strings.Count(log.String(), "restore Request.Body"), log.String())
+			require.NotContains(t, log.String(), "/private")
+			require.Equal(t, idemhttp.StatusExecuted, send(leaveUnread).said(), name)
 		}
 	}
 }
 
-func TestConsumedBodyThatIsNeverComparedIsNotReported(t *testing.T) {
+func TestConsumedBodyThatIsNeverComparedRuns(t *testing.T) {
 	t.Parallel()
-	guard := newGuard(t)
-	h := protect(t, guard, http.NotFound, idemhttp.CompareFields())
+	h := protect(t, newGuard(t), http.NotFound, idemhttp.CompareFields())
 	require.Equal(t, idemhttp.StatusExecuted, serveAfter(drain, h, "/", urlencoded, strings.NewReader("a=1")).said())
-	require.Zero(t, guard.Counters().Unprotected)
 }
 
-func TestRetryReplaysWhenEitherBodyWasConsumed(t *testing.T) {
+// Releases up to 08be07ad ran such a request, and stored the part "consumed body".
+func TestRecordOfAConsumedBodyReplays(t *testing.T) {
+	t.Parallel()
+	guard := newGuard(t)
+	parts := idem.Parts{
+		{Name: "method", Data: []byte("POST")},
+		{Name: "host", Data: []byte("example.com")},
+		{Name: "path", Data: []byte("/")},
+		{Name: "query"},
+		{Name: "consumed body"},
+	}
+	_, err := idem.Do(t.Context(), guard, idem.Key{Scope: "test", ID: "k"}, parts, func(context.Context, *idem.Attempt) ([]byte, error) {
+		return idemhttp.Response{Status: http.StatusCreated, Body: []byte("receipt")}.MarshalBinary()
+	}, idem.WithKind("http"))
+	require.NoError(t, err)
+	h := protect(t, guard, http.NotFound)
+	for _, read := range []func(*http.Request){drain, leaveUnread} {
+		send := func(target string) answer {
+			return serveAfter(read, h, target, "application/json", strings.NewReader(`{"amount":5}`))
+		}
+		require.Equal(t, "receipt", send("/").body)
+		require.Equal(t, []string{"path"}, send("/other").problem(t).Parts)
+	}
+}
+
+func TestRetryWithAConsumedBodyReplays(t *testing.T) {
 	t.Parallel()
 	emptied := func(r *http.Request) { r.ContentLength = 0 } // all that ad5e184 saw of a consumed body
 	multipartType, multipartBody := invoiceForm(t, "5", "a")
 	for name, reads := range map[string][2]func(*http.Request){
 		"stored as empty": {emptied, drain}, "stored whole": {leaveUnread, drain},
-		"stored parsed": {parseForm, drain}, "middleware repaired": {drain, leaveUnread},
+		"stored parsed": {parseForm, drain},
 	} {
 		for contentType, body := range map[string]string{
 			"application/json": `{"amount":5}`, "text/plain": "5", urlencoded: "amount=5", multipartType: multipartBody,
@@ -222,7 +277,7 @@ func TestKeyInAConsumedBodyIsRejected(t *testing.T) {
 
 func TestKeyOutsideAConsumedBodyProtects(t *testing.T) {
 	t.Parallel()
-	h := protect(t, newGuard(t), http.NotFound, idemhttp.KeyFields("query:id"))
+	h := protect(t, newGuard(t), http.NotFound, idemhttp.KeyFields("query:id"), idemhttp.CompareFields())
 	for _, want := range []idemhttp.Status{idemhttp.StatusExecuted, idemhttp.StatusReplayed} {
 		require.Equal(t, want, serveAfter(drain, h, "/?id=1", "application/json", strings.NewReader("{}")).said())
 	}

@@ -14,7 +14,7 @@ const (
 	// emptyFormPart marks a form that was parsed and had no fields. Releases up to ad5e184
 	// stored every parsed form as an empty body; their records lack this part.
 	emptyFormPart = "empty form"
-	// consumedPart replaces a body that other code consumed.
+	// consumedPart replaces a body that other code consumed. Only releases up to 08be07ad stored it.
 	consumedPart = "consumed body"
 	// allFieldsPart marks a route with "compare-fields: all". The records of 92833ef lack this part: see allAsField.
 	allFieldsPart = "all fields"
@@ -53,6 +53,9 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 			}
 			return same(form)
 		})
+	}
+	if x.body.consumed && slices.ContainsFunc(parts, isConsumedPart) {
+		in.Admit = rejectConsumed
 	}
 	if x.m.webhook {
 		in.Supersedes = func(rec idem.Record, _ bool) bool { return rec.Imported() && x.m.importedFailure(rec) }

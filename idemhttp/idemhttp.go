@@ -40,8 +40,9 @@
 // What does not parse, is in a content coding, or has several Content-Type lines is
 // compared byte by byte. All of the body is read before anything is claimed; the
 // handler reads it again. If outer middleware has parsed a form, the parsed form is
-// compared. A body that was consumed in any other way, and not restored, is not compared;
-// the request is logged and counted under idem.ConsumedBodyScope.
+// compared. A body that was consumed in any other way, and not restored, cannot be compared: the
+// request gets 500 and does not run, unless no field of the body is compared. An existing record
+// still answers it.
 //
 // # What a client gets
 //
@@ -279,10 +280,6 @@ func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.H
 	if m.missing == Allow || m.webhook {
 		m.countKeyed(x.route)
 	}
-	if body.consumed && !m.bodyChoice.None() {
-		m.countConsumed(r)
-		logConsumed(m.logger, r, x.route, key)
-	}
 	opts := append(make([]idem.CallOption, 0, 8), m.call...) // with room for those of this request
 	if wait := reqheader.Wait(r.Header, m.maxWait); wait > 0 {
 		opts = append(opts, idem.WithWait(wait))
@@ -306,7 +303,7 @@ func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.H
 		return
 	}
 	res, err := x.do(ctx, input, rules, opts)
-	if x.rec == nil && errors.Is(err, errSpool) {
+	if x.rec == nil && (errors.Is(err, errSpool) || errors.Is(err, errBodyConsumed)) {
 		m.refuse(w, r, key, bodyProblem(err), err)
 		return
 	}

@@ -63,7 +63,6 @@ func (m *middleware) readKey(ctx context.Context, r *http.Request, body *spooled
 		return id, nil, err
 	}
 	if body.consumed {
-		m.countConsumed(r)
 		return "", nil, errBodyConsumed
 	}
 	err = m.withLoaded(ctx, r.Header, body.compared(), func(loaded loadedBody) (err error) {

@@ -33,15 +33,6 @@ func logBroken(l *slog.Logger, r *http.Request, route string, key idem.Key, stat
 	logRefusal(l, r, route, key, status, "response-broken", cause)
 }
 
-// logConsumed reports a request whose body cannot be compared.
-func logConsumed(l *slog.Logger, r *http.Request, route string, key idem.Key) {
-	if l != nil {
-		l.LogAttrs(context.WithoutCancel(r.Context()), slog.LevelWarn, "request body not compared",
-			slog.String("method", r.Method), slog.String("route", route), slog.String("reason", "consumed-body"),
-			slog.Attr{Value: key.LogValue()}, slog.String("error", errBodyConsumed.Error()))
-	}
-}
-
 // logRefusal writes the one line of an exchange that went wrong. Of the request it
 // has nothing that could be private: not the path, and the id of the key as a hash.
 func logRefusal(l *slog.Logger, r *http.Request, route string, key idem.Key, status int, reason string, cause error, more ...slog.Attr) {

@@ -166,7 +166,7 @@ func FailOpen(on bool) Option { return func(c *config) { c.failOpen = on } }
 func OnAnswer(f func(*http.Request, Status)) Option { return func(c *config) { c.onAnswer = f } }
 
 // Logger writes a line, at level Warn, for each request that the middleware has
-// refused or whose body was consumed before it, and for each response that broke off:
+// refused, and for each response that broke off:
 // method, route, status, reason, and the key with its id hashed as in the lines of
 // idem.WithLogger. Requests that pass without a key get a line with their route's counts
 // at the 1st, 10th, 100th and so on, or after an hour; for HeaderKey at level Info.
