@@ -2,6 +2,10 @@ package rules
 
 import "time"
 
+// WebhookRetention is the default retention of a webhook's events. Senders redeliver for up to
+// 30 days.
+const WebhookRetention = 35 * 24 * time.Hour
+
 // Lifetime is how long a new or renewed record is kept. A sliding retention adds a quarter, so that most replays write nothing.
 func Lifetime(retention time.Duration, sliding bool) time.Duration {
 	if sliding {
