@@ -3,5 +3,6 @@
 listen: 127.0.0.1:8080
 to: http://127.0.0.1:3000
 scope: shop
+credentials: Authorization # the header that identifies a caller
 routes:
   POST /charges: {policy: payments, key: required}

@@ -102,7 +102,7 @@ func (f *front) kill(t *testing.T) {
 // proxy starts a proxy in front of a service and waits until it listens.
 func (s *shop) proxy(to string, args ...string) *front {
 	s.t.Helper()
-	args = append([]string{"proxy", "--listen", "127.0.0.1:0", "--to", to}, args...)
+	args = append([]string{"proxy", "--listen", "127.0.0.1:0", "--to", to, "--credentials", "usual"}, args...)
 	f := command(s.t, s.dir, []string{"IDEM_DB=" + filepath.Join(s.dir, "idem.db")}, "idemctl", args...)
 	f.url, _, _ = strings.Cut(f.await(s.t, "idemctl: listening on "), ",")
 	f.await(s.t, "idemctl: protecting ")

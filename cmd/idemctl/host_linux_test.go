@@ -15,7 +15,7 @@ import (
 )
 
 // idleProxy are the arguments of a proxy that gets no request.
-var idleProxy = []string{"proxy", "--to", "http://127.0.0.1:1", "--listen", "127.0.0.1:0", "--scope", "web"}
+var idleProxy = []string{"proxy", "--to", "http://127.0.0.1:1", "--listen", "127.0.0.1:0", "--scope", "web", "--credentials", "none"}
 
 // awaitService waits until the socket of the shop's store answers.
 func (s *shop) awaitService(t *testing.T) {

@@ -51,7 +51,7 @@ func (m *mac) idemctl(clocks string, args ...string) *child {
 
 // serve lets a service hold the store, so that jobs go through its socket.
 func (m *mac) serve() {
-	m.idemctl(withClocks, "proxy", "--listen", "127.0.0.1:0", "--to", "http://127.0.0.1:1", "--scope", "unused")
+	m.idemctl(withClocks, "proxy", "--listen", "127.0.0.1:0", "--to", "http://127.0.0.1:1", "--scope", "unused", "--credentials", "none")
 	require.Eventually(m.t, func() bool {
 		_, err := os.Stat(filepath.Join(m.dir, "idem.db"+admin.SocketSuffix))
 		return err == nil

@@ -81,7 +81,7 @@ func TestProxyUnderNohupIgnoresHangup(t *testing.T) {
 	dir, service := needs.SocketDir(t), httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(service.Close)
 	f := command(t, dir, []string{"IDEM_DB=" + filepath.Join(dir, "idem.db")},
-		"nohup", "idemctl", "proxy", "--listen", "127.0.0.1:0", "--to", service.URL, "--scope", "shop")
+		"nohup", "idemctl", "proxy", "--listen", "127.0.0.1:0", "--to", service.URL, "--scope", "shop", "--credentials", "none")
 	f.url, _, _ = strings.Cut(f.await(t, "idemctl: listening on "), ",")
 	require.NoError(t, f.Process.Signal(syscall.SIGHUP))
 	deliver(t, f.url, "", 3)

@@ -16,7 +16,7 @@ func TestDoctorReportsUnroutedKeys(t *testing.T) {
 	t.Parallel()
 	s, service := newShop(t), httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(service.Close)
-	f := s.proxy(service.URL, "--scope", "shop", "--route", "/charges key=optional", "--route", "/hook key-header=X-Delivery")
+	f := s.proxy(service.URL, "--scope", "shop", "--route", "POST /charges key=optional", "--route", "/hook key-header=X-Delivery")
 	hook := request(t, http.MethodPost, f.url+"/hooks", "", "x")
 	hook.Header.Set("X-Delivery", "k")
 	for _, r := range []*http.Request{

@@ -101,7 +101,7 @@ func serve(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	path, err := exec.LookPath("idemctl")
 	ts.Check(err)
-	proxy := exec.Command(path, "proxy", "--db", ts.MkAbs(args[0]), "--listen", "127.0.0.1:0", "--to", "http://127.0.0.1:1", "--scope", "shop")
+	proxy := exec.Command(path, "proxy", "--db", ts.MkAbs(args[0]), "--listen", "127.0.0.1:0", "--to", "http://127.0.0.1:1", "--scope", "shop", "--credentials", "none")
 	says, err := proxy.StderrPipe()
 	ts.Check(err)
 	ts.Check(proxy.Start())

@@ -22,7 +22,7 @@ until curl -s -o /dev/null "http://127.0.0.1:$service_port/charges"; do
   sleep 0.1
 done
 "$idemctl" proxy --db "$dir/proxy.db" --listen "$listen" --to "http://127.0.0.1:$service_port" \
-  --scope shop --route 'POST /charges' --policy payments &
+  --scope shop --credentials Authorization --route 'POST /charges' --policy payments &
 proxy=$!
 # The proxy first, so that running requests still have their service. A Ctrl-C has
 # reached it already, and a second signal would cut them off.

@@ -59,7 +59,7 @@ func testJobBesideBackup(t *testing.T, root, bin string) {
 	patient := shell(recipe.command)
 	require.NoError(t, patient.Start())
 
-	for _, command := range []string{strings.Replace(recipe.command, recipe.flags, "", 1), "idemctl compact --db idem.db", "idemctl proxy --db idem.db --listen 127.0.0.1:0 --to http://127.0.0.1:1 --scope shop"} {
+	for _, command := range []string{strings.Replace(recipe.command, recipe.flags, "", 1), "idemctl compact --db idem.db", "idemctl proxy --db idem.db --listen 127.0.0.1:0 --to http://127.0.0.1:1 --scope shop --credentials none"} {
 		plain := shell(command)
 		output, _ := plain.CombinedOutput() // the exit code is checked
 		require.Equal(t, 6, plain.ProcessState.ExitCode(), "%s", output)

@@ -42,7 +42,7 @@ func (c idemctl) cases() stored.Cases {
 		"run-retried": c.run(`echo $EFFECT; env | grep '^IDEM.*KEY=' | sort; exit 3`),
 		"run-killed":  c.run(`echo $EFFECT; kill -9 $$`),
 		"proxy": func(r *stored.Run) {
-			proxy := c.proxy(r, "--scope", "proxy")
+			proxy := c.proxy(r, "--scope", "proxy", "--credentials", "usual")
 			stored.Requests("", func(*stored.Run) http.Handler { return proxy }).Within(r)
 		},
 		"proxy-tenant": c.tenants("X-Tenant", "acme", "Müller & Söhne/1"),

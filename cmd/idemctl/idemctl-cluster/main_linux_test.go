@@ -119,7 +119,7 @@ func testProxies(t *testing.T, db string) {
 	defer service.Close()
 	var proxies [2]string
 	for i := range proxies {
-		line := serve(t, command(db, "proxy", "--listen", "127.0.0.1:0", "--to", service.URL, "--scope", "shop"), "listening on ")
+		line := serve(t, command(db, "proxy", "--listen", "127.0.0.1:0", "--to", service.URL, "--scope", "shop", "--credentials", "none"), "listening on ")
 		proxies[i], _, _ = strings.Cut(line, ",")
 	}
 	for i := range proxies {

@@ -152,7 +152,7 @@ func (s *serverState) test(t *testing.T) {
 // proxyOn runs a proxy until the test ends, and returns its URL.
 func proxyOn(t *testing.T, db, service string) string {
 	t.Helper()
-	address, _, _ := strings.Cut(serve(t, command(db, "proxy", "--listen", "127.0.0.1:0", "--to", service, "--scope", "shop"), "listening on "), ",")
+	address, _, _ := strings.Cut(serve(t, command(db, "proxy", "--listen", "127.0.0.1:0", "--to", service, "--scope", "shop", "--credentials", "none"), "listening on "), ",")
 	return address
 }
 

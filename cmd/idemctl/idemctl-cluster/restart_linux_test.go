@@ -123,7 +123,7 @@ func testRestart(t *testing.T, server *dbserver.Server, db string, restart, time
 	w := workshop(t.TempDir())
 	service := httptest.NewServer(w)
 	t.Cleanup(service.Close)
-	proxy, _, _ := strings.Cut(serve(t, command(db, "proxy", "--listen", "127.0.0.1:0", "--to", service.URL, "--scope", "shop"), "listening on "), ",")
+	proxy, _, _ := strings.Cut(serve(t, command(db, "proxy", "--listen", "127.0.0.1:0", "--to", service.URL, "--scope", "shop", "--credentials", "none"), "listening on "), ",")
 	var requests sync.WaitGroup
 	t.Cleanup(requests.Wait)
 
@@ -208,7 +208,7 @@ func TestExplicitLeaseStays(t *testing.T) {
 	service := httptest.NewServer(w)
 	t.Cleanup(service.Close)
 	config := writeFile(t, string(w), "proxy.yaml", []byte("policy: mine\npolicies: {mine: {lease: 30s}}"))
-	proxy, _, _ := strings.Cut(serve(t, command(db, "proxy", "--config", config, "--listen", "127.0.0.1:0", "--to", service.URL, "--scope", "shop"), "listening on "), ",")
+	proxy, _, _ := strings.Cut(serve(t, command(db, "proxy", "--config", config, "--listen", "127.0.0.1:0", "--to", service.URL, "--scope", "shop", "--credentials", "none"), "listening on "), ",")
 	var request sync.WaitGroup
 	t.Cleanup(request.Wait)
 	request.Go(func() { requestLarge(t, proxy, "request") })

@@ -72,7 +72,7 @@ func TestOutputFormats(t *testing.T) {
 		"get": {"a/b"}, "resolve": {"a/b", "--retry", "--reason", "x", "-n"}, "run": {"--key", "k", "--", "true"}, "purge": {"--expired", "-n"},
 		"extend":        {"a/b", "--retention", "1d", "-n"},
 		"reset-journal": {"--yes"}, "reset-clock": {"--yes"}, "snapshot": {"-"}, "restore": {"none.db"}, "salvage": {"new.db"}, "import": {"none.jsonl"}, "verify": {"none.db"},
-		"proxy":       {"--to", "http://127.0.0.1:3000", "--scope", "shop", "--check"},
+		"proxy":       {"--to", "http://127.0.0.1:3000", "--scope", "shop", "--credentials", "none", "--check"},
 		"probe":       {"--dry-run", "--", "http://127.0.0.1/charges", "-d", "amount=5"},
 		"token issue": {"--scope", "form"}, "token consume": {"t", "--scope", "form"}, "token inspect": {"t", "--scope", "form"},
 		"outbox retry": {"id"}, "outbox drop": {"id", "--yes"}, "fsm show": {"a/b"}, "each": {"--scope", "s", "--", "true"},

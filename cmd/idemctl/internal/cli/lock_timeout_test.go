@@ -32,7 +32,7 @@ func TestLockTimeout(t *testing.T) {
 	}
 	for _, command := range append([]string{
 		"check", "purge --expired --yes", "tail", "top", "outbox retry 1", "outbox drop 1 -y", "token issue --scope form",
-		"token consume " + token, "proxy --to http://127.0.0.1:1 --scope shop", "run --key k -- true",
+		"token consume " + token, "proxy --to http://127.0.0.1:1 --scope shop --credentials none", "run --key k -- true",
 	}, readers...) {
 		byDefault := time.Second
 		if strings.HasPrefix(command, "run ") {

@@ -34,8 +34,8 @@ type Config struct {
 	Scope       string
 	ScopeHeader string
 	// Credentials are the request headers that repeats are compared by, beside what
-	// they ask for. Nil means the usual ones, or none with a ScopeHeader, which names
-	// the client; an empty list means none.
+	// they ask for. An empty list means none, and the single name "usual" means
+	// usualCredentials. If it is nil, each route must identify its callers in another way.
 	Credentials []string
 	// Origins are those of the web pages whose browsers may use the service through
 	// the proxy (CORS): "https://shop.example", or "*" for all, without credentials.
@@ -44,11 +44,11 @@ type Config struct {
 	ErrorFormat string
 	// Policies are the presets and those of the file, by name.
 	Policies map[string]idem.Policy
-	// Routes are what is protected. Without any, every POST and PATCH is.
+	// Routes are what is protected. Without any, every path is.
 	Routes []Route
 
 	// What holds for routes that do not say otherwise.
-	Policy   string // a name
+	Policy   string // a name; "" leaves the choice to idemhttp
 	Optional bool   // requests without a key pass
 	Timeout  time.Duration
 
@@ -60,11 +60,13 @@ type Config struct {
 	LockTimeout *time.Duration
 
 	policyAt place // of Policy, if the file sets it
+	// defaultRetention names the policies of the file that omit retention.
+	defaultRetention []string
 }
 
 // Route is a set of requests that are protected.
 type Route struct {
-	// Pattern is as the user wrote it: see muxPattern. Without a method it protects POST and PATCH.
+	// Pattern is as the user wrote it: see muxPattern. Without a method it has those of idemhttp.
 	Pattern string
 	Policy  string // a name; "" means Config.Policy
 	Scope   string // in place of Config.Scope, if it is not ""
@@ -86,10 +88,10 @@ type Route struct {
 	at          place
 }
 
-// NewConfig returns a configuration with the defaults, which lacks the service
-// and the scope.
+// NewConfig returns a configuration with the defaults, which lacks the service,
+// the scope and the identity of callers.
 func NewConfig() *Config {
-	return &Config{Listen: DefaultListen, Policies: presets(), Policy: "api", Timeout: DefaultTimeout, Drain: DefaultDrain, ErrorFormat: defaultFormat}
+	return &Config{Listen: DefaultListen, Policies: presets(), Timeout: DefaultTimeout, Drain: DefaultDrain, ErrorFormat: defaultFormat}
 }
 
 // presets are the policies that need no definition.
@@ -142,11 +144,11 @@ func (c *Config) Validate() error {
 	if c.Timeout <= 0 {
 		errs = append(errs, errors.New("--timeout must be longer than 0"))
 	}
-	if err := c.checkPolicyName(c.Policy); err != nil {
+	if err := c.checkPolicyName(c.Policy); c.Policy != "" && err != nil {
 		errs = append(errs, &Error{cmp.Or(c.policyAt, place{name: "--policy"}), err})
 	}
 	if err := c.checkScope(); err != nil {
 		errs = append(errs, err)
 	}
-	return errors.Join(slices.Concat(errs, c.checkRoutes(), c.loadVerification())...)
+	return errors.Join(slices.Concat(errs, c.checkRoutes(), c.checkOptions(), c.loadVerification(), c.checkCallers())...)
 }

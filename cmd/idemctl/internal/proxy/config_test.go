@@ -68,6 +68,7 @@ func TestValidate(t *testing.T) {
 			c := NewConfig()
 			require.NoError(t, c.Set("to", "http://127.0.0.1:3000"))
 			require.NoError(t, c.Set("scope", "shop"))
+			require.NoError(t, c.Set("credentials", "none"))
 			tt.change(c)
 			err := c.Validate()
 			if tt.want == "" {

@@ -17,7 +17,7 @@ func (c *Config) describe(r *Route) proxied.Route {
 		return d
 	}
 	d.AnyPath = len(c.sharing(r)) == 0 && r.keyDeterminesPath()
-	d.AnyCredentials = r.verified() && r.credentials == nil && c.Credentials == nil // the signature identifies the sender
+	d.AnyCredentials = r.verified() && !c.namesCredentials(*r) // the signature identifies the sender
 	return d
 }
 

@@ -254,8 +254,12 @@ func (p *parser) policy(f field) {
 	}
 	policy, before := idem.API, len(p.errs)
 	policy.RetryWindow = 0 // only one that the file sets limits the retention
-	for _, s := range p.fields(what, f.value) {
+	settings := p.fields(what, f.value)
+	for _, s := range settings {
 		apply(p, what+": ", s, &policy, policySettings())
+	}
+	if !slices.ContainsFunc(settings, func(s field) bool { return s.name == "retention" }) {
+		p.config.defaultRetention = append(p.config.defaultRetention, f.name)
 	}
 	if err := checkPolicy(policy); err != nil && len(p.errs) == before {
 		p.wrong(f.line, fmt.Errorf("%s: %w", what, err))

@@ -38,7 +38,7 @@ policies: {slow: {retention: 7d, retry-window: 3d, lease: 2m, interrupted: rerun
 	require.NoError(t, c.Validate())
 	require.Equal(t, "0.0.0.0:9000", c.Listen)
 	require.Equal(t, "http://127.0.0.1:3000/base", c.To.String())
-	require.Equal(t, []string{"shop", "X-Tenant", "api"}, []string{c.Scope, c.ScopeHeader, c.Policy})
+	require.Equal(t, []string{"shop", "X-Tenant", ""}, []string{c.Scope, c.ScopeHeader, c.Policy})
 	require.Equal(t, []string{"https://a.example", "https://b.example"}, c.Origins)
 	require.NotNil(t, c.Credentials)
 	require.Empty(t, c.Credentials)
@@ -60,7 +60,7 @@ policies: {slow: {retention: 7d, retry-window: 3d, lease: 2m, interrupted: rerun
 func TestFileMeansWhatFlagsMean(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
-	fromFile, err := Parse("f", strings.NewReader("to: "+s.URL+"\nscope: shop\nroutes:\n  /a: {free-on: [400, 409], key-header: X-Id, key: optional, max-body: 0}\n"))
+	fromFile, err := Parse("f", strings.NewReader("to: "+s.URL+"\nscope: shop\ncredentials: usual\nroutes:\n  /a: {free-on: [400, 409], key-header: X-Id, key: optional, max-body: 0}\n"))
 	require.NoError(t, err)
 	fromFlags := configure(t, "to "+s.URL, "scope shop", "route /a free-on=400,409 key-header=X-Id key=optional max-body=0")
 	for name, c := range map[string]*Config{"file": fromFile, "flags": fromFlags} {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/protocol/proxied"
 )
 
 const (
@@ -94,6 +95,15 @@ func (c *Config) routes() []Route {
 	return []Route{{Pattern: "/"}}
 }
 
+// policy returns a named policy as it applies to a route.
+func (c *Config) policy(name string, r Route) idem.Policy {
+	policy := c.Policies[name]
+	if r.webhook.on && slices.Contains(c.defaultRetention, name) {
+		policy.Retention = proxied.WebhookRetention
+	}
+	return policy
+}
+
 // options are those of the middleware of a route that the configuration decides.
 func (c *Config) options(r Route) []idemhttp.Option {
 	missing := idemhttp.Require
@@ -101,12 +111,15 @@ func (c *Config) options(r Route) []idemhttp.Option {
 		missing = idemhttp.Allow
 	}
 	opts := append([]idemhttp.Option{
-		idemhttp.Policy(c.Policies[c.policyName(cmp.Or(r.Policy, c.Policy))]), idemhttp.HandlerTimeout(c.Timeout), idemhttp.MissingKey(missing), idemhttp.FailOpen(c.FailOpen),
+		idemhttp.HandlerTimeout(c.Timeout), idemhttp.MissingKey(missing), idemhttp.FailOpen(c.FailOpen),
 		idemhttp.Credentials(c.credentials(r)...),
 		// A pattern that is edited must not make other requests of repeats: host and
 		// path say where they go.
 		idemhttp.Route(func(*http.Request) string { return r.Pattern }), idemhttp.CompareRoute(false),
 	}, r.options...)
+	if name := cmp.Or(r.Policy, c.Policy); name != "" {
+		opts = append(opts, idemhttp.Policy(c.policy(c.policyName(name), r)))
+	}
 	if r.webhook.on {
 		opts = append(opts, r.webhook.option())
 	}

@@ -68,6 +68,7 @@ func serve(t *testing.T, g *idem.Guard, c *Config) string {
 func configure(t *testing.T, settings ...string) *Config {
 	t.Helper()
 	c := NewConfig()
+	require.NoError(t, c.Set("credentials", usual))
 	for _, s := range settings {
 		name, text, _ := strings.Cut(s, " ")
 		if name == "route" {

@@ -9,7 +9,7 @@ import (
 )
 
 func routeFile(pattern string) (*Config, error) {
-	c, err := Parse("proxy.yaml", strings.NewReader(fmt.Sprintf("to: http://127.0.0.1:1\nscope: shop\nroutes:\n  %q: {}\n", pattern)))
+	c, err := Parse("proxy.yaml", strings.NewReader(fmt.Sprintf("to: http://127.0.0.1:1\n<<: {scope: shop, credentials: usual}\nroutes:\n  %q: {}\n", pattern)))
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/spelling"
 )
 
 // hashedTenant begins the scope part of a tenant that cannot stand in a scope as
@@ -87,7 +86,7 @@ func checkScopeHeader(name string) error {
 // checkScope checks the two together.
 func (c *Config) checkScope() error {
 	if c.Scope == "" && slices.ContainsFunc(c.routes(), func(r Route) bool { return r.Scope == "" && r.scopeHeader == "" && c.ScopeHeader == "" }) {
-		return errors.New("no scope specified: give --scope shop for a service with one kind of client, or --scope-header X-Tenant")
+		return errors.New("no scope specified: give --scope shop to name the service, or --scope-header X-Tenant")
 	}
 	if err := c.checkScopeLength(c.Scope); err != nil {
 		return err
@@ -107,40 +106,4 @@ func (c *Config) checkScopeLength(scope string) error {
 		return fmt.Errorf("the scope has %d bytes, at most %d are allowed with a tenant", len(scope), longest)
 	}
 	return nil
-}
-
-// credentials returns the request headers that repeats are compared by, so that nobody
-// who only knows a key gets what belongs to another client. Where a header names the
-// tenant, keys are apart already.
-func (c *Config) credentials(r Route) []string {
-	if r.credentials != nil {
-		return r.credentials
-	}
-	if c.Credentials != nil || c.ScopeHeaderOf(r) != "" {
-		return c.Credentials
-	}
-	return usualCredentials()
-}
-
-// usualCredentials are the headers by which clients of many services identify themselves,
-// or a gateway does it for them.
-func usualCredentials() []string {
-	return []string{
-		"Authorization", "Cookie", "Api-Key", "Apikey", "Api-Token", "X-Api-Key", "X-Apikey", "X-Api-Token", "X-Auth-Token",
-		"X-Access-Token", "X-Session-Token", "Private-Token", "X-Goog-Api-Key", "Ocp-Apim-Subscription-Key", "X-Functions-Key",
-		"X-Amz-Security-Token", "X-Shopify-Access-Token", "X-Vault-Token", "Stripe-Account", "X-Forwarded-User",
-		"X-Forwarded-Email", "X-Auth-Request-User", "X-Remote-User", "Remote-User", "X-Amzn-Oidc-Identity",
-	}
-}
-
-// parseCredentials reads the names of headers, or "none".
-func parseCredentials(text string) ([]string, error) {
-	if text == "none" {
-		return []string{}, nil
-	}
-	names := spelling.List(text)
-	if slices.Contains(names, "none") {
-		return nil, errors.New("none cannot be combined with other headers")
-	}
-	return names, accepted(idemhttp.Credentials(names...))
 }

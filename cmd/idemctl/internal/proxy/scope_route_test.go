@@ -68,7 +68,7 @@ func TestRouteScopeValidation(t *testing.T) {
 		"scope: s\nroutes: {/a: {credentials: [none, Authorization]}}":             "none cannot be combined",
 		"scope: s\nroutes: ['POST /a scope-header=X-A credentials=Authorization']": "",
 	} {
-		c, err := Parse("f", strings.NewReader("to: http://127.0.0.1:3000\n"+file))
+		c, err := Parse("f", strings.NewReader("<<: {to: 'http://127.0.0.1:3000', credentials: none}\n"+file))
 		if err == nil {
 			err = c.Validate()
 		}

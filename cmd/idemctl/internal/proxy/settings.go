@@ -140,19 +140,31 @@ func (r *Route) use(option idemhttp.Option) error {
 	return accepted(option)
 }
 
-// accepted returns what the middleware has against an option, without its name there.
-func accepted(option idemhttp.Option) error {
+// accepted returns what the middleware has against options, without their name there.
+func accepted(options ...idemhttp.Option) error {
 	g, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
 	if err != nil {
 		return err
 	}
 	defer g.Close()
 	nobody := func(*http.Request) (string, error) { return "", nil }
-	if _, err = idemhttp.New(g, nobody, option); err == nil {
+	if _, err = idemhttp.New(g, nobody, options...); err == nil {
 		return nil
 	}
 	_, rule, _ := strings.Cut(strings.TrimPrefix(err.Error(), "idemhttp: "), ": ")
 	return errors.New(rule)
+}
+
+// checkOptions returns what the middleware has against each route's settings in combination.
+func (c *Config) checkOptions() []error {
+	words := strings.NewReplacer("KeyFields", "key-fields", "IgnoreFields", "ignore-fields", "CompareFields", "compare-fields")
+	var errs []error
+	for _, r := range c.Routes {
+		if err := accepted(r.options...); err != nil && len(errs) < maxErrors {
+			errs = append(errs, r.wrong(errors.New(words.Replace(err.Error()))))
+		}
+	}
+	return errs
 }
 
 // checkPolicy returns what is wrong with a policy, in the words of the file.

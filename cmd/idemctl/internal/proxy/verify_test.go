@@ -68,7 +68,7 @@ func secretFile(tb testing.TB, content string) string {
 // routesConfig parses routes in the syntax of --route. SECRETS stands for a file with the new and the old secret.
 func routesConfig(tb testing.TB, routes ...string) (*Config, error) {
 	tb.Helper()
-	text := "to: http://127.0.0.1:1\nscope: shop\nroutes:\n- " + strings.Join(routes, "\n- ")
+	text := "to: http://127.0.0.1:1\n<<: {scope: shop, credentials: usual}\nroutes:\n- " + strings.Join(routes, "\n- ")
 	path := secretFile(tb, newSecret+"\n"+oldSecret+"\n")
 	c, err := Parse(filepath.Join(filepath.Dir(path), "proxy.yaml"), strings.NewReader(strings.ReplaceAll(text, "SECRETS", "secret-file=secret")))
 	if err != nil {

@@ -70,7 +70,7 @@ func (r *Route) keyWarnings() (warnings []string) {
 	}
 	if oneOfBatch != "" && r.webhook.on && !slices.Contains(r.webhook.keyNames, "body:sha256") {
 		warnings = append(warnings, fmt.Sprintf("the key %s is one element of an array, so a later batch that repeats this element "+
-			"loses its other events; if the sender batches events, set key-fields to body:sha256", oneOfBatch))
+			"loses its other events; if the sender batches events, write [*] for the index, or set key-fields to body:sha256", oneOfBatch))
 	}
 	return warnings
 }

@@ -72,7 +72,7 @@ func TestReadme(t *testing.T) {
 	_, page, _ := strings.Cut(string(readme), "```html\n")
 	page, _, _ = strings.Cut(page, "```")
 	s := newPayments(t, page)
-	proxy := start(t, needs.SocketDir(t), "cmd/idemctl", "proxy", "--db", "idem.db", "--listen", "127.0.0.1:0", "--to", s.URL, "--scope", "shop")
+	proxy := start(t, needs.SocketDir(t), "cmd/idemctl", "proxy", "--db", "idem.db", "--listen", "127.0.0.1:0", "--to", s.URL, "--scope", "shop", "--credentials", "none")
 	said := func(text string) string {
 		return fmt.Sprintf(`document.getElementById("said")?.textContent === %q`, text)
 	}
@@ -107,7 +107,7 @@ func TestOtherOrigin(t *testing.T) {
 	require.NoError(t, err)
 	address, dir := l.Addr().String(), needs.SocketDir(t)
 	proxy := func() *program {
-		return start(t, dir, "cmd/idemctl", "proxy", "--db", "idem.db", "--listen", address, "--to", s.URL, "--scope", "shop", "--cors-origin", s.URL)
+		return start(t, dir, "cmd/idemctl", "proxy", "--db", "idem.db", "--listen", address, "--to", s.URL, "--scope", "shop", "--credentials", "none", "--cors-origin", s.URL)
 	}
 	page := open(t, s.URL)
 	pay := func(name string) {

@@ -55,14 +55,14 @@ func (f *proxyFlags) register(cmd *cobra.Command) {
 	inFile("to", "`URL` of the service (required, here or in the file)")
 	inFile("scope", "scope of the keys: a `NAME` for this service")
 	inFile("scope-header", "the request `HEADER` that holds the tenant; set by a gateway, not by clients")
-	inFile("credentials", "request `HEADERS` that must match in duplicates, a,b or none (default client credentials, none with --scope-header)")
+	inFile("credentials", "request `HEADERS` that identify the caller: a,b or none or usual")
 	inFile("cors-origin", "let web pages of these `ORIGINS` use the service (CORS), a,b or *")
 	inFile("error-format", "how the proxy writes its own errors: `NAME` is one of "+strings.Join(proxy.ErrorFormats(), ", "))
 	text("route", "protect only `PATTERN`, such as 'POST /charges/{id}'; may be repeated", func(text string) error {
 		f.routes = append(f.routes, route{text: text})
 		return nil
 	})
-	text("policy", "policy `NAME` of the --route before it; before any, of all routes that name none (default api)", f.setPolicy)
+	text("policy", "policy `NAME` of the --route before it; before any, of all routes that name none (default api, with 35 days for a webhook)", f.setPolicy)
 	flags.Var(app.NewTextFlag("config", &f.file), "config", "read `FILE`; flags override it, and their routes are added to its own")
 	flags.Var(app.NewDurationFlag(&f.timeout, proxy.DefaultTimeout), "timeout", "how long a protected request may take before its outcome is unknown")
 	flags.BoolVar(&f.optional, "optional-key", false, "forward requests without a key unprotected instead of rejecting them")

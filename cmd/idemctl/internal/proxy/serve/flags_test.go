@@ -16,7 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/proxy"
 )
 
-const required = "<<: {to: 'http://127.0.0.1:3000', scope: shop}\n"
+const required = "<<: {to: 'http://127.0.0.1:3000', scope: shop, credentials: usual}\n"
 
 func parseFlags(t *testing.T, file string, args ...string) *proxyFlags {
 	t.Helper()

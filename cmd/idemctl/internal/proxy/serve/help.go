@@ -6,12 +6,13 @@ gets the response of the first one, and the service does not see it. What a
 client gets in each case is in docs/http.md. --to is an http, https or h2c
 (HTTP/2 without TLS) URL, whose path is prepended to each request's.
 
-Without --route every POST and PATCH is protected and must have a key. With
-routes only those are, everything else passes untouched. A route is a pattern of
-Go's net/http, [METHOD ][HOST]/PATH, where {id} stands for a segment, {rest...}
-or a slash at the end for all that follows; without a method it protects POST
-and PATCH. Settings may follow, such as 'POST /charges policy=payments
-timeout=30s'.
+Without --route every POST and PATCH is protected and must have a key, and a PUT
+or DELETE is protected if it has one. With routes only those are, everything
+else passes untouched. A route is a pattern of Go's net/http,
+[METHOD ][HOST]/PATH, where {id} stands for a segment, {rest...} or a slash at
+the end for all that follows. Without a method it protects the same four, or
+only POST and PATCH with webhook or key-fields. Settings may follow, such as
+'POST /charges policy=payments timeout=30s'.
 
 The spellings :id, <id> and <int:id> also match any one segment; a final *,
 *rest or <path:rest> matches the rest of the path. idemctl doctor reports
@@ -19,16 +20,22 @@ requests that carry a key but match no route.
 
 The policy sets retention and crash recovery: payments (72 hours), orders and
 api (24 hours), or one defined in the file. All three presets fail closed: they
-never rerun a request whose outcome is unknown.
+never rerun a request whose outcome is unknown. A webhook route keeps its events
+for 35 days, unless it has a preset or a policy that sets retention.
+
+Every route needs --credentials, --scope-header or a signature, so that no
+caller gets another's response. --credentials names the headers that identify a
+caller, such as Authorization or Cookie:sid, and a duplicate must have the same
+values. none is for a service with one caller, or with anonymous callers who may
+share responses. usual stands for 25 common headers, and misses any other; it
+has no effect on a route with a scope header or a signature.
 
 Scopes separate keys: --scope applies to all requests, --scope-header gives each
 header value a separate scope, and the two can be combined. A trusted gateway
 must set the header: a client that controls it can read other clients'
 responses. Values that are invalid in a scope, and values of credential-like
-headers, are hashed. Without a scope header, duplicates must also have the same
---credentials, so a key alone cannot retrieve another client's response.
-A route can set its own scope, scope-header and credentials; none turns either
-of the last two off.
+headers, are hashed. A route can set its own scope, scope-header and
+credentials; none turns either of the last two off.
 
 If the service is unreachable, the proxy returns 502 and releases the key. If
 the connection breaks after the request was sent, or --timeout expires, the
@@ -40,6 +47,7 @@ The file is YAML and uses the flags' names. Route settings work in both:
   listen: 127.0.0.1:8080
   to: http://127.0.0.1:3000
   scope: shop
+  credentials: Authorization
   cors-origin: [https://shop.example, https://admin.example]
   policies:
     slow: {retention: 7d, retry-window: 3d, lease: 1m, interrupted: fail,
@@ -49,7 +57,7 @@ The file is YAML and uses the flags' names. Route settings work in both:
     PATCH /orders/{id}: {policy: slow, timeout: 30s, wait: 10s, max-body: 1MiB,
       max-response: 1MiB, store-body: never}
     POST /hooks/github: {scope: hooks, key-header: X-GitHub-Delivery,
-      webhook: true, policy: slow, max-body: 25MiB}
+      webhook: true, credentials: none, max-body: 25MiB}
 
 A webhook route records only success. key-fields takes the key from the body or
 the query. docs/webhooks.md has routes for Stripe, Slack and other senders.

@@ -31,12 +31,12 @@ const shownRoutes = 8
 func newProxyCommand(a *app.App) *cobra.Command {
 	var f proxyFlags
 	cmd := &cobra.Command{
-		Use:     "proxy --to URL {--scope NAME | --scope-header HEADER} [flags]",
+		Use:     "proxy --to URL {--scope NAME --credentials HEADERS | --scope-header HEADER} [flags]",
 		Short:   "Make a service idempotent with a reverse proxy",
 		GroupID: app.GroupRun,
 		Args:    cobra.NoArgs,
 		Long:    proxyText,
-		Example: `  idemctl proxy --to http://127.0.0.1:3000 --scope shop
+		Example: `  idemctl proxy --to http://127.0.0.1:3000 --scope shop --credentials Authorization
   idemctl proxy --to http://127.0.0.1:3000 --scope-header X-Tenant --route 'POST /charges' --policy payments
   idemctl proxy --config proxy.yaml --check`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return serve(cmd.Context(), a, &f) },
@@ -122,7 +122,7 @@ func announce(a *app.App, c *proxy.Config, address net.Addr) {
 
 // describe says what is protected and whose keys they are, and prints the configuration's warnings.
 func describe(a *app.App, c *proxy.Config) {
-	what := []string{"POST and PATCH"}
+	what := []string{"POST and PATCH, and PUT and DELETE with a key,"}
 	if len(c.Routes) > 0 {
 		what = nil
 	}
