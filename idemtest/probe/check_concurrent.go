@@ -129,7 +129,7 @@ func content(ctx context.Context, p *prober, f *finding) error {
 	}
 	if before.limited() || again.limited() {
 		f.rateLimited()
-	} else if again.status != before.status || p.compare(before, again).content() && p.config.Effects == nil {
+	} else if !again.agrees(before) || p.compare(before, again).content() && p.config.Effects == nil {
 		f.add(Likely, "after that a duplicate of the first request gets another answer", "Never overwrite the stored response of a key.")
 	}
 	return err

@@ -71,10 +71,15 @@ func (p *prober) judgeRepeats(f *finding, first answer, again []answer, done int
 		return
 	}
 	for _, a := range again {
-		if a.status != first.status {
+		if !a.agrees(first) {
 			f.add(Wrong, "the repeat does not get the answer of the first request", storeAnswer)
 			return
 		}
+	}
+	equal := "the answers are equal"
+	if slices.ContainsFunc(again, func(a answer) bool { return a.status != first.status }) {
+		f.add(Note, "the repeat reports success with another status", "Replay the first status if clients rely on it.")
+		equal = "the answers are otherwise equal"
 	}
 	for _, a := range again {
 		c := p.compare(first, a)
@@ -90,7 +95,7 @@ func (p *prober) judgeRepeats(f *finding, first answer, again []answer, done int
 		}
 		return
 	}
-	f.add(OK, "the answers are equal", "")
+	f.add(OK, equal, "")
 	if !p.knows(len(again), again...) {
 		f.add(Unclear, "a second execution would look the same", countThem)
 	}

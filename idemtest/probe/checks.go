@@ -29,7 +29,7 @@ func checks() []check {
 	return []check{
 		{
 			name: "repeat", sent: says("the same request 3 times, one after the other"), requests: number(2), lacks: nothing, run: repeat,
-			draft:  "the result of the completed operation, success or error",
+			draft:  "a response that is consistent with the completed operation",
 			stripe: "the same status and body, with Idempotent-Replayed: true",
 		},
 		{

@@ -3,7 +3,7 @@
 //
 // [Run] sends a request that does the work, and then what clients, networks and machines make of it: the same again, many at
 // once, with other content, broken off in the middle, without a key, by another tenant, after a restart. Each check is a
-// [Result]: what was sent, what came back, what draft-ietf-httpapi-idempotency-key-header-07 and Stripe ask for, and what to do.
+// [Result]: what was sent, what came back, what the IETF Idempotency-Key draft and Stripe ask for, and what to do.
 //
 //	report, err := probe.Run(ctx, probe.Config{
 //		Request: probe.Request{URL: "http://127.0.0.1:3000/charges", Header: header, Body: []byte(`{"amount":120}`)},
@@ -17,7 +17,7 @@
 // Whether work was done twice is certain only where something counts it: [Config.Effects]. Without that the answers have to
 // tell. A repeat whose id differs from the first one was likely carried out again. A service that says "ok" to everything
 // tells nothing, and the verdict is [Unclear]. What may differ between two answers to one request (Date, ids of requests,
-// timestamps) is not compared.
+// timestamps) is not compared. A repeat with another 2xx status, such as 200 after 201, is a [Note].
 //
 // # What it does to the service
 //

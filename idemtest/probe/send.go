@@ -29,6 +29,12 @@ type answer struct {
 // done reports whether the service says that the work is done.
 func (a answer) done() bool { return a.status >= 200 && a.status < 400 }
 
+// agrees reports whether the status gives the same outcome as an earlier one. Any 2xx may follow
+// another, as when a repeat gets 200 because it did not create anything.
+func (a answer) agrees(earlier answer) bool {
+	return a.status == earlier.status || a.status/100 == 2 && earlier.status/100 == 2
+}
+
 // refused reports whether the service says that the client has made a mistake.
 func (a answer) refused() bool { return a.status >= 400 && a.status < 500 }
 
