@@ -2,7 +2,9 @@
 // of the first one, or its error with all details, and the handler does not run again. It works the same for clients that
 // speak Connect, gRPC or gRPC-Web, and for plain HTTP with JSON.
 //
-//	protect, err := idemconnect.NewServer(guard, idemconnect.Config{})
+//	protect, err := idemconnect.NewServer(guard, idemconnect.Config{
+//		Scope: func(ctx context.Context, _ *idemrpc.Call) (string, error) { return "charges:" + tenantOf(ctx), nil },
+//	})
 //	if err != nil {
 //		return err
 //	}
@@ -12,18 +14,18 @@
 //
 // # Which calls
 //
-// The zero Config asks for a key on every unary method, except those whose proto declares an idempotency_level, and the
+// By default the server asks for a key on every unary method, except those whose proto declares an idempotency_level, and the
 // services of gRPC, such as health and reflection. A stream passes without a key and is refused with one. Config.Methods
 // changes that for a method or a service; a stream is then guarded by its first message.
 //
 // # Who is asking
 //
-// Two clients that choose the same key must not get each other's replies. By default the header
-// Authorization, or without it Cookie, must be the same on a repeat. With tokens that change
-// between two tries, set Config.Scope to a function that returns the account or the tenant. Connect
-// does not tell an interceptor which certificate a client has shown: where that is what tells
-// clients apart, a Scope is needed, too. Choose it before the first deployment: setting or changing
-// it later makes earlier keys new, so their retries run again.
+// Two clients that choose the same key must not get each other's replies, so Config needs Scope or
+// Credentials. Prefer a Scope that returns the account or the tenant. Without one, keys belong to
+// the method, and the headers in Credentials must be the same on a repeat. Connect does not tell an
+// interceptor which certificate a client has shown: where that is what tells clients apart, a Scope
+// is needed. Choose before the first deployment: setting or changing Scope later makes earlier keys
+// new, so their retries run again.
 //
 // Authentication goes outside: a repeat is answered without the handler, and without interceptors behind this one.
 //

@@ -68,6 +68,9 @@ func protect(t testing.TB, c idemconnect.Config) *idemconnect.Server {
 	guard, err := idem.Open(filepath.Join(t.TempDir(), "connect.db"))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, guard.Close()) })
+	if c.Scope == nil && c.Credentials == nil {
+		c.Credentials = []string{"Authorization", "Cookie"}
+	}
 	s, err := idemconnect.NewServer(guard, c)
 	require.NoError(t, err)
 	return s

@@ -1,7 +1,9 @@
 // Package idemgrpc makes gRPC calls idempotent: a call that is sent again with the same idempotency-key gets the reply of the
 // first one, or its error with all details, and the handler does not run again.
 //
-//	protect, err := idemgrpc.NewServer(guard, idemgrpc.Config{})
+//	protect, err := idemgrpc.NewServer(guard, idemgrpc.Config{
+//		Scope: func(ctx context.Context, _ *idemrpc.Call) (string, error) { return "charges:" + tenantOf(ctx), nil },
+//	})
 //	if err != nil {
 //		return err
 //	}
@@ -14,17 +16,17 @@
 //
 // # Which calls
 //
-// The zero Config asks for a key on every unary method, except those whose proto declares an idempotency_level and the
+// By default the server asks for a key on every unary method, except those whose proto declares an idempotency_level and the
 // services of gRPC itself, such as health and reflection. A stream passes without a key and is refused with one. Config.Methods
 // changes that for a method or a service; a stream is then guarded by its first message.
 //
 // # Who is asking
 //
-// Two clients that choose the same key must not get each other's replies. By default keys belong to
-// the method and to the caller that a client certificate names, and the metadata authorization, or
-// without it cookie, must be the same on a repeat. With tokens that change between two tries, set
-// Config.Scope to a function that returns the account or the tenant. Choose it before the first
-// deployment: setting or changing it later makes earlier keys new, so their retries run again.
+// Two clients that choose the same key must not get each other's replies, so Config needs Scope or
+// Credentials. Prefer a Scope that returns the account or the tenant. Without one, keys belong to
+// the method and to the caller that a client certificate names, and the metadata in Credentials
+// must be the same on a repeat. Choose before the first deployment: setting or changing Scope later
+// makes earlier keys new, so their retries run again.
 //
 // Authentication goes outside: a repeat is answered without the handler, and without interceptors behind this one.
 //

@@ -12,7 +12,7 @@ func TestMisspelledExceptionIsRejected(t *testing.T) {
 	t.Parallel()
 	guard := boltGuard(t)
 	check := func(name string, others idemrpc.Mode) error {
-		_, err := idemrpc.NewServer(guard, idemrpc.Config{Methods: map[string]idemrpc.Mode{"/": others, name: idemrpc.Require}}, nil)
+		_, err := idemrpc.NewServer(guard, idemrpc.Config{Credentials: []string{}, Methods: map[string]idemrpc.Mode{"/": others, name: idemrpc.Require}}, nil)
 		return err
 	}
 	const service = "/idem.example.payments.Payments"

@@ -276,7 +276,7 @@ func TestMetadataOfReplies(t *testing.T) {
 		}
 		require.Len(t, said["idempotency-status"], 1)
 	}
-	_, err := idemgrpc.NewServer(boltGuard(t), idemgrpc.Config{StoreHeaders: []string{"set-cookie"}})
+	_, err := idemgrpc.NewServer(boltGuard(t), idemgrpc.Config{Credentials: []string{}, StoreHeaders: []string{"set-cookie"}})
 	require.ErrorContains(t, err, "StoreHeaders: Set-Cookie cannot be stored")
 }
 

@@ -78,6 +78,9 @@ func boltGuard(t testing.TB, opts ...idem.Option) *idem.Guard {
 
 func protect(t testing.TB, guard *idem.Guard, c idemgrpc.Config) *idemgrpc.Server {
 	t.Helper()
+	if c.Scope == nil && c.Credentials == nil {
+		c.Credentials = []string{"Authorization", "Cookie"}
+	}
 	s, err := idemgrpc.NewServer(guard, c)
 	require.NoError(t, err)
 	return s

@@ -43,7 +43,7 @@ func upgradeCases() stored.Cases {
 // upgradeCall makes a call, and then one with another amount under the same key.
 func upgradeCall(caller credentials.AuthInfo, failure error) func(*stored.Run) {
 	return func(r *stored.Run) {
-		server, err := idemgrpc.NewServer(r.Guard, idemgrpc.Config{})
+		server, err := idemgrpc.NewServer(r.Guard, idemgrpc.Config{Credentials: []string{"Authorization", "Cookie"}})
 		require.NoError(r, err)
 		ctx := metadata.NewIncomingContext(peer.NewContext(r.Context(), &peer.Peer{AuthInfo: caller}),
 			metadata.Pairs("idempotency-key", r.Key.ID, "authorization", "Bearer ann"))

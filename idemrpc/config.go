@@ -50,8 +50,8 @@ type Call struct {
 	hasLooked bool
 }
 
-// Config says how calls are guarded. The zero value guards every unary method that is not declared idempotent, with the
-// policy of the guard.
+// Config says how calls are guarded. It needs Scope or Credentials. By default it guards every unary
+// method that is not declared idempotent, with the policy of the guard.
 type Config struct {
 	// Methods says how methods are guarded: by full name, as generated constants have it; all unary ones of a service by
 	// "/payments.v1.Payments/"; and all other unary ones by "/". The most exact name counts.
@@ -64,9 +64,9 @@ type Config struct {
 	// changed. Choose it before the first deployment.
 	Scope func(context.Context, *Call) (string, error)
 	// Credentials names metadata that repeats are compared by, for a scope that does not say which
-	// client is asking: see idemhttp.Credentials. Nil means Authorization, or without it Cookie, if
-	// there is no Scope, and none with one. Changing the list can make retries of earlier calls
-	// mismatch until their records expire.
+	// client is asking: see idemhttp.Credentials. Without a Scope it must not be nil. An empty list
+	// is for a service with one caller, or one whose callers all have a Call.Caller. Changing the
+	// list can make retries of earlier calls mismatch until their records expire.
 	Credentials []string
 	// RequireUUID rejects keys that are not UUIDs, and stores the others in lower case. Turning it
 	// on or off therefore makes earlier keys with capitals new, and their retries run again.
@@ -99,6 +99,10 @@ type Config struct {
 // maxReplyLimit leaves room for a status and for metadata.
 const maxReplyLimit = idem.MaxValueBytes - 1<<20
 
+var errNoCaller = errors.New(`no caller identity specified, so one caller could get another's reply: set Config.Scope, ` +
+	`or Config.Credentials to the metadata that identifies a caller, or to []string{} for one caller or gRPC client certificates; ` +
+	`[]string{"Authorization", "Cookie"} matches the calls that earlier versions stored`)
+
 // complete returns the configuration with its defaults written out, or an error that names the field.
 func (c Config) complete() (Config, error) {
 	for name, mode := range c.Methods {
@@ -110,7 +114,7 @@ func (c Config) complete() (Config, error) {
 		return c, fmt.Errorf("Methods: %w", err)
 	}
 	if c.Credentials == nil && c.Scope == nil {
-		c.Credentials = []string{"Authorization", "Cookie"}
+		return c, errNoCaller
 	}
 	var err error
 	if c.Credentials, err = reqheader.CredentialNames(c.Credentials); err != nil {

@@ -20,15 +20,17 @@ func TestRetryAfterConfigChanges(t *testing.T) {
 	const method, notFound = "/payments.v1.Payments/Charge", 5
 	tenant := func(context.Context, *idemrpc.Call) (string, error) { return "acme", nil }
 	credentials := func(names ...string) idemrpc.Config { return idemrpc.Config{Credentials: names} }
-	var plain idemrpc.Config
+	plain := credentials("Authorization")
+	uuids := plain
+	uuids.RequireUUID = true
 	for name, tt := range map[string]struct {
 		before, after idemrpc.Config
 		want          idemhttp.Status
 	}{
 		"none":            {plain, plain, idemhttp.StatusReplayed},
 		"Scope set":       {plain, idemrpc.Config{Scope: tenant}, idemhttp.StatusExecuted},
-		"RequireUUID on":  {plain, idemrpc.Config{RequireUUID: true}, idemhttp.StatusExecuted},
-		"RequireUUID off": {idemrpc.Config{RequireUUID: true}, plain, idemhttp.StatusExecuted},
+		"RequireUUID on":  {plain, uuids, idemhttp.StatusExecuted},
+		"RequireUUID off": {uuids, plain, idemhttp.StatusExecuted},
 		"Credentials":     {plain, credentials("Cookie:sid"), idemhttp.StatusMismatch},
 	} {
 		t.Run(name, func(t *testing.T) {

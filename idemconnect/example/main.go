@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/idemconnect"
 	"github.com/idembolt/idem/idemconnect/example/paymentspb"
 	"github.com/idembolt/idem/idemconnect/example/paymentspb/paymentspbconnect"
+	"github.com/idembolt/idem/idemrpc"
 )
 
 type payments struct {
@@ -28,13 +29,22 @@ func (payments) Charge(_ context.Context, r *paymentspb.ChargeRequest) (*payment
 	return &paymentspb.ChargeReply{Id: "charge-1", Cents: r.GetCents()}, nil
 }
 
+// scope keeps the keys of each account apart. A real service takes the account from its authentication.
+func scope(_ context.Context, call *idemrpc.Call) (string, error) {
+	account, known := map[string]string{"Bearer ann-token": "ann"}[call.Header.Get("Authorization")]
+	if !known {
+		return "", errors.New("unknown caller")
+	}
+	return "charges:" + account, nil
+}
+
 func main() {
 	guard, err := idem.Open("payments.db", idem.WithPolicy(idem.Payments))
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer guard.Close()
-	protect, err := idemconnect.NewServer(guard, idemconnect.Config{})
+	protect, err := idemconnect.NewServer(guard, idemconnect.Config{Scope: scope})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -50,7 +60,9 @@ func main() {
 
 	retry := idemconnect.NewClient(idemconnect.ClientConfig{}) // one key per call, the same on every try
 	client := paymentspbconnect.NewPaymentsClient(http.DefaultClient, "http://"+listener.Addr().String(), connect.WithInterceptors(retry))
-	reply, err := client.Charge(context.Background(), &paymentspb.ChargeRequest{Order: "order-17", Cents: 1999})
+	ctx, call := connect.NewClientContext(context.Background())
+	call.RequestHeader().Set("Authorization", "Bearer ann-token")
+	reply, err := client.Charge(ctx, &paymentspb.ChargeRequest{Order: "order-17", Cents: 1999})
 	fmt.Println("client:", reply.GetId(), reply.GetCents(), err)
 }
 

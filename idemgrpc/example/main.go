@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"net"
@@ -12,11 +13,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemgrpc"
 	"github.com/idembolt/idem/idemgrpc/example/paymentspb"
+	"github.com/idembolt/idem/idemrpc"
 )
 
 type payments struct {
@@ -28,13 +31,22 @@ func (payments) Charge(_ context.Context, r *paymentspb.ChargeRequest) (*payment
 	return &paymentspb.ChargeReply{Id: "charge-1", Cents: r.GetCents()}, nil
 }
 
+// scope keeps the keys of each account apart. A real service takes the account from its authentication.
+func scope(_ context.Context, call *idemrpc.Call) (string, error) {
+	account, known := map[string]string{"Bearer ann-token": "ann"}[call.Header.Get("Authorization")]
+	if !known {
+		return "", errors.New("unknown caller")
+	}
+	return "charges:" + account, nil
+}
+
 func main() {
 	guard, err := idem.Open("payments.db", idem.WithPolicy(idem.Payments))
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer guard.Close()
-	protect, err := idemgrpc.NewServer(guard, idemgrpc.Config{})
+	protect, err := idemgrpc.NewServer(guard, idemgrpc.Config{Scope: scope})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -54,7 +66,8 @@ func main() {
 		log.Fatal(err)
 	}
 	defer conn.Close()
-	reply, err := paymentspb.NewPaymentsClient(conn).Charge(context.Background(), &paymentspb.ChargeRequest{Order: "order-17", Cents: 1999})
+	ctx := metadata.AppendToOutgoingContext(context.Background(), "authorization", "Bearer ann-token")
+	reply, err := paymentspb.NewPaymentsClient(conn).Charge(ctx, &paymentspb.ChargeRequest{Order: "order-17", Cents: 1999})
 	fmt.Println("client:", reply.GetId(), reply.GetCents(), err)
 }
 
