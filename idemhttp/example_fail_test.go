@@ -19,7 +19,8 @@ func ExampleFail() {
 		return
 	}
 	defer guard.Close()
-	protect, err := idemhttp.New(guard, func(*http.Request) (string, error) { return "charges", nil })
+	scope := func(r *http.Request) (string, error) { return "charges:" + r.Header.Get("X-Tenant"), nil } // set by a gateway
+	protect, err := idemhttp.New(guard, scope)
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -36,6 +37,7 @@ func ExampleFail() {
 
 	for range 3 {
 		r := httptest.NewRequest(http.MethodPost, "/charges", nil)
+		r.Header.Set("X-Tenant", "acme")
 		r.Header.Set("Idempotency-Key", "k-1")
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)

@@ -17,7 +17,7 @@ func ExampleKeyHeader() {
 		return
 	}
 	defer guard.Close()
-	scope := func(*http.Request) (string, error) { return "keyheader", nil }
+	scope := func(r *http.Request) (string, error) { return "keyheader:" + r.Header.Get("X-Tenant"), nil } // set by a gateway
 	protect, err := idemhttp.New(guard, scope, idemhttp.KeyHeader("X-Idempotency-Key"), idemhttp.Methods(http.MethodPut))
 	if err != nil {
 		fmt.Println(err)
@@ -29,6 +29,7 @@ func ExampleKeyHeader() {
 
 	for range 2 {
 		r := httptest.NewRequest(http.MethodPut, "/", nil)
+		r.Header.Set("X-Tenant", "acme")
 		r.Header.Set("X-Idempotency-Key", "k-1")
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)

@@ -17,7 +17,7 @@ func ExampleMissingKey() {
 		return
 	}
 	defer guard.Close()
-	scope := func(*http.Request) (string, error) { return "missingkey", nil }
+	scope := func(r *http.Request) (string, error) { return "missingkey:" + r.Header.Get("X-Tenant"), nil } // set by a gateway
 	protect, err := idemhttp.New(guard, scope, idemhttp.MissingKey(idemhttp.Allow))
 	if err != nil {
 		fmt.Println(err)
@@ -29,6 +29,7 @@ func ExampleMissingKey() {
 
 	for _, key := range []string{"", "", "k-1", "k-1"} {
 		r := httptest.NewRequest(http.MethodPost, "/", nil)
+		r.Header.Set("X-Tenant", "acme")
 		if key != "" {
 			r.Header.Set("Idempotency-Key", key)
 		}

@@ -17,8 +17,8 @@ func ExampleOnAnswer() {
 		return
 	}
 	defer guard.Close()
-	scope := func(*http.Request) (string, error) { return "onanswer", nil }
-	counts := make(map[idemhttp.Status]int) // a service counts with something that is safe for concurrent use
+	scope := func(r *http.Request) (string, error) { return "onanswer:" + r.Header.Get("X-Tenant"), nil } // set by a gateway
+	counts := make(map[idemhttp.Status]int)                                                               // a service counts with something that is safe for concurrent use
 	count := func(_ *http.Request, s idemhttp.Status) { counts[s]++ }
 	protect, err := idemhttp.New(guard, scope, idemhttp.MissingKey(idemhttp.Allow), idemhttp.OnAnswer(count))
 	defer func() { fmt.Println(counts) }()
@@ -32,6 +32,7 @@ func ExampleOnAnswer() {
 
 	for _, key := range []string{"", "k-1", "k-1"} {
 		r := httptest.NewRequest(http.MethodPost, "/", nil)
+		r.Header.Set("X-Tenant", "acme")
 		if key != "" {
 			r.Header.Set("Idempotency-Key", key)
 		}

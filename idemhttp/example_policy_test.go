@@ -17,7 +17,7 @@ func ExamplePolicy() {
 		return
 	}
 	defer guard.Close()
-	scope := func(*http.Request) (string, error) { return "policy", nil }
+	scope := func(r *http.Request) (string, error) { return "policy:" + r.Header.Get("X-Tenant"), nil } // set by a gateway
 	policy := idem.API
 	policy.OnInterrupted = idem.Rerun()
 	protect, err := idemhttp.New(guard, scope, idemhttp.Policy(policy))
@@ -35,6 +35,7 @@ func ExamplePolicy() {
 
 	for range 3 {
 		r := httptest.NewRequest(http.MethodPost, "/", nil)
+		r.Header.Set("X-Tenant", "acme")
 		r.Header.Set("Idempotency-Key", "k-1")
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)

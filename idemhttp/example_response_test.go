@@ -25,7 +25,7 @@ func ExampleResponse() {
 		value, err := idemhttp.Response{Status: http.StatusCreated, Body: []byte("receipt")}.MarshalBinary()
 		return idem.Done(value), err
 	})
-	scope := func(*http.Request) (string, error) { return "charges", nil }
+	scope := func(r *http.Request) (string, error) { return "charges:" + r.Header.Get("X-Tenant"), nil } // set by a gateway
 	protect, err := idemhttp.New(guard, scope, idemhttp.Policy(policy))
 	if err != nil {
 		fmt.Println(err)
@@ -37,6 +37,7 @@ func ExampleResponse() {
 	}))
 	for range 3 {
 		r := httptest.NewRequest(http.MethodPost, "/charges", nil)
+		r.Header.Set("X-Tenant", "acme")
 		r.Header.Set("Idempotency-Key", "k-1")
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)
@@ -45,7 +46,7 @@ func ExampleResponse() {
 
 	// Output:
 	// 504 interrupted no answer
-	// looking up charges/k-1
+	// looking up charges:acme/k-1
 	// 201 replayed receipt
 	// 201 replayed receipt
 }

@@ -18,7 +18,7 @@ func ExampleStoreBody() {
 		return
 	}
 	defer guard.Close()
-	scope := func(*http.Request) (string, error) { return "storebody", nil }
+	scope := func(r *http.Request) (string, error) { return "storebody:" + r.Header.Get("X-Tenant"), nil } // set by a gateway
 	protect, err := idemhttp.New(guard, scope, idemhttp.StoreBody(idemhttp.Never))
 	if err != nil {
 		fmt.Println(err)
@@ -32,6 +32,7 @@ func ExampleStoreBody() {
 
 	for range 2 {
 		r := httptest.NewRequest(http.MethodPost, "/", nil)
+		r.Header.Set("X-Tenant", "acme")
 		r.Header.Set("Idempotency-Key", "k-1")
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)

@@ -9,7 +9,7 @@ import (
 	"github.com/idembolt/idem/idemhttp"
 )
 
-// A header that repeats need too is added to those that are stored.
+// A header whose name suggests a secret is stored only on request. A cookie never is.
 func ExampleStoreHeaders() {
 	guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
 	if err != nil {
@@ -17,26 +17,27 @@ func ExampleStoreHeaders() {
 		return
 	}
 	defer guard.Close()
-	scope := func(*http.Request) (string, error) { return "storeheaders", nil }
-	protect, err := idemhttp.New(guard, scope, idemhttp.StoreHeaders("X-Balance"))
+	scope := func(r *http.Request) (string, error) { return "storeheaders:" + r.Header.Get("X-Tenant"), nil } // set by a gateway
+	protect, err := idemhttp.New(guard, scope, idemhttp.StoreHeaders("X-Upload-Token"))
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
 	handler := protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("X-Balance", "12.50")
+		w.Header().Set("X-Upload-Token", "u-17")
 		w.Header().Set("Set-Cookie", "session=1")
 	}))
 
 	for range 2 {
 		r := httptest.NewRequest(http.MethodPost, "/", nil)
+		r.Header.Set("X-Tenant", "acme")
 		r.Header.Set("Idempotency-Key", "k-1")
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)
-		fmt.Println(w.Code, w.Header().Get("Idempotency-Status"), w.Header().Get("X-Balance"), w.Header().Get("Set-Cookie"))
+		fmt.Println(w.Code, w.Header().Get("Idempotency-Status"), w.Header().Get("X-Upload-Token"), w.Header().Get("Set-Cookie"))
 	}
 
 	// Output:
-	// 200 executed 12.50 session=1
-	// 200 replayed 12.50
+	// 200 executed u-17 session=1
+	// 200 replayed u-17
 }

@@ -19,7 +19,8 @@ func ExampleWithProblem() {
 		log.Fatal(err)
 	}
 	defer guard.Close()
-	protect, err := idemhttp.New(guard, func(*http.Request) (string, error) { return "charges", nil },
+	scope := func(r *http.Request) (string, error) { return "charges:" + r.Header.Get("X-Tenant"), nil } // set by a gateway
+	protect, err := idemhttp.New(guard, scope,
 		idemhttp.WithProblem(func(w http.ResponseWriter, _ *http.Request, p *idemhttp.Problem) {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(p.Status)

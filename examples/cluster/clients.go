@@ -21,6 +21,9 @@ const (
 	longestCall = 30 * time.Second
 	// patience is within what time an invoice must be paid, however often it has to be sent.
 	patience = time.Minute
+	// tenant is the account of all clients, and scope is what scopeOf returns for it.
+	tenant = "acme"
+	scope  = "charges:" + tenant
 )
 
 // clients pay invoices at any of the services.
@@ -93,6 +96,7 @@ func (c *clients) post(ctx context.Context, service string, in *invoice) (ledger
 	if err != nil {
 		return ledger.Answer{}, err
 	}
+	req.Header.Set("X-Tenant", tenant)
 	req.Header.Set(idemhttp.HeaderKey, in.Key)
 	resp, err := c.http.Do(req)
 	if err != nil {

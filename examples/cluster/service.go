@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -20,8 +21,6 @@ import (
 )
 
 const (
-	// scope is that of the clients' keys. A service with several customers has one for each.
-	scope = "charges"
 	// lease is after how long without a sign of life another process may take over. It is short, so that a pause of a
 	// few seconds is longer.
 	lease = 3 * time.Second
@@ -77,7 +76,7 @@ func serve(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	protect, err := idemhttp.New(guard, func(*http.Request) (string, error) { return scope, nil })
+	protect, err := idemhttp.New(guard, scopeOf)
 	if err != nil {
 		return err
 	}
@@ -91,6 +90,15 @@ func serve(ctx context.Context, args []string) error {
 	}
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	return server.Serve(listener)
+}
+
+// scopeOf keeps the keys of each tenant apart. A gateway that authenticates callers must set the header.
+func scopeOf(r *http.Request) (string, error) {
+	caller := r.Header.Get("X-Tenant")
+	if caller == "" {
+		return "", errors.New("the request has no tenant")
+	}
+	return "charges:" + caller, nil
 }
 
 // charge has the provider charge an invoice.

@@ -100,7 +100,7 @@ func (l *load) byKey(ctx context.Context, w *told) error {
 	body := fmt.Sprintf(`{"number":%q,"item":%q,"quantity":%d}`, w.number, w.Item, w.Quantity)
 	var err error
 	w.placed, err = l.ask(ctx, http.MethodPost, "/orders", body,
-		http.Header{"Content-Type": {"application/json"}, idemhttp.HeaderKey: {"key-of-" + w.number}})
+		http.Header{"Content-Type": {"application/json"}, "Cookie": {"customer=ann"}, idemhttp.HeaderKey: {"key-of-" + w.number}})
 	if err == nil && w.placed.status != http.StatusConflict && w.placed != (got{http.StatusCreated, body}) {
 		err = fmt.Errorf("unexpected: %+v", w.placed)
 	}

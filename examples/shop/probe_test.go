@@ -16,7 +16,7 @@ func TestProbe(t *testing.T) {
 	idemtest.ExerciseHTTP(t, probe.Config{
 		Request: probe.Request{
 			URL:    url + "/orders",
-			Header: http.Header{"Content-Type": {"application/json"}},
+			Header: http.Header{"Content-Type": {"application/json"}, "Cookie": {"customer=ann"}},
 			Body:   []byte(`{"number":"` + probe.New + `","item":"lamp","quantity":1}`),
 		},
 		Effects:   func(context.Context) (int64, error) { return -stockOf(t, s, "lamp"), nil },

@@ -60,6 +60,7 @@ func place(t *testing.T, url, key, body string) got {
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/orders", strings.NewReader(body))
 	require.NoError(t, err)
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Cookie", "customer=ann")
 	req.Header.Set(idemhttp.HeaderKey, key)
 	return do(t, req)
 }

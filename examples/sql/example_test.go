@@ -25,6 +25,7 @@ func Example_orderService() {
 		g := must(idem.Open(filepath.Join(dir, idemFile)))
 		defer func() { _ = g.Close() }()
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/orders", strings.NewReader(body))
+		r.Header.Set("X-Tenant", "acme")
 		r.Header.Set("Idempotency-Key", key)
 		must(orders.Handler(g, db, scopeOf)).ServeHTTP(w, r)
 		fmt.Print(w.Code, " ", w.Body)

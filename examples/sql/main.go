@@ -32,8 +32,14 @@ func main() {
 	log.Fatal(http.ListenAndServe("localhost:8080", nil))
 }
 
-// scopeOf serves a single client. With several, add the authenticated tenant, as in "orders:" + tenant.
-func scopeOf(*http.Request) (string, error) { return "orders", nil }
+// scopeOf keeps the keys of each tenant apart. A gateway that authenticates callers must set the header.
+func scopeOf(r *http.Request) (string, error) {
+	tenant := r.Header.Get("X-Tenant")
+	if tenant == "" {
+		return "", errors.New("the request has no tenant")
+	}
+	return "orders:" + tenant, nil
+}
 
 func openShop(ctx context.Context, path string) (*sql.DB, error) {
 	db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(5000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)")

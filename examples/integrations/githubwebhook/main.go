@@ -49,7 +49,8 @@ func serve(address, secret string) error {
 
 // newHandler has deploy called with each commit that is pushed to the main branch.
 func newHandler(guard *idem.Guard, secret []byte, deploy func(ctx context.Context, commit string) error) (http.Handler, error) {
-	protect, err := idemhttp.New(guard, func(*http.Request) (string, error) { return "github", nil }, idemhttp.KeyHeader(github.DeliveryIDHeader))
+	protect, err := idemhttp.New(guard, func(*http.Request) (string, error) { return "github", nil },
+		idemhttp.KeyHeader(github.DeliveryIDHeader), idemhttp.Webhook(nil))
 	if err != nil {
 		return nil, err
 	}
