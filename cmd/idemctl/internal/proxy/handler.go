@@ -9,7 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/protocol/proxied"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 const (
@@ -99,7 +99,7 @@ func (c *Config) routes() []Route {
 func (c *Config) policy(name string, r Route) idem.Policy {
 	policy := c.Policies[name]
 	if r.webhook.on && slices.Contains(c.defaultRetention, name) {
-		policy.Retention = proxied.WebhookRetention
+		policy.Retention = rules.WebhookRetention
 	}
 	return policy
 }

@@ -48,7 +48,7 @@ func (r *Route) keyWarnings() (warnings []string) {
 	for _, part := range r.webhook.keyNames {
 		if r.isForeign(part) {
 			warnings = append(warnings, fmt.Sprintf("key-fields has %q, which matches only a field with exactly that name; "+
-				"write a path such as events[0].id, a list such as id,type, alternatives such as a|b, or body:sha256", part))
+				"write a path such as events[0].id or events[*].id, a list such as id,type, alternatives such as a|b, or body:sha256", part))
 			continue
 		}
 		if r.compareNone && strings.HasSuffix(part, "?") {
@@ -70,7 +70,7 @@ func (r *Route) keyWarnings() (warnings []string) {
 	}
 	if oneOfBatch != "" && r.webhook.on && !slices.Contains(r.webhook.keyNames, "body:sha256") {
 		warnings = append(warnings, fmt.Sprintf("the key %s is one element of an array, so a later batch that repeats this element "+
-			"loses its other events; if the sender batches events, write [*] for the index, or set key-fields to body:sha256", oneOfBatch))
+			"loses its other events; if the sender batches events, write [*] in place of the index, or set key-fields to body:sha256", oneOfBatch))
 	}
 	return warnings
 }
