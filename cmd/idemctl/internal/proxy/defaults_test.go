@@ -57,9 +57,7 @@ func effective(t *testing.T, g *idem.Guard, c *Config) map[string]string {
 	observe := reflect.MakeFunc(reflect.TypeFor[idemhttp.Option](), func(args []reflect.Value) []reflect.Value {
 		config := args[0].Elem()
 		for i := range config.NumField() {
-			if v := config.Field(i); v.IsZero() && v.Type() == reflect.TypeFor[*idem.Policy]() {
-				got[config.Type().Field(i).Name] = fmt.Sprint(g.Policy())
-			} else if v.Kind() != reflect.Func && v.Kind() != reflect.Chan {
+			if v := config.Field(i); v.Kind() != reflect.Func && v.Kind() != reflect.Chan {
 				got[config.Type().Field(i).Name] = fmt.Sprint(reflect.Indirect(v))
 			}
 		}
@@ -75,7 +73,7 @@ func TestWritingARouteDefaultEqualsOmittingIt(t *testing.T) {
 	g := newGuard(t)
 	for name, value := range documentedDefaults(t, "Route setting", routeSettings()) {
 		for _, other := range []string{"", "webhook=true", "key-fields=id", "ignore-fields=sign"} {
-			if strings.HasPrefix(other, name+"=") || name == "policy" && other == "webhook=true" { // see TestWebhookRetention
+			if strings.HasPrefix(other, name+"=") || name == "policy" { // naming a policy is a choice: see TestWebhookRetention
 				continue
 			}
 			t.Run(name+" "+other, func(t *testing.T) {

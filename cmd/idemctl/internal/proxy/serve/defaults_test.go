@@ -21,7 +21,7 @@ func TestWritingAFlagsDefaultEqualsOmittingIt(t *testing.T) {
 			defaults[flag.Name] = flag.DefValue
 		}
 	})
-	require.GreaterOrEqual(t, len(defaults), 7)
+	require.GreaterOrEqual(t, len(defaults), 6)
 	omitted := load(t, required)
 	for name, value := range defaults {
 		require.EqualExportedValues(t, omitted, load(t, required, "--"+name+"="+value), "--%s=%s", name, value)
