@@ -46,6 +46,8 @@ func (c *call) fingerprintFor(secret []byte, rec *Record) Fingerprint {
 	switch {
 	case c.fp.Equal(stored):
 		return stored
+	case c.listed != nil && !stored.has(fields.AbsentPart):
+		return c.listed.fingerprintFor(secret, rec)
 	case stored.has(omittedPart) && !c.shown.IsZero():
 		shown := *rec
 		shown.Fingerprint = stored.withPartsOf(Fingerprint{}, isOmittedPart)

@@ -36,7 +36,7 @@ func (m *middleware) requestParts(ctx context.Context, r *http.Request, route st
 	}
 	add("path", r.URL.EscapedPath())
 	add("query", chosenQuery(r.URL.RawQuery, c.queryChoice))
-	return m.appendChosen(ctx, parts, r.Header, body, c.bodyChoice)
+	return m.appendChosen(ctx, parts, r.Header, body, c)
 }
 
 // hostName returns the name in a host and port, as DNS compares it.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/fields"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 )
@@ -17,6 +18,8 @@ const (
 	// consumedPart replaces a body that other code consumed. Only releases up to 08be07ad stored it.
 	consumedPart = "consumed body"
 	// allFieldsPart marks a route with "compare-fields: all". The records of 92833ef lack this part: see allAsField.
+	// It also marks a route whose list leaves the query compared: see partsFor. Release 08be07ad
+	// disregards this part, so it still replays such a route's requests that have no query.
 	allFieldsPart = "all fields"
 	// spelledPart marks a route whose compared fields include a path such as a[0].b. Release 92833ef read that only as
 	// the name of a field; its records lack this part: see asWritten.
@@ -29,7 +32,7 @@ const (
 // Unless a webhook's request is trusted, only the handler can tell it from a forgery. The unfinished record of a forgery must
 // not block the event, so it matches any input.
 func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) (idem.Parts, private.Rules, error) {
-	parts, err := x.m.requestParts(ctx, x.r, x.route, x.body.compared(), x.m.compared)
+	parts, lacksFields, err := x.comparedParts(ctx, x.r)
 	if err != nil {
 		return nil, private.Rules{}, err
 	}
@@ -39,10 +42,13 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 	if x.spellsPaths() {
 		parts = append(parts, idem.Part{Name: spelledPart})
 	}
-	if x.proxied.CompareAll {
+	if x.proxied.CompareAll || x.m.compared.keepsQuery() {
 		parts = append(parts, idem.Part{Name: allFieldsPart})
 	}
-	in := private.Rules{Uncompared: x.uncompared, Claimed: x.claimed}
+	in := private.Rules{Claimed: x.claimed}
+	in.Uncompared = func(rec idem.Record, part string) bool {
+		return x.uncompared(rec, part, x.choiceFor(&rec, lacksFields, trusted))
+	}
 	in.Matches = func(rec idem.Record, same func(idem.Parts) bool) bool {
 		if x.m.webhook && !trusted && rec.Kind == kind && rec.State != idem.Completed && rec.State != idem.Failed {
 			return true
@@ -66,6 +72,7 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 // matches tries the forms in which an earlier request may have been recorded. A mismatch names the parts of the last one.
 func (x *exchange) matches(ctx context.Context, rec idem.Record, same func(idem.Parts) bool) bool {
 	return x.matchesRedirected(ctx, rec, same) ||
+		x.m.bodyChoice.Limited && same(x.partsFor(ctx, x.r, rec)) ||
 		x.choosesFields() && same(x.wholeParts(ctx, rec)) || // a record written before fields were chosen
 		x.spellsPaths() && same(x.asWritten(ctx, rec)) ||
 		x.proxied.CompareAll && same(x.allAsField(ctx, rec)) ||
@@ -149,16 +156,19 @@ func (x *exchange) asWritten(ctx context.Context, rec idem.Record) idem.Parts {
 }
 
 // uncompared reports whether a part is left out of the comparison with rec. Bodies are, if either was consumed.
-func (x *exchange) uncompared(rec idem.Record, part string) bool {
+func (x *exchange) uncompared(rec idem.Record, part string, c choice) bool {
 	switch part {
 	case "method", "route", "host", refusal.Credentials, "path", "query":
-		return x.m.excludes(part) || x.m.webhook && x.mayChange(&rec, part)
+		return x.m.excludes(part) || x.m.webhook && x.mayChange(&rec, part, c)
 	case overridesPart:
 		return !hasPart(rec, part)
-	case allFieldsPart, spelledPart:
+	case allFieldsPart, spelledPart, fields.AbsentPart:
 		return true
 	}
-	return x.body.consumed || hasPart(rec, consumedPart) || x.m.webhook && x.mayChange(&rec, part)
+	if x.m.key.hashesBody() && !hasPart(rec, "media type") { // rec has chosen fields, of the same body
+		return true
+	}
+	return x.body.consumed || hasPart(rec, consumedPart) || x.m.webhook && x.mayChange(&rec, part, c)
 }
 
 // excludes reports whether an option leaves out a part even if the record has it.

@@ -70,9 +70,9 @@ func (k *keyReader) formDisagrees() bool {
 	}
 	form, err := k.form()
 	return err != nil || k.spec.has(func(from source) bool {
-		inDoc, docErr := from.paths.Text(k.doc) // id reports this error
-		inForm, err := from.paths.Text(form)
-		return from.origin == inBody && docErr == nil && (err != nil || inForm != "" && inForm != inDoc)
+		inDoc, docErr := from.in(k.doc) // id reports this error
+		inForm, err := from.in(form)
+		return from.origin == inBody && docErr == nil && (err != nil || inForm.Text != "" && inForm != inDoc)
 	})
 }
 
@@ -87,6 +87,6 @@ func (k *keyReader) queryDisagrees() bool {
 		}
 		value, _ := k.value(from) // id reports this error
 		other, err := elsewhere(from)
-		return errors.Is(err, fields.ErrAmbiguous) || other != "" && other != value
+		return errors.Is(err, fields.ErrAmbiguous) || other.Text != "" && other != value
 	})
 }

@@ -66,14 +66,17 @@ func (k *keyReader) id() (string, error) {
 
 // join derives an id that no other values of the same parts have.
 func (k *keyReader) join(parts []keyPart) (string, error) {
-	values, absent := make([]string, len(parts)), ""
+	values, absent, several := make([]string, len(parts)), "", false
 	for i, part := range parts {
-		value, n, err := k.first(part)
+		found, n, err := k.first(part)
+		value := found.Text
 		switch {
 		case err != nil:
 			return "", err
 		case value == "" && !part.optional:
 			absent = cmp.Or(absent, part.written)
+		case found.Several:
+			value, several = "%*"+value, true
 		case len(parts) > 1 || len(part.alternatives) > 1:
 			value = strings.ReplaceAll(strings.ReplaceAll(value, "%", "%25"), ":", "%3A")
 		}
@@ -85,23 +88,28 @@ func (k *keyReader) join(parts []keyPart) (string, error) {
 	if absent != "" || slices.Max(values) == "" {
 		return "", &idem.KeyError{Reason: idem.RejectMissing, Detail: "the request has no value for " + cmp.Or(absent, parts[0].written)}
 	}
-	return validID(strings.Join(values, ":")), nil
+	joined := strings.Join(values, ":")
+	if several { // it never equals a validID
+		return fmt.Sprintf("%sbatch:%x", hashedID, sha256.Sum256([]byte(joined))), nil
+	}
+	return validID(joined), nil
 }
 
 // first returns the first value among the alternatives, and its index.
-func (k *keyReader) first(part keyPart) (value string, n int, unreadable error) {
+func (k *keyReader) first(part keyPart) (_ fields.Found, n int, unreadable error) {
 	for n, from := range part.alternatives {
 		switch value, err := k.value(from); {
 		case isAmbiguous(err):
-			return "", 0, err
+			return fields.Found{}, 0, err
 		case errors.Is(err, fields.ErrCase) && part.optional:
 		case err != nil:
 			unreadable = cmp.Or(unreadable, err)
-		case value != "":
+		case value.Partial && !part.optional: // batches that differ in the other elements would share a key
+		case value.Text != "":
 			return value, n, nil
 		}
 	}
-	return "", 0, unreadable
+	return fields.Found{}, 0, unreadable
 }
 
 // isAmbiguous reports whether err means that the service may find an id where the middleware cannot choose one.
@@ -109,7 +117,19 @@ func isAmbiguous(err error) bool {
 	return errors.Is(err, fields.ErrAmbiguous) || errors.Is(err, fields.ErrTooMany)
 }
 
-func (k *keyReader) value(from source) (string, error) {
+func (k *keyReader) value(from source) (fields.Found, error) {
+	switch from.origin {
+	case inBody:
+		return k.inBody(from)
+	case inQuery:
+		return k.inQuery(from)
+	}
+	text, err := k.text(from)
+	return fields.Found{Text: text}, err
+}
+
+// text is value for a source that is not a field of the body or the query.
+func (k *keyReader) text(from source) (string, error) {
 	switch from.origin {
 	case inHeader:
 		if k.equivalents {
@@ -119,39 +139,36 @@ func (k *keyReader) value(from source) (string, error) {
 			return "", fmt.Errorf("%w: the header is given more than once", fields.ErrAmbiguous)
 		}
 		return strings.Clone(k.r.Header.Get(from.name)), nil // as reqheader.Key does
-	case inQuery:
-		return k.inQuery(from)
 	case inPath:
 		if value := k.r.PathValue(from.name); value != "" {
 			return strings.Clone(value), nil
 		}
 		value, _ := k.inBody(from) // a field whose name starts with "path:", as in 92833ef
-		return value, nil
+		return value.Text, nil
 	case wholeHost:
 		return strings.Clone(hostName(k.r.Host)), nil
 	case bodyHash:
-		if len(bytes.TrimSpace(k.body.plain)) == 0 {
-			return "", nil
+		if len(bytes.TrimSpace(k.body.plain)) > 0 {
+			return fmt.Sprintf("%x", sha256.Sum256(k.body.plain)), nil
 		}
-		return fmt.Sprintf("%x", sha256.Sum256(k.body.plain)), nil
 	}
-	return k.inBody(from)
+	return "", nil
 }
 
-func (k *keyReader) inQuery(from source) (string, error) {
+func (k *keyReader) inQuery(from source) (fields.Found, error) {
 	query, err := payload.Form(k.r.URL.RawQuery)
 	if err != nil {
-		return "", err
+		return fields.Found{}, err
 	}
-	return from.paths.Text(query)
+	return from.in(query)
 }
 
-func (k *keyReader) inBody(from source) (string, error) {
+func (k *keyReader) inBody(from source) (fields.Found, error) {
 	doc, err := k.document()
 	if err != nil {
-		return "", err
+		return fields.Found{}, err
 	}
-	return from.paths.Text(doc)
+	return from.in(doc)
 }
 
 // validID replaces text that cannot be an id, or could pass for a hashed one, by its hash.

@@ -16,7 +16,7 @@ var errSlackProbe = &idem.KeyError{Reason: idem.RejectMissing, Detail: "the requ
 
 // isSlackField reports whether a key field is one that identifies Slack's events or commands.
 func isSlackField(from source) bool {
-	if from.origin != inBody {
+	if from.origin != inBody || from.batch != nil {
 		return false
 	}
 	first, _, _ := strings.Cut(from.paths[len(from.paths)-1], ".")

@@ -47,6 +47,16 @@ type source struct {
 	origin string
 	name   string           // without the origin
 	paths  fields.Spellings // in the body or the query
+	batch  fields.Batch     // in place of paths
+}
+
+// in returns what the source finds in a document.
+func (s source) in(doc *fields.Field) (fields.Found, error) {
+	if s.batch != nil {
+		return s.batch.Find(doc)
+	}
+	text, err := s.paths.Text(doc)
+	return fields.Found{Text: text}, err
 }
 
 func parseKeySpec(names []string) (keySpec, error) {
@@ -127,9 +137,13 @@ func parseSource(written string) (source, error) {
 	if name, ok := strings.CutPrefix(written, inQuery); ok {
 		return source{origin: inQuery, name: name, paths: fields.Spellings{name}}, fields.CheckPath(name)
 	}
+	if strings.Contains(written, fields.EveryElement) && !strings.HasPrefix(written, inPath) {
+		batch, err := fields.SpellBatch(written)
+		return source{origin: inBody, name: written, batch: batch}, err
+	}
 	paths, err := fields.Spell(written)
 	if err != nil && strings.Contains(written, "*") {
-		err = fmt.Errorf("%w; the key of a batch is %s", err, bodyHash)
+		err = fmt.Errorf("%w; the key of a batch is a path such as events[*].id, or %s", err, bodyHash)
 	}
 	if name, ok := strings.CutPrefix(written, inPath); ok {
 		return source{origin: inPath, name: name, paths: paths}, err
@@ -145,6 +159,11 @@ func (s *keySpec) sources() iter.Seq[source] {
 			}
 		}
 	}
+}
+
+// hashesBody reports whether requests with the same key always have the same body.
+func (s *keySpec) hashesBody() bool {
+	return slices.ContainsFunc(s.parts, func(p keyPart) bool { return isBodyHash(p.alternatives[0]) })
 }
 
 func (s *keySpec) has(match func(source) bool) bool {

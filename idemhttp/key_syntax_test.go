@@ -77,7 +77,7 @@ func TestKeySyntaxWithoutValue(t *testing.T) {
 		assert.Equal(t, c.problem, deliver(h, "/", c.body).problem(t).Type, c)
 	}
 	for names, want := range map[string]string{
-		"format:json": "add the field", "id format:json format:xml": "one format", "events[*].id": "body:sha256", "$.a[0": "is not a field",
+		"format:json": "add the field", "id format:json format:xml": "one format", "events.*.id": "events[*].id", "$.a[0": "is not a field",
 	} {
 		_, err := idemhttp.New(newGuard(t), testScope, idemhttp.KeyFields(strings.Fields(names)...))
 		assert.ErrorContains(t, err, want)

@@ -16,7 +16,8 @@ import (
 //	"header:X-Topic"  a header
 //	"path:bot"        a path parameter, from Request.PathValue
 //	"host:*"          the host, in lower case and without its port or a final dot
-//	"body:sha256"     the hash of the decompressed body, for batches: one id cannot protect several events
+//	"events[*].id"    that field of every element of a JSON array, for batches: one id cannot protect several events
+//	"body:sha256"     the hash of the decompressed body, for batches without ids
 //	"a.id|b.id"       the first of these that has a value; each alternative has separate keys
 //	"MsgId?"          a part that may be absent
 //	"format:json"     no value: the body and its Content-Type must be JSON, or likewise "format:xml" or "format:form",
@@ -24,6 +25,10 @@ import (
 //
 // A path may also be written events[0].id, $.a.b, a["b"] or /a/b. It also finds a field with
 // exactly that name, but a body with both a field "a.b" and an object "a" is ambiguous.
+//
+// With [*], other elements or another order are another key, and a batch of one has the same key as
+// with [0]. An empty array has no value. Nor has one in which an element lacks the field, unless
+// the name ends in "?".
 //
 // Several values are joined by colons. If a required one is absent, null or empty, the key is missing. A key that is
 // missing, unreadable or ambiguous gets 400, except under MissingKey(Allow). There, an ambiguous request is deduplicated
@@ -36,9 +41,13 @@ func KeyFields(names ...string) Option {
 	return func(c *config) { c.keyFields = slices.Clone(names) }
 }
 
-// CompareFields compares only the named body fields and query parameters, written as for KeyFields; items[*].price and
-// items.price mean every element. Without names, neither body nor query is compared.
-// Method, host, route, path and credentials are unaffected.
+// CompareFields compares only the named fields of the body, written as for KeyFields; items[*].price and
+// items.price mean every element. The query is compared whole, unless the list names parameters:
+// then only those are. Without names, neither body nor query is compared. Method, host, route, path
+// and credentials are unaffected.
+//
+// A request that has none of the names is compared whole, less IgnoreFields, so that a misspelled
+// name cannot make all requests match. If some requests lack the fields, also name one that all have.
 //
 // After the list is changed or removed, retries of earlier requests can get 422. A later
 // CompareFields replaces the whole list.
@@ -51,6 +60,7 @@ func CompareFields(names ...string) Option {
 
 // IgnoreFields excludes the named body fields and query parameters, written as for KeyFields, from comparison. Use it
 // for those that a retry changes, such as a timestamp or signature. It takes precedence over CompareFields.
+// New rejects a body field if every key includes "body:sha256", which covers that field too.
 //
 // For a URL that has moved, "host:*" excludes the host and "query:*" the whole query. Unlike a single parameter, these two
 // also apply to existing records.
@@ -87,7 +97,11 @@ func (c *config) parseFields() (err error) {
 	if len(c.key.parts) > 0 && !c.key.has(func(from source) bool { return from.origin != wholeHost }) {
 		return errors.New("KeyFields: " + wholeHost + " is the same for all events of a tenant: add the field that holds the id")
 	}
-	c.compared = choice{c.bodyChoice.Spelled(), c.queryChoice}
+	if c.key.hashesBody() && len(c.bodyChoice.Ignore) > 0 {
+		return fmt.Errorf("IgnoreFields: the key %s covers %q too, so a retry that changes it would run again: "+
+			"if retries do change it, take the key from ids, as in events[*].id; otherwise stop ignoring it", bodyHash, c.bodyChoice.Ignore[0])
+	}
+	c.compared = choice{bodyChoice: c.bodyChoice.Spelled(), queryChoice: c.queryChoice}
 	return errors.Join(
 		checkCompared("CompareFields", c.bodyChoice.Only, c.queryChoice.Only),
 		checkCompared("IgnoreFields", c.bodyChoice.Ignore, c.queryChoice.Ignore))

@@ -15,8 +15,20 @@ import (
 // This file decides what may differ between two deliveries of a webhook's event. Days can pass between them, in which the
 // operator edits the route. Another host or query may be another tenant, so only the configuration can excuse them.
 
+// choiceFor returns the fields in which a delivery must match rec.
+func (x *exchange) choiceFor(rec *idem.Record, lacksFields, trusted bool) choice {
+	c := x.m.compared
+	if lacksFields && hasPart(*rec, fields.AbsentPart) {
+		c = c.unlimited()
+		if trusted && x.isDetour(rec) { // a new timestamp would make rec look forged, and the event run again
+			c.bodyChoice = fields.Choice{Limited: true}
+		}
+	}
+	return c
+}
+
 // mayChange reports whether a part of a webhook's request may differ from that of rec.
-func (x *exchange) mayChange(rec *idem.Record, part string) bool {
+func (x *exchange) mayChange(rec *idem.Record, part string, c choice) bool {
 	switch m, route := x.m, x.proxied.Route; part {
 	case "method":
 		return false
@@ -27,16 +39,16 @@ func (x *exchange) mayChange(rec *idem.Record, part string) bool {
 	case "path":
 		return route.AnyPath && !x.isDetour(rec)
 	case "query":
-		return m.queryChoice.None()
+		return c.queryChoice.None() && !c.keepsQuery()
 	case "media type":
 		return true
 	}
 	name, isField := fieldOf(part)
-	return x.m.bodyChoice.None() || isField && x.m.compared.bodyChoice.Excludes(name)
+	return c.bodyChoice.None() || isField && c.bodyChoice.Excludes(name)
 }
 
 // otherURLAdvice is logged when an event is rejected for its host or query.
-const otherURLAdvice = "if the URL has moved, add " + wholeHost + " or " + wholeQuery + " to ignore-fields (IgnoreFields); " +
+const otherURLAdvice = "if the URL has moved or each delivery signs it anew, add " + wholeHost + " or " + wholeQuery + " to ignore-fields (IgnoreFields); " +
 	"if these are separate tenants, add " + wholeHost + " or query:NAME to key-fields (KeyFields), after which recorded events can run again"
 
 // adviceOn returns what an operator can do about a rejected request, or "".
@@ -61,7 +73,7 @@ func fieldOf(part string) (name string, ok bool) {
 // matchesDelivery tries the forms of the request that match the record of an earlier delivery.
 func (x *exchange) matchesDelivery(ctx context.Context, rec idem.Record, same func(idem.Parts) bool) bool {
 	return same(x.asRecorded(ctx, rec)) ||
-		!x.isDetour(&rec) && slices.ContainsFunc(x.proxied.Spellings, func(path string) bool { return same(x.atPath(ctx, path)) })
+		!x.isDetour(&rec) && slices.ContainsFunc(x.proxied.Spellings, func(path string) bool { return same(x.atPath(ctx, path, rec)) })
 }
 
 // asRecorded splits the body as that of rec was split, which may have had another Content-Type, or a choice of fields that
@@ -103,19 +115,15 @@ func recordedChoice(parts []string) fields.Choice {
 	return chosen
 }
 
-// atPath splits the request as if it had another escaped path.
-func (x *exchange) atPath(ctx context.Context, path string) idem.Parts {
+// atPath splits the request as if it had another escaped path, under the rule that wrote rec.
+func (x *exchange) atPath(ctx context.Context, path string, rec idem.Record) idem.Parts {
 	decoded, err := url.PathUnescape(path)
 	if err != nil {
 		return nil
 	}
 	r := x.r.Clone(ctx)
 	r.URL.Path, r.URL.RawPath = decoded, path
-	parts, err := x.m.requestParts(ctx, r, x.route, x.body.compared(), x.m.compared)
-	if err != nil {
-		return nil
-	}
-	return parts
+	return x.partsFor(ctx, r, rec)
 }
 
 // logMoved reports a replay at another path than that of the first delivery. If the two URLs are separate endpoints, the

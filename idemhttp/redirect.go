@@ -48,7 +48,7 @@ func (x *exchange) redirectsSlash() bool {
 
 // matchesRedirected tries the form in which the request was recorded if it followed such a redirect.
 func (x *exchange) matchesRedirected(ctx context.Context, rec idem.Record, same func(idem.Parts) bool) bool {
-	if x.m.webhook || x.isDetour(&rec) || !same(x.atPath(ctx, x.otherSlash())) {
+	if x.m.webhook || x.isDetour(&rec) || !same(x.atPath(ctx, x.otherSlash(), rec)) {
 		return false
 	}
 	var stored Response

@@ -21,6 +21,19 @@ func (c Choice) All() bool { return !c.Limited && len(c.Ignore) == 0 }
 // None reports whether no field is selected.
 func (c Choice) None() bool { return c.Limited && len(c.Only) == 0 }
 
+// AbsentPart marks the fingerprint of an input that was compared whole because it had none of the
+// compared fields. The name is a stored format.
+const AbsentPart = "(no compared field)"
+
+// Unlimited returns the choice of all fields but the ignored ones.
+func (c Choice) Unlimited() Choice { return Choice{Ignore: c.Ignore} }
+
+// Misses reports whether f certainly has none of the fields in Only, not even an ignored one.
+func (c Choice) Misses(f *Field) bool {
+	packed, err := Choice{Limited: true, Only: c.Only}.appendSelected(nil, f)
+	return err == nil && len(packed) == 0
+}
+
 // Excludes reports whether nothing is selected under a top-level name of an object.
 func (c Choice) Excludes(name string) bool { return c.within(name, false, false).None() }
 

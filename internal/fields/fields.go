@@ -137,13 +137,20 @@ func below(path, name string) (rest string, ok, exact bool) {
 
 // Text returns the value at path, or "" if it is absent or null. A number is returned as written. Readers disagree
 // about a name that is repeated or differs in case, so both are errors, unless another case only repeats the value.
-func (f *Field) Text(path string) (_ string, err error) {
-	for path != "" {
-		if f, path, err = f.child(path); f == nil {
-			return "", err
-		}
+func (f *Field) Text(path string) (string, error) {
+	f, err := f.at(path)
+	if f == nil {
+		return "", err
 	}
 	return f.text()
+}
+
+// at returns the field at path, or nil.
+func (f *Field) at(path string) (_ *Field, err error) {
+	for path != "" && f != nil {
+		f, path, err = f.child(path)
+	}
+	return f, err
 }
 
 // child returns the field that path starts with, or nil, and the rest of the path.

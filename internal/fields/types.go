@@ -16,16 +16,20 @@ func MayHave(t reflect.Type, path string) bool { return asEncoded.mayHave(t, pat
 // Declares reports whether the fields and tags of t spell path, even if the encoder does not use them.
 func Declares(t reflect.Type, path string) bool { return asDeclared.mayHave(t, path) }
 
+// Confirms reports whether the struct types in t spell all of path, which therefore has no typo.
+func Confirms(t reflect.Type, path string) bool { return asConfirmed.mayHave(t, path) }
+
 // reading is how the names of a type's fields are determined.
 type reading int
 
 const (
 	asEncoded reading = iota
 	asDeclared
+	asConfirmed // asEncoded, without the names that only a value can show
 )
 
 func (r reading) tagOf(f reflect.StructField) jsontype.Tag {
-	if r == asEncoded {
+	if r != asDeclared {
 		return jsontype.TagOf(f)
 	}
 	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -33,13 +37,14 @@ func (r reading) tagOf(f reflect.StructField) jsontype.Tag {
 }
 
 func (r reading) mayHave(t reflect.Type, path string) bool {
-	if path == "" || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
+	if path == "" {
 		return true
 	}
-	if r.mayHaveHidden(t, path) {
-		return true
+	guesses := r != asConfirmed
+	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) || r.mayHaveHidden(t, path) {
+		return guesses
 	}
-	if r == asEncoded && jsontype.IsText(t) {
+	if r != asDeclared && jsontype.IsText(t) {
 		return false
 	}
 	switch t.Kind() {
@@ -49,11 +54,14 @@ func (r reading) mayHave(t reflect.Type, path string) bool {
 		if hasIndex(path) {
 			_, path, _ = strings.Cut(path, ".")
 		}
-		return t.Elem() == t || r.mayHave(t.Elem(), path)
+		if t.Elem() == t {
+			return guesses
+		}
+		return r.mayHave(t.Elem(), path)
 	case reflect.Struct:
 		return r.structMayHave(t, path, nil)
 	default:
-		return t.Kind() == reflect.Map || t.Kind() == reflect.Interface
+		return guesses && (t.Kind() == reflect.Map || t.Kind() == reflect.Interface)
 	}
 }
 
@@ -89,7 +97,7 @@ func (r reading) structMayHave(t reflect.Type, path string, outer []reflect.Type
 			case inner.Kind() == reflect.Struct:
 				return r.structMayHave(inner, path, append(outer, t))
 			case inner.Kind() == reflect.Map, inner == reflect.TypeFor[json.RawMessage]():
-				return true
+				return r != asConfirmed
 			}
 		}
 		rest, _, exact := below(path, cmp.Or(tag.Name, f.Name))

@@ -73,6 +73,10 @@ func (c drawnCall) compared(fields map[string]int) map[string]int {
 func (c drawnCall) chooses() bool { return c.limited || len(c.ignore) > 0 }
 func (c drawnCall) byKey() bool   { return c.limited && len(c.only) == 0 }
 
+func (c drawnCall) lacksFields() bool {
+	return c.limited && !c.byKey() && len(drawnCall{only: c.only, limited: true}.compared(c.input)) == 0
+}
+
 // replayedBefore is the rule of 3b4a6536: the call's fingerprint, or that of its whole input, equals the record's.
 func replayedBefore(first, second drawnCall) bool {
 	if first.byKey() {
@@ -95,6 +99,9 @@ func TestUncomparedFieldsAreLeftOutOnBothSides(t *testing.T) {
 		_, err := doWith(t, g, id, first.input, 0, first.options()...)
 		require.NoError(t, err)
 
+		if first.lacksFields() { // see TestInputWithoutComparedFields
+			continue
+		}
 		recorded, given := second.compared(first.compared(first.input)), second.compared(second.input)
 		byFields := second.chooses() && len(recorded) > 0
 		want := replayedBefore(first, second) || byFields && maps.Equal(recorded, given)

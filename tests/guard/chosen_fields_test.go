@@ -2,7 +2,6 @@ package guard_test
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -167,25 +166,5 @@ func TestChangedChoiceOfFields(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, c.runs, runs)
 		})
-	}
-}
-
-func TestNamesThatCannotBeCheckedCompareNothing(t *testing.T) {
-	t.Parallel()
-	type line struct{ Price int }
-	type cart struct {
-		Lines map[string]line
-		Extra any
-		Raw   json.RawMessage
-	}
-	priced := func(price int) cart {
-		return cart{map[string]line{"tea": {price}}, line{price}, fmt.Appendf(nil, `{"Price":%d}`, price)}
-	}
-	for _, name := range []string{"Lines.tea.Prize", "Extra.Prize", "Raw.Prize"} {
-		g, misspelled := memoryGuard(t), idem.WithCompareFields(name)
-		_, err := idem.Do(t.Context(), g, order, priced(1), returns(1, nil), misspelled)
-		require.NoError(t, err, name)
-		_, err = idem.Do(t.Context(), g, order, priced(2), mustNotRun[int](t), misspelled)
-		require.NoError(t, err, name)
 	}
 }

@@ -25,29 +25,30 @@ import (
 //	replay  200 with the first response; the service sees nothing
 //	run     200 with a new response from the service
 //	error   422; the service sees nothing
+//	newly   error, but replay if 08be07ad or an earlier version recorded the event, without its query
 //
 // A replay under host, path, query or header loses a second tenant's event, so the edit must ask for it or the guide must say so.
 const redeliveries = `
 route            edit           nothing  host    spelling  +slash  -slash  slashes  path  query   header
-stripe           none           replay   error   replay    replay  run     replay   run   replay  replay
+stripe           none           replay   error   replay    replay  run     replay   run   newly   replay
 slack            none           replay   error   replay    replay  run     replay   run   replay  replay
 alipay           none           replay   error   replay    replay  run     replay   run   error   replay
-wechat-v2        none           replay   error   replay    replay  run     replay   run   replay  replay
-wechat-v3        none           replay   error   replay    replay  run     replay   run   replay  replay
+wechat-v2        none           replay   error   replay    replay  run     replay   run   newly   replay
+wechat-v3        none           replay   error   replay    replay  run     replay   run   newly   replay
 github           none           replay   error   replay    replay  run     replay   run   error   replay
 shopify          none           replay   error   replay    replay  run     replay   run   error   replay
 callback         none           replay   error   replay    replay  run     replay   run   error   replay
-signed-stripe    none           replay   error   replay    replay  replay  replay   run   replay  replay
+signed-stripe    none           replay   error   replay    replay  replay  replay   run   newly   replay
 signed-slack     none           replay   error   replay    replay  replay  replay   run   replay  replay
 signed-github    none           replay   error   replay    replay  replay  replay   run   error   replay
 signed-shopify   none           replay   error   replay    replay  replay  replay   run   error   replay
 signed-standard  none           replay   error   replay    replay  replay  replay   run   error   replay
 whatsapp         none           replay   error   replay    replay  run     replay   run   error   replay
-wechat           none           replay   error   replay    replay  run     replay   run   replay  replay
+wechat           none           replay   error   replay    replay  run     replay   run   newly   replay
 telegram         none           replay   error   replay    replay  run     replay   run   error   replay
 batch            none           replay   error   replay    replay  run     replay   run   error   replay
 
-stripe           rename         replay   error   replay    replay  run     error    run   replay  replay
+stripe           rename         replay   error   replay    replay  run     error    run   newly   replay
 telegram         rename         replay   error   replay    replay  run     error    run   error   replay
 signed-shopify   rename         replay   error   replay    replay  replay  replay   run   error   replay
 
@@ -65,8 +66,8 @@ batch            ignore-both    replay   replay  replay    replay  run     repla
 shopify          ignored-both   replay   replay  replay    replay  run     replay   run   replay  replay
 
 stripe           key-by-host    run      run     run       run     run     run      run   run     run
-stripe           keyed-by-host  replay   run     replay    replay  run     replay   run   replay  replay
-signed-stripe    keyed-by-host  replay   run     replay    replay  replay  replay   run   replay  replay
+stripe           keyed-by-host  replay   run     replay    replay  run     replay   run   newly   replay
+signed-stripe    keyed-by-host  replay   run     replay    replay  replay  replay   run   newly   replay
 signed-shopify   keyed-by-host  replay   run     replay    replay  replay  replay   run   error   replay
 telegram         keyed-by-host  replay   run     replay    replay  run     replay   run   error   replay
 `
@@ -200,12 +201,13 @@ func (s *hookSite) deliverFirst(blocks []map[string]hookRoute) map[string]string
 }
 
 // redeliver checks the second delivery of each cell that has a response to its first.
-func (s *hookSite) redeliver(blocks []map[string]hookRoute, responses map[string]string) {
+func (s *hookSite) redeliver(blocks []map[string]hookRoute, responses map[string]string, newly string) {
 	require.NotEmpty(s, responses)
 	for _, block := range blocks {
 		cells := slices.DeleteFunc(redeliveriesOf(s.T, block), func(c redelivery) bool { return responses[c.name] == "" })
 		for i, got := range s.deliver(cells, func(c redelivery) delivery { return c.second }) {
-			assert.Equal(s, cells[i].want, got.outcome(responses[cells[i].name]), "%s: %+v", cells[i].name, got)
+			want := strings.Replace(cells[i].want, "newly", newly, 1)
+			assert.Equal(s, want, got.outcome(responses[cells[i].name]), "%s: %+v", cells[i].name, got)
 			delete(responses, cells[i].name)
 		}
 	}
@@ -227,7 +229,7 @@ func TestRedeliveries(t *testing.T) {
 	t.Run("current", func(t *testing.T) {
 		t.Parallel()
 		site := newHookSite(t, idemctl{program, filepath.Join(needs.SocketDir(t), "db")}, settings)
-		site.redeliver(blocks, site.deliverFirst(blocks))
+		site.redeliver(blocks, site.deliverFirst(blocks), "error")
 	})
 	for _, commit := range []string{"2157fa0", "451926f2", "08be07ad"} {
 		t.Run(commit, func(t *testing.T) {
@@ -235,7 +237,7 @@ func TestRedeliveries(t *testing.T) {
 			dir := "testdata/webhooks/" + commit + "/"
 			var responses map[string]string
 			require.NoError(t, json.Unmarshal(stored.Fixture(t, dir+"responses.json"), &responses))
-			newHookSite(t, idemctl{program, stored.Unpack(t, dir+"webhooks.db")}, settings).redeliver(blocks, responses)
+			newHookSite(t, idemctl{program, stored.Unpack(t, dir+"webhooks.db")}, settings).redeliver(blocks, responses, "replay")
 		})
 	}
 }

@@ -112,7 +112,7 @@ func TestWritingAPolicyDefaultEqualsOmittingIt(t *testing.T) {
 func TestCompareAllFields(t *testing.T) {
 	t.Parallel()
 	type request struct{ query, body string }
-	const asField = "compare-fields=all,all" // how 92833ef read compare-fields=all
+	const asField = "compare-fields=all,query:absent" // how 92833ef read compare-fields=all
 	tests := []struct {
 		name, before, after string
 		first, other        request
