@@ -41,6 +41,7 @@ func TestPages(t *testing.T) {
 	t.Run("list after a crash", func(t *testing.T) { testListAfterCrash(t, root) })
 	t.Run("job beside a backup", func(t *testing.T) { testJobBesideBackup(t, root, built) })
 	t.Run("the README's service", func(t *testing.T) { testReadmeService(t, root) })
+	t.Run("printed routes", func(t *testing.T) { testPrintedRoutes(t, root, built) })
 	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })
 	t.Run("merge into another store", func(t *testing.T) { testMergeIntoAnotherStore(t, root, built) })
 	t.Run("forwarding events", func(t *testing.T) { testForwarding(t, root, built) })

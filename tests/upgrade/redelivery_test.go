@@ -47,6 +47,7 @@ whatsapp         none           replay   error   replay    replay  run     repla
 wechat           none           replay   error   replay    replay  run     replay   run   newly   replay
 telegram         none           replay   error   replay    replay  run     replay   run   error   replay
 batch            none           replay   error   replay    replay  run     replay   run   error   replay
+alertmanager     none           replay   error   replay    replay  run     replay   run   replay  replay
 
 stripe           rename         replay   error   replay    replay  run     error    run   newly   replay
 telegram         rename         replay   error   replay    replay  run     error    run   error   replay
@@ -237,7 +238,7 @@ func TestRedeliveries(t *testing.T) {
 			dir := "testdata/webhooks/" + commit + "/"
 			var responses map[string]string
 			require.NoError(t, json.Unmarshal(stored.Fixture(t, dir+"responses.json"), &responses))
-			newHookSite(t, idemctl{program, stored.Unpack(t, dir+"webhooks.db")}, settings).redeliver(blocks, responses, "replay")
+			newHookSite(t, idemctl{program, stored.Unpack(t, dir+"webhooks.db")}, settings).redeliver(recordedRoutes(t), responses, "replay")
 		})
 	}
 }

@@ -60,6 +60,29 @@ func readWebhookGuide(t *testing.T) (settings map[string]any, blocks []map[strin
 	return settings, blocks
 }
 
+// recordedKeys has the key-fields of the recorded stores, where the guide prints others.
+var recordedKeys = map[string][]any{
+	"whatsapp": {
+		"entry[0].changes[0].value.messages[0].id | entry[0].changes[0].value.statuses[0].id",
+		"entry[0].changes[0].value.statuses[0].status?",
+		"entry[0].changes[0].value.statuses[0].recipient_participant_id?",
+	},
+	"batch": {"body:sha256"},
+}
+
+// recordedRoutes returns the guide's routes with the keys under which their events were recorded.
+func recordedRoutes(t *testing.T) []map[string]hookRoute {
+	_, blocks := readWebhookGuide(t)
+	for _, block := range blocks {
+		for name, route := range block {
+			if key, ok := recordedKeys[name]; ok {
+				route.settings["key-fields"] = key
+			}
+		}
+	}
+	return blocks
+}
+
 // prepend adds fields to a setting that is a list, a single value or absent.
 func (r hookRoute) prepend(setting string, fields []string) {
 	if len(fields) == 0 {
@@ -100,6 +123,9 @@ var hookEvents = map[string]struct{ media, idHeader, query, body, answer string 
 	},
 	"telegram": {body: `{"update_id":#}`},
 	"batch":    {body: `{"events":[{"id":#}]}`},
+	"alertmanager": {
+		body: `{"receiver":"tickets","groupKey":"disk","alerts":[{"fingerprint":"#","startsAt":"2027-01-05T01:00:00Z","status":"firing"}]}`,
+	},
 }
 
 // delivery is a request, and the route that the proxy has when it arrives.

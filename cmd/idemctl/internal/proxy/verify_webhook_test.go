@@ -100,9 +100,7 @@ func TestGuideExamplesLoadUnderTheFirstHeader(t *testing.T) {
 		c, err := Parse(filepath.Join(dir, "webhooks.yaml"), strings.NewReader(example))
 		require.NoError(t, err)
 		require.NoError(t, c.Validate())
-		for _, warning := range c.Warnings() {
-			require.Regexp(t, "^route POST /hooks/whatsapp: .* one element of an array", warning) // the guide announces it
-		}
+		require.Empty(t, c.Warnings())
 	}
 }
 
