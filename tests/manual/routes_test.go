@@ -61,7 +61,7 @@ func testBatchRoutes(t *testing.T, p printedProxy) {
 			name, status, hour, reading)
 	}
 	group := func(alerts ...string) string {
-		return `{"receiver":"tickets","groupKey":"{}:{job=\"disk\"}","alerts":[` + strings.Join(alerts, ",") + `]}`
+		return `{"receiver":"tickets","groupKey":"{}:{job=\"disk\"}","truncatedAlerts":0,"alerts":[` + strings.Join(alerts, ",") + `]}`
 	}
 	const message, sent = `{"messages":[{"id":"a"}]}`, `{"statuses":[{"id":"a","status":"sent"}]}`
 	const readInGroup = `{"statuses":[{"id":"a","status":"sent"},{"id":"a","status":"read","recipient_participant_id":"%s"}]}`
@@ -76,8 +76,8 @@ func testBatchRoutes(t *testing.T, p printedProxy) {
 		{"whatsapp", changes(`{"statuses":[{"id":"a","status":"read"}]}`), executed},
 		{"whatsapp", changes(fmt.Sprintf(readInGroup, "ada")), executed},
 		{"whatsapp", changes(fmt.Sprintf(readInGroup, "bob")), executed},
-		{"whatsapp", changes(message, sent), executed},
-		{"whatsapp", changes(message, sent), replayed},
+		{"whatsapp", changes(message, message), executed},
+		{"whatsapp", changes(message, message), replayed},
 
 		{"alertmanager", group(alert("a", "firing", 1, 91)), executed},
 		{"alertmanager", group(alert("a", "firing", 1, 93)), replayed},
@@ -87,9 +87,9 @@ func testBatchRoutes(t *testing.T, p printedProxy) {
 	} {
 		p.requireEvent(t, c.sender, c.body, c.want)
 	}
-	for _, account := range []string{`{"event":"VERIFIED_ACCOUNT"}`, `{"event":"DISABLED_UPDATE"}`} {
-		got, _ := p.send(t, "POST /hooks/whatsapp", http.Header{}, changes(account))
-		require.Equal(t, "200 ignored", got, "a notification without an id")
+	for _, body := range []string{changes(`{"event":"VERIFIED_ACCOUNT"}`), changes(message, sent)} {
+		got, _ := p.send(t, "POST /hooks/whatsapp", http.Header{}, body)
+		require.Equal(t, "200 ignored", got, body)
 	}
 }
 
@@ -156,12 +156,16 @@ func (p printedProxy) separatesCallers(t *testing.T, route string) {
 	}
 }
 
-// requireEvent delivers an event, and requires that it is kept for 35 days.
+// requireEvent delivers an event, and requires its route's retention.
 func (p printedProxy) requireEvent(t *testing.T, sender, body, want string) {
 	t.Helper()
 	got, header := p.send(t, "POST /hooks/"+sender, http.Header{"X-Github-Delivery": {"d1"}}, body)
 	require.Equal(t, want, got, body)
 	expires, err := http.ParseTime(header.Get(idemhttp.HeaderExpires))
 	require.NoError(t, err)
-	require.WithinDuration(t, time.Now().Add(35*24*time.Hour), expires, time.Hour)
+	retention := 35 * 24 * time.Hour
+	if sender == "alertmanager" {
+		retention = time.Hour
+	}
+	require.WithinDuration(t, time.Now().Add(retention), expires, 10*time.Minute)
 }

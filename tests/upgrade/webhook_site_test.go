@@ -30,10 +30,11 @@ type hookRoute struct {
 	settings             map[string]any
 }
 
-// readWebhookGuide returns the settings of the guide's first YAML block, and the routes of each block by name.
+// readWebhookGuide returns the settings of the guide's YAML blocks, and the routes of each block by name.
 func readWebhookGuide(t *testing.T) (settings map[string]any, blocks []map[string]hookRoute) {
 	guide, err := os.ReadFile(root + "/docs/webhooks.md")
 	require.NoError(t, err)
+	settings = map[string]any{}
 	for i, match := range regexp.MustCompile("(?s)```ya?ml\n(.*?)```").FindAllSubmatch(guide, -1) {
 		var config struct {
 			Routes   map[string]map[string]any
@@ -41,9 +42,7 @@ func readWebhookGuide(t *testing.T) (settings map[string]any, blocks []map[strin
 		}
 		require.NoError(t, yaml.Unmarshal(match[1], &config))
 		require.NotEmpty(t, config.Routes, "block %d has no routes", i+1)
-		if i == 0 {
-			settings = config.Settings
-		}
+		maps.Copy(settings, config.Settings)
 		block := map[string]hookRoute{}
 		for pattern, values := range config.Routes {
 			route := hookRoute{sender: fmt.Sprint(values["scope"]), settings: values}
@@ -60,24 +59,12 @@ func readWebhookGuide(t *testing.T) (settings map[string]any, blocks []map[strin
 	return settings, blocks
 }
 
-// recordedKeys has the key-fields of the recorded stores, where the guide prints others.
-var recordedKeys = map[string][]any{
-	"whatsapp": {
-		"entry[0].changes[0].value.messages[0].id | entry[0].changes[0].value.statuses[0].id",
-		"entry[0].changes[0].value.statuses[0].status?",
-		"entry[0].changes[0].value.statuses[0].recipient_participant_id?",
-	},
-	"batch": {"body:sha256"},
-}
-
-// recordedRoutes returns the guide's routes with the keys under which their events were recorded.
+// recordedRoutes returns the guide's routes, with the key under which the batches were recorded.
 func recordedRoutes(t *testing.T) []map[string]hookRoute {
 	_, blocks := readWebhookGuide(t)
 	for _, block := range blocks {
-		for name, route := range block {
-			if key, ok := recordedKeys[name]; ok {
-				route.settings["key-fields"] = key
-			}
+		if route, ok := block["batch"]; ok {
+			route.settings["key-fields"] = "body:sha256"
 		}
 	}
 	return blocks
@@ -124,7 +111,8 @@ var hookEvents = map[string]struct{ media, idHeader, query, body, answer string 
 	"telegram": {body: `{"update_id":#}`},
 	"batch":    {body: `{"events":[{"id":#}]}`},
 	"alertmanager": {
-		body: `{"receiver":"tickets","groupKey":"disk","alerts":[{"fingerprint":"#","startsAt":"2027-01-05T01:00:00Z","status":"firing"}]}`,
+		body: `{"receiver":"tickets","groupKey":"disk","truncatedAlerts":0,` +
+			`"alerts":[{"fingerprint":"#","startsAt":"2027-01-05T01:00:00Z","status":"firing"}]}`,
 	},
 }
 
