@@ -7,6 +7,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/fields"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/protocol/refusal"
 )
 
@@ -64,6 +65,7 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 		in.Admit = rejectConsumed
 	}
 	if x.m.webhook {
+		in.DefaultRetention = rules.WebhookRetention
 		in.Supersedes = func(rec idem.Record, _ bool) bool { return rec.Imported() && x.m.importedFailure(rec) }
 	}
 	return append(parts, extra...), in, nil

@@ -150,13 +150,14 @@ func New(g *idem.Guard, scope ScopeFunc, opts ...Option) (func(http.Handler) htt
 	if m.kept, err = headerSet(c.storeHeaders); err != nil {
 		return nil, fmt.Errorf("idemhttp: %w", err)
 	}
+	m.call = []idem.CallOption{idem.WithKind(kind), idem.WithClassifier(idem.Classify)}
 	policy := g.Policy()
 	if c.policy != nil {
 		policy = *c.policy
+		m.call = append(m.call, idem.WithPolicy(policy))
 	}
 	g.Sweep(ChunkKind, func(ctx context.Context) error { return Sweep(ctx, g.Store()) })
 	m.failsClosed = policy.OnInterrupted.FailsClosed()
-	m.call = []idem.CallOption{idem.WithKind(kind), idem.WithClassifier(idem.Classify), idem.WithPolicy(policy)}
 	if c.webhook {
 		m.call = append(m.call, idem.WithWait(c.maxWait))
 	}

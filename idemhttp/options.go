@@ -81,8 +81,8 @@ func RequireUUID(on bool) Option { return func(c *config) { c.requireUUID = on }
 // Require.
 func MissingKey(m Missing) Option { return func(c *config) { c.missing = m } }
 
-// Policy sets the policy of these routes. The default is that of the guard. Its
-// OnInterrupted also decides what a 5xx status of the handler means.
+// Policy sets the policy of these routes. The default is that of the guard, but see Webhook for
+// the retention of events. Its OnInterrupted also decides what a 5xx status of the handler means.
 // A later Policy replaces the whole value.
 func Policy(p idem.Policy) Option { return func(c *config) { c.policy = &p } }
 
