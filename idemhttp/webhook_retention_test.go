@@ -22,7 +22,7 @@ func TestWebhookRetention(t *testing.T) {
 		"no choice":          {nil, hook, 35 * day},
 		"only a recovery":    {[]idem.Option{idem.WithRecovery(idem.Rerun())}, hook, 35 * day},
 		"guard's policy":     {[]idem.Option{idem.WithPolicy(idem.API)}, hook, day},
-		"guard's retention":  {[]idem.Option{idem.WithRetention(time.Hour)}, hook, time.Hour},
+		"guard's retention":  {[]idem.Option{idem.WithRetention(day)}, hook, day},
 		"a longer retention": {[]idem.Option{idem.WithRetention(90 * day)}, hook, 90 * day},
 		"route's policy":     {nil, options{idemhttp.Policy(idem.API), idemhttp.Webhook(nil)}, day},
 		"no webhook":         {nil, nil, day},
