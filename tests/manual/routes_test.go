@@ -30,15 +30,16 @@ func testPrintedRoutes(t *testing.T, root, bin string) {
 		t.Run(page, func(t *testing.T) {
 			flags := printedOn(t, root, page, `idemctl proxy (--.*)\n`)
 			require.Len(t, flags, 1)
-			startPrintedProxy(t, bin, flags[0], "").separatesCallers(t, "POST /charges")
+			startPrintedProxy(t, bin, flags[0], "").separatesCallers(t, "POST /charges", "200 replayed")
 		})
 	}
 	const yaml, configured = "(?s)```yaml\n(.*?)```", "--config proxy.yaml"
 	t.Run("configuration file", func(t *testing.T) {
 		p := startPrintedProxy(t, bin, configured, printedOn(t, root, "docs/proxy.md", yaml)[0])
-		for _, route := range []string{"POST /refunds", "POST /charges", "PATCH /orders/7", "POST /reports/daily"} {
-			p.separatesCallers(t, route)
+		for _, route := range []string{"POST /refunds", "POST /charges", "PATCH /orders/7"} {
+			p.separatesCallers(t, route, "200 replayed")
 		}
+		p.separatesCallers(t, "POST /reports/daily", "409 replayed") // it stores no body
 		p.requireEvent(t, "github", `{}`, "200 executed")
 		p.requireEvent(t, "github", `{}`, "200 replayed")
 	})
@@ -147,10 +148,10 @@ func (p printedProxy) send(t *testing.T, route string, header http.Header, body 
 	return fmt.Sprint(response.StatusCode, " ", response.Header.Get(idemhttp.HeaderStatus)), response.Header
 }
 
-// separatesCallers requires that a route replays its response, but only to the first caller.
-func (p printedProxy) separatesCallers(t *testing.T, route string) {
+// separatesCallers requires that a route recognizes a retry, but only from the first caller.
+func (p printedProxy) separatesCallers(t *testing.T, route, retried string) {
 	t.Helper()
-	for _, c := range []struct{ caller, want string }{{"ada", "200 executed"}, {"ada", "200 replayed"}, {"bob", "422 mismatch"}} {
+	for _, c := range []struct{ caller, want string }{{"ada", "200 executed"}, {"ada", retried}, {"bob", "422 mismatch"}} {
 		got, _ := p.send(t, route, http.Header{idemhttp.HeaderKey: {route}, "Authorization": {"Bearer " + c.caller}}, `{}`)
 		require.Equal(t, c.want, got, "%s from %s", route, c.caller)
 	}
