@@ -189,12 +189,18 @@ func guardLeaseOver(t *testing.T, s *subject) {
 	if !errors.Is(err, idem.ErrInterrupted) || ran {
 		t.Errorf("Do(%q) over an abandoned attempt = %v, ran %t, want ErrInterrupted without a run", rec.Key, err, ran)
 	}
+	s.wantBlocking(t, rec)
+}
+
+// wantBlocking is wantRecord for a record that has blocked a call, which may have renewed it.
+func (s *subject) wantBlocking(t *testing.T, rec idem.Record) {
+	t.Helper()
 	kept, err := s.Get(t.Context(), rec.Key)
 	if err != nil {
 		t.Fatalf("Get(%q) = %v", rec.Key, err)
 	}
 	rec = rec.Carried()
-	rec.Version, rec.ExpiresAt, rec.ErrorNames = kept.Version, kept.ExpiresAt, kept.ErrorNames // the blocked call has renewed it
+	rec.Version, rec.ExpiresAt, rec.ErrorNames = kept.Version, kept.ExpiresAt, kept.ErrorNames
 	s.wantRecord(t, rec)
 }
 

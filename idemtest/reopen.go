@@ -190,7 +190,7 @@ func reopenInterrupted(t *testing.T, s *subject) {
 	if ran || !errors.Is(err, idem.ErrInterrupted) && !errors.Is(err, idem.ErrInProgress) {
 		t.Errorf("Do(%q) over an attempt of the closed store = %v, ran %t, want ErrInterrupted or ErrInProgress without a run", rec.Key, err, ran)
 	}
-	s.wantRecord(t, rec)
+	s.wantBlocking(t, rec)
 }
 
 func reopenIdle(t *testing.T, s *subject) {

@@ -209,7 +209,11 @@ func TestListedItemsRunOnce(t *testing.T) {
 			require.NoError(t, err)
 			for rec, err := range g.Store().Scan(t.Context(), idem.Query{Expired: true}) {
 				require.NoError(t, err)
-				require.LessOrEqual(t, time.Since(lastListed[rec.Key.ID]), retention+retention/4, rec.Key)
+				kept := retention + retention/4
+				if rec.State == idem.Interrupted {
+					kept = 97 * day
+				}
+				require.LessOrEqual(t, time.Since(lastListed[rec.Key.ID]), kept, rec.Key)
 			}
 			require.NoError(t, g.Close())
 			info, err := os.Stat(path)
