@@ -62,7 +62,8 @@ func whyRefused(name string) string {
 // suggestsSecret reports whether a header's name is like that of a credential.
 func suggestsSecret(name string) bool {
 	name = strings.ToLower(name)
-	return slices.ContainsFunc([]string{"token", "key", "secret", "auth", "session"}, func(word string) bool {
+	words := []string{"token", "key", "secret", "auth", "session", "password", "credential", "cookie", "jwt", "csrf", "xsrf"}
+	return slices.ContainsFunc(words, func(word string) bool {
 		return strings.Contains(name, word)
 	})
 }

@@ -37,6 +37,7 @@ func TestReplayedHeaders(t *testing.T) {
 		"X-Order-Id": true, "Upload-Offset": true, "x-lower-case": true, "ETag": true, "X-Request-Id": true,
 		"Lock-Token": true, "lock-token": true, // by StoreHeaders
 		"X-Csrf-Token": false, "X-Apikey": false, "Client-Secret": false, "X-Oauth-Scopes": false, "Mcp-Session-Id": false,
+		"X-Password": false, "X-Amz-Credential": false, "Cookie": false, "X-Jwt": false, "X-Csrf": false, "X-Xsrf": false,
 		"Set-Cookie": false, "set-cookie": false, "Access-Control-Allow-Origin": false, "access-control-max-age": false,
 		"Date": false, "Upgrade": false, "X-Hop": false, "X-Sum": false, http.TrailerPrefix + "X-Late": false, "": false,
 	} {

@@ -37,7 +37,8 @@ func MaxStored(bytes int64) Option { return func(c *config) { c.maxStored = byte
 func StoreBody(k Keep) Option { return func(c *config) { c.keep = k } }
 
 // StoreHeaders names further response headers to store. By default, a replay has every header that
-// the handler set, unless its name contains "token", "key", "secret", "auth" or "session", as
+// the handler set, unless its name contains "token", "key", "secret", "auth", "session",
+// "password", "credential", "cookie", "jwt", "csrf" or "xsrf", as
 // Lock-Token does. Cookies, authentication challenges, Access-Control-*, Date and the headers of
 // one connection are never stored, and are rejected here.
 //
