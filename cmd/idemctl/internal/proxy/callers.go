@@ -85,7 +85,8 @@ func (c *Config) checkCallers() []error {
 		errors.New("  --credentials Authorization  the header that identifies a caller; also X-Api-Key, Cookie:sid or a list"),
 		errors.New("  --scope-header X-Tenant      a header that a trusted gateway sets for each caller"),
 		errors.New("  --credentials none           there is one caller, or callers have no identity and may share responses"),
-		errors.New("  --credentials usual          25 common headers; it matches the requests that earlier versions stored"),
+		errors.New("  --credentials usual          25 common headers"),
 		errors.New("  signature and secret-file    on a webhook route, to verify its sender"),
+		errors.New("if this route has stored requests, choose usual: under other credentials their retries get 422, and under a scope header they run again"),
 	}
 }
