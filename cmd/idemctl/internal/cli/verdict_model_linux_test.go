@@ -328,6 +328,9 @@ func (m *verdictModel) ran(k *modelKey, end ending, viaOpen bool) {
 	default:
 		k.next = k.interrupted()
 	}
+	if k.next == verdict.Continue || k.next == verdict.Reconcile || k.next == verdict.Reject {
+		k.ends = m.now.Add(90 * fullDay) // no history lasts that long
+	}
 }
 
 // call asks about a key and calls it through the guard. It reports whether the program was killed.
