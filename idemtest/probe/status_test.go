@@ -40,7 +40,7 @@ func (s *restating) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.ids[key] = s.effects
 	}
 	w.WriteHeader(status)
-	fmt.Fprint(w, s.ids[key])
+	_, _ = fmt.Fprint(w, s.ids[key])
 }
 
 func (s *restating) count(context.Context) (int64, error) {

@@ -84,7 +84,7 @@ func newShape(p Place) *Shape {
 		s.Elem = &Place{t.Elem(), true, p.Stored}
 		return s
 	}
-	s.Plain = methodOf(t) == noMethod && !(needsPointer(t) && p.Addressable)
+	s.Plain = methodOf(t) == noMethod && (!needsPointer(t) || !p.Addressable)
 	s.judgePointerMethod(p)
 	if t.Kind() == reflect.Struct && s.judgeEmbeddedMethods(p) {
 		return s

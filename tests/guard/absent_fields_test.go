@@ -71,7 +71,7 @@ func TestInputWithoutComparedFields(t *testing.T) {
 
 func TestLossyInputWithoutComparedFields(t *testing.T) {
 	t.Parallel()
-	g, misspelled := memoryGuard(t), idem.WithCompareFields("ammount")
+	g, misspelled := memoryGuard(t), idem.WithCompareFields("amuont")
 	input := map[string]any{"amount": withUnexported{}}
 	_, err := idem.Do(t.Context(), g, order, input, mustNotRun[int](t), misspelled)
 	require.ErrorIs(t, err, idem.ErrInvalidInput)
