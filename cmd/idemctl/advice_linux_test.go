@@ -103,7 +103,8 @@ func TestPrintedMergeNeedsPreparedJobs(t *testing.T) {
 	}
 }
 
-// TestRecipesKeepTheirRecordsWithoutAList has an outage that outlasts the retention of each recipe but that of the migrations.
+// TestRecipesKeepTheirRecordsWithoutAList has an outage that outlasts the default retention.
+// The inbox's script does not call each meanwhile, so its outage lasts a year.
 func TestRecipesKeepTheirRecordsWithoutAList(t *testing.T) {
 	needs.Page(t)
 	t.Parallel()
@@ -129,7 +130,11 @@ func TestRecipesKeepTheirRecordsWithoutAList(t *testing.T) {
 				j.list("a")
 				j.succeed("mkdir logs && touch logs/a.log && sh job.sh release")
 				j.succeed(outage.begin)
-				for j.day < 500 {
+				days := 500
+				if name == "inbox" {
+					days = 365
+				}
+				for j.day < days {
 					j.advanceTo(j.day + 29)
 					j.succeed("! sh job.sh release")
 				}

@@ -203,12 +203,10 @@ type cronJob struct {
 	findings []string // likewise
 }
 
-// newCronJob installs a script. As the recipes tell their reader to, it replaces UTC with the
-// machine's zone, which is the only one whose date the test controls.
+// newCronJob installs a script. Its periods follow the machine's zone, whose date the test controls.
 func newCronJob(t *testing.T, script string) *cronJob {
 	t.Helper()
 	i := install(t)
-	script = strings.ReplaceAll(script, "--tz UTC", "--tz Nights")
 	i.write(t, "job.sh", i.paths.Replace(script))
 	i.write(t, "usr/local/bin/tar", "#!/bin/sh\nexec ./send.sh b\n")
 	for _, dir := range []string{"dumps", "var/lib/backup"} {

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,23 +18,22 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// backupRecipe is what Backup advises for jobs.
+// backupRecipe is what Backup advises for Go programs.
 type backupRecipe struct {
-	command, flags              string
 	lockTimeout, lease, outlast time.Duration
 }
 
 func readBackupRecipe(t *testing.T, root string) backupRecipe {
 	page, err := os.ReadFile(filepath.Join(root, "docs/backup.md"))
 	require.NoError(t, err)
-	found := regexp.MustCompile(`\n(idemctl run .*( --lock-timeout (\w+) --lease (\w+)) .*)(?s:.*?)outlast a lock of (\d+) minutes`).FindStringSubmatch(string(page))
+	found := regexp.MustCompile(`a timeout of (\d+) minutes and a lease of (\d+) minutes outlast a lock of (\d+) minutes`).FindStringSubmatch(string(page))
 	require.NotNil(t, found)
-	duration := func(text string) time.Duration {
-		d, err := time.ParseDuration(text)
+	minutes := func(text string) time.Duration {
+		d, err := time.ParseDuration(text + "m")
 		require.NoError(t, err)
 		return d
 	}
-	return backupRecipe{found[1], found[2], duration(found[3]), duration(found[4]), duration(found[5] + "m")}
+	return backupRecipe{minutes(found[1]), minutes(found[2]), minutes(found[3])}
 }
 
 // lockAsBackup takes the lock that check and snapshot take.
@@ -45,10 +43,10 @@ func lockAsBackup(t *testing.T, path string) *idem.BoltStore {
 	return s
 }
 
-// testJobBesideBackup runs the printed job, and keeps the lock until one without its flags has given up.
-func testJobBesideBackup(t *testing.T, root, bin string) {
+// testJobBesideBackup runs a job without flags, and keeps the lock until other commands have given up.
+func testJobBesideBackup(t *testing.T, bin string) {
 	t.Parallel()
-	recipe, dir := readBackupRecipe(t, root), t.TempDir()
+	dir := t.TempDir()
 	shell := func(script string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", script)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
@@ -56,10 +54,10 @@ func testJobBesideBackup(t *testing.T, root, bin string) {
 	}
 	require.NoError(t, shell(`printf '#!/bin/sh\necho ran >>effects\n' >report; chmod +x report; idemctl run --db idem.db --key first -- true`).Run())
 	backup := lockAsBackup(t, filepath.Join(dir, "idem.db"))
-	patient := shell(recipe.command)
+	patient := shell("idemctl run --db idem.db --key report --once-per day -- ./report")
 	require.NoError(t, patient.Start())
 
-	for _, command := range []string{strings.Replace(recipe.command, recipe.flags, "", 1), "idemctl compact --db idem.db", "idemctl proxy --db idem.db --listen 127.0.0.1:0 --to http://127.0.0.1:1 --scope shop --credentials none"} {
+	for _, command := range []string{"idemctl run --db idem.db --key report --lock-timeout 5s -- ./report", "idemctl compact --db idem.db", "idemctl proxy --db idem.db --listen 127.0.0.1:0 --to http://127.0.0.1:1 --scope shop --credentials none"} {
 		plain := shell(command)
 		output, _ := plain.CombinedOutput() // the exit code is checked
 		require.Equal(t, 6, plain.ProcessState.ExitCode(), "%s", output)

@@ -39,7 +39,7 @@ func TestPages(t *testing.T) {
 
 	t.Run("last success", func(t *testing.T) { testLastSuccess(t, root, built) })
 	t.Run("list after a crash", func(t *testing.T) { testListAfterCrash(t, root) })
-	t.Run("job beside a backup", func(t *testing.T) { testJobBesideBackup(t, root, built) })
+	t.Run("job beside a backup", func(t *testing.T) { testJobBesideBackup(t, built) })
 	t.Run("the README's service", func(t *testing.T) { testReadmeService(t, root) })
 	t.Run("printed routes", func(t *testing.T) { testPrintedRoutes(t, root, built) })
 	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })

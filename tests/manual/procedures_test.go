@@ -95,7 +95,7 @@ var procedures = map[string]procedure{
 	"move a folder": {
 		script: `
 			printf '#!/bin/sh\n./effect "${1##*/}"\n' >upload.sh && chmod +x upload.sh
-			upload() { find "$PWD/$1" -type f | idemctl each --scope upload --keep-listed -- ./upload.sh {}; }
+			upload() { find "$PWD/$1" -type f | idemctl each --scope upload -- ./upload.sh {}; }
 			mkdir inbox$ROUND && touch inbox$ROUND/plain inbox$ROUND/'#sha256:' && upload inbox$ROUND
 			touch inbox$ROUND/waiting
 			<>new.txt>
@@ -127,7 +127,6 @@ var procedures = map[string]procedure{
 	"reset journal": {script: "<idemctl reset-journal>"},
 	"reset clock":   {script: "<idemctl reset-clock>"},
 	"full disk":     {script: "<idemctl purge --expired>"},
-	"patient job":   {script: "<idemctl run --db idem.db --key report>", edits: []string{"./report", "./effect report", " --tz UTC", ""}, effects: []string{"report 1"}},
 	"new machine": {script: `
 		if [ $ROUND = 1 ]; then
 		<idemctl snapshot move.db>
