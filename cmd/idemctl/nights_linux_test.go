@@ -121,7 +121,7 @@ func TestRecipesThroughBadNights(t *testing.T) {
 			func(j *cronJob) {
 				j.callOn(0)
 				j.list("a", "b", "c", "d")
-				j.callOn(7, 7+31, 100) // the last gap exceeds the default retention, which shows that records do age here
+				j.callOn(7, 100, 601) // the last gap exceeds the default retention, which shows that records do age here
 			},
 			map[string]outcome{
 				"backup":  {"b b b b", "- - - -"},
@@ -129,7 +129,7 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				"dumps":   {"abc abcd abcd abcd", "- - - -"},
 				"files":   {"abc d - abcd", "- - - -"},
 				"sheet":   {"abc d - abcd", "- - - -"},
-				"quota":   {"ab cd - -", "- - - -"},
+				"quota":   {"ab cd - ab", "- - - -"},
 				"migrate": {"abc d - -", "- - - -"},
 			},
 		},

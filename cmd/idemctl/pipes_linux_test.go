@@ -154,7 +154,7 @@ func TestPrintedCommandsReportFailures(t *testing.T) {
 		"import/empty":     {restore, "gzip", ""},
 		"import/truncated": {restore, "gzip", "head -n 2 idem.jsonl"},
 		"power cut/mark":   {powerCut, "idemctl", failWith("--mark-pending")},
-		"power cut/each":   {powerCut, "idemctl", failWith("pack\\ --\\ gzip")},
+		"power cut/each":   {powerCut, "idemctl", failWith(`"pack -- gzip"`)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

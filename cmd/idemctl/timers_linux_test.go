@@ -60,7 +60,7 @@ func TestTimers(t *testing.T) {
 			found := command.FindAllStringSubmatch(i.example(t, name), -1)
 			require.NotEmpty(t, found)
 			for _, line := range found {
-				cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(line[1], "--tz UTC", "--tz "+zone))
+				cmd := exec.CommandContext(t.Context(), "sh", "-c", line[1])
 				cmd.Env = append(os.Environ(), "IDEM_DB="+i.root+"/var/lib/shop/idem.db", "TZ="+zone)
 				out, err := cmd.CombinedOutput()
 				require.NoError(t, err, "%s: %s", line[1], out)
