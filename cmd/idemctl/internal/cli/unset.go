@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 )
 
 // destructive lists the commands that delete or overwrite stored data.
@@ -62,21 +62,7 @@ func rejectUnset(a *app.App, cmd *cobra.Command, args []string) error {
 			return app.Usage("%s is empty: check for an unset shell variable", flag)
 		}
 	}
-	return rejectUnsetStore(a)
-}
-
-// rejectUnsetStore keeps IDEM_DB=$UNSET from selecting the user's default store.
-func rejectUnsetStore(a *app.App) error {
-	path, named, err := a.DBPath()
-	if err != nil || named {
-		return err
-	}
-	for _, name := range []string{"IDEM_DB", "IDEM_ADDR"} {
-		if value, set := os.LookupEnv(name); set && value == "" {
-			return app.Usage("%s is set but empty: name a store, or unset it to change the default store %s", name, path)
-		}
-	}
-	return nil
+	return job.CheckStoreVariables(a)
 }
 
 // isFlag reports whether the command would read arg as a flag, or as the end of its flags.

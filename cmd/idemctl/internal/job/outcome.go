@@ -18,10 +18,11 @@ import (
 	"github.com/idembolt/idem/internal/convention/runvalue"
 )
 
-// A shell exits with these codes when its last command died of SIGKILL or SIGTERM.
 const (
-	exitWorkerKilled     = 137
-	exitWorkerTerminated = 143
+	// exitTimedOut is the exit code of timeout(1) when it has stopped its command.
+	exitTimedOut = 124
+	// A shell exits with 128 plus the number of the signal that ended its last command.
+	exitFirstSignal, exitLastSignal = 129, 159
 )
 
 // outcomeFlags specify what the end of a command means for its key.
@@ -34,7 +35,7 @@ func (f *outcomeFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Var(&f.done, "done-codes", "exit `CODES` besides 0 that mean the work is done, such as 1,20-24")
 	flags.Var(&f.retry, "retry-codes", "exit `CODES` that always mean the command may run again")
-	flags.Var(&f.unknown, "unknown-codes", "exit `CODES` besides 137 and 143 that mean the outcome is unknown")
+	flags.Var(&f.unknown, "unknown-codes", "exit `CODES` besides 124 and 129-159 that mean the outcome is unknown")
 	flags.BoolVar(&f.graceful, "graceful", false, "the command finishes cleanly on a signal: trust its exit code")
 }
 
@@ -58,7 +59,9 @@ func (f *outcomeFlags) check(res runner.Result, err error) error {
 		return err
 	case f.unknown.has(code):
 		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, one of --unknown-codes", code)}
-	case (code == exitWorkerKilled || code == exitWorkerTerminated) && !f.retry.has(code):
+	case code == exitTimedOut && !f.retry.has(code):
+		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, which reports a timeout", code)}
+	case exitFirstSignal <= code && code <= exitLastSignal && !f.retry.has(code):
 		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, which reports a killed process", code)}
 	default:
 		return &CommandError{Code: code, lastLine: res.LastLine}

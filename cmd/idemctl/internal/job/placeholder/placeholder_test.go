@@ -1,6 +1,7 @@
 package placeholder
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -90,6 +91,11 @@ func TestRejected(t *testing.T) {
 			`mv  {}  --target-directory={+/}`, `mv  {}  my files/{..}`, `ssh  h  mv {} {..}`, `sh  -c  mv "$1" {..}  sh  {}`,
 		}},
 		{1, "not replaced in the script", []string{`sh  -c  mv "$1" {.}.md  sh  {}`, `bash  -ec  mv "$1" "{/}"  sh`, `sh  -c  rm {1}`, `sh  -c  rm '{.}'`}},
+		{1, "another placeholder with -I", []string{
+			`sh  -c  tr -d '{.}' <"$1"  sh  {}`, `sh  -c  cp "$1" {}.bak  sh  {}`, `sh  -c  cp "$1" out/{}  sh  {}`,
+			`sh  -c  find "$1" -exec rm {} +  sh  {}`, `sh  -c  ls "$1" | parallel rm {}  sh  {}`,
+		}},
+		{0, "into a file", []string{`sh  -c  cp "$1" {#}.bak  sh  {name}`}},
 		{1, "as code", []string{`sh  -c  echo {}`, `sh  -c`}},
 		{1, "uses no shell", []string{`gzip -9 {}`, `touch {.}.md`}},
 		{1, "as $0", []string{
@@ -103,8 +109,9 @@ func TestRejected(t *testing.T) {
 	} {
 		for _, command := range c.commands {
 			t.Run(command, func(t *testing.T) {
-				_, _, err := (&Parser{Lists: c.lists}).Command(split(command))
-				require.ErrorContains(t, err, c.problem)
+				p := Parser{Lists: c.lists}
+				_, _, err := p.Command(split(command))
+				require.ErrorContains(t, cmp.Or(err, p.InScript), c.problem)
 			})
 		}
 	}
@@ -115,7 +122,6 @@ func TestWarnings(t *testing.T) {
 		`flock  -w  5  lock  -c  cat {}`: "flock runs", `su  -  bob  -c  cat {} {.}`: "su runs", `sudo  su  --command=cat {}`: "su runs",
 		`ssh  -p  22  host  cat`: "ssh runs", `timeout  5  ssh  host  sh  -c  cat "$1"  sh  {}`: "ssh runs", `flock  lock  ssh  h  cat  {}`: "ssh runs",
 		`python3.12  -uc  open("{}")`: "python3.12 runs", `awk  -F  ,  /{}/  f`: "awk runs", `psql  db  -c  select {}`: "psql runs",
-		`sh  -c  tr -d '{.}' <"$1"  sh  {}`: "{.} is not replaced", `sh  -c  cp "$1" {}.bak  sh  {}`: "{} is not replaced",
 
 		`flock  lock  gzip  -c  {}`: "", `ssh  -i  {}.pem  {}  uptime`: "", `su  -c  id  {}`: "", `python3  job.py  -c  {}`: "", `python3  -c  pass  {}`: "",
 		`awk  -v  x={}  {print x}`: "", `jq  --arg  x  {}  .a`: "", `awk  -f  job.awk  {}`: "", `cp  ssh  a  {}`: "", `ssh  host  echo  {#}`: "",

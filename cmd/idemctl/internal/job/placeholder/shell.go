@@ -84,23 +84,15 @@ func expanded(script string) string {
 // quoted reports whether braces in a script are in single quotes.
 func (s spot) quoted() bool { return expanded(s.arg)[len(s.before)] != '{' }
 
-var fileSuffix = pattern(`^\.\w`)
-
-// inScript rejects a placeholder in the script of a shell. It tolerates {}, and single quotes, which may hold another program's code.
-func (p *Parser) inScript(s spot) error {
-	hint := p.ifText()
-	if s.name == "" && p.Lists > 0 {
-		hint = "; if the braces are text, choose another placeholder with -I"
+// inScript sets InScript for a placeholder, which is given as a user types it.
+func (p *Parser) inScript(typed string) {
+	ifText := "choose another placeholder with -I, and use that outside the script"
+	if p.Lists == 0 {
+		ifText = "move the script into a file"
 	}
-	switch {
-	case s.name == "" && (!fileSuffix().MatchString(s.after) || strings.Contains(s.before, "xargs") || strings.Contains(s.before, "-exec")):
-	case s.name == "", s.quoted() && strings.Contains(s.arg, "$"):
-		p.warn(`%s is not replaced in the script of a shell: to use the item, pass %[1]s after the script and read it as "$1"%s`, s.text(), hint)
-	default:
-		return mistake(p.advisedShell()+afterScript+s.text(),
-			"%s is not replaced in the script of a shell, which would run the item as code: pass it after the script%s", s.text(), hint)
-	}
-	return nil
+	p.InScript = cmp.Or(p.InScript, mistake(p.advisedShell()+afterScript+typed,
+		"%s is not replaced in the script of a shell, which would run the item as code: "+
+			"pass it after the script; if it is text, %s", typed, ifText))
 }
 
 var (

@@ -1,0 +1,20 @@
+package each
+
+import "context"
+
+// reject renews the whole scope of a call that err keeps from getting through its list, and returns
+// err. A job may be rejected every night for longer than its retention, and would otherwise run all
+// its items again once it was repaired.
+//
+// It works before and after the store is opened, and creates none. A call that would not have
+// renewed its items, such as a dry run, renews nothing.
+func (b *batch) reject(ctx context.Context, err error) error {
+	switch {
+	case !b.flags.keepsListed():
+	case b.ledger == nil:
+		b.report.warnNotRenewed(keepUnlisted(ctx, b.app, &b.flags))
+	default:
+		b.ledger.keepScope()
+	}
+	return err
+}
