@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // Flags are the flags that run and each share.
@@ -30,11 +31,13 @@ type Flags struct {
 	RetentionSet  bool // by the user
 	WaitSet       bool
 	LeaseSet      bool
-	Sliding       bool // a new record and its output get the slack of a renewal
+	Sliding       bool // a new record gets the slack of a renewal
 
 	outcomes    outcomeFlags
 	maxOutput   int64
 	giveUpAfter int // 0 means never
+
+	outputRetention time.Duration // of large output; 0 means as long as its record
 }
 
 // The values of --on-failure, --on-interrupted and --on-change.
@@ -74,7 +77,8 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 	changes := append([]string{failChange}, v.OnChange...)
 	last := len(changes) - 1
 	app.AddChoice(cmd, "on-change", &f.OnChange, failChange, "`WHAT` to do "+v.Changed+": "+strings.Join(changes[:last], ", ")+" or "+changes[last], changes...)
-	flags.Var(app.NewDurationFlag(&f.Retention, v.Retention), "retention", v.RetentionUsage)
+	flags.Var(app.NewDurationFlag(&f.Retention, rules.JobRetention), "retention", v.RetentionUsage)
+	flags.Lookup("retention").DefValue = "" // the usage has the whole rule
 	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per command, up to 1GiB")
 	flags.Var(app.NewDurationFlag(&f.Lease, idem.Orders.Lease), "lease",
 		"how long a job keeps its key without a renewal, even if its process is alive; on a server, the default is at least twice session_timeout")

@@ -33,20 +33,26 @@ func (r *Call) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *runn
 		defer store.Close()
 	}
 	err := r.announce(at, func(mark idem.Record) (idem.Record, error) { return chunks.Create(ctx, store.ForGuard(), mark) })
+	var head []runvalue.Chunk // stays in the record if that outlives the rest
+	if r.Flags.RetainsByDefault() {
+		head = res.Chunks
+	}
 	var stored *runvalue.Stored
 	if err == nil {
-		stored, err = runlog.StoreOutput(ctx, store.ForGuard(), runlog.OutputOf(at.Key(), at.Version()), r.lifetime(), res.Large)
+		stored, err = runlog.StoreOutput(ctx, store.ForGuard(), runlog.OutputOf(at.Key(), at.Version()), r.lifetime(), res.Large, head)
 	}
 	if err != nil {
 		res.NotKept += res.Large.Bytes() - res.OutputBytes()
 		res.Lost = cmp.Or(context.Cause(ctx), err)
 		return
 	}
-	res.Chunks, res.Stored = nil, stored
+	res.Chunks, res.Stored = head, stored
 }
 
-// lifetime is how long the guard keeps a new record of the call, and so how long its output is needed.
-func (r *Call) lifetime() time.Duration { return rules.Lifetime(r.Flags.Retention, r.Flags.Sliding) }
+// lifetime is how long the call's large output is kept: under a chosen retention, as long as a new record.
+func (r *Call) lifetime() time.Duration {
+	return cmp.Or(r.Flags.outputRetention, rules.Lifetime(r.Flags.Retention, r.Flags.Sliding))
+}
 
 // storingMark is the scope and the beginning of the id of records that say of a key that
 // an attempt of it stores its output. No service watches over a file that only runs use,

@@ -19,6 +19,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/keylist"
 	"github.com/idembolt/idem/internal/convention/note"
+	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -43,7 +44,7 @@ func (k *keyFlags) add(cmd *cobra.Command) {
 	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `with --scope: remove what spreadsheets and statements add to keys, as in ="007", '007 and 7.0`)
 	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "with --scope: `ORDER` of dates such as 01/02/2026: dmy or mdy", sheet.DayFirst, sheet.MonthFirst)
 	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "with --scope: time `ZONE` of dates without one (default UTC)")
-	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "with --scope: keep every key at least this long from now; without it, keys that have no expiry are kept for 30d")
+	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "with --scope: keep every key at least this long from now; without it, keys that have no expiry are kept for 400d")
 	k.set.IntVar(&k.HTTPStatus, "status", 0, "with --scope: HTTP status `CODE` of completed keys that have none")
 	k.set.BoolVar(&k.LowerUUIDs, "lower-uuids", false, "with --scope: convert UUIDs to lower case, as routes that require UUIDs do")
 	// A full-width comma separates pairs only before a field or after a status, because names and values may contain one.
@@ -85,7 +86,7 @@ func (k *keyFlags) check(extendHint string) (err error) {
 	}
 	k.Now, k.Extend = time.Now().UTC().Truncate(time.Microsecond), k.set.Changed("retention")
 	if !k.Extend {
-		k.Retention = 30 * 24 * time.Hour
+		k.Retention = rules.JobRetention
 	}
 	if k.set.Changed("status") && !note.ValidStatus(k.HTTPStatus) {
 		return app.Usage("--status must be from 200 to 599")

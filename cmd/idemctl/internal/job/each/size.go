@@ -65,7 +65,7 @@ func (b *batch) rememberSize() {
 		list.AtLimit = list.AtLimit && (last.AtLimit || last.Remaining() == 0 && last.Process == "")
 		list.WarnedEmpty = last.WarnedEmpty
 	}
-	if sum.listIsEmpty() && b.flags.keepsListed() && !list.WarnedEmpty {
+	if sum.listIsEmpty() && b.flags.keepListed && b.flags.keepsListed() && !list.WarnedEmpty {
 		list.WarnedEmpty = b.warnForgetting()
 	}
 	if sum.NotStarted != nil {

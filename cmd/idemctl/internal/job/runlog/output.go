@@ -34,11 +34,16 @@ func OutputOf(key idem.Key, version uint64) chunks.Value {
 	return chunks.Value{Kind: OutputKind, Key: key, Version: version}
 }
 
-// StoreOutput puts a large output into records of their own, which are kept for longer
-// than the record that will refer to them. It stops if ctx ends. After an error nothing
-// refers to what it may have left.
-func StoreOutput(ctx context.Context, store idem.Store, value chunks.Value, retention time.Duration, large *runner.Spool) (*runvalue.Stored, error) {
+// StoreOutput puts a large output into records of their own, which are kept for a little longer
+// than the retention. It omits head, the beginning that stays in the record of the key. It stops if
+// ctx ends. After an error nothing refers to what it may have left.
+func StoreOutput(ctx context.Context, store idem.Store, value chunks.Value, retention time.Duration, large *runner.Spool,
+	head []runvalue.Chunk,
+) (*runvalue.Stored, error) {
 	from, err := large.Reader()
+	if err == nil {
+		from, err = withoutHead(from, (&runvalue.Result{Chunks: head}).OutputBytes())
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +80,7 @@ func LargeResult(ctx context.Context, s idem.Store, rec *idem.Record, output []b
 	carried, now := rec.Carried(), idem.StoreNow(s)
 	kept := private.Expiry(&carried)
 	keep := max(retention, kept.OfOutcome(now).Sub(now)) // a record that is kept for longer stays so
-	stored, err := StoreOutput(ctx, s, OutputOf(rec.Key, rec.Version), keep, large)
+	stored, err := StoreOutput(ctx, s, OutputOf(rec.Key, rec.Version), keep, large, nil)
 	if err != nil {
 		return nil, fmt.Errorf("value file: %w", err)
 	}

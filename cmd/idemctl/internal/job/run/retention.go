@@ -1,0 +1,160 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/ownexpiry"
+	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+const (
+	// outputRetention is how long large output is kept without --retention.
+	outputRetention = 24 * time.Hour
+	// staleAfter is the age from which a replay without --retention may stand for a missed run.
+	staleAfter = 24 * time.Hour
+)
+
+// chooseRetention sets the retention of a call without --retention and without a period.
+func (f *runFlags) chooseRetention() {
+	if f.OnChange == job.RerunChange {
+		f.Retention = idem.MaxRetention
+		return
+	}
+	f.RetainByDefault(outputRetention)
+	// run renews its record itself, because the guard would not update the mark of its expiry.
+	f.Retention, f.Sliding = rules.Lifetime(f.Retention, true), false
+}
+
+// mayShorten reports whether --retention replaces a longer one. That of a calendar period decides
+// nothing, because no call uses the key afterwards.
+func (f *runFlags) mayShorten() bool { return f.RetentionSet && f.periodEnd.IsZero() }
+
+// retain applies the call's retention to a record that has answered the call, and returns the
+// record as it is then. The answer does not depend on the write.
+func (r *onceRun) retain(rec *idem.Record) *idem.Record {
+	ctx := r.flags.Renewing(r.signals.Context())
+	kept, err := r.lengthen(ctx, *rec)
+	if err == nil && r.flags.mayShorten() && job.Finished(&kept) {
+		kept, err = r.shorten(ctx, kept)
+	}
+	if err != nil {
+		r.App.Warn("%s", render.Printable(fmt.Sprintf("the expiry of %s was not updated: %v", r.Key, err)))
+	}
+	if err != nil || kept.Version == 0 {
+		return rec
+	}
+	return &kept
+}
+
+// renewBlocker renews a record that has rejected the call. The guard's copy may lack the value.
+func (r *onceRun) renewBlocker(rec *idem.Record) {
+	if probe := *rec; !r.flags.RetainsByDefault() || !r.moveExpiry(&probe) {
+		return
+	}
+	if whole, err := r.Store.Get(r.signals.Context(), r.Key); err == nil { // or the next call renews it
+		r.retain(&whole)
+	}
+}
+
+// moveExpiry renews rec or applies a longer --retention, and reports whether that changed it.
+func (r *onceRun) moveExpiry(rec *idem.Record) bool {
+	if !r.flags.RetainsByDefault() {
+		return job.Finished(rec) && r.flags.Extend(rec)
+	}
+	until, due := rules.Renewal(private.Expiry(rec).Ordinary, r.Store.Now(), rules.JobRetention)
+	return due && job.AnswersCommands(rec) && private.Retain(rec, until)
+}
+
+func (r *onceRun) lengthen(ctx context.Context, rec idem.Record) (idem.Record, error) {
+	return private.Amend(ctx, r.Store, rec, func(next *idem.Record) bool {
+		least := leastExpiry(next)
+		if !r.moveExpiry(next) {
+			return false
+		}
+		markExpiry(next, least)
+		return true
+	})
+}
+
+// shorten lets rec expire after --retention from now, as far as run has set its expiry.
+func (r *onceRun) shorten(ctx context.Context, rec idem.Record) (idem.Record, error) {
+	next := rec.Carried()
+	least := leastExpiry(&next)
+	next.GraceUntil, next.ExpiresAt = time.Time{}, r.Store.Now().Add(r.flags.Retention).Truncate(time.Microsecond)
+	if least.After(next.ExpiresAt) {
+		next.ExpiresAt = least
+	}
+	if rec.Version == 0 || !next.ExpiresAt.Before(rec.ExpiresAt) {
+		return rec, nil
+	}
+	markExpiry(&next, least)
+	stored, err := r.Store.Swap(ctx, rec.Version, next)
+	if errors.Is(err, idem.ErrConflict) { // the other write stands until the next call
+		return stored, nil
+	}
+	return stored, err
+}
+
+// shortenReplaced precedes the guard, which would pass the expiry of a record that it replaces on
+// to the new one. After an error the guard does so, and a later replay reports that.
+func (r *onceRun) shortenReplaced(ctx context.Context) {
+	if !r.flags.mayShorten() {
+		return
+	}
+	rec, err := r.Store.Get(ctx, r.Key)
+	if err != nil {
+		return
+	}
+	released := rec.Resume && job.ActionOn(r.Store, &rec).Retries()
+	if released || job.Finished(&rec) && r.flags.OnChange == job.RerunChange {
+		_, _ = r.shorten(ctx, rec)
+	}
+}
+
+// leastExpiry returns the part of a record's expiry that run has not set.
+func leastExpiry(rec *idem.Record) time.Time {
+	if rec.Kind != runlog.Kind {
+		return rec.ExpiresAt
+	}
+	return ownexpiry.Least(rec.Value, rec.UpdatedAt, rec.ExpiresAt)
+}
+
+// markExpiry records that run has set the expiry of rec beyond least.
+func markExpiry(rec *idem.Record, least time.Time) {
+	if rec.Kind == runlog.Kind {
+		rec.Value = ownexpiry.Set(rec.Value, ownexpiry.Mark{Kept: rec.ExpiresAt.Sub(rec.UpdatedAt), Least: least.Sub(rec.UpdatedAt)})
+	}
+}
+
+// explainReplay warns, even under --quiet, of a replay where the user may expect a run.
+func (r *onceRun) explainReplay(rec *idem.Record) {
+	key, now := render.Printable(r.Key.String()), r.Store.Now()
+	switch {
+	case r.flags.markDone:
+	case r.flags.RetainsByDefault() && now.Sub(rec.UpdatedAt) > staleAfter:
+		r.App.Warn("%s did not run, because it has a result of %s: --once-per repeats a job; "+
+			"--retention silences this line, but lets the job run again after that time", key, date(rec.UpdatedAt))
+	case r.keptByOthers(rec, now):
+		r.App.Warn("%s did not run although --retention has passed, because an operator or an earlier release keeps it until %s; "+
+			"to run it now, pass --force", key, date(rec.ExpiresAt))
+	}
+}
+
+// keptByOthers reports whether the command would have run again under this call's --retention, but
+// for an expiry that run may not shorten.
+func (r *onceRun) keptByOthers(rec *idem.Record, now time.Time) bool {
+	const slack = time.Second // a record may expire while it is replayed
+	end := rec.UpdatedAt.Add(r.flags.Retention)
+	least := leastExpiry(rec)
+	return r.flags.mayShorten() && now.After(end) && least.After(now) && least.Sub(end) > slack
+}
+
+func date(t time.Time) string { return t.Local().Format(time.DateOnly) }
