@@ -11,7 +11,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
-	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
 )
@@ -90,22 +89,6 @@ func NeedsCommand(_ *cobra.Command, args []string) error {
 		return app.Usage("no command is given: it comes after --")
 	}
 	return nil
-}
-
-// WarnTrailingMark warns if a flag that would make cmd run nothing is the command's last argument,
-// or is followed only by --force.
-func WarnTrailingMark(a *app.App, cmd *cobra.Command, argv []string) {
-	if len(argv) > 1 && argv[len(argv)-1] == "--force" {
-		argv = argv[:len(argv)-1]
-	}
-	last := argv[len(argv)-1]
-	if len(argv) == 1 || !strings.HasPrefix(last, "--mark-") {
-		return
-	}
-	if flag := cmd.Flags().Lookup(last[len("--"):]); flag != nil && !flag.Changed {
-		a.Warn("%s is passed to %s, and marks nothing: the flags of %s come before the command and its --",
-			last, render.Printable(argv[0]), cmd.Name())
-	}
 }
 
 func (f *Flags) policy() idem.Policy {

@@ -144,7 +144,7 @@ func (r *onceRun) explainReplay(rec *idem.Record) {
 			"--retention silences this line, but lets the job run again after that time", key, date(rec.UpdatedAt))
 	case r.keptByOthers(rec, now):
 		r.App.Warn("%s did not run although --retention has passed, because an operator or an earlier release keeps it until %s; "+
-			"to run it now, pass --force", key, date(rec.ExpiresAt))
+			"to run it now, pass --force", key, date(leastExpiry(rec)))
 	}
 }
 
