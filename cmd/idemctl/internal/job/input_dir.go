@@ -9,14 +9,14 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 )
 
-// inputSum hashes an --input, which is a file or a directory.
-func inputSum(a *app.App, path string) ([]byte, error) {
+// inputSum hashes an --input, which is a file or a directory. size is 0 for a directory.
+func inputSum(a *app.App, path string) (sum []byte, size int64, err error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return fileSum(path)
 	}
 	store, err := a.WritePath(app.ExitRunFailure)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if target, err := filepath.EvalSymlinks(store); err == nil {
 		store = target
@@ -26,9 +26,10 @@ func inputSum(a *app.App, path string) ([]byte, error) {
 		storeDir = info
 	}
 	if path, err = filepath.EvalSymlinks(path); err != nil { // because filepath.Join removes ".." lexically
-		return nil, err
+		return nil, 0, err
 	}
-	return dirSum(path, storeDir)
+	sum, err = dirSum(path, storeDir)
+	return sum, 0, err
 }
 
 // dirSum hashes the names, link targets and contents in a tree. Stored fingerprints depend on this encoding.
@@ -56,7 +57,7 @@ func dirSum(dir string, storeDir fs.FileInfo) ([]byte, error) {
 			sum, err = dirSum(path, storeDir)
 		case statErr == nil && info.Mode().IsRegular():
 			kind = "file"
-			sum, err = fileSum(path)
+			sum, _, err = fileSum(path)
 		case target == "": // a link may dangle
 			err = statErr
 		}

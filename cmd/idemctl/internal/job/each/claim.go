@@ -11,27 +11,33 @@ import (
 
 // itemClaim is what the guard needs to know about an item.
 type itemClaim struct {
-	input idem.Parts
-	rules private.Rules
-	rerun bool // if the input has changed
+	content content
+	rules   private.Rules
+	rerun   bool // if the input has changed
 }
 
 // claimOf returns the claim of an item. An error makes the item fail.
 func (b *batch) claimOf(it item) (itemClaim, error) {
-	c, err := b.finder.contentOf(it)
+	var known idem.Record
+	if len(b.flags.Inputs) > 0 {
+		if rec, err := b.store.Get(b.starting, b.key(it)); err == nil { // the guard reports an error
+			known = rec
+		}
+	}
+	c, err := b.finder.contentSince(it, &known)
 	if err != nil {
 		return itemClaim{}, err
 	}
-	claim := itemClaim{input: c.parts, rerun: b.flags.OnChange == job.RerunChange && b.finder.hasContent(it), rules: private.Rules{
+	claim := itemClaim{content: c, rerun: b.flags.OnChange == job.RerunChange && b.finder.hasContent(it), rules: private.Rules{
 		// checkCommand has accepted the command, so it may continue what another one left unfinished.
-		Supersedes:   func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) },
+		Supersedes:   func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) || c.owesRerun(&b.flags.Flags, &rec) },
 		Uncompared:   c.uncompared,
 		Admit:        b.admitItem,
 		SilentReplay: true,
 	}}
 	if c.vanished != nil {
 		// The item cannot run. But an attempt may have removed the input, and then its record decides.
-		if rec, err := b.store.Get(b.starting, b.key(it)); err != nil || rec.Resume {
+		if known.Version == 0 || known.Resume {
 			return itemClaim{}, c.vanished
 		}
 		claim.rules.Admit = func(context.Context) error { return c.vanished }

@@ -18,6 +18,7 @@ const quickInputBytes = 1 << 20
 // content is what an item is made of: its arguments or the values of its row, and its --input files.
 type content struct {
 	parts    idem.Parts
+	inputs   []job.Input
 	vanished error // names an input that does not exist, for which parts has no entry
 }
 
@@ -34,28 +35,54 @@ type missingInputError struct{ error }
 
 // commonInputs hashes once per call each --input that is the same for all items.
 type commonInputs struct {
-	once  sync.Once
-	parts map[string]func() (idem.Part, error)
+	mu   sync.Mutex
+	read map[string]commonInput
+}
+
+type commonInput struct {
+	input job.Input
+	err   error
+}
+
+// get calls read for the first item that needs the path. Only that item learns of the file, so that
+// a new modification time does not rewrite every record.
+func (c *commonInputs) get(path string, read func() (job.Input, error)) (job.Input, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if known, ok := c.read[path]; ok {
+		known.input.Learned = false
+		return known.input, known.err
+	}
+	if c.read == nil {
+		c.read = map[string]commonInput{}
+	}
+	in, err := read()
+	c.read[path] = commonInput{input: in, err: err}
+	return in, err
 }
 
 // hasContent reports whether an item can change while its key stays the same.
 func (f *finder) hasContent(it item) bool { return len(it.columns) > 0 || len(f.flags.Inputs) > 0 }
 
 // contentOf reads the inputs of an item. A line has the fingerprint that run gives the same command, so that run replays it.
-func (f *finder) contentOf(it item) (c content, err error) {
+func (f *finder) contentOf(it item) (content, error) { return f.contentSince(it, &idem.Record{}) }
+
+// contentSince is contentOf, but does not read the files that are as rec remembers them.
+func (f *finder) contentSince(it item, rec *idem.Record) (c content, err error) {
+	memory := f.recall(rec)
 	if len(it.columns) > 0 {
 		c.parts = rowInput(it)
 	} else {
 		c.parts = job.ArgvInput(f.list.command.expand(it, 0))
 	}
 	for _, path := range job.SortedSet(f.list.inputs(it)) {
-		switch part, err := f.inputPart(path); {
+		switch in, err := f.readInput(path, memory); {
 		case errors.Is(err, fs.ErrNotExist):
 			c.vanished = &missingInputError{err}
 		case err != nil:
 			return c, err
 		default:
-			c.parts = append(c.parts, part)
+			c.parts, c.inputs = append(c.parts, in.Part()), append(c.inputs, in)
 		}
 	}
 	return c, nil
@@ -65,23 +92,32 @@ func (f *finder) contentOf(it item) (c content, err error) {
 // the part still identifies the record as that of a command.
 func rowInput(it item) idem.Parts { return append(job.ArgvInput(nil), it.columns...) }
 
-func (f *finder) inputPart(path string) (idem.Part, error) {
-	read := func(path string) (idem.Part, error) {
+func (f *finder) readInput(path string, memory job.InputMemory) (job.Input, error) {
+	read := func() (job.Input, error) {
 		if info, err := os.Stat(path); err == nil && !info.IsDir() && !info.Mode().IsRegular() { // reading might block, or consume the list
-			return idem.Part{}, fmt.Errorf("input: %s is not a regular file or a directory", path)
+			return job.Input{}, fmt.Errorf("input: %s is not a regular file or a directory", path)
 		}
-		return job.InputPart(f.app, path)
+		return memory.Read(f.app, path)
 	}
-	f.common.once.Do(func() {
-		f.common.parts = map[string]func() (idem.Part, error){}
-		for _, literal := range f.flags.Inputs {
-			f.common.parts[literal] = sync.OnceValues(func() (idem.Part, error) { return read(literal) })
-		}
-	})
-	if common, ok := f.common.parts[path]; ok {
-		return common()
+	if slices.Contains(f.flags.Inputs, path) {
+		return f.common.get(path, read)
 	}
-	return read(path)
+	return read()
+}
+
+// recall returns what a record, which may be the zero one, remembers of its inputs.
+func (f *finder) recall(rec *idem.Record) job.InputMemory {
+	if rec.Version == 0 || len(f.flags.Inputs) == 0 {
+		return job.InputMemory{}
+	}
+	return job.RecallInputs(f.store.Secret(), rec)
+}
+
+// remember spares later calls the reading of the content's files, if rec is finished.
+func (f *finder) remember(rec idem.Record, c content) {
+	if !f.flags.dryRun {
+		job.RememberInputs(f.ctx, f.store, rec, c.inputs)
+	}
 }
 
 // slowToCompare reports whether rec has all parts of an item, and reading its inputs would hold up the items behind it.
@@ -90,12 +126,12 @@ func (f *finder) slowToCompare(it item, rec *idem.Record) bool {
 		return false
 	}
 	var size int64
-	recorded := rec.Fingerprint.Names()
+	recorded, memory := rec.Fingerprint.Names(), f.recall(rec)
 	for _, path := range f.list.inputs(it) {
 		if !slices.Contains(recorded, job.InputName(path)) {
 			return false
 		}
-		if info, err := os.Stat(path); err == nil && !slices.Contains(f.flags.Inputs, path) {
+		if info, err := os.Stat(path); err == nil && !slices.Contains(f.flags.Inputs, path) && !memory.Knows(path) {
 			if size += info.Size(); info.IsDir() {
 				size += quickInputBytes
 			}
@@ -133,6 +169,8 @@ func (c content) against(f *job.Flags, fp idem.Fingerprint, rec *idem.Record) (_
 	}
 	changes = c.changes(*rec, fp)
 	switch {
+	case c.owesRerun(f, rec):
+		return rerunContent, changes
 	case len(changes) == 0 && c.unknownTo(rec): // from now on, a change is noticed
 		return adoptContent, nil
 	case len(changes) == 0:
@@ -145,6 +183,12 @@ func (c content) against(f *job.Flags, fp idem.Fingerprint, rec *idem.Record) (_
 		return keepContent, nil
 	}
 	return adoptContent, changes
+}
+
+// owesRerun reports whether an input changed during the run that rec has completed, and the item
+// can run again. One whose input has since been moved away stays done.
+func (c content) owesRerun(f *job.Flags, rec *idem.Record) bool {
+	return c.vanished == nil && f.OwesRerun(rec)
 }
 
 // unknownTo reports whether the content is complete and has columns or inputs that rec lacks.

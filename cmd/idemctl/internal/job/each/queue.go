@@ -38,8 +38,8 @@ func (b *batch) readAhead(signalled context.Context) *itemQueue {
 		defer close(q.items)
 		var n int64
 		for it, err := range l.itemsOf(l.from) {
-			if q.err = err; err != nil {
-				b.ledger.keepScope()
+			if err != nil {
+				q.err = b.reject(signalled, err)
 				q.size.Store(nil)
 				return
 			}

@@ -10,11 +10,16 @@ import (
 
 // Error reports a failed flush. Any file that was written since Open may be lost, even if it can still be read.
 type Error struct {
-	Dir string
+	Dir string // of --sync; "" for the working directory
 	Err error
 }
 
-func (e *Error) Error() string { return fmt.Sprintf("--sync %s failed: %v", e.Dir, e.Err) }
+func (e *Error) Error() string {
+	if e.Dir == "" {
+		return fmt.Sprintf("the flush of the working directory's file system failed: %v", e.Err)
+	}
+	return fmt.Sprintf("--sync %s failed: %v", e.Dir, e.Err)
+}
 
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
@@ -30,9 +35,10 @@ type volume interface {
 // The kernel reports a write error once to each descriptor that was open at the time, and does not name the file. A Group
 // therefore opens its directories before the first command, and one failure stands for all later flushes.
 type Group struct {
-	dirs    []string
-	open    func() error
-	volumes []volume // of dirs
+	dirs      []string
+	open      func() error
+	volumes   []volume // of dirs
+	byDefault bool     // the user has named no directory
 
 	turn    chan struct{} // held during a flush; unlike a mutex, it serves callers in order
 	begun   atomic.Uint64 // the number of flushes
@@ -61,8 +67,10 @@ func newGroup(dirs []string, open func(dir string) (volume, error)) *Group {
 func (g *Group) Open() error { return cmp.Or(g.open(), g.Err()) }
 
 // Flush waits for a flush that began after the call, and may share it with other callers. Err then reports the result.
-func (g *Group) Flush() {
-	if len(g.dirs) == 0 {
+// wrote is whether the command is known to have written. A named directory is flushed regardless,
+// because the kernel counts no rename, no removal and no write of another process.
+func (g *Group) Flush(wrote bool) {
+	if len(g.dirs) == 0 || g.byDefault && !wrote {
 		return
 	}
 	earlier := g.begun.Load()
@@ -74,7 +82,11 @@ func (g *Group) Flush() {
 	g.begun.Add(1)
 	for i, v := range g.volumes {
 		if err := v.Flush(); err != nil {
-			g.failure.Store(&Error{Dir: g.dirs[i], Err: err})
+			failure := &Error{Err: err}
+			if !g.byDefault {
+				failure.Dir = g.dirs[i]
+			}
+			g.failure.Store(failure)
 			return
 		}
 	}

@@ -21,7 +21,7 @@ func behindOneFlush(t *testing.T) (g *Group, v heldVolume, results chan error) {
 	require.NoError(t, g.Open())
 	for range cap(results) {
 		go func() {
-			g.Flush()
+			g.Flush(false)
 			results <- g.Err()
 		}()
 		synctest.Wait()

@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -28,22 +29,28 @@ type onceRun struct {
 
 // do runs or replays, prints what there is to print, and returns the outcome.
 func (r *onceRun) do() runOutcome {
-	parts, err := r.input()
-	if err != nil {
+	if err := r.prepare(); err != nil {
 		return r.report(idem.Result[runner.Result]{}, err)
 	}
-	res, err := r.once(r.signals.Context(), parts)
+	res, err := r.once(r.signals.Context())
 	if warning := r.StrandedClaim(); warning != "" {
 		r.App.Warn("%s", render.Printable(warning))
 	}
 	o := r.report(res, err)
+	if r.Ran == nil && (res.Replayed || errors.As(err, new(*idem.FailedError))) {
+		job.RememberInputs(r.signals.Context(), r.Store, res.Record, r.Inputs)
+	}
 	r.blockers.Mark(r.Store)
 	r.Tidy()
 	return o
 }
 
-func (r *onceRun) once(ctx context.Context, parts idem.Parts) (res idem.Result[runner.Result], err error) {
+func (r *onceRun) once(ctx context.Context) (res idem.Result[runner.Result], err error) {
 	g, err := r.Open(ctx)
+	if err != nil {
+		return res, err
+	}
+	parts, err := r.input(ctx)
 	if err != nil {
 		return res, err
 	}
@@ -67,9 +74,11 @@ func (r *onceRun) execute(ctx context.Context, at *idem.Attempt) (runner.Result,
 // call runs, replays or marks the key, as the flags specify.
 func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wait time.Duration) (idem.Result[runner.Result], error) {
 	rules := private.Rules{Admit: r.admit}
+	rules.Supersedes = func(rec idem.Record, changed bool) bool {
+		return r.flags.OwesRerun(&rec) || r.flags.markDone && !changed && job.Failed(&rec)
+	}
 	if r.flags.markDone {
 		rules.Admit, rules.Note = nil, note.MarkedDone
-		rules.Supersedes = func(rec idem.Record, changed bool) bool { return !changed && job.Failed(&rec) }
 	}
 	opts := []idem.CallOption{idem.WithWait(wait)}
 	if r.flags.force {
@@ -87,19 +96,39 @@ func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wai
 	return r.Attempt(ctx, g, parts, rules, work, opts...)
 }
 
+// prepare rejects a wrong --input or --env before the store is opened.
+func (r *onceRun) prepare() (err error) {
+	if r.Inputs, err = job.PrepareInputs(r.App, job.SortedSet(r.flags.Inputs), r.Argv); err != nil {
+		return err
+	}
+	for _, name := range job.SortedSet(r.flags.envs) {
+		if name == "" || strings.ContainsAny(name, "=\x00") {
+			return app.Usage("invalid --env %q: it is not the name of a variable", name)
+		}
+	}
+	return nil
+}
+
 // input is what must be the same in repeats: the arguments, the content of the
 // files, the values of the variables. The parts' names are what a mismatch
 // names.
-func (r *onceRun) input() (idem.Parts, error) {
-	files, err := job.InputParts(r.App, job.SortedSet(r.flags.Inputs), r.Argv)
-	if err != nil {
+func (r *onceRun) input(ctx context.Context) (idem.Parts, error) {
+	var rec idem.Record
+	if len(r.Inputs) > 0 {
+		var err error
+		rec, err = r.Store.Get(ctx, r.Key)
+		if errors.Is(err, idem.ErrLocked) { // the guard would wait as long again; it reports other errors
+			return nil, err
+		}
+	}
+	if err := job.RecallInputs(r.Store.Secret(), &rec).Complete(r.App, r.Inputs); err != nil {
 		return nil, err
 	}
-	parts := append(job.ArgvInput(r.Argv), files...)
+	parts := job.ArgvInput(r.Argv)
+	for _, in := range r.Inputs {
+		parts = append(parts, in.Part())
+	}
 	for _, name := range job.SortedSet(r.flags.envs) {
-		if name == "" || strings.ContainsAny(name, "=\x00") {
-			return nil, app.Usage("invalid --env %q: it is not the name of a variable", name)
-		}
 		parts = append(parts, idem.Part{Name: job.PartName("env ", name), Data: job.EnvValue(name)})
 	}
 	return parts, nil

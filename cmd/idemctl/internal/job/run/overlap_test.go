@@ -107,7 +107,7 @@ func TestAwaitedKeyAfterItsPeriod(t *testing.T) {
 				o.flags.Wait, o.flags.periodEnd = time.Hour, time.Now().Add(tt.left)
 				o.Argv = []string{filepath.Join(t.TempDir(), "missing")} // starting it gives exit code 127
 				time.AfterFunc(2*ended, o.finishEarlier)
-				outcome := o.report(o.once(t.Context(), idem.Parts{}))
+				outcome := o.report(o.once(t.Context()))
 				require.Equal(t, tt.code, outcome.ExitCode, said.String())
 				require.Contains(t, said.String(), tt.says)
 			})
@@ -159,7 +159,7 @@ func TestWaitsForAnotherPeriod(t *testing.T) {
 			if tt.before != nil {
 				tt.before(o)
 			}
-			outcome := o.report(o.once(ctx, idem.Parts{}))
+			outcome := o.report(o.once(ctx))
 			require.Equal(t, tt.code, outcome.ExitCode, stderr.String())
 			require.Contains(t, outcome.Error, tt.message)
 			require.Equal(t, tt.whileWaiting != nil, strings.Contains(stderr.String(), "waiting up to"))
