@@ -20,6 +20,7 @@ import (
 //
 // An owner that runs but cannot renew gives up before others may take over. One that has stalled is too late for that, so it asks
 // the store first. Whoever takes over, resolves, purges or expires a key changes its record, which makes that renewal a conflict.
+// The same applies to one that outlasts a backup of its file: see retry.Wait.Renewal.
 type lease struct {
 	guard  *Guard
 	terms  leaseTerms
@@ -144,16 +145,19 @@ func (g *Guard) renewLateClaim(ctx context.Context, terms leaseTerms, rec *Recor
 	if o, ok := g.store.(OwnerContext); ok && o.OwnerContext(procid.OfOwner(rec.Owner)).Err() != nil {
 		return sent
 	}
-	ctx, cancel := context.WithTimeout(ctx, confirmTime(terms.length))
+	renewing, cancel := g.writes.Renewal(ctx, again.Add(confirmTime(terms.length)))
 	defer cancel()
-	renewed, err := g.store.Swap(ctx, rec.Version, g.leased(*rec, terms))
+	renewed, err := g.store.Swap(renewing, rec.Version, g.leased(*rec, terms))
 	if errors.Is(err, ErrConflict) && renewed.Owner == rec.Owner && renewed.State == Processing { // see leaveToPerson
-		renewed, err = g.store.Swap(ctx, renewed.Version, g.leased(*rec, terms))
+		renewed, err = g.store.Swap(renewing, renewed.Version, g.leased(*rec, terms))
 	}
 	if err != nil {
 		return sent
 	}
 	*rec = renewed
+	if g.writes.Held() { // another holder may have delayed the renewal too
+		return g.renewLateClaim(ctx, terms, rec, again)
+	}
 	return again
 }
 
@@ -321,7 +325,7 @@ func (l *lease) writeSteps(steps []StepResult) error {
 func (l *lease) swap(next Record) (Record, error) {
 	l.allowForStall()
 	sent := time.Now()
-	ctx, cancel := context.WithDeadline(context.WithoutCancel(l.values), l.until)
+	ctx, cancel := l.guard.writes.Renewal(context.WithoutCancel(l.values), l.until)
 	defer cancel()
 	if l.guard.onServer {
 		defer l.watchRenewal()()

@@ -10,10 +10,14 @@ const FileLimit = 10 * time.Minute
 
 // File is embedded by idem's file stores. A slow write there is waiting for the disk or for earlier writers, and succeeds when its
 // turn comes, whereas a silent server may never answer.
-type File struct{ hurry <-chan struct{} }
+type File struct {
+	hurry    <-chan struct{}
+	patience time.Duration // see Outlasting
+	held     func() bool
+}
 
 // HurriedFile returns a File whose writes get only Limit once hurry is closed.
-func HurriedFile(hurry <-chan struct{}) File { return File{hurry} }
+func HurriedFile(hurry <-chan struct{}) File { return File{hurry: hurry} }
 
 func (f File) queueingFile() File { return f }
 
@@ -50,7 +54,7 @@ func fileOf[Store any](s Store) (file *File) {
 // Longest is the most time that one write gets.
 func (w Wait) Longest() time.Duration {
 	if w.file != nil {
-		return FileLimit
+		return FileLimit + w.file.patience
 	}
 	return w.retries
 }

@@ -58,8 +58,12 @@ func (h *Handle) withWaitNote(ctx context.Context, call func() error) error {
 	return err
 }
 
-// explainWait must not take mu, which is held while a service does not answer.
 func (h *Handle) explainWait() {
+	h.app.Note("idemctl: waiting for %s; killing this job can leave its work unrecorded", h.describeHeld())
+}
+
+// describeHeld must not take mu, which is held while a service does not answer.
+func (h *Handle) describeHeld() string {
 	store := render.Printable(h.Path)
 	pid, held := flockinfo.Holder(h.Path)
 	_, err := os.Lstat(h.Path)
@@ -69,5 +73,5 @@ func (h *Handle) explainWait() {
 	case held && pid != os.Getpid():
 		store += fmt.Sprintf(", which pid %d holds", pid)
 	}
-	h.app.Note("idemctl: waiting for %s; killing this job can leave its work unrecorded", store)
+	return store
 }
