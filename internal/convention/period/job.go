@@ -43,6 +43,29 @@ func (p Place) SameJob(other Place) bool {
 	return p.Prefix == other.Prefix && SameSchedule(p.Name, other.Name)
 }
 
+// SameUnit reports whether both periods have the same job name and unit, in any zones.
+func (p Place) SameUnit(other Place) bool {
+	return p.Prefix == other.Prefix && SameSchedule(p.date(), other.date())
+}
+
+// SamePeriod reports whether other is, in any zone, the period of a call that began in p at the
+// given time. Days, weeks and months are compared by date, and hours by instant.
+func (p Place) SamePeriod(other Place, began time.Time) bool {
+	if !p.SameUnit(other) {
+		return false
+	}
+	if p.Hourly() {
+		return !began.Before(other.hour) && began.Before(other.End())
+	}
+	return p.date() == other.date()
+}
+
+// date is the name without the zone.
+func (p Place) date() string {
+	date, _, _ := strings.Cut(p.Name, "@")
+	return date
+}
+
 // Hourly reports whether the period is an hour.
 func (p Place) Hourly() bool { return !p.hour.IsZero() }
 
@@ -51,9 +74,7 @@ func (p Place) Before(other Place) bool {
 	if p.Hourly() { // the names of a repeated hour may sort in reverse
 		return p.hour.Before(other.hour)
 	}
-	date, _, _ := strings.Cut(p.Name, "@")
-	otherDate, _, _ := strings.Cut(other.Name, "@")
-	return date < otherDate
+	return p.date() < other.date()
 }
 
 // End is when the period ends, or zero if its name does not determine that.

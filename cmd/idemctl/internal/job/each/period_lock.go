@@ -92,6 +92,9 @@ func (l *periodLock) await(ctx context.Context, note func(string)) error {
 // that yield to each other, the last to withdraw must run even with --wait 0.
 func (l *periodLock) take(ctx context.Context) (rival, error) {
 	for {
+		if err := l.flags.adoptScope(ctx, l.store); err != nil {
+			return rival{}, err
+		}
 		other, err := l.findRival(ctx)
 		if err != nil || other.scope != "" {
 			return other, err
@@ -102,8 +105,11 @@ func (l *periodLock) take(ctx context.Context) (rival, error) {
 			return rival{}, err
 		}
 		other, err = l.findRival(ctx)
-		if err == nil && other.scope == "" {
-			return rival{}, nil
+		if announced := l.flags.Scope; err == nil && other.scope == "" {
+			err = l.flags.adoptScope(ctx, l.store) // a call in another zone may have come and gone
+			if err == nil && l.flags.Scope == announced {
+				return rival{}, nil
+			}
 		}
 		l.release()
 		if err != nil {
@@ -123,7 +129,7 @@ func (l *periodLock) findRival(ctx context.Context) (rival, error) {
 			return rival{}, err
 		}
 		scope, _, _ := strings.Cut(rec.Key.ID, "/")
-		if err != nil || rec.BuiltinKind() != kind.Lock || !period.SameSchedule(scope, l.flags.Scope) {
+		if err != nil || rec.BuiltinKind() != kind.Lock || !l.flags.oncePer.SameJob(l.flags.Scope, scope) {
 			continue
 		}
 		other := rival{scope: scope}

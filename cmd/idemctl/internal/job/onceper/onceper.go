@@ -20,7 +20,10 @@ const (
 )
 
 // Flags are --once-per and --tz.
-type Flags struct{ unit, tz string }
+type Flags struct {
+	unit, tz string
+	began    time.Time // see Begin
+}
 
 // Period is the period in which a call began. It is zero without --once-per.
 type Period struct {
@@ -37,7 +40,7 @@ func Ended(end time.Time) bool { return !end.IsZero() && !time.Now().Before(end)
 func (f *Flags) Register(cmd *cobra.Command, addedTo string) {
 	app.AddChoice(cmd, "once-per", &f.unit, "", "add the current `PERIOD` to the "+addedTo+": hour, day, week, month or boot",
 		string(period.Hour), string(period.Day), string(period.Week), string(period.Month), perBoot)
-	cmd.Flags().StringVar(&f.tz, "tz", "", "time `ZONE` of --once-per (default $TZ, else the system's)")
+	cmd.Flags().StringVar(&f.tz, "tz", "", "time `ZONE` of --once-per (default $TZ, else the system's; a period that has run in another zone then counts as run)")
 }
 
 // Validate checks what the flags' own syntax does not.
@@ -73,10 +76,7 @@ func (f *Flags) Begin(a *app.App, call *job.Flags, now time.Time) (Period, error
 		start := unit.Start(now, z)
 		p.KeptUntil = start.Add(max(call.Retention, p.End.Sub(start)))
 	}
-	if f.tz == "" && a.OnServer() {
-		a.Warn("--once-per without --tz uses this host's time zone, so a host in another zone runs the command again: " +
-			"pass the same --tz on every host; a host that changes its zone that way runs the current period once more")
-	}
+	f.began = now
 	return p, nil
 }
 

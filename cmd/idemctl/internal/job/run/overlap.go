@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -15,14 +16,18 @@ import (
 )
 
 // callInTurn is call, but waits for the run of another period: until this period ends, or for --wait if that is given and shorter.
+// It may change r.Key: see adoptKey.
 func (r *onceRun) callInTurn(ctx context.Context, g *idem.Guard, parts idem.Parts) (idem.Result[runner.Result], error) {
 	deadline, limit := time.Now().Add(r.flags.Wait), r.flags.periodEnd
 	if r.flags.WaitSet && deadline.Before(limit) {
 		limit = deadline
 	}
+	if err := r.adoptKey(ctx); err != nil {
+		return idem.Result[runner.Result]{}, err
+	}
 	r.awaited = r.flags.Wait > 0 && !r.flags.periodEnd.IsZero() && r.runsElsewhere(ctx)
 	for {
-		res, err := r.call(ctx, g, parts, max(0, time.Until(deadline)))
+		res, err := r.callInAnyZone(ctx, g, parts, deadline)
 		var other *idem.InProgressError
 		if !errors.As(err, &other) || other.Record.Key == r.Key {
 			return res, err
@@ -73,6 +78,9 @@ func (r *onceRun) admit(ctx context.Context) error {
 		return job.ErrOutwaited
 	}
 	err := r.excludeOtherPeriods(ctx)
+	if err == nil {
+		err = r.excludeOtherZones(ctx) // second, or a run could finish unseen between the two
+	}
 	if r.outwaitedPeriod() {
 		return onceper.ErrEnded
 	}
@@ -82,17 +90,22 @@ func (r *onceRun) admit(ctx context.Context) error {
 	return job.OpenFiles(r.Files)
 }
 
+// scanPeriods yields the records whose ids begin like those of the job's periods.
+func (r *onceRun) scanPeriods(ctx context.Context) iter.Seq2[idem.Record, error] {
+	periods := idem.Key{Scope: r.Key.Scope, ID: period.ID(r.flags.key, "")}
+	return r.Store.Scan(ctx, idem.Query{Prefix: periods.String(), OmitValues: true})
+}
+
 // excludeOtherPeriods returns an *idem.InProgressError if the job is running under the key of another period.
 func (r *onceRun) excludeOtherPeriods(ctx context.Context) error {
 	if r.flags.periodEnd.IsZero() {
 		return nil
 	}
-	periods := idem.Key{Scope: r.Key.Scope, ID: period.ID(r.flags.key, "")}
-	for rec, err := range r.Store.Scan(ctx, idem.Query{Prefix: periods.String(), OmitValues: true}) {
+	for rec, err := range r.scanPeriods(ctx) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return err
 		}
-		if err != nil || rec.Kind != runlog.Kind || rec.Key == r.Key || !period.SameSchedule(rec.Key.ID, r.Key.ID) {
+		if err != nil || rec.Kind != runlog.Kind || rec.Key == r.Key || !r.flags.oncePer.SameJob(r.Key.ID, rec.Key.ID) {
 			continue
 		}
 		if onceper.Active(r.Store, rec) {
