@@ -1,0 +1,31 @@
+package cli_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestRejectedEachRenewsItsScope(t *testing.T) {
+	const kept = "--keep-listed --retention 30d"
+	for name, c := range map[string]struct{ args, list, problem string }{
+		"misplaced flag": {"-- true {} --dry-run", "a\n", "is part of the command"},
+		"script":         {"-- sh -c :>{}.gz sh {}", "a\n", "not replaced in the script"},
+		"missing list":   {"--file missing -- true", "", "--file"},
+		"changed key":    {"--accept-command --format csv --key x{id} -- true {id}", "id\na\n", "derived differently"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMailer(t)
+			require.Zero(t, m.each("a", kept).code)
+			for range 4 {
+				m.now = m.now.Add(25 * fullDay)
+				p := m.call(c.list, strings.Fields("each --scope s "+kept+" "+c.args)...)
+				require.NotZero(t, p.code)
+				require.Contains(t, p.err, c.problem)
+			}
+			require.Zero(t, m.each("a", kept).code)
+			require.Equal(t, []string{"a"}, m.sent())
+		})
+	}
+}
