@@ -56,7 +56,6 @@ const (
 
 // FlagVariant is where the flags that run and each share differ between the two.
 type FlagVariant struct {
-	Retention      time.Duration
 	RetentionUsage string
 	Changed        string   // completes "WHAT to do" in the usage of --on-change
 	OnChange       []string // its values besides fail, the default

@@ -46,7 +46,7 @@ func (m *memoryTurns) complete(t *testing.T, id string, retention time.Duration)
 }
 
 func TestLedgerKeepsTheItemsOfAnOpenPipe(t *testing.T) {
-	for _, retention := range []time.Duration{6 * time.Second, time.Hour, defaultEachRetention} {
+	for _, retention := range []time.Duration{6 * time.Second, time.Hour, 30 * 24 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			store := &memoryTurns{MemoryStore: idem.NewMemoryStore(idem.MemoryConfig{})}
 			l := newLedger(t.Context(), store, ledgerSettings{Flags: job.Flags{Scope: "s", Retention: retention}, renewal: renewAlways})
