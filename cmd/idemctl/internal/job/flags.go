@@ -2,7 +2,6 @@ package job
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -10,13 +9,14 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // Flags are the flags that run and each share.
 type Flags struct {
+	SyncFlags
+
 	Scope         string
 	Retention     time.Duration
 	Lease         time.Duration
@@ -26,7 +26,6 @@ type Flags struct {
 	OnInterrupted string
 	OnChange      string
 	Inputs        []string
-	Sync          []string
 	RetentionSet  bool // by the user
 	WaitSet       bool
 	LeaseSet      bool
@@ -71,7 +70,7 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 		failInterrupted, RerunInterrupted)
 	f.outcomes.register(cmd)
 	flags.StringArrayVar(&f.Inputs, "input", nil, "a `FILE` or directory whose content must be the same in later calls; may be repeated")
-	flags.StringArrayVar(&f.Sync, "sync", nil, "flush the file system of `DIR` before recording a success, so that the command's files survive a power cut (Linux); may be repeated")
+	f.registerSync(cmd)
 	changes := append([]string{failChange}, v.OnChange...)
 	last := len(changes) - 1
 	app.AddChoice(cmd, "on-change", &f.OnChange, failChange, "`WHAT` to do "+v.Changed+": "+strings.Join(changes[:last], ", ")+" or "+changes[last], changes...)
@@ -127,11 +126,8 @@ func (f *Flags) Validate() error {
 	if f.giveUpAfter > 0 && f.OnFailure == ReplayFailure {
 		return app.Usage("--give-up-after cannot be combined with --on-failure replay, which gives up after the first failure: remove one of them")
 	}
-	if len(f.Sync) > 0 && !flush.Supported {
-		return app.Usage("--sync requires Linux: remove it, and let the command flush its own files")
-	}
-	if slices.Contains(f.Sync, "") || slices.Contains(f.Sync, "--") {
-		return app.Usage("--sync needs a directory: name one, or check for an unset shell variable")
+	if err := f.validateSync(); err != nil {
+		return err
 	}
 	if err := f.policy().Validate(); err != nil {
 		return app.Usage("%w", err)

@@ -23,7 +23,7 @@ const HeldTime = 30 * time.Second
 // must check it: it costs others who use the file nothing while commands run, and those that
 // will be retried never. It is given up when rest ends.
 func (r *Call) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *runner.Result) {
-	ctx, cancel := context.WithTimeoutCause(ctx, runlog.StoringTime, errors.New("the store was too slow"))
+	ctx, cancel := context.WithTimeoutCause(ctx, runlog.StoringTime+r.Store.Patience(), errors.New("the store was too slow"))
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer context.AfterFunc(rest, func() { stop(context.Cause(rest)) })()
