@@ -82,23 +82,6 @@ func (b *bench) newItems(ctx context.Context, size, series int, job string) erro
 	return compare(fmt.Sprintf("%d new items, %s (parallel and xargs: at most 1000)", size, job), b.rounds, contenders...)
 }
 
-// eachSync makes one small file per item durable.
-func (b *bench) eachSync(ctx context.Context, size int) error {
-	writer := func(name, script string, flags ...string) contender {
-		return contender{name, size, func(round int) error {
-			dir := b.path(name, round)
-			if err := os.Mkdir(dir, 0o700); err != nil {
-				return err
-			}
-			each := []string{b.idemctl, "each", "--db", dir + ".db", "--scope", scope, "-j", "8"}
-			return b.feed(ctx, list(size), slices.Concat(each, flags, []string{"--", "sh", "-c", script, dir, "{}"})...)
-		}}
-	}
-	const write = `echo "$1" >"$0/$1"`
-	return compare(fmt.Sprintf("%d small files", size), b.rounds,
-		writer("each --sync", write, "--sync", b.dir), writer("sync -f", write+` && exec sync -f "$0"`), writer("no flush", write))
-}
-
 func (b *bench) eachDone(ctx context.Context, size int) error {
 	each, err := b.skipper(ctx, size)
 	if err != nil {

@@ -49,5 +49,5 @@ func TestCompletedItemsKeepTheirFilesInAPowerCut(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	require.Empty(t, lostInCuts(t, "--sync", "disk"))
-	require.NotEmpty(t, lostInCuts(t), "without --sync, the same cuts must lose files")
+	require.NotEmpty(t, lostInCuts(t, "--no-sync"), "without a flush, the same cuts must lose files")
 }
