@@ -8,7 +8,6 @@ import (
 )
 
 func TestRejectedEachRenewsItsScope(t *testing.T) {
-	const kept = "--keep-listed --retention 30d"
 	for name, c := range map[string]struct{ args, list, problem string }{
 		"misplaced flag": {"-- true {} --dry-run", "a\n", "is part of the command"},
 		"script":         {"-- sh -c :>{}.gz sh {}", "a\n", "not replaced in the script"},
@@ -17,14 +16,14 @@ func TestRejectedEachRenewsItsScope(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMailer(t)
-			require.Zero(t, m.each("a", kept).code)
+			require.Zero(t, m.each("a", "").code)
 			for range 4 {
-				m.now = m.now.Add(25 * fullDay)
-				p := m.call(c.list, strings.Fields("each --scope s "+kept+" "+c.args)...)
+				m.now = m.now.Add(300 * fullDay)
+				p := m.call(c.list, strings.Fields("each --scope s "+c.args)...)
 				require.NotZero(t, p.code)
 				require.Contains(t, p.err, c.problem)
 			}
-			require.Zero(t, m.each("a", kept).code)
+			require.Zero(t, m.each("a", "").code)
 			require.Equal(t, []string{"a"}, m.sent())
 		})
 	}
