@@ -63,7 +63,7 @@ func newOverlap(t *testing.T, held string, stderr io.Writer, signals *runner.Sig
 	o := &overlap{onceRun: r}
 	started, finish, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	go func() {
-		_, err := idem.Do(context.Background(), g, idem.Key{Scope: "run", ID: held}, idem.Parts{}, func(context.Context, *idem.Attempt) (runner.Result, error) {
+		_, err := idem.Do(context.Background(), g, idem.Key{Scope: "run", ID: held}, job.ArgvInput(r.Argv), func(context.Context, *idem.Attempt) (runner.Result, error) {
 			close(started)
 			<-finish
 			return runner.Result{}, o.outcome
@@ -96,7 +96,7 @@ func TestAwaitedKeyAfterItsPeriod(t *testing.T) {
 		{"healthy", ended, nil, 0, "replayed"},
 		{"hung", ended, hung, 76, "no later call"},
 		{"failed", ended, &job.CommandError{Code: 3}, 75, "exit code 3"},
-		{"hung within the period", open, hung, 127, "missing"},
+		{"hung within the period", open, hung, 127, "cannot run"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			signals := catchSignals(t)
@@ -105,7 +105,7 @@ func TestAwaitedKeyAfterItsPeriod(t *testing.T) {
 				o := newOverlap(t, "job@2001-01-02@UTC", &said, signals)
 				o.outcome, o.Flags.OnInterrupted = tt.outcome, job.RerunInterrupted
 				o.flags.Wait, o.flags.periodEnd = time.Hour, time.Now().Add(tt.left)
-				o.Argv = []string{filepath.Join(t.TempDir(), "missing")} // starting it gives exit code 127
+				t.Setenv("PATH", t.TempDir()) // starting the command gives exit code 127
 				time.AfterFunc(2*ended, o.finishEarlier)
 				outcome := o.report(o.once(t.Context()))
 				require.Equal(t, tt.code, outcome.ExitCode, said.String())
