@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -54,6 +53,7 @@ func (r *onceRun) once(ctx context.Context) (res idem.Result[runner.Result], err
 	if err != nil {
 		return res, err
 	}
+	r.shortenReplaced(ctx)
 	res, err = r.callInTurn(ctx, g, parts)
 	if r.Ran != nil {
 		res.Value = *r.Ran
@@ -93,7 +93,7 @@ func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wai
 			return runner.Result{Result: runvalue.Result{StartedAt: time.Now()}}, nil
 		}
 	}
-	return r.Attempt(ctx, g, parts, rules, work, opts...)
+	return r.Attempt(ctx, g, parts, rules, r.markingExpiry(work), opts...)
 }
 
 // prepare rejects a wrong --input or --env before the store is opened.
@@ -132,20 +132,4 @@ func (r *onceRun) input(ctx context.Context) (idem.Parts, error) {
 		parts = append(parts, idem.Part{Name: job.PartName("env ", name), Data: job.EnvValue(name)})
 	}
 	return parts, nil
-}
-
-// outlivesRetention reports whether the command would have run again under this call's --retention.
-// No retention can end within a calendar period, but one can end within a boot.
-func (r *onceRun) outlivesRetention(rec *idem.Record) bool {
-	const slack = time.Second // a record may expire while it is replayed
-	end := rec.UpdatedAt.Add(r.flags.Retention)
-	return r.flags.RetentionSet && r.flags.periodEnd.IsZero() && r.Store.Now().After(end) && rec.ExpiresAt.Sub(end) > slack
-}
-
-// extendRetention applies a longer --retention to the record that run replays. The replay does not depend on it.
-func (r *onceRun) extendRetention(ctx context.Context, rec idem.Record) {
-	_, err := private.Amend(ctx, r.Store, rec, func(next *idem.Record) bool { return job.Finished(next) && r.flags.Extend(next) })
-	if err != nil {
-		r.App.Warn("%s", render.Printable(fmt.Sprintf("the longer --retention was not applied to %s: %v", r.Key, err)))
-	}
 }

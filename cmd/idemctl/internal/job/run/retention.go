@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/ownexpiry"
 	"github.com/idembolt/idem/internal/private"
@@ -125,6 +126,18 @@ func leastExpiry(rec *idem.Record) time.Time {
 		return rec.ExpiresAt
 	}
 	return ownexpiry.Least(rec.Value, rec.UpdatedAt, rec.ExpiresAt)
+}
+
+// attemptFunc is the work of an attempt: the command, or its mark.
+type attemptFunc = func(context.Context, *idem.Attempt) (runner.Result, error)
+
+// markingExpiry makes the result of work mark the expiry that the guard will give to its record.
+func (r *onceRun) markingExpiry(work attemptFunc) attemptFunc {
+	return func(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
+		res, err := work(ctx, at)
+		res.OwnExpiry = &ownexpiry.Mark{Kept: r.flags.Retention}
+		return res, err
+	}
 }
 
 // markExpiry records that run has set the expiry of rec beyond least.
