@@ -15,7 +15,7 @@ func TestSeveralHosts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			db := start(t) + "hosts"
 			t.Run("nested", func(t *testing.T) { testNested(t, db) })
-			t.Run("zone", func(t *testing.T) { testZoneWarning(t, db) })
+			t.Run("zone", func(t *testing.T) { testZones(t, db) })
 			t.Run("session timeout", func(t *testing.T) { testSessionTimeout(t, db) })
 		})
 	}
@@ -54,16 +54,17 @@ func testNested(t *testing.T, server string) {
 	assert.Contains(t, run(t, 0, server, "run", "--key", "env", "--", "printenv", "IDEM_PARENT_DB"), "=hosts")
 }
 
-func testZoneWarning(t *testing.T, server string) {
-	t.Setenv("TZ", "Asia/Tokyo")
-	job := func(db string, flags ...string) string {
-		return run(t, 0, db, append(append([]string{"run", "-q", "--key", "job"}, flags...), "--", "true")...)
+// The zones always have the same date.
+func testZones(t *testing.T, server string) {
+	job := func(zone string) string {
+		t.Setenv("TZ", zone)
+		return run(t, 0, server, "run", "--key", "job", "--once-per", "month", "--", "true") +
+			run(t, 0, server, "each", "--scope", "items", "--once-per", "month", "--limit", "0", "--file", os.DevNull, "--", "true")
 	}
-	assert.Contains(t, job(server, "--once-per", "day"), "pass the same --tz on every host")
-	assert.Contains(t, job(server, "--once-per", "day"), "runs the current period once more")
-	assert.Empty(t, job(server, "--once-per", "day", "--tz", "UTC"))
-	assert.Empty(t, job(server, "--once-per", "boot"))
-	assert.Empty(t, job(filepath.Join(t.TempDir(), "idem.db"), "--once-per", "day"))
+	assert.NotContains(t, job("Etc/GMT"), "replayed")
+	second := job("Africa/Abidjan")
+	assert.Contains(t, second, "replayed")
+	assert.NotContains(t, second, "Abidjan")
 }
 
 // Others take the timeout from the name of the owner.
