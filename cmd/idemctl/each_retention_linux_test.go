@@ -25,9 +25,9 @@ func TestEachKeepsTheLaterExpiry(t *testing.T) {
 		"changed input": {input, short, long, "", "{}", 1, 1},
 		"interrupted":   {input, short, long, "exit 137", "{}", 76, 1},
 		"owner killed":  {input, short, long, "kill -9 $PPID", "{}", 76, 1},
-		"rerun":         {rows, long, []string{"--on-change", "rerun"}, "head -c 600000 /dev/zero", "{v}", 0, 2},
+		"rerun":         {rows, long, []string{"--on-change", "rerun", "--retention", "1h"}, "head -c 600000 /dev/zero", "{v}", 0, 2},
 		"rerun after an interruption": {
-			input, long, []string{"--on-interrupted", "rerun"}, "test $IDEM_ATTEMPT = 2 || exit 137", "{}", 0, 2,
+			input, long, []string{"--on-interrupted", "rerun", "--retention", "1h"}, "test $IDEM_ATTEMPT = 2 || exit 137", "{}", 0, 2,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

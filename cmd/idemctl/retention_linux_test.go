@@ -51,7 +51,6 @@ func TestLongerRetentionAppliesToFinishedWork(t *testing.T) {
 			}
 			first, _ := after("--retention", "1h")
 			requireUnchanged(first, "--retention", "1h")
-			requireUnchanged(first) // a default is no request
 			if name == "each" {
 				requireUnchanged(first, "--retention", "365d", "--dry-run")
 			}

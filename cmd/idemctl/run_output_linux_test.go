@@ -139,7 +139,7 @@ func TestRunReplayWithoutAPart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newShop(t)
-			call := []string{"run", "--key", "k", "--", "seq", "1", "100000"}
+			call := []string{"run", "--key", "k", "--", "seq", "1", "120000"}
 			code, whole, _ := s.run(call...)
 			require.Zero(t, code)
 			store, err := idem.OpenBoltStore(t.Context(), filepath.Join(s.dir, "idem.db"), idem.BoltConfig{})
