@@ -75,6 +75,14 @@ func TestRejectedRunRenewsItsKey(t *testing.T) {
 	require.Equal(t, 1, j.runs())
 }
 
+func TestRenewedKeyEqualsItsEarlierExport(t *testing.T) {
+	j := newRetentionJob(t)
+	j.on(0, plainJobs["run"], "--retention 1d")
+	require.NotContains(t, j.on(0, "idemctl -q export --with-secret old.jsonl", ""), "exit")
+	j.on(0, plainJobs["run"], "")
+	require.NotContains(t, j.on(0, "idemctl -q import old.jsonl", ""), "exit")
+}
+
 func TestLargeOutputExpiresBeforeItsKey(t *testing.T) {
 	for name, c := range map[string]struct {
 		line      string

@@ -119,7 +119,7 @@ func TestLsKeepsTheExpiryThatItSelectsBy(t *testing.T) {
 	t.Parallel()
 	for length, isWhole := range map[int]bool{53: true, 64: false, 100: false} {
 		n, id := newNewcomer(t), strings.Repeat("k", length)
-		n.call(app.ExitOK, strings.NewReader(id), "import", "-", "--scope", "mail")
+		n.call(app.ExitOK, strings.NewReader(id), "import", "-", "--scope", "mail", "--retention", "30d")
 		n.env["IDEM_FORCE_TTY"] = "80"
 		require.NotContains(t, n.types(app.ExitOK, "ls"), "EXPIRES", length)
 		table := n.types(app.ExitOK, "ls --expires-within 60d")

@@ -45,12 +45,13 @@ func doneHasTheRetentionOfARun(j *job) {
 		item, flags string
 		want        time.Duration
 	}{
-		{"a", "", 30 * day},
+		{"a", "--retention 30d", 30 * day},
+		{"d", "", 500 * day},
 		{"b", "--retention 4d", 4 * day},
 		{"c", "--retention 400d --keep-listed", 500 * day},
 		{"a", "--retention 4d", 30 * day},
 		{"a", "--retention 40d", 40 * day},
-		{"b", "--keep-listed", 30 * day * 5 / 4},
+		{"b", "--keep-listed --retention 30d", 30 * day * 5 / 4},
 	} {
 		j.mark(c.item, done+" "+c.flags, 0)
 		require.Equal(j.t, c.want, j.get(c.item).lifetime(), c)

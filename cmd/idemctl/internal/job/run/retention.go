@@ -41,12 +41,11 @@ func (f *runFlags) mayShorten() bool { return f.RetentionSet && f.periodEnd.IsZe
 // retain applies the call's retention to a record that has answered the call, and returns the
 // record as it is then. The answer does not depend on the write.
 func (r *onceRun) retain(rec *idem.Record) *idem.Record {
-	ctx := r.flags.Renewing(r.signals.Context())
-	kept, err := r.lengthen(ctx, *rec)
-	if err == nil && r.flags.mayShorten() && job.Finished(&kept) {
-		kept, err = r.shorten(ctx, kept)
+	if probe := *rec; !r.moveExpiry(&probe) && !r.isTooLate(rec) {
+		return rec
 	}
-	if err != nil {
+	kept, err := r.updateExpiry(r.flags.Renewing(r.signals.Context()), rec)
+	if err != nil && !errors.Is(err, idem.ErrNotFound) {
 		r.App.Warn("%s", render.Printable(fmt.Sprintf("the expiry of %s was not updated: %v", r.Key, err)))
 	}
 	if err != nil || kept.Version == 0 {
@@ -55,13 +54,28 @@ func (r *onceRun) retain(rec *idem.Record) *idem.Record {
 	return &kept
 }
 
-// renewBlocker renews a record that has rejected the call. The guard's copy may lack the value.
-func (r *onceRun) renewBlocker(rec *idem.Record) {
-	if probe := *rec; !r.flags.RetainsByDefault() || !r.moveExpiry(&probe) {
-		return
+// updateExpiry reads the record again, because the guard's answer may differ from what is stored,
+// as for an imported failure.
+func (r *onceRun) updateExpiry(ctx context.Context, answer *idem.Record) (idem.Record, error) {
+	rec, err := r.Store.Get(ctx, r.Key)
+	switch {
+	case err != nil:
+		return rec, err
+	case r.isTooLate(&rec) && job.Finished(&rec) && rec.UpdatedAt.Equal(answer.UpdatedAt):
+		return r.shorten(ctx, rec)
 	}
-	if whole, err := r.Store.Get(r.signals.Context(), r.Key); err == nil { // or the next call renews it
-		r.retain(&whole)
+	return r.lengthen(ctx, rec)
+}
+
+// isTooLate reports whether rec expires later than --retention allows.
+func (r *onceRun) isTooLate(rec *idem.Record) bool {
+	return r.flags.mayShorten() && rec.ExpiresAt.After(r.Store.Now().Add(r.flags.Retention))
+}
+
+// renewBlocker renews a record that has rejected the call.
+func (r *onceRun) renewBlocker(rec *idem.Record) {
+	if r.flags.RetainsByDefault() {
+		r.retain(rec)
 	}
 }
 
