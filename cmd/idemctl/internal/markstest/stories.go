@@ -126,7 +126,7 @@ func pendingRunsOnce(j *job) {
 	j.call("a b c d", "", 0, "c")
 	j.call("a b c d", "", 0, "")
 	require.Empty(j.t, j.get("b").Note)
-	require.Equal(j.t, 90*day, j.get("b").lifetime())
+	require.Equal(j.t, 500*day, j.get("b").lifetime())
 }
 
 func pendingKeepsTheCommand(j *job) {
