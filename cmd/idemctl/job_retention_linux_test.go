@@ -126,7 +126,7 @@ func TestOldReplayIsNotSilent(t *testing.T) {
 
 func TestShorterRetention(t *testing.T) {
 	run, each := plainJobs["run"], plainJobs["each, a pipe"]
-	const extend, kept = "idemctl -q extend job/a --retention 50d >/dev/null", "keeps it until"
+	const extend, kept = "idemctl -q extend job/a --retention 50d --yes >/dev/null", "keeps it until"
 	first := func(line string) string { return strings.Replace(line, "FLAGS", "--retention 30d", 1) }
 	for name, c := range map[string]struct {
 		before []string
@@ -157,10 +157,6 @@ func TestShorterRetention(t *testing.T) {
 
 func TestTwoQuietYears(t *testing.T) {
 	const nights = 2 * 365
-	step := 1
-	if testing.Short() {
-		step = 10
-	}
 	for name, c := range map[string]struct {
 		first, line string
 		unchanged   bool
@@ -173,7 +169,7 @@ func TestTwoQuietYears(t *testing.T) {
 			j := newRetentionJob(t)
 			j.on(0, cmp.Or(c.first, c.line), "")
 			writes := 0
-			for day := step; day <= nights; day += step {
+			for day := 1; day <= nights; day++ {
 				j.advanceTo(day)
 				before := j.versions()
 				require.Empty(t, j.on(day, c.line, ""), "day %d", day)
