@@ -87,10 +87,14 @@ func (s spot) quoted() bool { return expanded(s.arg)[len(s.before)] != '{' }
 // inScript sets InScript for a placeholder, which is given as a user types it.
 func (p *Parser) inScript(typed string) {
 	ifText := "choose another placeholder with -I, and use that outside the script"
-	if p.Lists == 0 {
+	try := p.advisedShell() + afterScript + typed
+	switch {
+	case p.Lists == 0:
 		ifText = "move the script into a file"
+	case p.Only == "":
+		try += ", or for text: -I @@ -- " + p.advisedShell() + " 'SCRIPT' sh @@"
 	}
-	p.InScript = cmp.Or(p.InScript, mistake(p.advisedShell()+afterScript+typed,
+	p.InScript = cmp.Or(p.InScript, mistake(try,
 		"%s is not replaced in the script of a shell, which would run the item as code: "+
 			"pass it after the script; if it is text, %s", typed, ifText))
 }
