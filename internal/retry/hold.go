@@ -12,7 +12,8 @@ const holdPoll = 100 * time.Millisecond
 
 // Outlasting returns a File whose writes get patience in addition to FileLimit, to wait for a
 // holder such as a backup. held reports whether they are doing so. Without patience, it returns f.
-func (f File) Outlasting(patience time.Duration, held func() bool) File {
+// It is a function because idem's stores embed File, and would export a method.
+func Outlasting(f File, patience time.Duration, held func() bool) File {
 	if patience > 0 {
 		f.patience, f.held = patience, held
 	}
