@@ -45,7 +45,7 @@ type Summary struct {
 	Suspects    Top[Entry] `json:"suspects"`
 	Interrupted Top[Entry] `json:"interrupted"`
 	Retryable   Top[Entry] `json:"retryable"`    // excludes locks
-	LateReplays Top[Entry] `json:"late_replays"` // in the last fifth of the retention
+	LateReplays Top[Entry] `json:"late_replays"` // in the last fifth of the retention, and its last year
 	Stuck       Top[Entry] `json:"stuck"`
 
 	Attention *Attention `json:"attention"` // nil if a service omits it: see Attention.Complete
