@@ -23,5 +23,17 @@ func TestFormulasStayText(t *testing.T) {
 			require.Equal(t, text+"\n", list(t, Options{Format: FormatName}, file{Path: text}))
 		}
 	}
-	require.Contains(t, list(t, Options{Format: FormatCSV}, file{Path: "\t=1"}), "'\t=1")
+}
+
+func TestFormulasStayTextAtOtherSeparators(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"note;=1+1;": "note;'=1+1;", "a\t@b": "a\t'@b", "a\r+1": "a\r'+1", "a\n-1": "a\n'-1",
+		`a; "=1`: `a;' "=1`, "a;'=1": "a;''=1", "a;;\t=1;=2": "a;;\t'=1;'=2", "\t=1": "'\t'=1",
+		"-1;b": "'-1;b", "a;b=1": "a;b=1", "a,=1": "a,=1",
+	} {
+		rows, err := csv.NewReader(strings.NewReader(list(t, Options{Format: FormatCSV}, file{Path: text}))).ReadAll()
+		require.NoError(t, err)
+		require.Equal(t, want, rows[1][0])
+	}
 }
