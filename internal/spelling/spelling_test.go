@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 	_ "time/tzdata"
-	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 )
@@ -45,18 +44,8 @@ func TestZone(t *testing.T) {
 	}
 }
 
-func TestText(t *testing.T) {
-	t.Parallel()
-	for _, file := range []string{"é", "\ufeffé", "\xff\xfe\xe9\x00", "\xfe\xff\x00\xe9"} {
-		require.Equal(t, "é", string(Text([]byte(file))))
-	}
-	for _, malformed := range []string{"\xff\xfea", "\xff\xfe\x00\xd8"} {
-		require.Equal(t, malformed, string(Text([]byte(malformed))))
-	}
-}
-
 func FuzzSpellings(f *testing.F) {
-	for _, seed := range []string{"1d12h", "-3w", "1h0.5µs", "106751d24h", "..d", "10 MB", "2026-01-02T03:04:05+01:00", "\xff\xfea\x00"} {
+	for _, seed := range []string{"1d12h", "-3w", "1h0.5µs", "106751d24h", "..d", "10 MB", "2026-01-02T03:04:05+01:00"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -73,7 +62,5 @@ func FuzzSpellings(f *testing.F) {
 		if n, err := Size(text); err == nil {
 			require.GreaterOrEqual(t, n, int64(0))
 		}
-		decoded := string(Text([]byte(text)))
-		require.True(t, utf8.ValidString(decoded) || decoded == text || "\ufeff"+decoded == text)
 	})
 }

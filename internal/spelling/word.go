@@ -8,7 +8,6 @@ import "strings"
 var synonyms = map[string]string{
 	"hourly": "hour", "daily": "day", "weekly": "week", "monthly": "month", "reboot": "boot",
 	"ndjson": "jsonl", "utc": "iso", "rfc3339": "iso", "iso8601": "iso", "epoch": "unix",
-	"gbk": "gb18030", "gb2312": "gb18030",
 }
 
 // Word returns the one of words that text names, ignoring case, surrounding space and the difference between - and _.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/charset"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/spelling"
 	"github.com/idembolt/idem/internal/totals"
 	"github.com/idembolt/idem/token"
 )
@@ -157,7 +157,7 @@ const maxTokenText = 1024
 // a script can go on reading its input.
 func (c *tokenCommand) readToken(arg string) (string, error) {
 	if strings.TrimSpace(arg) != "-" {
-		return string(spelling.Text([]byte(arg))), nil
+		return string(charset.Text([]byte(arg))), nil
 	}
 	var read, text []byte
 	char := make([]byte, 1)
@@ -172,7 +172,7 @@ func (c *tokenCommand) readToken(arg string) (string, error) {
 		if read = append(read, char[0]); read[0] >= 0xfe && len(read)%2 == 1 {
 			continue // half of a UTF-16 unit
 		}
-		text = spelling.Text(read)
+		text = charset.Text(read)
 		if line := bytes.TrimSpace(text); bytes.HasSuffix(text, []byte("\n")) && len(line) > 0 && line[len(line)-1] != '=' {
 			break
 		}

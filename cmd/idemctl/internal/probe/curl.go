@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/idembolt/idem/cmd/idemctl/internal/charset"
 	"github.com/idembolt/idem/idemtest/probe"
-	"github.com/idembolt/idem/internal/spelling"
 )
 
 // curl is a request as the arguments of curl describe it. Its errors name flags and files, never what may be secret.
@@ -172,7 +172,7 @@ func addHeaders(header http.Header, text string, in io.Reader) error {
 	if err != nil {
 		return err
 	}
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(spelling.Text(content)))
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(charset.Text(content)))
 	if strings.TrimSpace(text) == "" {
 		return fmt.Errorf("%q contains no headers", name)
 	}

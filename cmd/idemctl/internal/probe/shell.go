@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/cmd/idemctl/internal/charset"
 )
 
 // shell is a command line of the user for the shell of the system. What it starts in the background may go on.
@@ -81,7 +81,7 @@ func countByURL(ctx context.Context, url string) ([]byte, error) {
 
 // parseCount reads a whole number, a JSON array, whose elements count, or a JSON object with one whole number in it.
 func parseCount(text []byte) (int64, error) {
-	text = bytes.TrimSpace(spelling.Text(text))
+	text = bytes.TrimSpace(charset.Text(text))
 	if n, err := strconv.ParseInt(string(text), 10, 64); err == nil {
 		return n, nil
 	}

@@ -18,7 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/cmd/idemctl/internal/charset"
 )
 
 // ReadFile is Parse for the file at path.
@@ -42,7 +42,7 @@ func Parse(name string, r io.Reader) (*Config, error) {
 		return nil, fmt.Errorf("%s: the file is larger than 1 MiB", name)
 	}
 	p := &parser{name: name, config: NewConfig()}
-	data = spelling.Text(data)
+	data = charset.Text(data)
 	p.file(data)
 	p.errs = append(p.errs, p.config.checkRoutes()...)
 	if len(p.errs) == 0 {

@@ -39,8 +39,7 @@ func (k *keyFlags) add(cmd *cobra.Command) {
 	k.set.Lookup("column").DefValue = ""
 	k.set.StringToStringVar(&k.Statuses, "map-status", nil, "with --scope: `VALUE=STATUS` reads a status as completed, failed, processing or skip; * is any other value")
 	k.set.Lookup("map-status").DefValue = ""
-	app.AddChoice(cmd, "encoding", &k.Encoding, "", "with --scope: `ENCODING` of keys without a byte order mark: utf-8, windows-1252 or gb18030",
-		sheet.EncodingUTF8, sheet.EncodingWindows1252, sheet.EncodingGB18030)
+	app.AddEncoding(cmd, &k.Encoding, "with --scope: `ENCODING` of keys without a byte order mark, such as windows-1252, gb18030 or shift_jis (default utf-8)")
 	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `with --scope: remove what spreadsheets and statements add to keys, as in ="007", '007 and 7.0`)
 	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "with --scope: `ORDER` of dates such as 01/02/2026: dmy or mdy", sheet.DayFirst, sheet.MonthFirst)
 	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "with --scope: time `ZONE` of dates without one (default UTC)")
