@@ -51,7 +51,7 @@ func tasks(results, outputs pair) []task {
 		{"stats", results, "stats", []string{summary}},
 		{"check", results, "check", []string{"pragma integrity_check"}},
 		{"export", results, "export out.jsonl", []string{".once out.jsonl", export}},
-		{"import", pair{}, "import ../results.csv --scope " + scope, []string{schema, ".import --csv --skip 1 ../results.csv records"}},
+		{"import", pair{}, "import ../results.csv --column body=body --scope " + scope, []string{schema, ".import --csv --skip 1 ../results.csv records"}},
 		{"import, an export", pair{}, "import ../results.jsonl", []string{".read ../results.sql"}},
 		{"snapshot", results, "snapshot copy", []string{".backup copy", ".open copy", sqliteMemory, "pragma integrity_check"}},
 		{"compact", results, "compact", []string{"vacuum"}},

@@ -33,7 +33,7 @@ func TestNewestReleaseAfterBulkChanges(t *testing.T) {
 		batch = "each --scope s --file list --keep-order --fail-fast %s -- sh job {}"
 	)
 	released, current, runs := buildNewestRelease(t), buildTree(t, "../.."), buildTestdata(t, "../..", "runs")
-	rows, list, bodies := []byte("key,body\n"), []byte("large\n"), []byte(nil)
+	rows, list, bodies := []byte("key,result\n"), []byte("large\n"), []byte(nil)
 	for i := range uint64(keys) {
 		key := fmt.Sprintf("key-%016x", i*0x9e3779b97f4a7c15)
 		rows = fmt.Appendf(rows, "%s,\"result %d\n\"\n", key, i)

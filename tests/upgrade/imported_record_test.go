@@ -16,7 +16,8 @@ func TestRecordImported(t *testing.T) {
 	for row := range importedKeys {
 		fmt.Fprintf(list, "%s,%d\n", importedKey(row).ID, row)
 	}
-	cmd := release.command("import", "-", "--scope", importedScope, "--format", "csv", "--retention", importedRetention.String())
+	cmd := release.command("import", "-", "--scope", importedScope, "--format", "csv", "--column", "body=body",
+		"--retention", importedRetention.String())
 	cmd.Stdin = list
 	succeed(t, cmd)
 }

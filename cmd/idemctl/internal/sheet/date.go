@@ -21,6 +21,7 @@ var (
 		return regexp.MustCompile(`^(.+?)(?:T|,? )(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)? ?([AP]M)? ?(Z|UTC|GMT)?(?:([+-]\d\d):?(\d\d)?(?: [A-Z]+)?)?$`)
 	})
 	numericDate = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\d\d?)([-/.])(\d\d?)[-/.](\d\d|\d{4})$`) })
+	leadingDate = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\d\d?)[-/.](\d\d?)[-/.](\d+)`) })
 	dayLayouts  = []string{
 		"2006-1-2", "2006/1/2", "2006.1.2", "20060102", "2006年1月2日", "2 Jan 2006", "2 January 2006", "2-Jan-2006", "2-Jan-06",
 		"Jan 2 2006", "January 2 2006", "Mon 2 Jan 2006", "Monday January 2 2006",
@@ -59,6 +60,43 @@ func ParseDate(text, order string, zone *time.Location) (t time.Time, zoned bool
 		}
 	}
 	return time.Time{}, false, errDate
+}
+
+// NeedsOrder reports whether ParseDate has failed only because the order is unknown.
+func NeedsOrder(err error) bool { return errors.Is(err, errDateOrder) }
+
+// DateOrders finds the order that fits all the dates of a file. The zero value has seen none.
+type DateOrders struct{ notDayFirst, notMonthFirst, notYearFirst bool }
+
+// Add excludes the orders that a date contradicts. It ignores text that has another form.
+func (o *DateOrders) Add(text string) {
+	const lastMonth, lastDay = 12, 31
+	if !strings.ContainsAny(text[:min(len(text), len("31/"))], "-/.") {
+		return
+	}
+	m := leadingDate().FindStringSubmatch(text)
+	if m == nil {
+		return
+	}
+	exceeds := func(digits string, limit int) bool {
+		n, _ := strconv.Atoi(digits)
+		return n > limit
+	}
+	o.notMonthFirst = o.notMonthFirst || exceeds(m[1], lastMonth)
+	o.notDayFirst = o.notDayFirst || exceeds(m[2], lastMonth)
+	o.notYearFirst = o.notYearFirst || o.notDayFirst || exceeds(m[3], lastDay)
+}
+
+// Only returns DayFirst or MonthFirst if no other order fits, and otherwise "". The date 25/03/26
+// does not decide it, because its year may be first.
+func (o *DateOrders) Only() string {
+	switch {
+	case !o.notYearFirst, o.notDayFirst == o.notMonthFirst:
+		return ""
+	case o.notMonthFirst:
+		return DayFirst
+	}
+	return MonthFirst
 }
 
 // layoutsFor returns the layouts that a date without its time may have.

@@ -40,12 +40,13 @@ func (k *keyFlags) add(cmd *cobra.Command) {
 	k.set.StringToStringVar(&k.Statuses, "map-status", nil, "with --scope: `VALUE=STATUS` reads a status as completed, failed, processing or skip; * is any other value")
 	k.set.Lookup("map-status").DefValue = ""
 	app.AddEncoding(cmd, &k.Encoding, "with --scope: `ENCODING` of keys without a byte order mark, such as windows-1252, gb18030 or shift_jis (default utf-8)")
-	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `with --scope: remove what spreadsheets and statements add to keys, as in ="007", '007 and 7.0`)
-	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "with --scope: `ORDER` of dates such as 01/02/2026: dmy or mdy", sheet.DayFirst, sheet.MonthFirst)
-	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "with --scope: time `ZONE` of dates without one (default UTC)")
+	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `with --scope: trim keys, and remove what spreadsheets and statements add, as in ="007", '007 and 7.0`)
+	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "with --scope: `ORDER` of dates such as 01/02/2026, if the file does not show it: dmy or mdy", sheet.DayFirst, sheet.MonthFirst)
+	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "with --scope: time `ZONE` of dates without one; without it, creation dates are read as UTC")
 	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "with --scope: keep every key at least this long from now; without it, keys that have no expiry are kept for 400d")
 	k.set.IntVar(&k.HTTPStatus, "status", 0, "with --scope: HTTP status `CODE` of completed keys that have none")
 	k.set.BoolVar(&k.LowerUUIDs, "lower-uuids", false, "with --scope: convert UUIDs to lower case, as routes that require UUIDs do")
+	k.AsIs.Register(cmd, keylist.DoubtKinds()...)
 	// A full-width comma separates pairs only before a field or after a status, because names and values may contain one.
 	k.respell("column", `，\s*([a-z]+=)`, ",$1")
 	k.respell("map-status", `(=\s*[A-Za-z]+\s*)，`, "$1,")
@@ -75,7 +76,7 @@ func (k *keyFlags) check(extendHint string) (err error) {
 		"format": k.Format == keylist.Auto, "tz": strings.EqualFold(k.zone, "UTC"), "lower-uuids": !k.LowerUUIDs,
 		"encoding": k.Encoding == sheet.EncodingUTF8, "clean-keys": !k.CleanKeys,
 	}
-	for _, name := range []string{"format", "column", "date-order", "tz", "retention", "status", "lower-uuids", "map-status", "encoding", "clean-keys"} {
+	for _, name := range []string{"format", "column", "date-order", "tz", "retention", "status", "lower-uuids", "map-status", "encoding", "clean-keys", "as-is"} {
 		if k.set.Changed(name) && !isDefault[name] && !k.given() {
 			if name == "retention" {
 				return app.Fail(app.ExitUsage, extendHint, "--retention requires --scope, and is only for another system's keys")
@@ -112,10 +113,10 @@ func (k *keyFlags) check(extendHint string) (err error) {
 // readKeys checks a whole file of keys and reports how it was read.
 func (c *importCommand) readKeys(ctx context.Context, name string) (*importSource, error) {
 	var keys *keylist.File
-	f, err := c.openRereadable(ctx, name, func(r io.Reader) (err error) {
+	f, err := c.openRereadable(ctx, name, func(r io.Reader, again io.ReaderAt) (err error) {
 		shown := app.NewProgress(c.App, "checked", 0, render.Count)
 		sniffer := &sheet.Sniffer{From: r}
-		keys, err = keylist.Check(sniffer, c.keys.Options, func(rows int) error {
+		keys, err = keylist.Check(sniffer, again, c.keys.Options, func(rows int) error {
 			shown.Step(int64(rows))
 			return context.Cause(ctx)
 		})
@@ -136,8 +137,10 @@ func (c *importCommand) readKeys(ctx context.Context, name string) (*importSourc
 		return nil, err
 	}
 	c.Note("Read %s.", render.Printable(keys.Layout))
-	plainList := keys.Layout == keylist.ListLayout
-	return &importSource{total: keys.Keys, plainList: plainList, close: f.Close, records: func(each func(idem.Record) error) error {
-		return keys.Records(io.NewSectionReader(f, 0, math.MaxInt64), each)
-	}}, nil
+	again := func() io.Reader { return io.NewSectionReader(f, 0, math.MaxInt64) }
+	return &importSource{
+		total: keys.Keys, plainList: keys.Layout == keylist.ListLayout, close: f.Close,
+		records: func(each func(idem.Record) error) error { return keys.Records(again(), each) },
+		twins:   func(each func(keylist.Twin) error) error { return keys.Twins(again(), each) },
+	}, nil
 }

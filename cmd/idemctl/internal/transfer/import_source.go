@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
+	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/keylist"
 	"github.com/idembolt/idem/internal/platform/tempfile"
 	"github.com/idembolt/idem/internal/transfer"
 )
@@ -22,7 +23,9 @@ type importSource struct {
 	records func(each func(idem.Record) error) error
 	close   func() error
 
+	// Only a file of keys has these.
 	plainList bool // it has only ids, all of them completed
+	twins     func(each func(keylist.Twin) error) error
 
 	// Only an export has the rest.
 	contents     archive.Contents
@@ -34,7 +37,7 @@ type importSource struct {
 // readExport validates an export.
 func (c *importCommand) readExport(ctx context.Context, name string) (*importSource, error) {
 	src := &importSource{}
-	f, err := c.openRereadable(ctx, name, func(from io.Reader) (err error) {
+	f, err := c.openRereadable(ctx, name, func(from io.Reader, _ io.ReaderAt) (err error) {
 		sniffer := &sheet.Sniffer{From: from}
 		src.contents, err = archive.Visitor{Edited: c.filtered, Record: func(rec idem.Record) error {
 			if !rec.Fingerprint.IsZero() {
@@ -97,8 +100,8 @@ func (c *importCommand) admit(contents *archive.Contents) error {
 }
 
 // openRereadable returns a file with the input, which check must read to its end. A pipe is copied to an unnamed file only as
-// fast as check accepts it.
-func (c *importCommand) openRereadable(ctx context.Context, name string, check func(io.Reader) error) (*os.File, error) {
+// fast as check accepts it. The second argument of check has what was read so far.
+func (c *importCommand) openRereadable(ctx context.Context, name string, check func(io.Reader, io.ReaderAt) error) (*os.File, error) {
 	from, f, err := app.OpenInput(c.App, name)
 	if err != nil {
 		return nil, err
@@ -111,7 +114,7 @@ func (c *importCommand) openRereadable(ctx context.Context, name string, check f
 		}
 		in = io.TeeReader(from, f)
 	}
-	if err = check(in); err == nil {
+	if err = check(in, f); err == nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {

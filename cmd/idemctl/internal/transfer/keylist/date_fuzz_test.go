@@ -23,7 +23,7 @@ func FuzzDate(f *testing.F) {
 			texts = append(texts, want.Format(layout))
 		}
 		for _, text := range texts {
-			got, err := p.date(text, time.Time{})
+			got, err := p.date(&values{fieldExpires: text}, fieldExpires, time.Time{})
 			require.NoError(t, err)
 			require.Equal(t, want.UTC(), got, text)
 		}

@@ -12,7 +12,7 @@ func TestDoubtfulRows(t *testing.T) {
 	const id, exitCodes = "0a0a0a0a-0000-4000-8000-00000000000f", "--column status=NAME --map-status '0=completed,*=skip'"
 	for _, c := range []struct {
 		name, text, flags string
-		keys              string // "" if the file is rejected
+		keys              string // "" if not even --as-is imports the file
 		told              string // a part of each message, separated by "|"
 	}{
 		{"Svix", "id,svix_id\n" + id + ",msg_A\n", "", id, "--column key=svix_id"},
@@ -20,21 +20,24 @@ func TestDoubtfulRows(t *testing.T) {
 		{"Svix and row numbers", "id,user_id,svix_id\n1,u1,msg_A\n", "", "1", "--column key=svix_id"},
 		{"Svix, confirmed", "id,svix_id\na,msg_A\n", "column:key=id", "a", ""},
 
-		{"timeouts", "key,status,status_code\na,failed,504\nb,failed,408\nc,failed,500\n", "", "a:failed b:failed c:failed", "line 2 and 1 more: the HTTP status is a timeout"},
-		{"timeout as status", "key,status\na,408\n", "", "a", "idemctl purge"},
-		{"timeout, emptied", "key,status,status_code\na,,\n", "", "a:interrupted", "the status is empty"},
+		{"timeouts", "key,status,status_code\na,failed,504\nb,failed,408\nc,failed,500\n", "", "a:failed b:failed c:failed", "line 2: the HTTP status 504 is a timeout|(also line 3)"},
+		{"timeout as status", "key,status\na,408\n", "", "a", "408=processing"},
+		{"timeout, emptied", "key,status,status_code\na,,\n", "", "a:interrupted", ""},
 
-		{"psql", " event_id\n----------\n a\n(1 row)\n", "", "---------- a (1 row)", "line 2 and 1 more: the line looks like psql's|white space"},
-		{"psql as a list", " event_id\n----------\n a\n(1 row)\n", "list", " event_id ----------  a (1 row)", "looks like a header|psql --csv"},
-		{"psql, unaligned", "order_id\na\nb\n(2 rows)\n", "", "order_id a b (2 rows)", "looks like a header|line 4: the line looks like psql's"},
-		{"unknown header", "\nstripe_event_id\nevt_A\n", "", "stripe_event_id evt_A", `line 2: "stripe_event_id" looks like a header`},
+		{"psql", " event_id\n----------\n a\n(1 row)\n", "", "---------- a (1 row)", ""},
+		{"psql as a list", " event_id\n----------\n a\n(1 row)\n", "list", " event_id ----------  a (1 row)", "--as-is space"},
+		{"psql, unaligned", "order_id\na\nb\n(2 rows)\n", "", "order_id a b (2 rows)", ""},
+		{"unknown header", "\nstripe_event_id\nevt_A\n", "", "stripe_event_id evt_A", ""},
 		{"unknown header, chosen", "stripe_event_id\nevt_A\n", "column:key=stripe_event_id", "evt_A", ""},
 		{"ids that are no header", "evt_paid\norder_id\n-1\n(a)\n", "", "evt_paid order_id -1 (a)", ""},
 
 		{"table as a list", "id,name\n1,a\n", "list", "id,name 1,a", "line 1: the line looks like a header with an id column"},
 		{"titled table as a list", "\nDone\nname;\"orderId\"\na;1\n", "list", `Done name;"orderId" a;1`, "line 3: the line looks like a header"},
-		{"objects as a list", `{"n":1}`, "list", `{"n":1}`, "JSON object|--column key=NAME"},
-		{"column of a list", "a\n", "list column:key=id", "a", "--column is ignored"},
+		{"objects as a list", `{"n":1}`, "list", `{"n":1}`, ""},
+		{"objects with an id as a list", `{"orderId":1}`, "list", `{"orderId":1}`, "an id field|--column key=NAME"},
+		{"row above the header", "a,1\nkey,n\nb,2\n", "", "", "line 1, which looks like a row"},
+		{"shifted row", "name,key,note\nAda,a,\nHopper, Grace,b,\n", "", "a Grace", "line 3: |--as-is shifted"},
+		{"two columns like a status", "key,billing_state,pay_status\na,CA,ok\nb,NY,failed\n", "", "a b", `"billing_state" or "pay_status"|(also line 3)`},
 		{"separators", "null\nSmith, David\na;b|c\nhttp://h/?f=name,id\n", "list", "null Smith, David a;b|c http://h/?f=name,id", ""},
 		{"long id", "key\n" + strings.Repeat("x", 900), "", "", "at most 255|with --format list"},
 		{"id with a tab", `{"key":"a\tb"}`, "", "", "control character|with --format list"},
@@ -43,7 +46,7 @@ func TestDoubtfulRows(t *testing.T) {
 		{"nested status", `{"key":"a","status":{}}`, "", "", "unrelated column, pass --column status="},
 		{"unrelated statuses, ignored", "key,status,state\na,gold,CA\n", "column:status=", "a", ""},
 
-		{"exit code 0", "key,exit_code\na,0\n", "column:code=exit_code", "a:interrupted", exitCodes},
+		{"exit code 0", "key,exit_code\na,0\n", "column:code=exit_code", "a:interrupted", ""},
 		{"exit code 1", "key,exit_code\na,1\n", "column:code=exit_code", "", exitCodes + "|bad rows"},
 		{"exit codes, mapped", "key,exit_code\na,0\nb,1\n", "column:status=exit_code map:0=completed map:*=skip", "a", ""},
 

@@ -2,7 +2,10 @@ package keylist
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -12,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/doubt"
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
@@ -29,14 +33,35 @@ const jsonLines = `{"id":1,"idempotencyKey":"a😀","response":{"n": 1},"status"
 
 var now = time.Date(2026, 2, 1, 0, 0, 0, 0, time.UTC)
 
-// load returns the records of a file, and everything that the operator is told.
+var acceptedKind = regexp.MustCompile(`--as-is (\S+) to accept it$`)
+
+// load returns the records of a file, and the errors that the operator is told. If those are only
+// doubts, it accepts them, and checks that each needs its own kind.
 func load(t *testing.T, text string, o Options) (records []idem.Record, told string) {
 	t.Helper()
 	o.Scope, o.Now, o.Retention = "s", now, time.Hour
-	f, err := Check(strings.NewReader(text), o, func(int) error { return nil })
-	if told = strings.Join(f.Messages, "\n"); err != nil {
-		return nil, told + "\n" + err.Error()
+	check := func(accepted doubt.AsIs) (*File, error) {
+		o.AsIs = accepted
+		return Check(strings.NewReader(text), strings.NewReader(text), o, func(int) error { return nil })
 	}
+	f, err := check(nil)
+	if doubts := new(doubt.Error); errors.As(err, &doubts) {
+		var kinds doubt.AsIs
+		for _, message := range doubts.Messages {
+			kinds = append(kinds, doubt.Kind(acceptedKind.FindStringSubmatch(message)[1]))
+		}
+		for i := range kinds {
+			_, err = check(slices.Concat(kinds[:i], kinds[i+1:]))
+			require.EqualError(t, err, doubts.Messages[i])
+		}
+		told = strings.Join(doubts.Messages, "\n")
+		f, err = check(kinds)
+		require.NoError(t, err)
+	}
+	if err != nil {
+		return nil, strings.Join(f.Messages, "\n") + "\n" + err.Error()
+	}
+	require.Empty(t, f.Messages)
 	require.NoError(t, f.Records(iotest.OneByteReader(strings.NewReader(text)), func(rec idem.Record) error {
 		records = append(records, rec)
 		return rec.Validate()
@@ -85,7 +110,7 @@ func TestDates(t *testing.T) {
 		"2026-03-13 20:34:00+05:30", "2026-03-13T15:04Z", "2026-03-13 16:04:00 +0100 CET", "2026/3/13 15:04", "13.03.2026 15:04",
 		"3/13/2026 3:04 pm", "13/03/2026 15:04:00.000", "Fri, 13 Mar 2026 15:04:00 GMT", "March 13, 2026, 3:04 PM", "1773414240", "1773414240000",
 	} {
-		got, err := new(parser).date(text, now)
+		got, err := new(parser).date(&values{fieldCreated: text}, fieldCreated, now)
 		require.NoError(t, err)
 		require.Equal(t, want, got, text)
 	}
@@ -114,7 +139,7 @@ func TestBadInput(t *testing.T) {
 		`{"buckets":true,"idem_export":2}`:     "omit --scope",
 		"a,done\nb,done":                       "not a plain id",
 		"caf\xe9":                              "not UTF-8",
-		"\xff\xfea\x00\x00\xd8":                "invalid UTF-16",
+		"\xff\xfea\x00\x00\xd8":                "not valid UTF-16",
 		`[{"key":"a"}]`:                        "JSON array",
 		"{\"idem_key\":\"a\"}\n{\"id\":2}":     "line 2: the key field is missing",
 		strings.Repeat("a,b\n", 2*maxBad):      "stopped after 1000 bad rows",
@@ -133,17 +158,20 @@ func TestIDs(t *testing.T) {
 		options   Options
 		ids, told string
 	}{
-		{"a\nkey\n\na\n007", Options{}, "a|key|007", "line 4: duplicate of line 1"},
-		{"id\n a,b", Options{Format: List}, "id| a,b", ""},
+		{"a\nkey\n\na\n007", Options{}, "a|key|007", ""},
+		{"id\n a,b", Options{Format: List}, "id| a,b", "--as-is space"},
 		{`{"id":12345678901234567890}`, Options{}, "12345678901234567890", ""},
 		{"id,订单,status\n1,a,7", Options{Columns: map[string]string{"key": "订单", "status": ""}}, "a", ""},
-		{"s/a", Options{Format: List}, "s/a", "begins with its scope"},
+		{"s/a", Options{Format: List}, "s/a", ""},
 		{"s\nsrc/a", Options{}, "s|src/a", ""},
-		{`{"id":1}` + "\n" + `{"id":2,"status_code":200}`, Options{}, "1|2", "only some rows have a status"},
+		{`{"id":1}` + "\n" + `{"id":2,"status_code":200}`, Options{}, "1|2", "line 1: the row would be imported as completed"},
 		{upper, Options{}, upper, "--lower-uuids"},
 		{upper + "\nA", Options{LowerUUIDs: true}, strings.ToLower(upper) + "|A", ""},
-		{"key,status\na,", Options{}, "a", "imported as interrupted"},
-		{"key,expires\na,2020-01-01\nb,-infinity", Options{}, "a|b", "line 2 and 1 more: the key has expired"},
+		{"key,status\na,", Options{}, "a", ""},
+		{"key,expires\na,2020-01-01\nb,-infinity", Options{}, "a|b", "line 2: every key has expired"},
+		{"key,expires\na,-infinity\nb,", Options{}, "a|b", ""},
+		{"key,created\n9.00,2026-01-02\nsum-1,", Options{}, "9.00|sum-1", ""},
+		{"a\nTotal", Options{}, "a|Total", ""},
 	} {
 		records, told := load(t, c.text, c.options)
 		var ids []string
@@ -152,11 +180,12 @@ func TestIDs(t *testing.T) {
 		}
 		require.Equal(t, c.ids, strings.Join(ids, "|"), told)
 		require.Contains(t, told, c.told)
+		require.Equal(t, c.told == "", told == "", told)
 	}
 }
 
 func TestChangedFile(t *testing.T) {
-	f, err := Check(strings.NewReader("a\nb\n"), Options{Scope: "s"}, func(int) error { return nil })
+	f, err := Check(strings.NewReader("a\nb\n"), nil, Options{Scope: "s", Retention: time.Hour}, func(int) error { return nil })
 	require.NoError(t, err)
 	require.ErrorContains(t, f.Records(strings.NewReader("a\n"), func(idem.Record) error { return nil }), "changed")
 }

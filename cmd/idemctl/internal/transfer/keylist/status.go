@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/doubt"
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 )
 
@@ -46,16 +47,56 @@ func foldStatuses(statuses map[string]string) (map[string]string, error) {
 	return folded, nil
 }
 
-// mapStatus applies Options.Statuses to the current row.
-func (p *parser) mapStatus(v *values) error {
-	if len(p.Statuses) == 0 {
+// doubtOfCode returns the doubt about an HTTP status that is not a final answer, or "".
+func doubtOfCode(code string) doubt.Kind {
+	switch code {
+	case "429", "503":
+		return doubtRetry
+	case "408", "504":
+		return doubtTimeout
+	}
+	return ""
+}
+
+// doubtFinal doubts an HTTP status that would be replayed although it is not a final answer.
+func (p *parser) doubtFinal(code string) {
+	switch kind := doubtOfCode(code); {
+	case p.Statuses[code] != "":
+	case kind == doubtRetry:
+		p.raise(kind, "the HTTP status "+code+" asks for a retry, but would be final except on a webhook route",
+			"pass --map-status 429=skip,503=skip to let such keys run again")
+	case kind == doubtTimeout:
+		p.raise(kind, "the HTTP status "+code+" is a timeout, whose outcome is unknown, but would be final",
+			"pass --map-status 408=processing,504=processing to resolve such keys later")
+	}
+}
+
+// checkStatusColumn rejects Options.Statuses if the current row has no column to which they apply.
+func (p *parser) checkStatusColumn() error {
+	if p.sources[fieldStatus] != "" {
 		return nil
 	}
-	if p.sources[fieldStatus] == "" {
-		return errors.New("--map-status needs a status column: name it with --column status=NAME")
+	for value := range p.Statuses {
+		if !p.hasOutcome || doubtOfCode(value) == "" {
+			return errors.New("--map-status needs a status column: name it with --column status=NAME")
+		}
 	}
-	status, found := p.Statuses[strings.ToLower(v[fieldStatus])]
-	if !found && v[fieldStatus] != "" {
+	return nil
+}
+
+// mapStatus applies Options.Statuses to the current row. An HTTP status that is not a final answer
+// takes precedence over the status column.
+func (p *parser) mapStatus(v *values) error {
+	if err := p.checkStatusColumn(); err != nil {
+		return err
+	}
+	value := v[fieldStatus]
+	if code := v[fieldCode]; doubtOfCode(code) != "" && p.Statuses[code] != "" {
+		value = code
+	}
+	status, found := p.Statuses[strings.ToLower(value)]
+	if !found && value != "" {
+		p.report.Add(doubt.OfCell(p.line, value)...)
 		status, found = p.Statuses[otherStatus]
 	}
 	if status == skipStatus {

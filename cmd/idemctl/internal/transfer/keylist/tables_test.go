@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/simplifiedchinese"
@@ -39,7 +40,8 @@ func inGB18030(t *testing.T, text string) string {
 	return encoded
 }
 
-// optionsOf parses "column:FIELD=NAME", "map:VALUE=STATUS", "clean" and the name of an encoding or a format.
+// optionsOf parses "column:FIELD=NAME", "map:VALUE=STATUS", "clean", "lower", "tz", "extend" and
+// the name of an encoding or a format.
 func optionsOf(flags string) Options {
 	o := Options{Columns: map[string]string{}, Statuses: map[string]string{}}
 	for flag := range strings.FieldsSeq(flags) {
@@ -51,6 +53,12 @@ func optionsOf(flags string) Options {
 			o.Statuses[name] = value
 		case "clean":
 			o.CleanKeys = true
+		case "lower":
+			o.LowerUUIDs = true
+		case "tz":
+			o.Zone = time.UTC
+		case "extend":
+			o.Extend = true
 		case List:
 			o.Format = kind
 		default:
@@ -65,12 +73,12 @@ func TestRealTables(t *testing.T) {
 	late := "key,note\na,\n" + strings.Repeat("\n", 70_000) // beyond any buffer
 	for _, c := range []struct {
 		name, text, flags string
-		keys              string // "" if the file is rejected
+		keys              string // "" if not even --as-is imports the file
 		told              string // a part of each message, separated by "|"
 	}{
-		{"serial id and event id", "id,stripe_event_id\n1,evt_A\n", "", "", "--column key=stripe_event_id"},
-		{"serial id and event id in JSON", `{"id":1,"deliveryId":"a-1"}`, "", "", "--column key=deliveryId"},
-		{"serial id and Stripe's ids", "id,external_id\n1,evt_A\n", "", "", "--column key=external_id"},
+		{"serial id and event id", "id,stripe_event_id\n1,evt_A\n", "", "1", "--column key=stripe_event_id"},
+		{"serial id and event id in JSON", `{"id":1,"deliveryId":"a-1"}`, "", "1", "--column key=deliveryId"},
+		{"serial id and Stripe's ids", "id,external_id\n1,evt_A\n", "", "1", "--column key=external_id"},
 		{"serial id, confirmed", "id,stripe_event_id\n1,evt_A\n", "column:key=id", "1", ""},
 		{"serial id and a foreign key", "id,calendar_event_id\n1,7\n", "", "1", "confirm with --column key=id"},
 		{"random id and event id", "id,stripe_event_id\n5f0c,evt_A\n", "", "5f0c", "could also be the key"},
@@ -79,7 +87,7 @@ func TestRealTables(t *testing.T) {
 		{"long numeric ids", "id,name\n1234567890123456789,a\n", "", "1234567890123456789", ""},
 		{"idempotency table", "id,idempotency_key,user_id,response_code,body\n5f0c,a,u1,201,{}\n", "", "a", ""},
 		{"recovery points", "id,idempotency_key,recovery_point\n1,a,finished\n2,b,charge_created\n", "", "a b", `line 3: the column "recovery_point"`},
-		{"rate limited", "key,status_code\na,402\nb,429\n", "", "a b", "line 3: the HTTP status asks for a retry"},
+		{"rate limited", "key,status_code\na,402\nb,429\n", "", "a b", "line 3: the HTTP status 429 asks for a retry"},
 		{"business expiry", "key,expiry\na,2020-01-01T00:00:00Z\n", "", "a", "--column expires="},
 		{"unrelated creation date", "key,Created\na,03/Feb/26 9:05 AM\n", "", "", "--column created=|bad rows"},
 		{"unrelated expiry", "key,Expires\na,12/28\n", "", "", "--column expires=|bad rows"},
@@ -93,23 +101,23 @@ func TestRealTables(t *testing.T) {
 		{"processed flag, mapped", "event_id,processed\na,T\nb,f\n", "column:status=processed map:t=completed map:f=skip", "a", ""},
 		{"processed time", "event_id,processed_at\na,2026-01-13\nb,\\N\n", "", "a b", `line 3: the column "processed_at"`},
 		{"processed time, mapped", "event_id,processed_at\na,2026-01-13\nb,\\N\n", "column:status=processed_at map:*=completed map:=skip", "a", ""},
-		{"a wildcard is not empty", "key,status\na,x\nb,\n", "map:*=completed", "a b:interrupted", "the status is empty"},
+		{"a wildcard is not empty", "key,status\na,x\nb,\n", "map:*=completed", "a b:interrupted", ""},
 		{"result as status", "key,result\na,success\nb,failure\n", "", "a b", `line 3: the column "result"`},
 		{"error of an earlier attempt", "key,status,last_error\na,done,boom\n", "", "a", ""},
 		{"map without a column", "a\n", "map:t=completed", "", "needs a status column|bad rows"},
 		{"map to nonsense", "key,status\na,t\n", "map:t=yes", "", `"yes" is unknown`},
 		{"map of everything", "key,status\na,t\n", "map:*=skip", "", "skips every row"},
 
-		{"dj-stripe events", stripeEvents, "", "", "--column key=id"},
-		{"dj-stripe events without requests", strings.Replace(stripeEvents, "order-1", "", 1), "", "", "the id is empty|--column key=id"},
+		{"dj-stripe events", stripeEvents, "", "order-1", "--column key=id"},
+		{"dj-stripe events without requests", strings.Replace(stripeEvents, "order-1", "", 1), "", "", "--column key=id|the id is empty|bad rows"},
 		{"dj-stripe events, chosen", stripeEvents, "column:key=id", "evt_A", ""},
 		{"dj-stripe triggers", stripeTriggers, "", "", "could be the key"},
-		{"dj-stripe triggers, chosen", stripeTriggers, "column:key=event_id", "evt_A evt_B", `"body" is replayed|"processed"|"exception"`},
+		{"dj-stripe triggers, chosen", stripeTriggers, "column:key=event_id", "evt_A evt_B", `"body" would be replayed|"processed" or "exception"`},
 		{"dj-stripe triggers, mapped", stripeTriggers, "column:key=event_id column:body= column:status=processed map:t=completed map:f=skip", "evt_A", ""},
 		{"Cashier", cashier, "", "1", `--column key=stripe_id|"stripe_status"`},
 		{"spatie", webhookCalls, "", "1 2", rowNumbers + `|line 3: the column "exception"`},
 		{"spatie, mapped", webhookCalls, "column:key=id column:status=exception map:=completed map:*=skip", "1", ""},
-		{"Laravel failed jobs", failedJobs, "", "1", `--column key=uuid|"exception"|"failed_at"`},
+		{"Laravel failed jobs", failedJobs, "", "1", `--column key=uuid|"exception" or "failed_at"`},
 		{"Delayed Job", delayedJobs, "", "1", rowNumbers + `|"run_at"`},
 		{"Sidekiq", sidekiq, "", "", "the key field is missing|bad rows"},
 		{"Sidekiq, chosen", sidekiq, "column:key=jid", "b4a5", `"enqueued_at"`},
@@ -119,25 +127,24 @@ func TestRealTables(t *testing.T) {
 		{"parallel, mapped", jobLog, "column:key=Command column:status=Exitval column:created=Starttime map:0=completed map:*=failed", "gzip a gzip b:failed", ""},
 		{"parallel, killed", strings.Replace(jobLog, "255\t0", "0\t9", 1), "column:key=Command column:status=Exitval map:0=completed", "gzip a gzip b", `"Signal"`},
 		{"Alipay", inGB18030(t, alipay), "column:key=商户订单号", "", "--encoding gb18030"},
-		{"Alipay, decoded", inGB18030(t, alipay), "column:key=商户订单号 gb18030", "A1", "white space"},
-		{"Alipay, converted", alipay, "column:key=商户订单号 gb18030", "", "omit --encoding"},
+		{"Alipay, decoded", inGB18030(t, alipay), "column:key=商户订单号 gb18030", "A1", ""},
+		{"Alipay, converted", alipay, "column:key=商户订单号 gb18030", "", "no header with a key column"},
 		{"WeChat", wechat, "column:key=商户订单号", "`A1 `A2", `backtick|line 3: the column "交易状态"`},
 		{"WeChat, mapped", bom + wechat, "column:key=商户订单号 column:status=交易状态 map:REVOKED=skip clean gb18030", "A1", ""},
-		{"WeChat, cut short", strings.Replace(wechat, ",`A2,`REVOKED,`1.00", "", 1), "column:key=商户订单号", "", "expected 5 columns|bad rows"},
+		{"WeChat, cut short", strings.Replace(wechat, ",`A2,`REVOKED,`1.00", "", 1), "column:key=商户订单号", "", "backtick|expected 5 columns|bad rows"},
 		{"Chinese statuses", inGB18030(t, "单号,状态\n甲𠀀,成功\n乙,失败\n"), "column:key=单号 column:status=状态 map:成功=completed map:失败=failed gb18030", "甲𠀀 乙:failed", ""},
 
-		{"decorated", "key\n=\"007\"\n'008\n9.0\n\u200b10\n1.05\n", "", "=\"007\" '008 9.0 \u200b10 1.05", `="…"|apostrophe|decimal point|invisible`},
+		{"decorated", "key\n=\"007\"\n'008\n9.0\n\u200b10\n1.05\n", "", "=\"007\" '008 9.0 \u200b10 1.05", "--as-is formula|--as-is decorated|--as-is invisible"},
 		{"decorated, cleaned", "key\n\"=\"\"007\"\"\"\n'008'\n9.00\n\u200b`10\n1.05\n", "clean", "007 008 9 10 1.05", ""},
 		{"decorated list", "1001.0\n", "", "1001.0", "decimal point"},
 		{"decorated JSON", `{"key":1001.0,"status_code":200.0}`, "clean", "1001", ""},
 
 		{"GB18030 in an ignored column", inGB18030(t, "key,note\na,订单\n"), "", "a", ""},
-		{"GB18030 late", inGB18030(t, late+"订单,\n"), "", "", "--encoding gb18030|--encoding gb18030"},
+		{"GB18030 late", inGB18030(t, late+"订单,\n"), "", "", "--encoding gb18030|bad rows"},
 		{"GB18030 late, decoded", inGB18030(t, late+"订单,\n"), "gb18030", "a 订单", ""},
-		{"GB18030 key that is valid UTF-8", inGB18030(t, "key,note\n茅台,\nb,订单\n"), "", "", "line 3: not UTF-8"},
-		{"GB18030 file that is valid UTF-8", inGB18030(t, "key\n学校\n"), "", "ѧУ", "line 2: the text may be GB18030"},
 		{"GB18030 file that is valid UTF-8, decoded", inGB18030(t, "key\n学校\n"), "gb18030", "学校", ""},
-		{"GB18030 cut short", "key\na\n\xd1\n", "gb18030", "", "line 3: not GB18030"},
+		{"GB18030 cut short", "key\na\n\xd1\n", "gb18030", "", "line 3: not valid gb18030|bad rows"},
+		{"GB18030 list, cut short", "a\n\xd1\n", "list gb18030", "", "line 2: not valid gb18030|bad rows"},
 		{"GB18030 list", inGB18030(t, "订单\n"), "list gb18030", "订单", ""},
 		{"UTF-8 that resembles GB18030", "key\nда\n", "utf-8", "да", ""},
 		{"UTF-8 with accents", "key\ncafé\nMüller\n", "", "café Müller", ""},

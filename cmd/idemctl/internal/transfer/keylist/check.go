@@ -1,0 +1,111 @@
+package keylist
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/doubt"
+)
+
+// maxListed is how many bad rows are reported individually.
+const maxListed = 20
+
+// maxBad ends the check of input that is probably something else.
+const maxBad = 1000
+
+// Check reads the whole file, and calls progress for each row. If the order of its dates is known
+// only then, it reads the same bytes once more from again. After an error only Messages is valid.
+func Check(from io.Reader, again io.ReaderAt, o Options, progress func(rows int) error) (*File, error) {
+	c := newChecker(o, progress)
+	err := c.scan(from)
+	if order := c.orders.Only(); err == nil && c.ambiguous != nil && order != "" {
+		o.DateOrder = order
+		c = newChecker(o, progress)
+		err = c.scan(io.NewSectionReader(again, 0, math.MaxInt64))
+		c.layout += "; the dates are in the order " + order
+	}
+	if err == nil || c.bad == maxBad {
+		c.doubtFile()
+	}
+	if err == nil {
+		err = c.finish()
+	}
+	var doubts *doubt.Error
+	if !errors.As(c.report.Err(), &doubts) {
+		return &c.file, err
+	}
+	if err == nil {
+		return &c.file, doubts
+	}
+	// The doubts come first, because they may be why rows are bad.
+	c.file.Messages = slices.Concat(doubts.Messages, c.file.Messages)
+	return &c.file, err
+}
+
+// checker is the pass that judges a file.
+type checker struct {
+	parser
+
+	file      File
+	progress  func(rows int) error
+	index     keyIndex
+	rows, bad int
+}
+
+func newChecker(o Options, progress func(rows int) error) *checker {
+	return &checker{parser: parser{Options: o}, file: File{options: o}, progress: progress}
+}
+
+func (c *checker) scan(from io.Reader) (err error) {
+	c.file.sum, err = c.read(from, func(rec idem.Record, problem error) error {
+		if c.rows++; problem != nil {
+			c.reject("line %d: %.400v", c.line, problem)
+		} else {
+			c.index.add(&rec, c.line)
+		}
+		if c.bad == maxBad {
+			return fmt.Errorf("stopped after %d bad rows", c.bad)
+		}
+		return c.progress(c.rows)
+	})
+	return err
+}
+
+// reject counts a bad row, and lists it if it is among the first.
+func (c *checker) reject(format string, args ...any) {
+	if c.bad++; c.bad <= maxListed {
+		c.file.Messages = append(c.file.Messages, fmt.Sprintf(format, args...))
+	}
+}
+
+// finish completes the File after all its rows were read.
+func (c *checker) finish() error {
+	if c.ambiguous != nil {
+		return c.ambiguous
+	}
+	f := &c.file
+	f.duplicates = c.index.duplicates()
+	for _, d := range f.duplicates {
+		if d.differs {
+			c.reject("line %d: duplicate of the key in line %d with a different status, body or expiry: "+
+				"remove one of them", d.line, d.first)
+		}
+	}
+	switch {
+	case c.bad > 0:
+		return fmt.Errorf("bad rows: %d of %d", c.bad, c.rows)
+	case c.rows == 0 && c.skipped > 0:
+		return errors.New("--map-status skips every row")
+	case c.rows == 0:
+		return errors.New("the file contains no keys")
+	}
+	f.Layout, f.Keys, f.hasTwins = c.layout, c.rows-len(f.duplicates), c.twin.Line > 0
+	if c.skipped > 0 {
+		f.Layout += fmt.Sprintf("; --map-status skips %d of %d rows", c.skipped, c.rows+c.skipped)
+	}
+	return nil
+}
