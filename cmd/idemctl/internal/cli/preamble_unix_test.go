@@ -81,7 +81,7 @@ func TestLateLinesDoNotChangeAnAcceptedFile(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ text, line, want string }{
 		{"Order\n" + preamble(24) + "order;item\n", "each --format csv --key {order} --file FILE -- echo {order}", "echo Note\n"},
-		{preamble(24) + statement, "each --file FILE -- echo {item}", "A2,lamp,7"},
+		{preamble(24) + statement, "each -I {} --file FILE -- echo {item}", "A2,lamp,7"},
 		{preamble(24) + "id\nA1\n", "import FILE -o json", `"records":3,`},
 	} {
 		code, stdout, stderr := dryRun(t, c.text, c.line)

@@ -96,6 +96,16 @@ func (l *ledger) holder(ctx context.Context, id string) (*idem.Record, error) {
 	return nil, err
 }
 
+// holderWhileOpen is holder for the reader of a pipe, which may outlast the ledger and the store.
+func (l *ledger) holderWhileOpen(id string) (*idem.Record, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.ctx.Err(); err != nil {
+		return nil, err
+	}
+	return l.holder(l.ctx, id)
+}
+
 // scanHolders visits the records of the scope that keep their items from running. visit must not retain its argument.
 func (l *ledger) scanHolders(ctx context.Context, visit func(*idem.Record) error) (err error) {
 	var rec idem.Record

@@ -14,8 +14,7 @@ func TestListExpandsInputs(t *testing.T) {
 	var f eachFlags
 	f.format, f.rowKey, f.Inputs = csvFormat, "{id}", []string{"{file.}.pdf", "logo.png"}
 	a := &app.App{In: strings.NewReader("to,unused,id,file\nann,x,1,d/a.txt\n")}
-	unexpected := func(text string) { t.Error(text) }
-	l, err := openList(a, &f, []string{"send", "{to}"}, unexpected, unexpected)
+	l, err := openList(a, &f, []string{"send", "{to}"})
 	require.NoError(t, err)
 	require.Equal(t, "{id}", l.identity())
 	var got []item
@@ -28,6 +27,6 @@ func TestListExpandsInputs(t *testing.T) {
 	require.Equal(t, idem.Parts{{Name: "column file", Data: []byte("d/a.txt")}, {Name: "column to", Data: []byte("ann")}}, got[0].columns)
 
 	f.Inputs = []string{"{#}.pdf"}
-	_, err = openList(a, &f, []string{"send", "{to}"}, unexpected, unexpected)
+	_, err = openList(a, &f, []string{"send", "{to}"})
 	require.ErrorContains(t, err, "order of the items")
 }

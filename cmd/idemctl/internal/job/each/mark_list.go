@@ -58,9 +58,13 @@ var errLongPipe = errors.New("the piped list takes more than 1 GiB of temporary 
 
 func (l *markList) fill(ctx context.Context, from *list) error {
 	for it, err := range from.itemsOf(from.from) {
-		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+		if err := from.review.err(cmp.Or(err, context.Cause(ctx))); err != nil {
 			return err
 		}
+		if err := from.review.hold(it); err != nil {
+			return err
+		}
+		it.suspicion = nil
 		if err := l.add(it); err != nil {
 			return err
 		}

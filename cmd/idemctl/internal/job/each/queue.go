@@ -37,7 +37,7 @@ func (b *batch) readAhead(signalled context.Context) *itemQueue {
 	go func() {
 		defer close(q.items)
 		var n int64
-		for it, err := range l.itemsOf(l.from) {
+		for it, err := range b.judged() {
 			if err != nil {
 				q.err = b.reject(signalled, err)
 				q.size.Store(nil)

@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/doubt"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
 	"github.com/idembolt/idem/internal/platform/tempfile"
 )
 
@@ -46,6 +48,9 @@ func (it item) size() int {
 	}
 	for _, column := range it.columns {
 		n += len(column.Name) + len(column.Data)
+	}
+	if it.suspicion != nil {
+		n += 2 * itemOverhead * (1 + len(it.suspicion.Doubts))
 	}
 	return n
 }
@@ -148,6 +153,20 @@ func appendItem(b []byte, it item) []byte {
 	for _, column := range it.columns {
 		b = appendText(appendText(b, column.Name), column.Data)
 	}
+	return appendSuspicion(b, it.suspicion)
+}
+
+func appendSuspicion(b []byte, s *items.Suspicion) []byte {
+	if s == nil {
+		return binary.AppendUvarint(b, 0)
+	}
+	b = binary.AppendUvarint(binary.AppendUvarint(b, 1), uint64(s.Line))
+	b = appendText(appendText(b, s.CleanID), s.UTF8Key)
+	b = binary.AppendUvarint(b, uint64(len(s.Doubts)))
+	for _, d := range s.Doubts {
+		b = appendText(binary.AppendUvarint(b, uint64(d.Line)), string(d.Kind))
+		b = appendText(appendText(appendText(b, d.Cause), d.Fix), d.Key)
+	}
 	return b
 }
 
@@ -169,7 +188,22 @@ func (r *itemReader) item() (item, error) {
 	for range r.number() {
 		it.columns = append(it.columns, idem.Part{Name: string(r.text()), Data: r.text()})
 	}
+	it.suspicion = r.suspicion()
 	return it, r.err
+}
+
+func (r *itemReader) suspicion() *items.Suspicion {
+	if r.number() == 0 {
+		return nil
+	}
+	s := &items.Suspicion{Line: int(r.number()), CleanID: string(r.text()), UTF8Key: string(r.text())}
+	for range r.number() {
+		s.Doubts = append(s.Doubts, doubt.Doubt{
+			Line: int(r.number()), Kind: doubt.Kind(r.text()),
+			Cause: string(r.text()), Fix: string(r.text()), Key: string(r.text()),
+		})
+	}
+	return s
 }
 
 func (r *itemReader) number() (n uint64) {

@@ -14,7 +14,7 @@ func collect(r io.Reader, null bool) (list []string, err error) {
 		if err != nil {
 			return list, err
 		}
-		list = append(list, item)
+		list = append(list, item.Text)
 	}
 	return list, nil
 }

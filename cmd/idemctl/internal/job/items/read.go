@@ -24,14 +24,20 @@ func invalidList(input *sheet.Sniffer, problem error) error {
 	return fmt.Errorf("%w: %w", ErrInvalid, cmp.Or(input.WorkbookError(), problem))
 }
 
+// Line is an item of a list.
+type Line struct {
+	Text   string
+	Number int // from 1; blank lines count
+}
+
 // Read yields the items of a list as they arrive: its lines that are not blank, without line ending and byte order mark, or
 // with null its NUL-separated strings, verbatim. An error ends the sequence.
-func Read(r io.Reader, null bool) iter.Seq2[string, error] {
+func Read(r io.Reader, null bool) iter.Seq2[Line, error] {
 	separator, unit, parse := byte('\n'), "line", parseLine
 	if null {
 		separator, unit, parse = 0, "item", parseNull
 	}
-	return func(yield func(string, error) bool) {
+	return func(yield func(Line, error) bool) {
 		sniffer := &sheet.Sniffer{From: r}
 		in := bufio.NewReaderSize(sniffer, maxItem)
 		for n := 1; ; n++ {
@@ -42,12 +48,12 @@ func Read(r io.Reader, null bool) iter.Seq2[string, error] {
 			}
 			switch {
 			case problem != "":
-				yield("", invalidList(sniffer, fmt.Errorf("%s %d %s", unit, n, problem)))
+				yield(Line{}, invalidList(sniffer, fmt.Errorf("%s %d %s", unit, n, problem)))
 				return
 			case err != nil && !errors.Is(err, io.EOF): // the item may be incomplete
-				yield("", fmt.Errorf("read the list: %w", err))
+				yield(Line{}, fmt.Errorf("read the list: %w", err))
 				return
-			case item != "" && !yield(item, nil), err != nil:
+			case item != "" && !yield(Line{Text: item, Number: n}, nil), err != nil:
 				return
 			}
 		}

@@ -26,8 +26,8 @@ func FuzzRead(f *testing.F) {
 					require.ErrorIs(t, err, ErrInvalid)
 					return all, false
 				}
-				require.NotContains(t, item, "\x00")
-				all = append(all, item)
+				require.NotContains(t, item.Text, "\x00")
+				all = append(all, item.Text)
 			}
 			return all, true
 		}

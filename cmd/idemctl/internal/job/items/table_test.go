@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/doubt"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/placeholder"
 )
 
@@ -28,7 +29,7 @@ func newTable(t *testing.T, json bool, key string, command ...string) (*Table, p
 func commands(t *testing.T, text, key string, command ...string) (got []string, err error) {
 	t.Helper()
 	table, template := newTable(t, strings.IndexAny(text, "{[") == 0, key, command...)
-	for row, err := range Distinct(table.Rows(strings.NewReader(text))) {
+	for row, err := range table.Examine(strings.NewReader(text), &doubt.Report{}) {
 		if err != nil {
 			return got, err
 		}
