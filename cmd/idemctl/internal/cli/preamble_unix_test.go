@@ -36,7 +36,6 @@ func dryRun(t *testing.T, text, line string) (code int, stdout, stderr string) {
 
 func TestEachAndImportFindTheSameHeader(t *testing.T) {
 	t.Parallel()
-	const skipped = "the lines above this header were skipped"
 	for _, command := range []struct {
 		name, line, twoRows string
 		rejection           int
@@ -44,14 +43,14 @@ func TestEachAndImportFindTheSameHeader(t *testing.T) {
 		{"each", "each -q --format csv --key {order} --file FILE -- echo {item}", "echo book\necho lamp\n", app.ExitUsage},
 		{"import", "import FILE -q -o json --column key=order,body=item", `"records":2,`, app.ExitFailure},
 	} {
-		for _, c := range []struct{ name, text, warning, problem string }{
+		for _, c := range []struct{ name, text, problem string }{
 			{name: "line 20", text: preamble(19) + statement},
-			{name: "line 21", text: preamble(20) + statement, warning: "line 21: " + skipped},
-			{name: "line 100", text: preamble(99) + statement, warning: "line 100: " + skipped},
+			{name: "line 21", text: preamble(20) + statement},
+			{name: "line 100", text: preamble(99) + statement},
 			{name: "line 101", text: preamble(100) + statement, problem: "below line 100, remove the lines above it"},
-			{name: "semicolons", text: preamble(24) + strings.ReplaceAll(statement, ",", ";"), warning: skipped},
-			{name: "title like the key", text: "Order,,\n" + preamble(24) + statement, warning: "line 26: " + skipped},
-			{name: "short row above", text: "A0\n" + preamble(24) + statement, warning: skipped},
+			{name: "semicolons", text: preamble(24) + strings.ReplaceAll(statement, ",", ";")},
+			{name: "title like the key", text: "Order,,\n" + preamble(24) + statement},
+			{name: "short row above", text: "A0\n" + preamble(24) + statement},
 			{name: "early row above", text: "A0,pen,1\n" + preamble(24) + statement, problem: "line 1, which looks like a row"},
 			{name: "late row above", text: preamble(24) + "A0,pen,1\n" + statement, problem: "line 25, which looks like a row"},
 			{name: "another table above", text: "order,amount\nA0,1\n" + statement, problem: "line 1, which looks like a row"},
@@ -67,11 +66,7 @@ func TestEachAndImportFindTheSameHeader(t *testing.T) {
 				}
 				require.Zero(t, code, stderr)
 				require.Contains(t, stdout, command.twoRows)
-				if c.warning == "" {
-					require.Empty(t, stderr)
-				} else {
-					require.Equal(t, 1, strings.Count(stderr, c.warning), stderr)
-				}
+				require.Empty(t, stderr)
 			})
 		}
 	}
@@ -108,9 +103,10 @@ func TestEachAndImportReportATitleTakenForTheHeader(t *testing.T) {
 			{name: "three headers", text: "order,a\nOrder,b\nORDER,c\n", second: 2},
 			{name: "control character", text: "order\x1b,a\nOrder,b\n", second: 2},
 			{name: "line 100", text: "order,a" + strings.Repeat("\n", 99) + "Order,b\n", second: 100},
-			{name: "line 101", text: "order,a" + strings.Repeat("\n", 100) + "Order,b\n"},
+			{name: "line 101", text: "order,a" + strings.Repeat("\n", 100) + "Order,b\n", second: 101},
 			{name: "short title", text: "order\n" + statement, second: 2, wrongLength: true},
 			{name: "long title", text: "a,b,c,order\n\n" + statement, second: 3, wrongLength: true},
+			{name: "another order", text: "order,amount\n1,5\namount,order\n7,2\n", second: 3},
 			{name: "years as names", text: "order\norder,2025\nA1,5\n", wrongLength: true},
 			{name: "name as a value", text: "order,type\nfirst,order\n"},
 			{name: "id after a gap", text: "order,type\n\nA1,order\n\na@b,order\n"},
@@ -121,8 +117,8 @@ func TestEachAndImportReportATitleTakenForTheHeader(t *testing.T) {
 			t.Run(strings.Fields(line)[0]+"/"+c.name, func(t *testing.T) {
 				code, _, stderr := dryRun(t, c.text, line)
 				require.NotContains(t, stderr, "\x1b")
-				require.Equal(t, c.wrongLength, code != 0, stderr)
-				if c.wrongLength {
+				require.Equal(t, c.wrongLength || c.second > 0, code != 0, stderr)
+				if c.wrongLength && c.second == 0 {
 					require.Equal(t, 1, strings.Count(stderr, "if line 1 "+advice), stderr)
 				}
 				if c.second == 0 {
@@ -130,7 +126,7 @@ func TestEachAndImportReportATitleTakenForTheHeader(t *testing.T) {
 					return
 				}
 				require.Equal(t, 1, strings.Count(stderr, warning), stderr)
-				require.Regexp(t, fmt.Sprintf("^idemctl: line %d %s.* line 1 ", c.second, warning), stderr)
+				require.Regexp(t, fmt.Sprintf("^idemctl: .*line %d: the row %s.* line 1\\b", c.second, warning), stderr)
 			})
 		}
 	}
