@@ -1,8 +1,8 @@
 //go:build linux
 
 // Package manual_test executes the "Start here" pages of the manual, the guides, Deploying, and the
-// references of jobs and the library, each in a new directory. Package pages has the rules for their
-// fenced blocks.
+// references of jobs, files and the library, each in a new directory. Package pages has the rules
+// for their fenced blocks.
 //
 // The quick start begins in a copy of the working tree and installs idemctl. The other pages have idemctl in PATH, and those with
 // Go files begin in a module "hello" that requires idem. A free port replaces 8080.
@@ -45,7 +45,7 @@ func TestPages(t *testing.T) {
 	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })
 	t.Run("merge into another store", func(t *testing.T) { testMergeIntoAnotherStore(t, root, built) })
 	t.Run("forwarding events", func(t *testing.T) { testForwarding(t, root, built) })
-	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
+	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "files", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := "docs/" + name + ".md"
