@@ -36,6 +36,8 @@ func TestDoubtfulRows(t *testing.T) {
 		{"objects as a list", `{"n":1}`, "list", `{"n":1}`, ""},
 		{"objects with an id as a list", `{"orderId":1}`, "list", `{"orderId":1}`, "an id field|--column key=NAME"},
 		{"row above the header", "a,1\nkey,n\nb,2\n", "", "", "line 1, which looks like a row"},
+		{"row taken for the header", "code,n\nCA,1\nID,2\nNY,3\n", "", "", "--column key=NAME"},
+		{"row taken for the header, chosen", "code,n\nCA,1\nID,2\nNY,3\n", "column:key=code", "CA ID NY", ""},
 		{"shifted row", "name,key,note\nAda,a,\nHopper, Grace,b,\n", "", "a Grace", "line 3: |--as-is shifted"},
 		{"two columns like a status", "key,billing_state,pay_status\na,CA,ok\nb,NY,failed\n", "", "a b", `"billing_state" or "pay_status"|(also line 3)`},
 		{"separators", "null\nSmith, David\na;b|c\nhttp://h/?f=name,id\n", "list", "null Smith, David a;b|c http://h/?f=name,id", ""},
