@@ -28,3 +28,20 @@ func TestRejectedEachRenewsItsScope(t *testing.T) {
 		})
 	}
 }
+
+func TestDoubtfulListRenewsItsScope(t *testing.T) {
+	for name, c := range map[string]struct{ healthy, doubtful, flags string }{
+		"value": {"a", "#N/A", ""},
+		"table": {"v a", "v Total", "--format csv --key {v}"},
+	} {
+		forFileAndPipe(t, name, func(t *testing.T, m mailer) {
+			require.Zero(t, m.each(c.healthy, c.flags).code)
+			for range 4 {
+				m.now = m.now.Add(300 * fullDay)
+				require.Contains(t, m.each(c.doubtful, c.flags).err, "--as-is")
+			}
+			require.Zero(t, m.each(c.healthy, c.flags).code)
+			require.Equal(t, []string{"a"}, m.sent())
+		})
+	}
+}
