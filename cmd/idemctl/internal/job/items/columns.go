@@ -150,6 +150,9 @@ func IsText(part idem.Part) bool {
 
 // packParts sorts parts and drops repeated ones. Those beyond the limit share the last part.
 func packParts(parts idem.Parts) idem.Parts {
+	if len(parts) <= 1 {
+		return parts
+	}
 	slices.SortStableFunc(parts, func(a, b idem.Part) int { return strings.Compare(a.Name, b.Name) })
 	parts = slices.CompactFunc(parts, func(a, b idem.Part) bool { return a.Name == b.Name })
 	if len(parts) <= maxColumnParts {

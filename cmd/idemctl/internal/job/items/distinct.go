@@ -35,7 +35,7 @@ func (h *rowHash) add(next uint64) {
 // values end the rows with an error, because no single command could stand for both.
 func distinct(rows iter.Seq2[Row, error], report *doubt.Report) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		seen := make([][]firstRow, 4096) // sorted by key; a map takes twice the memory
+		seen := make([][]firstRow, 1<<shardBits) // sorted by key; a map takes twice the memory
 		for row, err := range rows {
 			var used rowHash
 			for _, part := range row.Used {
