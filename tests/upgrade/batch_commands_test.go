@@ -54,7 +54,11 @@ var oddItems = "plain\ndir/a b.txt\né\xff\ntab\t\nx#sha256:y\n" + strings.Repea
 
 func (c idemctl) each(r *stored.Run) {
 	each := func(items, script string) {
-		c.observe(r, items, "each", "--scope", "batch", "--", "sh", "-c", script, "{}")
+		args := []string{"--scope", "batch", "--", "sh", "-c", script, "{}"}
+		if r.Writing { // an item that ends with a tab needs no flag once it is done
+			args = append([]string{"--as-is", "space"}, args...)
+		}
+		c.observe(r, items, "each", args...)
 	}
 	const script = `echo $EFFECT $IDEM_ATTEMPT; case $0 in failed) exit 3;; killed) kill -9 $$;; esac`
 	if !r.Writing {
@@ -75,7 +79,7 @@ func (c idemctl) importKeys(r *stored.Run, rows string, flags ...string) {
 
 func (c idemctl) importedList(r *stored.Run) {
 	items := strings.ReplaceAll(oddItems, "\xff", "") // a list is UTF-8
-	c.importKeys(r, items, "--scope", "listed", "--format", "list")
+	c.importKeys(r, items, "--scope", "listed", "--format", "list", "--as-is", "space")
 	c.observe(r, items, "each", "--scope", "listed", "--", "sh", "-c", "echo $EFFECT")
 }
 
