@@ -26,7 +26,7 @@ type bulkCommand struct {
 }
 
 var bulkCommands = []bulkCommand{
-	{name: "import of a key list", line: "import list --scope s", imports: true},
+	{name: "import of a key list", line: "import list --scope s --retention 30d", imports: true},
 	{name: "import of an export", line: "import export --other-secret", imports: true},
 	{name: "purge", line: "purge --scope s --yes"},
 	{name: "extend", line: "extend --scope s --retention 90d --yes"},
@@ -46,13 +46,13 @@ func newBulkSource(t *testing.T, keys int, outputs ...int) bulkSource {
 	for i := range uint64(keys) {
 		list = fmt.Appendf(list, "key-%032x\n", i*0x9e3779b97f4a7c15)
 	}
-	s.importKeys(string(list), "--scope", "s")
+	s.importKeys(string(list), "--scope", "s", "--retention", "30d")
 	for _, size := range outputs {
 		list = fmt.Appendln(list, size)
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "list"), list, 0o600))
 	if len(outputs) > 0 { // otherwise the export has only the items, so that its counts are theirs
-		s.exits(0, strings.Fields(fmt.Sprintf(bulkEach, ""))...)
+		s.exits(0, strings.Fields(fmt.Sprintf(bulkEach, "--retention 30d"))...)
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "export"), []byte(s.exits(0, "export")), 0o600))
 	s.exits(0, "compact") // so that changes need more space
@@ -68,7 +68,7 @@ func (b bulkSource) shopFor(t *testing.T, c bulkCommand) *shop {
 	if c.imports {
 		require.NoError(t, os.Remove(path))
 	} else { // a full disk would reject the record of the batch's command
-		s.exits(0, strings.Fields(fmt.Sprintf(bulkEach, ""))...)
+		s.exits(0, strings.Fields(fmt.Sprintf(bulkEach, "--retention 30d"))...)
 	}
 	s.exits(0, "run", "--key", "first", "--", "true")
 	return s
