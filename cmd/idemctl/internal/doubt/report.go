@@ -64,7 +64,7 @@ func (r *Report) Err() error {
 
 func (r *Report) advise(f finding) string {
 	fix, accept := f.first.Fix, fmt.Sprintf("pass --as-is %s to accept it", f.first.Kind)
-	protects := r.done.Key != "" && f.first.Kind.OfValue()
+	protects := r.done.Key != "" && (f.first.Kind.OfValue() || f.first.Key != "")
 	if protects {
 		fix = fmt.Sprintf("correct only these lines, because line %d is done under the key %.60q, "+
 			"and cleaning that key would run it again", r.done.Line, r.done.Key)

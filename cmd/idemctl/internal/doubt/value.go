@@ -28,7 +28,7 @@ var longNumber = sync.OnceValue(func() *regexp.Regexp {
 
 // OfKey returns the doubts about a key, or about one of its cells. They include those of OfCell.
 func OfKey(line int, key string) []Doubt {
-	core := trim(key)
+	core := AsIs(nil).Trim(key)
 	doubts := OfCell(line, core)
 	if len(core) < len(key) {
 		before, after, _ := strings.Cut(key, core)
@@ -48,16 +48,22 @@ func OfKey(line int, key string) []Doubt {
 }
 
 // Clean returns a key without the white space, the invisible characters and the formula around it.
-func Clean(key string) string {
-	key = trim(key)
-	if isFormula(key) {
-		return trim(key[len(`="`) : len(key)-1])
+func Clean(key string) string { return AsIs(nil).Clean(key) }
+
+// Clean is like the function Clean, but keeps the accepted kinds.
+func (a AsIs) Clean(key string) string {
+	key = a.Trim(key)
+	if isFormula(key) && !a.Has(Formula) {
+		return a.Trim(key[len(`="`) : len(key)-1])
 	}
 	return key
 }
 
-func trim(key string) string {
-	return strings.TrimFunc(key, func(r rune) bool { return unicode.IsSpace(r) || isInvisible(r) })
+// Trim removes the white space and the invisible characters around a key, unless they are accepted.
+func (a AsIs) Trim(key string) string {
+	return strings.TrimFunc(key, func(r rune) bool {
+		return unicode.IsSpace(r) && !a.Has(Space) || isInvisible(r) && !a.Has(Invisible)
+	})
 }
 
 func isFormula(text string) bool {

@@ -5,12 +5,18 @@ import (
 	"unicode"
 )
 
+// Two of the descriptions that Undecorate returns.
+const (
+	DecorationInvisible = "an invisible character"
+	DecorationFormula   = `the form ="…"`
+)
+
 // Undecorate removes what spreadsheets and statements add to a value, and describes the outermost addition, or returns "" for none.
 func Undecorate(cell string) (plain, decoration string) {
 	invisible := func(r rune) bool { return r > unicode.MaxASCII && unicode.Is(unicode.Cf, r) }
 	if plain = strings.TrimFunc(cell, invisible); plain != cell {
 		plain, _ = Undecorate(plain)
-		return plain, "an invisible character"
+		return plain, DecorationInvisible
 	}
 	if text, found := strings.CutPrefix(cell, "`"); found {
 		return text, "a leading backtick"
@@ -19,7 +25,7 @@ func Undecorate(cell string) (plain, decoration string) {
 		return strings.TrimSuffix(text, "'"), "a leading apostrophe"
 	}
 	if text, found := strings.CutPrefix(cell, `="`); found && strings.HasSuffix(text, `"`) {
-		return strings.TrimSuffix(text, `"`), `the form ="…"`
+		return strings.TrimSuffix(text, `"`), DecorationFormula
 	}
 	if whole, zeros, _ := strings.Cut(cell, "."); zeros != "" && strings.Trim(zeros, "0") == "" && IsDigits(strings.TrimPrefix(whole, "-")) {
 		return whole, "a decimal point"

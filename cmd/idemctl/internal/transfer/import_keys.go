@@ -3,6 +3,7 @@ package transfer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"math"
 	"regexp"
@@ -110,9 +111,28 @@ func (k *keyFlags) check(extendHint string) (err error) {
 	return nil
 }
 
+// storedStates implements keylist.Lookup.
+func (c *importCommand) storedStates(ctx context.Context, keys []idem.Key) (states []idem.State, err error) {
+	err = c.Use(ctx, app.Write, func(s app.Store) (err error) {
+		states, err = app.AtOnce(ctx, keys, func(key idem.Key) (idem.State, error) {
+			rec, err := s.Get(ctx, key)
+			if errors.Is(err, idem.ErrNotFound) || err == nil && rec.Expired(c.keys.Now) {
+				return 0, nil
+			}
+			return rec.State, err
+		})
+		return err
+	})
+	if errors.Is(err, app.ErrNoStore) {
+		return make([]idem.State, len(keys)), nil
+	}
+	return states, err
+}
+
 // readKeys checks a whole file of keys and reports how it was read.
 func (c *importCommand) readKeys(ctx context.Context, name string) (*importSource, error) {
 	var keys *keylist.File
+	c.keys.Stored = func(keys []idem.Key) ([]idem.State, error) { return c.storedStates(ctx, keys) }
 	f, err := c.openRereadable(ctx, name, func(r io.Reader, again io.ReaderAt) (err error) {
 		shown := app.NewProgress(c.App, "checked", 0, render.Count)
 		sniffer := &sheet.Sniffer{From: r}

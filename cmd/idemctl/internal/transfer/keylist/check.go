@@ -17,16 +17,14 @@ const maxListed = 20
 // maxBad ends the check of input that is probably something else.
 const maxBad = 1000
 
-// Check reads the whole file, and calls progress for each row. If the order of its dates is known
-// only then, it reads the same bytes once more from again. After an error only Messages is valid.
+// Check reads the whole file, and calls progress for each row. It reads the same bytes once more
+// from again if the order of the dates is known only then, or if stored keys may excuse doubts.
+// After an error only Messages is valid.
 func Check(from io.Reader, again io.ReaderAt, o Options, progress func(rows int) error) (*File, error) {
 	c := newChecker(o, progress)
 	err := c.scan(from)
-	if order := c.orders.Only(); err == nil && c.ambiguous != nil && order != "" {
-		o.DateOrder = order
-		c = newChecker(o, progress)
-		err = c.scan(io.NewSectionReader(again, 0, math.MaxInt64))
-		c.layout += "; the dates are in the order " + order
+	if err == nil {
+		c, err = c.rescan(again)
 	}
 	if err == nil || c.bad == maxBad {
 		c.doubtFile()
@@ -54,6 +52,31 @@ type checker struct {
 	progress  func(rows int) error
 	index     keyIndex
 	rows, bad int
+
+	needsLookup bool   // a value has a doubt that is not accepted
+	lookup      Lookup // nil in the first pass, because the writer of a pipe may hold the store
+	held        suspects
+}
+
+// rescan returns the checker of a second pass, or c if the file needs none.
+func (c *checker) rescan(again io.ReaderAt) (*checker, error) {
+	o, order := c.file.options, c.orders.Only()
+	reorders := c.ambiguous != nil && order != ""
+	if reorders {
+		o.DateOrder = order
+	} else if !c.needsLookup || o.Stored == nil {
+		return c, nil
+	}
+	next := newChecker(o, c.progress)
+	next.lookup = o.Stored
+	err := next.scan(io.NewSectionReader(again, 0, math.MaxInt64))
+	if err == nil {
+		err = next.judgeHeld()
+	}
+	if reorders {
+		next.layout += "; the dates are in the order " + order
+	}
+	return next, err
 }
 
 func newChecker(o Options, progress func(rows int) error) *checker {
@@ -63,9 +86,13 @@ func newChecker(o Options, progress func(rows int) error) *checker {
 func (c *checker) scan(from io.Reader) (err error) {
 	c.file.sum, err = c.read(from, func(rec idem.Record, problem error) error {
 		if c.rows++; problem != nil {
+			c.report.Add(c.suspicion...)
 			c.reject("line %d: %.400v", c.line, problem)
 		} else {
 			c.index.add(&rec, c.line)
+			if err := c.hold(rec.Key); err != nil {
+				return err
+			}
 		}
 		if c.bad == maxBad {
 			return fmt.Errorf("stopped after %d bad rows", c.bad)

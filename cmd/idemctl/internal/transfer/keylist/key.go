@@ -16,12 +16,24 @@ const cleanKeysFix = "pass --clean-keys if callers send the plain value"
 var uuid = lazyRegexp(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
 // cleaned returns a field that becomes part of the key. It changes it only on request, since
-// callers may send it that way.
+// callers may send it that way, and it keeps what Options.AsIs accepts.
 func (p *parser) cleaned(text string) string {
-	if p.CleanKeys {
-		return doubt.Clean(plain(text))
+	if !p.CleanKeys {
+		return text
 	}
-	return text
+	text = p.AsIs.Trim(text)
+	bare, decoration := sheet.Undecorate(text)
+	kind := doubtDecorated
+	switch decoration {
+	case sheet.DecorationInvisible:
+		kind = doubt.Invisible
+	case sheet.DecorationFormula:
+		kind = doubt.Formula
+	}
+	if !p.AsIs.Has(kind) {
+		text = bare
+	}
+	return p.AsIs.Clean(text)
 }
 
 // keyOf derives the key from its cleaned fields.
@@ -56,8 +68,11 @@ func (p *parser) setKey(rec *idem.Record, v *values) error {
 		p.report.Add(doubt.OfTotal(p.line, id)...)
 	}
 	if isUpperUUID(rec.Key.ID) {
-		p.raise(doubtUUID, "the UUID has capitals, so a route that requires UUIDs would run it again",
-			"pass --lower-uuids for such a route only")
+		p.suspect(doubt.Doubt{
+			Kind: doubtUUID, Line: p.line, Key: id,
+			Cause: "the UUID has capitals, so a route that requires UUIDs would run it again",
+			Fix:   "pass --lower-uuids for such a route only",
+		})
 	}
 	p.findTwin(rec.Key, v)
 	return nil
@@ -92,11 +107,13 @@ func (p *parser) checkKey(key idem.Key) error {
 func (p *parser) doubtSpelling(field int, text string) {
 	found := doubt.OfKey(p.line, text)
 	for _, d := range found {
-		if d.Kind == doubt.Invisible || d.Kind == doubt.Space || d.Kind == doubt.Formula {
+		cleanable := d.Kind == doubt.Invisible || d.Kind == doubt.Space || d.Kind == doubt.Formula
+		if cleanable && !p.CleanKeys {
 			d.Fix = cleanKeysFix
 		}
-		p.report.Add(d)
+		p.suspect(d)
 	}
+	key := text
 	if found != nil {
 		text = doubt.Clean(text)
 	}
@@ -104,7 +121,9 @@ func (p *parser) doubtSpelling(field int, text string) {
 	isQuoted := strings.HasPrefix(text, "'") || strings.HasPrefix(text, "`")
 	// A data frame writes 1001 as 1001.0, whereas 9.00 is an amount.
 	if decoration != "" && !p.CleanKeys && (isQuoted || text == whole+".0") {
-		p.raise(doubtDecorated,
-			fmt.Sprintf("the %s %.60q has %s", fieldNames[field], text, decoration), cleanKeysFix)
+		p.suspect(doubt.Doubt{
+			Kind: doubtDecorated, Line: p.line, Key: key, Fix: cleanKeysFix,
+			Cause: fmt.Sprintf("the %s %.60q has %s", fieldNames[field], text, decoration),
+		})
 	}
 }

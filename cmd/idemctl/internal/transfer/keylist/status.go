@@ -96,7 +96,7 @@ func (p *parser) mapStatus(v *values) error {
 	}
 	status, found := p.Statuses[strings.ToLower(value)]
 	if !found && value != "" {
-		p.report.Add(doubt.OfCell(p.line, value)...)
+		p.suspect(doubt.OfCell(p.line, value)...)
 		status, found = p.Statuses[otherStatus]
 	}
 	if status == skipStatus {
