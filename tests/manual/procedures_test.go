@@ -128,18 +128,38 @@ var procedures = map[string]procedure{
 	"reset clock":   {script: "<idemctl reset-clock>"},
 	"full disk":     {script: "<idemctl purge --expired>"},
 	"new machine": {script: `
+		nightly() { idemctl snapshot "$1/nightly.db" && idemctl export "$1/nightly.jsonl"; }
+		nightly .
 		if [ $ROUND = 1 ]; then
 		<idemctl snapshot move.db>
 		rm idem.db* && mkdir home && mv move.db home
 		fi
 		export IDEM_DB=$PWD/idem.db && cd home
-		<idemctl restore move.db>`,
+		<idemctl restore move.db>
+		nightly ..`,
+	},
+	"restore after a job has recreated the store": {script: `
+		nightly() { idemctl snapshot backup.db && idemctl export backup.jsonl; }
+		nightly && rm idem.db*
+		idemctl run --key early -- true
+		nightly # exit status 2
+		idemctl restore backup.db # exit status 2
+		mkdir aside$ROUND && mv idem.db* aside$ROUND
+		idemctl restore backup.db
+		nightly`,
 	},
 	"erase a scope": {script: `
 		idemctl run --scope pay:acme --key k -- true
 		<idemctl purge --scope '*:acme'>
 		<idemctl purge --kind idem.released>
 		! idemctl get pay:acme/k`,
+	},
+	"erase a scope with an interrupted key": {
+		script: `
+			idemctl run --scope pay:acme --key k -- sh -c 'kill -9 $$' || idemctl get pay:acme/k
+			<idemctl purge --scope '*:acme'>
+			idemctl get pay:acme/k # exit status 3`,
+		edits: []string{"--yes", "--yes --state interrupted,retryable"},
 	},
 	"erase a text": {
 		script: `
@@ -153,7 +173,7 @@ var procedures = map[string]procedure{
 		edits:   []string{"idemctl purge", "idemctl purge --yes"},
 		effects: []string{"billing 1", "refund 1", "billing 2", "refund 2"},
 	},
-	"export": {script: "<idemctl export --with-secret>\nmv new.db idem.db"},
+	"export": {script: "<idemctl export all.jsonl>\nmv new.db idem.db"},
 	"merge": {
 		script: `
 			batch() { printf '%s\n' ada '#sha256:' | idemctl each --scope other$ROUND --input effect "$@" -- ./effect {}; }
