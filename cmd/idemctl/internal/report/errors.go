@@ -9,15 +9,18 @@ import (
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
+// exampleColumn names the column that holds one key of a group of errors.
+const exampleColumn = "example"
+
 // errorColumn wraps, because the cause may be anywhere in an error.
 func errorColumn() render.Column { return render.Column{Name: "error", Flex: true, Wrap: true} }
 
 // newErrorTable returns an empty table of errors. If an error can have several rows, only their examples distinguish them, so a narrow
 // terminal keeps that column.
 func newErrorTable(errorsRepeat bool) section {
-	example := render.Column{Name: "example", Spare: 1}
+	example := render.Column{Name: exampleColumn, Spare: 1}
 	if errorsRepeat {
-		example = render.Column{Name: "example", Flex: true}
+		example = render.Column{Name: exampleColumn, Flex: true}
 	}
 	return section{columns: []render.Column{number("count"), {Name: "state"}, errorColumn(), example}}
 }
@@ -50,7 +53,7 @@ func (v view) errors(most int) section {
 
 // errorHint is the command that lists the keys of a group. It may list others too, but none outside the selection.
 func (v view) errorHint(g *summary.ErrorGroup) string {
-	f := v.filter
+	f := v.hintFilter()
 	if f.Error = cmp.Or(f.Error, g.Literal()); f.Error == "" {
 		return v.listHint(v.app, "", g.State, admin.StateRetryable)
 	}

@@ -15,6 +15,7 @@ func reportPage(ctx context.Context, a *app.App, of *subject, name string) error
 	if a.Flags.Output != "" {
 		return app.Usage("--html and --output are mutually exclusive")
 	}
+	of.forPage = true
 	s, err := collect(ctx, a, of, reportTop)
 	if err != nil {
 		return err
@@ -66,7 +67,10 @@ func htmlSection(s section) htmlreport.Section {
 	}
 	for _, row := range s.rows {
 		var cells []htmlreport.Text
-		for _, cell := range row {
+		for i, cell := range row {
+			if c := s.columns[i]; c.Key || c.Name == exampleColumn {
+				cell.Text = maskKey(cell.Text)
+			}
 			cells = append(cells, htmlreport.Text(render.Escape(cell.Text)))
 		}
 		h.Rows = append(h.Rows, cells)

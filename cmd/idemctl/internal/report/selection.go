@@ -22,6 +22,8 @@ type subject struct {
 	linesImplied bool
 	// unmatched keeps the calls of scopes without a selected record. A report omits them, because it may be handed to one tenant.
 	unmatched bool
+	// forPage masks the URLs in keys, because an HTML report is made to be passed on.
+	forPage bool
 }
 
 func (s *subject) addFlags(a *app.App, cmd *cobra.Command) {
@@ -34,7 +36,7 @@ func (s *subject) narrowed() bool { return !s.filter.Empty() }
 
 // listHint is the command that lists the covered records that are in one of the states.
 func (s *subject) listHint(a *app.App, flags string, states ...string) string {
-	f := s.filter
+	f := s.hintFilter()
 	if len(f.States) > 0 {
 		states = slices.DeleteFunc(states, func(state string) bool { return !slices.Contains(f.States, state) })
 	}
@@ -47,7 +49,8 @@ func (s *subject) fullReportHint(a *app.App) string {
 	if s.lastLines && !s.linesImplied {
 		command += "--show-stderr "
 	}
-	return a.Hint(strings.TrimSpace(command + render.Printable(s.filter.String())))
+	f := s.hintFilter()
+	return a.Hint(strings.TrimSpace(command + render.Printable(f.String())))
 }
 
 // ignoredByCalls returns the conditions that the history cannot apply: it counts only by scope and hour.
