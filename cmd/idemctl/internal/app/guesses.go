@@ -52,7 +52,7 @@ func meantFlag(cmd *cobra.Command, guess string) string {
 	case guess == "dry-run" && command == "run":
 		return "idemctl get SCOPE/ID, which shows what the next call does"
 	case guess == "format" && command == "export":
-		return "idemctl ls -o csv --limit 0 for a table; an export is always JSON Lines"
+		return "idemctl ls -o csv for a table; an export is always JSON Lines"
 	case guess == "json" && prints(render.FormatJSON):
 		return "-o json"
 	case guess == "json" && prints(render.FormatJSONL):

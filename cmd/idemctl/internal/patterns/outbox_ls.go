@@ -53,7 +53,7 @@ errors, and the exit code is then 1.`,
 	c.addFlags(cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(&c.parked, "parked", false, "list parked events")
-	flags.Var(app.NewCountFlag("limit", &c.limit, 100), "limit", "list at most `N` events; 0 means all")
+	records.AddLimit(cmd, &c.limit, "events")
 	flags.Uint64Var(&c.after, "after", 0, "start after this event `NUMBER`, to continue a previous listing")
 	flags.BoolVar(&c.payload, "payload", false, "with -o json or jsonl: payloads in base64, and the values of headers")
 	return cmd
@@ -69,6 +69,7 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 	case c.parked && c.after > 0:
 		return app.Usage("--after applies only to waiting events: parked events are ordered by id")
 	}
+	c.limit = records.Limit(c.limit, pr.Term)
 	var now time.Time
 	var parked uint64
 	if err := c.read(ctx, func(s app.Store, o admin.Outboxes) error {
