@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -41,7 +42,7 @@ type page struct {
 	Seen map[string]int `json:"seen"`
 	// Kinds counts them by kind. Those of no kind are under "".
 	Kinds map[string]int `json:"kinds"`
-	// Ignored names the parameters that are unknown or empty, or of which only the first value counts.
+	// Ignored names the parameters that are unknown or empty.
 	Ignored []string `json:"ignored"`
 }
 
@@ -100,9 +101,9 @@ func selectorOf(query string) (s selector.Selector, ignored []string, err error)
 		isCondition := slices.ContainsFunc(s.All(), func(c selector.Condition) bool { return c.Name == name })
 		switch {
 		case slices.Contains([]string{"after", "limit", "expired", "values", "stored", "listed", "packed"}, name):
-		case isCondition && form.Get(name) != "" && len(form[name]) == 1:
+		case isCondition && strings.Join(form[name], "") != "":
 		case isCondition && !slices.Contains([]string{"prefix", "id", "kind", "state"}, name):
-			return s, nil, fmt.Errorf("%s is empty or repeated: give it one value, or omit it", name)
+			return s, nil, fmt.Errorf("%s is empty: give it a value, or omit it", name)
 		default:
 			ignored = append(ignored, name)
 		}

@@ -89,7 +89,7 @@ func TestListRejectsEmptyConditions(t *testing.T) {
 			continue
 		}
 		require.Equal(t, http.StatusBadRequest, status, c.Name)
-		require.Subset(t, answer["error"], map[string]any{"code": "invalid_parameter", "message": c.Name + " is empty or repeated: give it one value, or omit it"})
+		require.Subset(t, answer["error"], map[string]any{"code": "invalid_parameter", "message": c.Name + " is empty: give it a value, or omit it"})
 	}
 	for _, query := range []string{"contains=100%", "scope=a;state=failed", "scope=a&scope=b"} {
 		status, _ := a.call(t, http.MethodGet, "/v1/records?"+query, "")

@@ -38,14 +38,20 @@ func (h *Handler) filterOf(request url.Values) (filter, error) {
 	invalid := func(text string) error {
 		return &problem{status: http.StatusBadRequest, title: "Invalid filter", text: text + "."}
 	}
-	f := filter{After: request.Get("after"), form: url.Values{}}
-	for _, name := range parameters() {
+	form, err := selector.Merge(request)
+	if err != nil {
+		return filter{}, invalid(err.Error())
+	}
+	f := filter{After: request.Get("after"), form: form}
+	for _, name := range figureParameters() {
+		if len(request[name]) > 1 {
+			return f, invalid(name + " " + selector.ErrRepeated.Error())
+		}
 		f.form.Set(name, request.Get(name))
 	}
 	if request.Has("older") { // ignoring it would offer recent records for removal
 		return f, invalid("There is no condition older: use older_than")
 	}
-	var err error
 	if f.Selector, err = selector.Parse(f.form); err != nil {
 		return f, invalid(err.Error())
 	}
@@ -60,8 +66,10 @@ func parameters() (names []string) {
 	for _, c := range new(selector.Selector).All() {
 		names = append(names, c.Name)
 	}
-	return append(names, paramItems, paramShown, paramCause)
+	return append(names, figureParameters()...)
 }
+
+func figureParameters() []string { return []string{paramItems, paramShown, paramCause} }
 
 // lists reports whether a list includes a record that the selector has selected.
 func (f *filter) lists(found *admin.Found) bool {

@@ -179,7 +179,7 @@ func TestTwoQuietYears(t *testing.T) {
 			}
 			if c.unchanged {
 				require.Equal(t, 1, j.runs())
-				require.LessOrEqual(t, writes, 35, "the item every 75 days, and the scope's command every 30")
+				require.LessOrEqual(t, writes, 45, "the item every 75 days, the command every 30, and its mark after 1, 2, 4, ... days")
 			}
 		})
 	}

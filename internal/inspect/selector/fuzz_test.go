@@ -28,7 +28,7 @@ func FuzzSelector(f *testing.F) {
 		form, _ := url.ParseQuery(query) // a server also keeps the valid parameters
 		s, err := Parse(form)
 		if err != nil {
-			require.Regexp(t, `^(scope|match|state|older_than|since|expires_within)\b`, err.Error())
+			require.Regexp(t, `^(scope|prefix|match|id|state|older_than|since|expires_within|error|contains)\b`, err.Error())
 			return
 		}
 		m := s.At(now, 0)
@@ -47,7 +47,7 @@ func FuzzSelector(f *testing.F) {
 		if !selects(m) {
 			return
 		}
-		require.False(t, rec.CreatedAt.After(s.OlderThan.Ago(now)), "older_than")
+		require.False(t, rec.UpdatedAt.After(s.OlderThan.Ago(now)), "older_than")
 		require.False(t, rec.UpdatedAt.Before(s.Since.Ago(now)), "since")
 		require.False(t, !s.ExpiresWithin.IsZero() && rec.ExpiresAt.After(s.ExpiresWithin.Ahead(now)), "expires_within")
 		require.True(t, strings.HasPrefix(keyText, m.Narrow(idem.Query{}).Prefix), "Narrow")

@@ -8,18 +8,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/keyid"
 )
 
 func TestIDSelectsAHashedText(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a", 300)
 	hashed, line := idem.IDFor(long), idem.IDFor("7\r")
-	ids := []string{"7", line, hashed, idem.IDFor(hashed), idem.IDFor(long + "b"), hashed + "@x"}
+	ids := []string{"7", line, hashed, idem.IDFor(hashed), idem.IDFor(long + "b"), hashed + "@x", hashed + "@2026-11@UTC"}
 	for query, want := range map[string][]string{
 		long:       {hashed},
 		long + "c": nil,
-		hashed:     {hashed, hashed + "@x"},
+		hashed:     {hashed, hashed + "@2026-11@UTC"},
 		"7":        {"7"},
 		"7\r":      {"7", line},
 	} {
@@ -28,7 +27,7 @@ func TestIDSelectsAHashedText(t *testing.T) {
 		for _, id := range ids {
 			if m.selectsKey(idem.Key{Scope: "s", ID: id}) {
 				got = append(got, id)
-				require.True(t, keyid.Matches(m.Form().Get("id"), id), "the service omits %q for %q", id, query)
+				require.True(t, matchesID(m.Form().Get("id"), id), "the service omits %q for %q", id, query)
 			}
 		}
 		require.Equal(t, want, got, "%q", query)

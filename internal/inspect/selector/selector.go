@@ -20,9 +20,10 @@ type Selector struct {
 	Scope         string // * stands for any characters of the scope
 	Prefix        string
 	Match         string // a glob for the whole key
-	ID            string // see keyid.Matches and hashedID
+	ID            string // see matchesID and hashedID
 	Kinds, States []string
-	// OlderThan bounds the first claim, Since the last activity, and ExpiresWithin the expiry.
+	// OlderThan bounds the last change and a job's last listing, Since the last activity, and
+	// ExpiresWithin the expiry.
 	OlderThan, Since, ExpiresWithin spelling.Cutoff
 	// Error is text in the recorded error, and Contains is text in the key or the result.
 	Error, Contains string
@@ -50,6 +51,9 @@ func (s *Selector) All() []Condition {
 	}
 }
 
+// IsList reports whether the condition may be repeated, because its values add up.
+func (c Condition) IsList() bool { return c.Name == "kind" || c.Name == "state" }
+
 // Conditions returns the conditions that are set.
 func (s *Selector) Conditions() []Condition {
 	return slices.DeleteFunc(s.All(), func(c Condition) bool { return c.Value == "" })
@@ -59,7 +63,12 @@ func (s *Selector) Conditions() []Condition {
 func (s *Selector) Empty() bool { return len(s.Conditions()) == 0 && len(s.Kinds)+len(s.States) == 0 }
 
 // Parse returns the selector of a URL's query. An empty parameter counts as absent, and a date without a zone is in UTC.
+// Only a list may be repeated.
 func Parse(form url.Values) (Selector, error) {
+	form, err := Merge(form)
+	if err != nil {
+		return Selector{}, err
+	}
 	s := Selector{
 		Scope: form.Get("scope"), Prefix: form.Get("prefix"), Match: form.Get("match"), ID: form.Get("id"),
 		Error: form.Get("error"), Contains: form.Get("contains"),
@@ -75,7 +84,6 @@ func Parse(form url.Values) (Selector, error) {
 		if text == "" {
 			continue
 		}
-		var err error
 		if *cutoff, err = spelling.ParseCutoff(text, time.UTC); err != nil {
 			return s, fmt.Errorf("%s: %w", name, err)
 		}
@@ -85,6 +93,23 @@ func Parse(form url.Values) (Selector, error) {
 	}
 	return s, s.Validate()
 }
+
+// Merge returns the conditions of a query with one value each. It joins the values of a repeated
+// list, and rejects any other repeated condition.
+func Merge(form url.Values) (url.Values, error) {
+	merged := url.Values{}
+	for _, c := range new(Selector).All() {
+		if len(form[c.Name]) > 1 && !c.IsList() {
+			return nil, fmt.Errorf("%s %w", c.Name, ErrRepeated)
+		}
+		values := slices.DeleteFunc(slices.Clone(form[c.Name]), func(value string) bool { return value == "" })
+		merged.Set(c.Name, strings.Join(values, ","))
+	}
+	return merged, nil
+}
+
+// ErrRepeated follows the name of a condition of which all values but one would be dropped.
+var ErrRepeated = errors.New("is given more than once, but takes one value")
 
 // Kinds returns the kinds in a list, and the list itself, since a kind may contain a comma.
 func Kinds(text string) []string {

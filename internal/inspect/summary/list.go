@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/listed"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
 
@@ -29,6 +30,8 @@ type StoredList struct {
 	Process string `json:"process,omitempty"`
 	// WarnedEmpty reports that a call has warned of the scope's expiry since a list last had items.
 	WarnedEmpty bool `json:"warned_empty,omitempty"`
+	// Listed outlasts the list: it describes all calls that have kept items of the scope.
+	Listed listed.Mark `json:"listed,omitzero"`
 }
 
 // Remaining is the number of items that are known or estimated not to have started. l may be nil.

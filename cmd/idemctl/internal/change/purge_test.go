@@ -138,7 +138,8 @@ func TestPurgeLeavesWhatBecomesOld(t *testing.T) {
 	require.NoError(t, err)
 	for id, age := range map[string]time.Duration{"old": time.Hour, "young": 2 * time.Minute} {
 		rec := testRecord(s, id)
-		rec.CreatedAt = rec.CreatedAt.Add(-age)
+		then := rec.CreatedAt.Add(-age)
+		rec.CreatedAt, rec.StartedAt, rec.UpdatedAt = then, then, then
 		_, err := s.Create(t.Context(), rec)
 		require.NoError(t, err)
 	}

@@ -39,6 +39,7 @@ func newOutboxCommand(a *app.App) *cobra.Command {
 func (c *outboxCommand) addFlags(cmd *cobra.Command) {
 	c.bucket = outbox.DefaultBucket
 	cmd.Flags().Var(app.NewTextFlag("bucket", &c.bucket), "bucket", "`NAME` of the outbox's bucket")
+	records.RejectRepeated(cmd, "bucket")
 	_ = cmd.RegisterFlagCompletionFunc("bucket", c.completeBuckets)
 }
 

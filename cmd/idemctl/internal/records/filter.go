@@ -32,6 +32,19 @@ func (f countedFlag) Set(text string) error {
 	return f.Value.Set(text)
 }
 
+// RejectRepeated makes it an error of usage to repeat a flag that selects what cmd acts on. It sets
+// the command's PreRunE.
+func RejectRepeated(cmd *cobra.Command, name string) {
+	flag, given := cmd.Flags().Lookup(name), 0
+	flag.Value = countedFlag{flag.Value, func() { given++ }}
+	cmd.PreRunE = func(*cobra.Command, []string) error { // not in Set: completion parses flags twice
+		if given > 1 {
+			return app.Usage("--%s %w", name, selector.ErrRepeated)
+		}
+		return nil
+	}
+}
+
 // AddFlags adds every condition. "idemctl help filters" describes them.
 func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 	flags := cmd.Flags()
@@ -39,10 +52,10 @@ func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 	flags.StringVar(&f.Prefix, "prefix", "", "only keys that begin with `PREFIX`")
 	flags.StringVar(&f.Match, "match", "", "only keys that match `GLOB`; * matches anything, slashes too")
 	flags.Var(app.NewTextFlag("id", &f.ID), "id", "only keys with this `ID` in any scope, or with this id_hash from a log line; "+
-		"any @SUFFIX may follow, so ada also selects ada@x.org; a text that idem.IDFor hashes selects its hashed id")
+		"it also selects the periods of a job with this id; a text that idem.IDFor hashes selects its hashed id")
 	app.AddList(cmd, "kind", &f.Kinds, "only records of these `KINDS`: "+strings.Join(KindNames(), ", ")+", or your own")
 	app.AddList(cmd, "state", &f.States, "only these `STATES`: "+strings.Join(selector.States(), ", "), selector.States()...)
-	flags.Var(app.NewCutoffFlag(&f.OlderThan), "older-than", "only records older than this, such as 10m, 30d or 2026-11-30")
+	flags.Var(app.NewCutoffFlag(&f.OlderThan), "older-than", "only records last changed or listed before this, such as 10m, 30d or 2026-11-30")
 	flags.Var(app.NewCutoffFlag(&f.Since), "since", "only records whose last attempt began or ended since this age or date")
 	flags.Var(app.NewCutoffFlag(&f.ExpiresWithin), "expires-within", "only records that expire within this time, or by this date")
 	flags.Var(app.NewTextFlag("error", &f.Error), "error", "only records whose error contains `TEXT`")
@@ -57,8 +70,8 @@ func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("state", cobra.FixedCompletions(selector.States(), cobra.ShellCompDirectiveNoFileComp))
 }
 
-// Validate returns an error of usage for a condition that nothing could fulfil. It warns of a flag that is repeated or whose value
-// makes it no condition.
+// Validate returns an error of usage for a condition that nothing could fulfil. That includes a repeated flag, except a list.
+// It warns of a flag whose value makes it no condition.
 func (f *Filter) Validate(a *app.App) error {
 	if now := time.Now(); f.OlderThan.Ago(now).After(now) {
 		return app.Usage("--older-than %s is in the future and would select every record", f.OlderThan)
@@ -67,12 +80,9 @@ func (f *Filter) Validate(a *app.App) error {
 		return app.Fail(app.ExitUsage, "idemctl help filters", "--%w", err)
 	}
 	for _, c := range f.All() {
-		repeated := f.given[c.Name] > 1 && c.Name != "kind" && c.Name != "state" // lists add up
 		switch {
-		case repeated && slices.Contains([]string{"since", "error", "contains"}, c.Name):
-			return app.Usage("--%s is given more than once, but takes one value", c.Flag())
-		case repeated && c.Value != "":
-			a.Warn("--%s is given more than once, and only the last value counts", c.Flag())
+		case f.given[c.Name] > 1 && !c.IsList():
+			return app.Usage("--%s %w", c.Flag(), selector.ErrRepeated)
 		case c.Value != "" || f.given[c.Name] == 0:
 		case c.Name == "since" || c.Name == "expires_within":
 			return app.Usage("--%s: %v", c.Flag(), selector.ErrZero)

@@ -41,7 +41,7 @@ func (s *Store) Check(t *testing.T, a Access) {
 		if len(want) > 0 {
 			selective++
 		}
-		assert.ElementsMatch(t, want, lines(a.run(t, q, "ls --limit 0 -o name")), "ls %q", q.flags())
+		assert.ElementsMatch(t, want, lines(a.run(t, q, "ls -o name")), "ls %q", q.flags())
 		assert.ElementsMatch(t, want, exported(t, a.run(t, q, "export")), "export %q", q.flags())
 		assert.ElementsMatch(t, want, page.list(t, q), "web UI %q", q.flags())
 		if a.API != nil {
@@ -50,6 +50,7 @@ func (s *Store) Check(t *testing.T, a Access) {
 		s.checkPreviews(t, a, q)
 		s.checkCounts(t, a, q)
 	}
+	s.checkRepeated(t, a, page)
 	require.Greater(t, selective, len(queries)/2, "too few selectors match a record")
 }
 
@@ -152,11 +153,11 @@ type named struct {
 	Key string `json:"key"`
 }
 
-// exported returns the keys of an export, without the chunks that accompany them.
+// exported returns the keys of an export, without the chunks and the records of scopes that accompany them.
 func exported(t *testing.T, export string) (keys []string) {
 	t.Helper()
 	for _, line := range lines(export) {
-		if rec := decode[named](t, line); rec.Key != "" && !strings.Contains(rec.Key, ".chunk/") {
+		if rec := decode[named](t, line); rec.Key != "" && !strings.Contains(rec.Key, ".chunk/") && !strings.HasPrefix(rec.Key, "each.command/") {
 			keys = append(keys, rec.Key)
 		}
 	}
@@ -213,6 +214,11 @@ func (a Access) serveUI(t *testing.T) *browser {
 
 func (b *browser) get(t *testing.T, address string) string {
 	t.Helper()
+	return b.expect(t, http.StatusOK, address)
+}
+
+func (b *browser) expect(t *testing.T, status int, address string) string {
+	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, http.NoBody)
 	require.NoError(t, err)
 	resp, err := b.Do(r)
@@ -220,7 +226,7 @@ func (b *browser) get(t *testing.T, address string) string {
 	defer func() { _ = resp.Body.Close() }()
 	page, err := io.ReadAll(resp.Body)
 	require.NoError(t, err)
-	require.Equal(t, http.StatusOK, resp.StatusCode, "%s: %s", address, page)
+	require.Equal(t, status, resp.StatusCode, "%s: %s", address, page)
 	return string(page)
 }
 

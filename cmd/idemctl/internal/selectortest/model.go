@@ -26,7 +26,7 @@ func (q query) get(name string) string { return q.form().Get(name) }
 func (q query) form() url.Values {
 	form := url.Values{}
 	for _, c := range q {
-		form.Set(c.name, c.value)
+		form.Add(c.name, c.value)
 	}
 	return form
 }
@@ -90,10 +90,10 @@ func (s *Store) conditions(rng *rand.Rand) query {
 		inScope(scope),
 		{"prefix", prefix, func(r *record) bool { return strings.HasPrefix(r.key(), prefix) }},
 		{"match", glob, func(r *record) bool { return pattern.MatchString(r.key()) }},
-		{"id", pick(rng, id, hex.EncodeToString(hash[:6])), func(r *record) bool { return r.id == id }},
+		pick(rng, withID(id), condition{"id", hex.EncodeToString(hash[:6]), func(r *record) bool { return r.id == id }}),
 		{"kind", strings.Join(someKinds, ","), func(r *record) bool { return slices.Contains(someKinds, r.kind) }},
 		inState(slices.Compact([]string{pick(rng, states()...), pick(rng, states()...)})...),
-		{"older_than", cutoff(-older), func(r *record) bool { return r.created >= older }},
+		olderThan(older, cutoff(-older)),
 		{"since", cutoff(-since), func(r *record) bool { return r.active < since }},
 		{"expires_within", cutoff(within), func(r *record) bool { return r.expires < within }},
 		{"error", failure, func(r *record) bool { return strings.Contains(r.failure, failure) }},
@@ -101,13 +101,15 @@ func (s *Store) conditions(rng *rand.Rand) query {
 	}
 }
 
-// queries returns each condition and each text alone, all states together, two patterns of scopes, and then n random combinations.
+// queries returns each condition and each text alone, all states together, two patterns of scopes, the selectors
+// that tell the keys of jobs apart, and then n random combinations.
 func (s *Store) queries(n int) (all []query) {
 	rng := rand.New(rand.NewPCG(s.seed, 1))
 	for _, c := range s.conditions(rng) {
 		all = append(all, query{c})
 	}
 	all = append(all, query{inState(states()...)}, query{inScope("*:acme")}, query{inScope("*o*")})
+	all = append(all, query{withID("ada")}, query{withID("ada@acme.example")}, query{olderThan(jobAge/2, fmt.Sprint(jobAge/2, "h"))})
 	for _, text := range texts() {
 		all = append(all, query{containing(text)})
 	}

@@ -30,6 +30,7 @@ type record struct {
 	encoding                 encoding
 	late                     bool // written by Finish, over an earlier version if rewritten is set
 	rewritten                bool
+	kept                     bool // a job may have listed it just now
 }
 
 // encoding is how a result is stored.
@@ -92,6 +93,7 @@ func Begin(t *testing.T, store idem.Store, seed uint64) *Store {
 			scope: scopes()[i], id: "large", kind: kind, state: "completed", created: 5, active: 5, expires: 5, result: texts()[i/2*3], encoding: acrossEdge,
 		})
 	}
+	s.addJobs(t, store)
 	for _, r := range s.records {
 		if r.late && !r.rewritten {
 			continue

@@ -15,6 +15,7 @@ func (b *batch) reject(ctx context.Context, err error) error {
 		b.report.warnNotRenewed(keepUnlisted(ctx, b.app, &b.flags))
 	default:
 		b.ledger.keepScope()
+		b.report.warnNotRenewed(markListed(b.store, &b.flags))
 	}
 	return err
 }

@@ -72,9 +72,13 @@ func (b *batch) rememberSize() {
 		withoutRecord := *sum.NotStarted + sum.unstarted
 		list.NotStarted = &withoutRecord
 	}
+	if !sum.reachedAll { // the items that it has not reached are kept too
+		b.keepsItem()
+	}
 	err := b.storeSize(list)
 	if err != nil && (cause == nil || isPlanned(cause)) {
-		b.report.note("the size of the list was not stored, so stats may show an earlier one: " + err.Error())
+		b.report.note("the size of the list was not stored, so stats may show an earlier one, " +
+			"and --older-than may select listed items: " + err.Error())
 	}
 }
 
@@ -91,18 +95,32 @@ func (b *batch) discountStarted(n int64) {
 	_ = b.storeSize(*list) // the job's next call counts again
 }
 
-// storeSize updates the value of the scope's record if it differs. It creates no record.
+// storeSize replaces the list in the scope's record, and updates its mark if the call keeps items.
 func (b *batch) storeSize(list summary.StoredList) error {
-	value, err := json.Marshal(list)
-	if err != nil {
-		return err
-	}
+	return updateList(b.store, b.flags.Scope, func(stored *summary.StoredList) {
+		list.Listed = stored.Listed
+		if b.relisting.since.Load() != nil {
+			list.Listed = list.Listed.With(b.store.Now(), b.flags.Retention)
+		}
+		*stored = list
+	})
+}
+
+// updateList changes the value of a scope's record, and writes it if it differs. It creates no record.
+func updateList(store idem.Store, scope string, change func(*summary.StoredList)) error {
 	ctx, cancel := context.WithTimeout(context.Background(), sizeTime)
 	defer cancel()
-	rec, err := b.store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: b.flags.Scope})
-	for (err == nil || errors.Is(err, idem.ErrConflict)) && rec.Version != 0 && !bytes.Equal(rec.Value, value) {
-		rec.Value, rec.UpdatedAt = value, idem.StoreNow(b.store) // import keeps the newer size
-		if rec, err = b.store.Swap(ctx, rec.Version, rec); err == nil {
+	rec, err := store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: scope})
+	for (err == nil || errors.Is(err, idem.ErrConflict)) && rec.Version != 0 {
+		var list summary.StoredList
+		_ = json.Unmarshal(rec.Value, &list) // a record may have no list yet
+		change(&list)
+		var value []byte
+		if value, err = json.Marshal(list); err != nil || bytes.Equal(rec.Value, value) {
+			return err
+		}
+		rec.Value, rec.UpdatedAt = value, idem.StoreNow(store) // import keeps the newer size
+		if rec, err = store.Swap(ctx, rec.Version, rec); err == nil {
 			break
 		}
 	}

@@ -1,0 +1,44 @@
+package each
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/listed"
+	"github.com/idembolt/idem/internal/inspect/summary"
+)
+
+// relisting is what a call knows about the listed.Mark that it owes, which keeps --older-than from
+// selecting its items. It is safe for concurrent use.
+type relisting struct {
+	since atomic.Pointer[time.Time] // of the first item that the call kept, and then of the last mark
+	marks atomic.Bool               // the mark was stored apart from the size of the list
+}
+
+// keepsItem notes that the call keeps an item without changing its record. A short call stores the
+// mark with the size of its list, and a long one also on its way.
+func (b *batch) keepsItem() {
+	if b.flags.renewal() == renewNever {
+		return
+	}
+	since, wait := b.relisting.since.Load(), sizeAfter
+	if b.relisting.marks.Load() {
+		wait = listed.Span
+	}
+	if since != nil && time.Since(*since) < wait {
+		return
+	}
+	now := time.Now().Round(0) // the wall clock also counts the time in which the machine sleeps
+	if b.relisting.since.CompareAndSwap(since, &now) && since != nil {
+		b.relisting.marks.Store(true)
+		_ = markListed(b.store, &b.flags) // the write at the end reports a failure
+	}
+}
+
+// markListed stores that the call keeps items of its scope now.
+func markListed(store idem.Store, f *eachFlags) error {
+	return updateList(store, f.Scope, func(list *summary.StoredList) {
+		list.Listed = list.Listed.With(idem.StoreNow(store), f.Retention)
+	})
+}
