@@ -102,6 +102,14 @@ func (s *site) run(code int, command string) string {
 	return out
 }
 
+// export is the command that exports all that the site reveals.
+func (s *site) export() string {
+	if s.flags[0] == "--addr" {
+		return "export --with-secret=false"
+	}
+	return "export"
+}
+
 // load imports an export after a dry run, which must predict the result.
 func (s *site) load(code int, export, flags string) string {
 	s.t.Helper()
@@ -160,7 +168,7 @@ func TestTransferBuckets(t *testing.T) {
 		from.sell("0", "b")
 		from.consume(2)
 		from.insert("1", "ann")
-		export := from.run(0, "export")
+		export := from.run(0, from.export())
 		require.Contains(t, export, `{"idem_export":2,`)
 		require.Contains(t, from.run(0, "export --records-only"), `{"idem_export":1,`)
 		to.load(0, export, "")
@@ -221,18 +229,19 @@ func TestTransferBucketsWithheld(t *testing.T) {
 	const omits = "the export omits outbox events and application buckets"
 	service, to := newSite(t, "default-addr"), newSite(t, "closed")
 	service.record(idem.Key{Scope: "a", ID: "1"}, "")
-	require.NotContains(t, service.run(0, "export"), `"omits"`)
+	require.NotContains(t, service.run(0, service.export()), `"omits"`)
 
 	service.sell("0", "a")
-	export, warning := service.pipe(0, nil, "export")
+	export, failure := service.pipe(1, nil, service.export())
+	require.Empty(t, export)
+	require.Contains(t, failure, "ServeBuckets")
+	export, warning := service.pipe(0, nil, "export --records-only")
 	require.Contains(t, warning, omits)
-	require.Contains(t, warning, "ServeBuckets")
 	require.NotContains(t, export, "bucket_name")
 	require.Contains(t, to.load(0, export, ""), omits)
 	to.run(0, "get a/1")
 	verdict, _ := to.pipe(0, strings.NewReader(export), "verify - -o json")
-	require.Contains(t, verdict, "ServeBuckets")
-	require.Contains(t, service.run(0, "export --records-only"), `"omits":["outbox events and application buckets"]`)
+	require.Contains(t, verdict, `"omits":["outbox events and application buckets"]`)
 
 	to.sell("0", "b")
 	export, empty := to.run(0, "export"), newSite(t, "default-addr")
@@ -258,7 +267,7 @@ func TestExportIsOneMoment(t *testing.T) {
 		from.sell("1", "a")
 		from.large("x", 1)
 		var out, errOut bytes.Buffer
-		code = cli.Run(from.t.Context(), append([]string{"export"}, from.flags...), nil, writerFunc(func(p []byte) (int, error) {
+		code = cli.Run(from.t.Context(), append(strings.Fields(from.export()), from.flags...), nil, writerFunc(func(p []byte) (int, error) {
 			if out.Len() == 0 {
 				from.sell("0", "b")
 			}
@@ -391,14 +400,14 @@ func TestTransferLostRanges(t *testing.T) {
 		require.Contains(t, export, `{"idem_export":2,`)
 		to.load(0, export, "")
 		from.sell("0", "a")
-		to.load(0, from.run(5, "export"), "")
+		to.load(0, from.run(5, from.export()), "")
 		for key, code := range map[string]int{"a/1": 1, "b/2": 1, "d/1": 1, "d/2": 3, "b/own": 0, "z/1": 0} {
 			to.run(code, "get "+key)
 		}
 		withheld := newSite(t, "default-addr")
 		withheld.sell("0", "a")
 		withheld.load(0, export, "")
-		require.Contains(t, withheld.run(5, "export"), `"lost":`)
+		require.Contains(t, withheld.run(5, "export --records-only"), `"lost":`)
 		server := newSite(t, "memory-addr")
 		require.Contains(t, server.load(1, export, ""), "--accept-loss")
 		require.Contains(t, server.load(0, export, "--accept-loss"), "will run again")

@@ -109,7 +109,7 @@ func (u *usedStore) repair() {
 
 func (u *usedStore) copy() {
 	all := u.run(0, "ls --limit 0 -o name")
-	export := u.run(0, "export")
+	export := u.run(0, "export --with-secret=false") // which --addr withholds
 	end := export[strings.LastIndex(export, `{"end":`):]
 	require.Equal(u.t, u.compare(0, "get new/last")["version"], u.parse(end)["version"])
 	require.NoError(u.t, os.WriteFile(filepath.Join(u.dir, "all.jsonl"), []byte(export), 0o600))

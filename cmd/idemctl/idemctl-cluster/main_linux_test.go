@@ -103,14 +103,18 @@ func testTransfer(t *testing.T, db string) {
 	from, export := dir+"/first.db", dir+"/export"
 	first := run(t, 0, from, job...)
 	for _, to := range []string{db, dir + "/second.db"} {
-		run(t, 0, from, "export", "--with-secret", export)
-		run(t, 1, to, "ls") // none of these three creates the store
+		run(t, 0, from, "export", export) // it replaces that of the store before the move
+		run(t, 1, to, "ls")               // none of these three creates the store
 		run(t, 0, to, "each", "--dry-run", "--scope", "s", "--", "echo", "{}")
 		run(t, 0, to, "import", "--dry-run", export)
 		run(t, 0, to, "import", export)
 		assert.Equal(t, first, run(t, 0, to, job...))
 		from = to
 	}
+	run(t, 0, dir+"/other.db", job...)
+	run(t, 0, dir+"/other.db", "snapshot", dir+"/other.snapshot")
+	assert.Contains(t, run(t, 2, dir+"/other.db", "export", export), "another secret")
+	assert.Contains(t, run(t, 2, db, "export", dir+"/other.snapshot"), "another secret")
 }
 
 func testProxies(t *testing.T, db string) {

@@ -37,6 +37,9 @@ func TestRetryAllKeepsCommitOrder(t *testing.T) {
 	_, err = pool.Exec(ctx, "UPDATE idem.outbox SET parked_at = clock_timestamp()")
 	require.NoError(t, err)
 
+	require.Contains(t, run(t, 1, db, "export"), "cannot hold the events")
+	require.Contains(t, run(t, 0, db, "export", "--records-only", "--with-secret"), "omits the events")
+
 	for _, want := range []string{"Requeued 300 events", "No events are parked"} {
 		require.Contains(t, run(t, 0, db, "outbox", "retry", "--all"), want)
 		require.Equal(t, ids, strings.Fields(run(t, 0, db, "outbox", "ls", "--limit", "0", "-o", "name")))

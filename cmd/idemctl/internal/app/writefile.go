@@ -2,35 +2,63 @@ package app
 
 import (
 	"context"
-	"errors"
 	"io"
-	"io/fs"
 	"os"
 
-	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
-	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/totals"
 )
 
-// WriteFile has write fill the file of a name, or standard output for "-". A file that is there is replaced when the new one
-// is complete.
+// WriteFile has write fill the file of a name, or standard output for "-". A file that is there is
+// replaced when the new one is complete, unless it is a store or a backup.
 func (a *App) WriteFile(ctx context.Context, name string, write func(io.Writer) error) error {
 	if name == "-" {
 		return write(a.Out)
 	}
-	t, err := outfile.Follow(name)
+	t, err := a.target(name)
 	if err != nil {
 		return err
 	}
-	if t.Streams() {
-		return Usage("%q is a pipe or a device: use - and redirect the output", name)
-	}
-	if err := errors.Join(a.RefuseTarget("the file", name, t, nil), refuseStore(ctx, name, t)); err != nil {
+	if err := RefuseStoreOrBackup(ctx, name, t); err != nil {
 		return err
 	}
-	err = t.Replace(write)
+	return a.replace(ctx, name, t, write)
+}
+
+// WriteBackup is WriteFile for a snapshot or an export, which may replace one of the same store.
+func (a *App) WriteBackup(ctx context.Context, name string, write func(io.Writer) error) error {
+	if name == "-" {
+		return write(a.Out)
+	}
+	t, err := a.target(name)
+	if err != nil {
+		return err
+	}
+	old, err := findBackup(ctx, name, t)
+	if err != nil {
+		return err
+	}
+	return a.replace(ctx, name, t, func(w io.Writer) error {
+		if err := a.refuseOtherStore(ctx, old); err != nil {
+			return err
+		}
+		return write(w)
+	})
+}
+
+func (a *App) target(name string) (outfile.Target, error) {
+	t, err := outfile.Follow(name)
+	if err != nil {
+		return t, err
+	}
+	if t.Streams() {
+		return t, Usage("%q is a pipe or a device: use - and redirect the output", name)
+	}
+	return t, a.RefuseTarget("the file", name, t, nil)
+}
+
+func (a *App) replace(ctx context.Context, name string, t outfile.Target, write func(io.Writer) error) error {
+	err := t.Replace(write)
 	if by := Interrupted(ctx); by != nil && err != nil {
 		return Fail(by.Code(), "", "%w: %s", by, unchanged(t))
 	}
@@ -46,30 +74,6 @@ func unchanged(t outfile.Target) string {
 		return "nothing was written"
 	}
 	return "the file is unchanged"
-}
-
-// refuseStore keeps another store from being replaced. A snapshot that nobody has written to since is none.
-func refuseStore(ctx context.Context, name string, t outfile.Target) error {
-	if t.Info == nil || t.Info.Size() == 0 {
-		return nil
-	}
-	if err := boltfile.RejectJournal(t.Path); err != nil {
-		return Usage("%q is the journal of a store: name another file", name)
-	}
-	s, err := idem.OpenBoltStore(ctx, t.Path, idem.BoltConfig{ReadOnly: true, LockTimeout: -1, CacheBytes: -1})
-	switch {
-	case errors.Is(err, idem.ErrNotIdem), errors.Is(err, fs.ErrNotExist):
-		return nil
-	case errors.Is(err, idem.ErrLocked):
-		return Usage("%q is a store that is in use", name)
-	case err != nil:
-		return Fail(ExitFailure, "", "%q may be a store: name another file, or remove it if its finished work may run again: %w", name, AboutFile(t.Path, err))
-	}
-	info, err := s.Info(totals.Optional(ctx))
-	if err = errors.Join(err, s.Close()); err == nil && info.SnapshotOf == "" {
-		return Usage("%q is a store, not a snapshot: name another file, or remove it if its finished work may run again", name)
-	}
-	return AboutFile(t.Path, err)
 }
 
 // RefuseTarget keeps a file from being written over what is in use, or over a purge's backup. name and path are what the user has said.

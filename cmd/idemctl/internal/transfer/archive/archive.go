@@ -34,7 +34,7 @@ type Header struct {
 	At     time.Time `json:"time"`  // of the store, when the export began
 	// Behind is how far At was behind the system clock; negative if it was ahead.
 	Behind time.Duration `json:"behind_ns,omitzero"`
-	// SecretSHA256 names the secret that fingerprints are keyed with. Secret is that itself, if it was asked for.
+	// SecretSHA256 names the secret that fingerprints are keyed with. Secret is that itself, unless it was omitted.
 	SecretSHA256 string `json:"secret_sha256"`
 	Secret       []byte `json:"secret,omitempty"`
 	// Buckets reports that entries and buckets follow the records.

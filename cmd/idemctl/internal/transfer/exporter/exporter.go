@@ -19,9 +19,6 @@ import (
 	"github.com/idembolt/idem/internal/transfer/dump"
 )
 
-// omitsWithheld describes an export from a service that does not serve its buckets.
-const omitsWithheld = "outbox events and application buckets: the service serves them only through its socket, or with admin.Config.ServeBuckets"
-
 // Exporter writes one export of the store of its App.
 type Exporter struct {
 	*app.App
@@ -41,20 +38,15 @@ type Backup struct {
 // partial reports whether the export has only selected records.
 func (c *Exporter) partial() bool { return c.Backup != nil || !c.Filter.Empty() }
 
+// Whole reports whether the export must have everything that the store has, or fail.
+func (c *Exporter) Whole() bool { return !c.partial() && !c.RecordsOnly }
+
 // TransferOf returns the buckets and lost ranges of a store.
 func TransferOf(s app.Store) transfer.Store {
 	if service, ok := s.(*admin.Client); ok {
 		return service.Transfer()
 	}
 	return dump.Files{Store: s}
-}
-
-// SecretSHA256 identifies the secret of a store. It returns "" if that is unknown.
-func SecretSHA256(s app.Store) string {
-	if service, ok := s.(*admin.Client); ok && s.Secret() == nil {
-		return service.SecretSHA256()
-	}
-	return archive.SecretSHA256(s.Secret())
 }
 
 // WriteBuffered writes the export to w and returns its counts.
@@ -106,7 +98,7 @@ func (c *Exporter) write(ctx context.Context, w io.Writer) (end archive.End, err
 	if err != nil {
 		return end, err
 	}
-	if after.Buckets != header.Buckets || slices.Contains(after.Omits, omitsWithheld) != slices.Contains(header.Omits, omitsWithheld) {
+	if after.Buckets != header.Buckets {
 		return end, app.Fail(app.ExitFailure, "run it again", "the store got its first bucket during the export")
 	}
 	return out.Close(max(newest, r.Info.Version))
@@ -115,9 +107,10 @@ func (c *Exporter) write(ctx context.Context, w io.Writer) (end archive.End, err
 // describe completes a header.
 func (c *Exporter) describe(ctx context.Context, s app.Store, h *archive.Header) error {
 	h.Omits = nil // it may run twice
-	if h.SecretSHA256 = SecretSHA256(s); c.WithSecret {
+	if h.SecretSHA256 = app.SecretSHA256(s); c.WithSecret {
 		if h.Secret = s.Secret(); h.Secret == nil {
-			return app.Fail(app.ExitFailure, "--db PATH on the service's host, or omit --with-secret", "a service reveals its secret only through its socket")
+			return app.Fail(app.ExitFailure, "--db on the service's host; or --with-secret=false, for an export that cannot replace a lost store",
+				"a service reveals its secret only through its socket")
 		}
 	}
 	if c.Backup != nil { // it omits nothing that the purge deletes
@@ -133,24 +126,35 @@ func (c *Exporter) describe(ctx context.Context, s app.Store, h *archive.Header)
 		return nil
 	case err != nil:
 		return err
-	case (len(has.Buckets) > 0 || has.Withheld) && (c.RecordsOnly || !c.Filter.Empty()):
+	case (len(has.Buckets) > 0 || has.Withheld) && !c.Whole():
 		h.Omits = append(h.Omits, "outbox events and application buckets")
 	case has.Withheld:
-		h.Omits = append(h.Omits, omitsWithheld)
+		return app.Fail(app.ExitFailure, "--db on the service's host; or --records-only, which omits them",
+			"the service serves outbox events and application buckets only through its socket, or with admin.Config.ServeBuckets")
 	default:
 		h.Buckets = len(has.Buckets) > 0
 	}
 	if h.Lost = has.Lost; has.File || has.Withheld {
 		return nil
 	}
+	return c.describeServerOutboxes(ctx, s, has.Buckets, h)
+}
+
+// describeServerOutboxes accounts for the events in a database server's tables, which no export has.
+func (c *Exporter) describeServerOutboxes(ctx context.Context, s app.Store, buckets []transfer.Bucket, h *archive.Header) error {
 	outboxes, err := app.Outboxes(s).OutboxStats(ctx)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}
 	for _, o := range outboxes {
-		if o.Waiting+o.Parked > 0 && !slices.ContainsFunc(has.Buckets, func(b transfer.Bucket) bool { return string(b.Name) == o.Bucket }) {
-			h.Omits = append(h.Omits, fmt.Sprintf("the events of outbox %q: copy them with the database server's tools", o.Bucket))
+		if o.Waiting+o.Parked == 0 || slices.ContainsFunc(buckets, func(b transfer.Bucket) bool { return string(b.Name) == o.Bucket }) {
+			continue
 		}
+		if c.Whole() {
+			return app.Fail(app.ExitFailure, "the database server's backup tools; or --records-only --with-secret, which omits the events",
+				"an export cannot hold the events of outbox %q", o.Bucket)
+		}
+		h.Omits = append(h.Omits, fmt.Sprintf("the events of outbox %q: copy them with the database server's tools", o.Bucket))
 	}
 	return err
 }
