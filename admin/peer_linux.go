@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/idembolt/idem/internal/platform/fspath"
 )
 
 // callerAt returns who is at the other end of a unix socket.
@@ -35,7 +37,7 @@ func shortPath(path string) (short string, release func(), err error) {
 	if len(path) <= maxSocketPath {
 		return path, func() {}, nil
 	}
-	dir, err := os.Open(filepath.Dir(path))
+	dir, err := os.Open(fspath.Beside(path, "."))
 	if err != nil {
 		return "", nil, err
 	}

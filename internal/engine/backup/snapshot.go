@@ -27,6 +27,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
 	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/fspath"
 )
 
 // Snapshot returns a copy of the store at one moment, open for reading: everything that was acknowledged before the call is
@@ -56,10 +57,11 @@ func (db Source) Snapshot(ctx context.Context, spare ...string) (*SnapshotFile, 
 }
 
 func (db Source) snapshotIn(ctx context.Context, dir string) (*SnapshotFile, error) {
-	name, err := filepath.Abs(filepath.Join(dir, filepath.Base(db.path)))
+	dir, err := fspath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
+	name := filepath.Join(dir, filepath.Base(db.path))
 	durable.RemoveAbandoned(name)
 	s := &snapshot{db: db, path: durable.TemporaryName(name)}
 	if err := s.make(ctx); err != nil {

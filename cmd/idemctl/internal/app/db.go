@@ -14,12 +14,14 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/platform/fspath"
 	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
 // DBPath is the path of the store: --db, else $IDEM_DB, else the user's own one. It is
 // the address of the service if one was named instead. named says that it was chosen, not
-// just the default. For a database server it is the URL without passwords.
+// just the default. For a database server it is the URL without passwords. The path of a file is
+// safe for package filepath: see fspath.ResolveStore.
 func (a *App) DBPath() (path string, named bool, err error) {
 	if addr := a.addr(); addr != "" {
 		return addr, true, nil
@@ -28,20 +30,34 @@ func (a *App) DBPath() (path string, named bool, err error) {
 		path, err = a.serverName(ExitFailure)
 		return path, true, err
 	}
-	if path := a.namedDB(); path != "" {
-		return path, true, nil
+	path = a.namedDB()
+	if named = path != ""; !named {
+		if path, err = a.defaultDB(); err != nil {
+			return "", false, err
+		}
 	}
+	if path, err = fspath.ResolveStore(path); err != nil {
+		return "", named, Usage("%w", err)
+	}
+	if !named {
+		path = filepath.Clean(path)
+	}
+	return path, named, nil
+}
+
+// defaultDB returns the path of the user's own store. It avoids filepath.Join, which removes "..".
+func (a *App) defaultDB() (_ string, err error) {
 	state := a.Getenv("XDG_STATE_HOME")
 	if !filepath.IsAbs(state) { // the XDG rules say to ignore a relative one
 		home := a.Getenv("HOME")
 		if home == "" {
 			if home, err = os.UserHomeDir(); err != nil {
-				return "", false, Fail(ExitUsage, "--db PATH", "no store specified, and no home directory for the default store")
+				return "", Fail(ExitUsage, "--db PATH", "no store specified, and no home directory for the default store")
 			}
 		}
-		state = filepath.Join(home, ".local", "state")
+		state = home + "/.local/state"
 	}
-	return filepath.Join(state, "idem", "idem.db"), false, nil
+	return state + "/idem/idem.db", nil
 }
 
 // WritePath returns the path of a store that the command may create. It makes the

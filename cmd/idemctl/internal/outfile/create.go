@@ -4,9 +4,9 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/fspath"
 )
 
 // Create has write fill a new file with mode 0600, and returns when the file and its name are on the disk. It fails with
@@ -20,7 +20,7 @@ func Create(path string, write func(io.Writer) error) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = durable.SyncDir(filepath.Dir(path))
+		err = durable.SyncDir(fspath.Beside(path, "."))
 	}
 	if err != nil {
 		_ = os.Remove(path) // the first error is the one to report

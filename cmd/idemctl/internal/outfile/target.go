@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/idembolt/idem/internal/platform/fspath"
 )
 
 // Target is where a path leads to when links are followed.
@@ -30,7 +32,7 @@ func Follow(path string) (Target, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Target{}, err
 	}
-	path, absErr := filepath.Abs(path)
+	path, absErr := fspath.Abs(path)
 	if absErr != nil {
 		return Target{}, absErr
 	}
@@ -52,7 +54,10 @@ func Follow(path string) (Target, error) {
 			return Target{Path: path}, nil
 		}
 		if path = to; !filepath.IsAbs(to) {
-			path = filepath.Join(dir, to)
+			path = dir + string(filepath.Separator) + to
+		}
+		if path, err = fspath.Abs(path); err != nil {
+			return Target{}, err
 		}
 	}
 	return Target{}, fmt.Errorf("too many links: %s", path)

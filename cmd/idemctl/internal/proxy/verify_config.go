@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/idembolt/idem/internal/platform/fspath"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -37,7 +38,7 @@ func verificationSettings() []setting[Route] {
 		}},
 		{"secret-file", func(r *Route, v string) error {
 			if inFile := r.at.line > 0; inFile && !filepath.IsAbs(v) {
-				v = filepath.Join(filepath.Dir(r.at.name), v)
+				v = fspath.Beside(r.at.name, v)
 			}
 			r.verification.secretFile = v
 			return nil

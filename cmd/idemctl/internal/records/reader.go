@@ -5,7 +5,6 @@ import (
 	"context"
 	"iter"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/platform/fspath"
 )
 
 const (
@@ -119,7 +119,7 @@ func (r *Reader) LocalPath() string {
 	if reported, err := os.Stat(r.Info.Path); err == nil && os.SameFile(local, reported) {
 		return r.Info.Path
 	}
-	absolute, _ := filepath.Abs(path) // empty without a working directory
+	absolute, _ := fspath.Abs(path) // empty without a working directory
 	return cmp.Or(absolute, path)
 }
 

@@ -21,9 +21,6 @@ func LookPath(name string) (string, error) {
 	}
 	for _, dir := range filepath.SplitList(dirs) {
 		path := cmp.Or(dir, ".") + "/" + name // cleaning link/../bin would name another directory
-		if filepath.IsAbs(dir) {
-			path = filepath.Clean(path) // as exec.LookPath does
-		}
 		if _, err := exec.LookPath(path); err == nil {
 			return path, nil
 		}
