@@ -144,6 +144,8 @@ func (p *preview) exclusion(f *admin.Found) string {
 		return "part of another record's value"
 	case filtered && (!kind.IsKey(f.BuiltinKind()) || kind.Unlisted(f.BuiltinKind())) && !slices.Contains(p.Filter.Kinds, f.Kind):
 		return "not an idempotency key: filter by its kind to include it"
+	case p.Remove && filtered && shown.State(f.State).Spares(&f.Record, p.Filter.States):
+		return "interrupted or unfinished: filter by its state to include it"
 	case p.Remove:
 	case !canSettle(f):
 		return "nothing to resolve"

@@ -70,7 +70,7 @@ func TestBulkAppliesOnlyThePreview(t *testing.T) {
 		s.item(t, "changes", "interrupted", "killed", nil)
 		s.item(t, "other error", "interrupted", "timeout", nil)
 		before := s.stored(t)
-		page := s.page(t, "bulk?do=remove&all=yes&error=killed")
+		page := s.page(t, "bulk?do=remove&all=yes&error=killed&state=interrupted")
 		if verdict != "remove" {
 			page = s.previewResolution(t, "error=killed", verdict)
 		}
@@ -110,7 +110,10 @@ func TestBulkSkips(t *testing.T) {
 	require.Equal(t, []string{"order/interrupted"}, listed(t, s.previewResolution(t, "prefix=order/", "completed")))
 	require.Equal(t, []string{"order/retryable"}, listed(t, s.previewResolution(t, "state=retryable,processing,completed", "completed")))
 	page := s.page(t, "bulk?do=remove&all=yes&prefix=order/")
-	require.Equal(t, []string{"order/completed", "order/interrupted", "order/retryable"}, listed(t, page))
+	require.Equal(t, []string{"order/completed", "order/retryable"}, listed(t, page))
+	require.Contains(t, page, "interrupted or unfinished: filter by its state")
+	page = s.page(t, "bulk?do=remove&all=yes&state=interrupted")
+	require.Equal(t, []string{"order/interrupted"}, listed(t, page))
 	require.Contains(t, page, "the outcome of 1 key is unknown")
 	require.Equal(t, []string{"order/token"}, listed(t, s.page(t, "bulk?do=remove&all=yes&kind=token")))
 
@@ -148,7 +151,7 @@ func TestBulkAfterThePreview(t *testing.T) {
 	s.item(t, "1", "completed", "", nil)
 	s.item(t, "2", "completed", "", nil)
 	s.item(t, "stalled", "processing", "", nil)
-	page := s.page(t, "bulk?do=remove&all=yes&prefix=order/")
+	page := s.page(t, "bulk?do=remove&all=yes&state=completed,interrupted")
 	require.Contains(t, page, "Remove 3 records?")
 
 	store.revived.Store(true)
@@ -215,7 +218,7 @@ func TestBulkRejects(t *testing.T) {
 	s, readOnly := newSite(t, ui.Config{AllowWrites: true}), newSite(t, ui.Config{})
 	s.item(t, "1", "interrupted", "killed", nil)
 	readOnly.item(t, "1", "interrupted", "killed", nil)
-	confirmed := fields(s.page(t, "bulk?do=remove&all=yes&prefix=order/"))
+	confirmed := fields(s.page(t, "bulk?do=remove&all=yes&state=interrupted"))
 	require.NotContains(t, readOnly.page(t, "records?prefix=order/"), "bulk")
 	for _, path := range []string{"bulk", "bulk-apply"} {
 		status, _ := readOnly.send(t, http.MethodPost, path, confirmed)

@@ -38,7 +38,7 @@ func TestPrintedErasure(t *testing.T) {
 			s.shell(t, other)
 			s.shell(t, plant)
 			require.Equal(t, []string{"boot", "error", "large", "periodic", "reason", "result"}, plantedLabels(t, s.dir))
-			confirmed := strings.ReplaceAll(printedFrom(t, "backup.md", start, "```"), " &&", " --yes &&")
+			confirmed := strings.ReplaceAll(printedFrom(t, "backup.md", start, "```"), "--keep-keys", "--keep-keys --yes")
 			s.shell(t, "set -e\n"+confirmed)
 			require.Equal(t, remains, plantedLabels(t, s.dir))
 			s.shell(t, other)

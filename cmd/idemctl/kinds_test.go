@@ -115,7 +115,15 @@ var treatments = []struct {
 	{name: "purge by condition", apply: func(c *collection) {
 		c.must("purge --since 1d --yes")
 		for _, r := range c.records {
-			if !r.data {
+			if !r.data && r.resolved == nil { // only unfinished work can be resolved
+				r.want = r.deleted
+			}
+		}
+	}},
+	{name: "purge by state", apply: func(c *collection) {
+		c.must("purge --state interrupted,retryable --yes")
+		for _, r := range c.records {
+			if r.resolved != nil {
 				r.want = r.deleted
 			}
 		}

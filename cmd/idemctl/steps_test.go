@@ -93,7 +93,7 @@ func TestAdviceFitsTheSteps(t *testing.T) {
 		{"resolve --state retryable --failed no --reason r -y", "remaining steps never run", "compensations never run"},
 		{"resolve --state retryable --retry --reason r -y", "(?s)runs the remaining steps.*" + until, "(?s)runs the remaining compensations.*" + until},
 		{"purge book/1 -n", "repeats the finished steps", "compensations never run, and a retry starts"},
-		{"purge --scope book -y", "repeats the finished steps", "compensations never run, and a retry starts"},
+		{"purge --state retryable -y", "repeats the finished steps", "compensations never run, and a retry starts"},
 	}
 	for _, c := range commands {
 		t.Run(c.command, func(t *testing.T) {

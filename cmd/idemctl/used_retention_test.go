@@ -25,7 +25,7 @@ func (u *usedStore) undo() {
 	const everything = "ls --limit 0 -o name --kind func,run,run.chunk,each.command,table,table.unique"
 	all, interrupted := u.run(0, everything), u.run(0, "ls --state interrupted -o name")
 	var restores []string
-	for name, conditions := range map[string]string{"keys": "--match *", "unique": "--kind table.unique"} {
+	for name, conditions := range map[string]string{"keys": "--state completed,failed,interrupted,retryable", "unique": "--kind table.unique"} {
 		file := filepath.Join(u.dir, name+".jsonl")
 		restores = append(restores, u.parse(u.run(0, "purge -y -o json --backup "+file+" "+conditions))["restore"])
 		info, err := os.Stat(file)
@@ -55,7 +55,7 @@ func (u *usedStore) extend() {
 	require.Empty(u.t, u.run(0, soon+"func,run,run.chunk,each.command"))
 	require.Equal(u.t, interrupted, u.run(0, "ls --state interrupted -o name"))
 	u.requireLargeReplay()
-	u.run(0, "purge --match * -y") // concurrent writes get their versions in any order
+	u.run(0, "purge --state completed,failed,interrupted,retryable -y") // concurrent writes get their versions in any order
 }
 
 func (u *usedStore) erase() {
@@ -74,7 +74,7 @@ func (u *usedStore) erase() {
 	code, out, errOut := (&shop{u.t, u.dir}).run(largeRun()...)
 	require.Equal(u.t, 77, code, errOut)
 	require.Empty(u.t, out)
-	u.run(0, "purge --match * -y") // concurrent writes get their versions in any order
+	u.run(0, "purge --state completed,failed,interrupted,retryable -y") // concurrent writes get their versions in any order
 }
 
 func (u *usedStore) requireLargeReplay() {

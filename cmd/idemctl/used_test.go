@@ -87,7 +87,7 @@ func (u *usedStore) purge() {
 	u.compare(0, completed+" -y", "deleted=67")
 	require.Empty(u.t, u.run(0, "ls --kind run.chunk -o name"))
 	u.compare(0, "purge new/39 old/38 -y", "deleted=2")
-	u.compare(0, "purge --match * -y", "deleted=12")
+	u.compare(0, "purge --state completed,failed,interrupted,retryable -y", "deleted=12")
 	u.compare(0, "purge --expired -y", "deleted=0")
 	u.compare(0, "purge --kind fsm -y", "deleted=2")
 	require.Len(u.t, strings.Fields(u.run(0, "ls -o name")), 5, "two rows, their unique values and the marker")

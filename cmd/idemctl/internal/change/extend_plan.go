@@ -47,7 +47,7 @@ func (c *extendCommand) preview(ctx context.Context, pr app.Printer) (*extendPla
 	until := r.Now().Add(c.retention).Truncate(time.Microsecond)
 	plan := &extendPlan{
 		name: records.StoreName(&r.Info), now: r.Now(), until: until, date: r.Offset().Format(until), only: r.Only, rows: map[idem.Key]bool{},
-		DryRun: c.dryRun, Until: admin.Time(r.Offset().Wall(until)), preview: newPreview(&c.filter), skipped: newSkipped(),
+		DryRun: c.dryRun, Until: admin.Time(r.Offset().Wall(until)), preview: newPreview(), skipped: newSkipped(),
 	}
 	if err := plan.scopes.load(ctx, r, c.keys); err != nil {
 		return nil, err

@@ -86,7 +86,7 @@ func TestErasureNamesWhatRemains(t *testing.T) {
 	for _, line := range []string{
 		"charge/0001 cannot be erased: its next call needs its finished steps", "charge/0002 cannot be erased: it is data of kind table",
 		"charge/0020 cannot be erased: it is interrupted\nidemctl: 2 other records", "22 records cannot be erased",
-		"the text remains in the name of 1 key", "Erased the results of 1 record.", " compact\n",
+		"the text remains in the name of 1 key", "Erased the results of 1 record.", "Compacted the file",
 	} {
 		require.Contains(t, errOut.String(), line)
 	}

@@ -1,5 +1,6 @@
 // Package erasetest erases keys of every caller with idemctl purge --keep-keys, and compares what
-// their duplicates get before and after that. The tests of each store run it.
+// their duplicates get before and after that. It also checks which bytes a purge removes, and
+// which keys it skips. The tests of each store run it.
 package erasetest
 
 import (
@@ -24,6 +25,8 @@ const secret = "cus_7Hq2LmX9aB4k"
 // Access is one way to reach an empty store.
 type Access struct {
 	Guard *idem.Guard
+	// Path is the file of the store, or "" for a database server.
+	Path string
 	// Run runs idemctl on the guard's store, and returns its exit code and both of its streams.
 	Run func(args ...string) (code int, said string)
 }
@@ -98,6 +101,8 @@ func Check(t *testing.T, a Access) {
 	s.exits(0, "resolve", "do/resolved", "--failed", "declined", "--reason", "a correction", "--yes")
 	s.checkCountOfFailures()
 	s.checkNameOfInput()
+	s.checkBytes()
+	s.checkUnfinished()
 }
 
 // checkNameOfInput expects a warning while an input is named after the secret, also once no result

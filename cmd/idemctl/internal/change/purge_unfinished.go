@@ -1,0 +1,35 @@
+package change
+
+import (
+	"slices"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/internal/inspect/shown"
+)
+
+// unfinished protects an interrupted key or an unfinished operation, unless the user named its key
+// or its state.
+func (c *purgeCommand) unfinished(e *records.Entry) bool {
+	return len(c.keys) == 0 && !c.expired && shown.State(e.State).Spares(&e.Record, c.filter.States)
+}
+
+func (p *purgePlan) addUnfinished(e *records.Entry) {
+	p.Unfinished++
+	if !slices.Contains(p.unfinishedStates, e.State) {
+		p.unfinishedStates = append(p.unfinishedStates, e.State)
+		slices.Sort(p.unfinishedStates)
+	}
+}
+
+// noteUnfinished reports the records that unfinished has protected.
+func (c *purgeCommand) noteUnfinished(plan *purgePlan) {
+	if plan.Unfinished == 0 {
+		return
+	}
+	review := c.filter
+	review.States = plan.unfinishedStates
+	c.Note("%s interrupted or unfinished and skipped, because a retry could repeat work.\n"+
+		"To delete such a key, name it, or name its state with --state. To review: %s",
+		app.WereAre(int64(plan.Unfinished), "key"), c.Hint("ls "+review.String()))
+}
