@@ -65,11 +65,14 @@ func TestBulkKeepsEveryCondition(t *testing.T) {
 	} {
 		form, err := url.ParseQuery(query + "&match=order/*")
 		require.NoError(t, err)
+		if !form.Has("state") { // or a removal would skip the record anyway
+			form.Set("state", "interrupted")
+		}
 		require.Contains(t, s.page(t, "bulk?do=remove&all=yes&"+form.Encode()), "Nothing to remove", query)
 		require.Contains(t, s.previewResolution(t, form.Encode(), "retry"), "Nothing to resolve", query)
 	}
-	link := matches(`href="(bulk[^"]*do=remove[^"]*)"`, s.page(t, "records?scope=order&kind=run,func&since=1h&error=kill"))
-	require.Equal(t, []string{"bulk?do=remove&error=kill&kind=run%2Cfunc&scope=order&since=1h&all=yes"}, link)
+	link := matches(`href="(bulk[^"]*do=remove[^"]*)"`, s.page(t, "records?scope=order&kind=run,func&since=1h&error=kill&state=interrupted"))
+	require.Equal(t, []string{"bulk?do=remove&error=kill&kind=run%2Cfunc&scope=order&since=1h&state=interrupted&all=yes"}, link)
 	require.Equal(t, []string{"order/1"}, listed(t, s.page(t, link[0])))
 
 	for _, query := range []string{"scope=", "older_than=0", "items=yes", "since=0&scope=order", "state=,&scope=order", "state=don&scope=order", "match=[", "older=1h&scope=order"} {

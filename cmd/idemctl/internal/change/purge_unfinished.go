@@ -29,7 +29,8 @@ func (c *purgeCommand) noteUnfinished(plan *purgePlan) {
 	}
 	review := c.filter
 	review.States = plan.unfinishedStates
-	c.Note("%s interrupted or unfinished and skipped, because a retry could repeat work.\n"+
-		"To delete such a key, name it, or name its state with --state. To review: %s",
+	c.Note("%s interrupted or unfinished and skipped.\n"+
+		"To delete such a key, name it or its state; a retry can then repeat its work.\n"+
+		"To review: %s",
 		app.WereAre(int64(plan.Unfinished), "key"), c.Hint("ls "+review.String()))
 }
