@@ -63,7 +63,7 @@ func TestBulkKeepsEveryCondition(t *testing.T) {
 		"scope=orde", "prefix=order/2", "match=*2", "id=2", "kind=func,http", "state=retryable", "older_than=1h",
 		"since=2999-01-01", "expires_within=1m", "error=timeout", "contains=absent", "shown=failed", "cause=kill",
 	} {
-		form, err := url.ParseQuery(query + "&match=order/*")
+		form, err := url.ParseQuery(query)
 		require.NoError(t, err)
 		if !form.Has("state") { // or a removal would skip the record anyway
 			form.Set("state", "interrupted")
