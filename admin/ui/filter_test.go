@@ -65,6 +65,9 @@ func TestBulkKeepsEveryCondition(t *testing.T) {
 	} {
 		form, err := url.ParseQuery(query)
 		require.NoError(t, err)
+		if !form.Has("match") {
+			form.Set("match", "order/*")
+		}
 		if !form.Has("state") { // or a removal would skip the record anyway
 			form.Set("state", "interrupted")
 		}

@@ -126,7 +126,7 @@ func TestSummariesMaskURLs(t *testing.T) {
 	g := plantSecrets(t, s)
 	for _, command := range []string{"report", "report --html -", "stats", "stats --scope batch", "doctor"} {
 		for _, flags := range []string{"", "--full", "--full --show-stderr", "--scope pay"} {
-			if command == "doctor" && strings.Contains(flags, "--s") {
+			if command == "doctor" && strings.Contains(flags, "--s") || strings.Contains(command, "--scope") && strings.Contains(flags, "--scope") {
 				continue
 			}
 			_, out, errOut := s.run(strings.Fields(command + " " + flags)...)

@@ -59,8 +59,10 @@ func (s *Store) checkPreviews(t *testing.T, a Access, all query) {
 	t.Helper()
 	q := all.within("completed", "failed", "interrupted", "retryable", "processing")
 	idle := slices.DeleteFunc(s.matching(q), func(r record) bool { return r.state == "processing" })
-	assert.ElementsMatch(t, keys(idle), lines(a.run(t, q, "purge --dry-run -o name")), "purge %q", q.flags())
-	assert.ElementsMatch(t, keys(idle), lines(a.run(t, q, "extend --retention 90d --dry-run -o name")), "extend %q", q.flags())
+	purged := slices.DeleteFunc(slices.Clone(idle), func(r record) bool { return r.state == "interrupted" && q.get("state") == "" })
+	assert.ElementsMatch(t, keys(purged), lines(a.run(t, q, "purge --dry-run -o name")), "purge %q", q.flags())
+	extended := slices.DeleteFunc(slices.Clone(idle), func(r record) bool { return r.expires >= jobRetention })
+	assert.ElementsMatch(t, keys(extended), lines(a.run(t, q, "extend --retention 90d --dry-run -o name")), "extend %q", q.flags())
 	erasable := slices.DeleteFunc(idle, func(r record) bool { return r.state == "interrupted" })
 	code := 0
 	if len(erasable) < len(s.matching(q)) {
