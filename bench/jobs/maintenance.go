@@ -44,7 +44,7 @@ func tasks(results, outputs pair) []task {
 	}
 	return []task{
 		{"get", results, "get " + scope + "/" + item(1), []string{"select * from records where key = '" + item(1) + "'"}},
-		{"ls, first page", results, "ls", []string{listing + " limit 100"}},
+		{"ls, first page", results, "ls --limit 100", []string{listing + " limit 100"}},
 		{"ls, all as JSON", results, "ls --limit 0 -o json", []string{".mode json", listing}},
 		{"ls --since", results, "ls --limit 0 --since 1d", few("created_at > unixepoch() - 86400")},
 		{"ls --state failed", results, "ls --state failed", few("status = 'failed'")},
@@ -63,7 +63,7 @@ func tasks(results, outputs pair) []task {
 		{"each --mark-done", pair{}, "each --mark-done -a ../list --scope " + scope + " -- false {}",
 			[]string{schema, "create temp table list(key text)", ".import ../list list",
 				"insert into records select key, 'completed', unixepoch(), unixepoch() + 30*86400, null from list order by key"}},
-		{eraseTask, results, "purge --keep-keys --yes --scope " + scope, []string{"update records set body = null"}},
+		{eraseTask, results, "purge --keep-keys --yes --scope " + scope, []string{"update records set body = null", "vacuum"}},
 		{"purge, one output", outputs, "purge --yes " + scope + "/k0", purge("key = 'k0'")},
 		{"purge, a tenth", outputs, "purge --yes --match *0", purge("key glob '*0'")},
 	}
