@@ -156,7 +156,7 @@ func TestOlderServiceIsCountedByTheClient(t *testing.T) {
 
 func TestOlderServiceFailsAnExport(t *testing.T) {
 	t.Parallel()
-	result, _ := olderService{unknownPaths: []string{"/v1/transfer"}}.run(t, "export FILE")
+	result, _ := olderService{unknownPaths: []string{"/v1/transfer"}}.run(t, "export FILE --with-secret=false")
 	require.Equal(t, app.ExitFailure, result.code)
 	require.Contains(t, result.err, "in this version of the API")
 }
