@@ -18,7 +18,7 @@ func TestDialWithoutASocket(t *testing.T) {
 	for name, c := range map[string]struct{ path, cause string }{
 		"no socket":           {"idem.db", "connect: no such file or directory"},
 		"name too long":       {long, "connect: invalid argument"},
-		"long missing folder": {long + "/idem.db", "open " + filepath.Join(dir, long) + ": no such file or directory"},
+		"long missing folder": {long + "/idem.db", "open " + filepath.Join(dir, long) + "/.: no such file or directory"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -33,7 +33,7 @@ func TestChangeSurvivesADisconnectButNotADeadline(t *testing.T) {
 		{"resolve", "settle?key=order/1", "settle", "&verdict=retry&reason=checked&sure=yes", 3},
 		{"remove", "remove?key=order/1", "remove", "", 3},
 		{"resolve all", "bulk?do=resolve&all=yes&scope=order&verdict=retry&reason=checked", "bulk-apply", "", 2},
-		{"remove all", "bulk?do=remove&all=yes&scope=order", "bulk-apply", "", 2},
+		{"remove all", "bulk?do=remove&all=yes&scope=order&state=interrupted", "bulk-apply", "", 2},
 		{"retry", "retry?bucket=mails&id=e-1", "retry", "", 3},
 		{"drop", "drop?bucket=mails&id=e-1", "drop", "", 3},
 		{"retry all", "retry-all?bucket=mails", "retry-all", "", 2},
