@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,6 +67,7 @@ func TestBackupExportIsWholeByDefault(t *testing.T) {
 func TestBackupOfAnotherStoreIsKept(t *testing.T) {
 	t.Parallel()
 	commands := []string{"snapshot ", "export ", "export --records-only ", "export --scope a "}
+	whole := commands[:2]
 	for how, usable := range map[string][]string{"closed": commands, "socket": commands, "addr": commands[2:]} {
 		own, other := usedSite(t, how, "1"), usedSite(t, how, "2")
 		for _, first := range usable {
@@ -75,7 +77,13 @@ func TestBackupOfAnotherStoreIsKept(t *testing.T) {
 				other.requireKept(file, second+file, "another secret")
 			}
 			for _, second := range usable {
+				if slices.Contains(whole, first) && !slices.Contains(whole, second) {
+					own.requireKept(file, second+file, "it is a whole backup")
+					continue
+				}
 				own.run(0, second+file)
+				require.NoError(t, os.Remove(file))
+				own.run(0, first+file)
 			}
 		}
 	}
@@ -126,5 +134,14 @@ func TestBackupReplacesNoOtherStoreWithData(t *testing.T) {
 	for _, s := range []*site{records, buckets, empty} {
 		s.run(0, "restore "+file)
 		s.run(0, "get a/1")
+	}
+}
+
+func TestVerifyNamesAMissingSecret(t *testing.T) {
+	t.Parallel()
+	s := usedSite(t, "closed", "1")
+	for command, lacks := range map[string]bool{"export": false, "export --records-only": true} {
+		_, said := s.pipe(0, strings.NewReader(s.run(0, command)), "verify -")
+		require.Equal(t, lacks, strings.Contains(said, "cannot replace a lost store"), command)
 	}
 }

@@ -26,7 +26,8 @@ func (a *App) WriteFile(ctx context.Context, name string, write func(io.Writer) 
 }
 
 // WriteBackup is WriteFile for a snapshot or an export, which may replace one of the same store.
-func (a *App) WriteBackup(ctx context.Context, name string, write func(io.Writer) error) error {
+// One that is partial, because it lacks the secret or has a filter, replaces no whole backup.
+func (a *App) WriteBackup(ctx context.Context, name string, partial bool, write func(io.Writer) error) error {
 	if name == "-" {
 		return write(a.Out)
 	}
@@ -41,6 +42,10 @@ func (a *App) WriteBackup(ctx context.Context, name string, write func(io.Writer
 	return a.replace(ctx, name, t, func(w io.Writer) error {
 		if err := a.refuseOtherStore(ctx, old); err != nil {
 			return err
+		}
+		if partial && old.whole {
+			return Fail(ExitUsage, "another file name; or remove the file if it is not needed",
+				"it is a whole backup, and this export has a filter or lacks the secret")
 		}
 		return write(w)
 	})

@@ -129,6 +129,9 @@ func verifyExport(ctx context.Context, a *app.App, f io.Reader) (verifyJSON, err
 		v.Problems, err = append(v.Problems, err.Error()), nil
 	}
 	exporter.WarnOmitted(a, contents.Header)
+	if err == nil && len(v.Problems) == 0 && contents.Secret == nil {
+		a.Warn("the export lacks the secret, so it cannot replace a lost store")
+	}
 	v.Entries, v.Omits = contents.Entries, contents.Omits
 	at := walltime.Offset(contents.Behind).Wall(contents.At)
 	v.Store, v.At, v.Missing, v.Secret = app.Optional(contents.Store), admin.Time(at), contents.Damaged, contents.Secret != nil
