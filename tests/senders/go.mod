@@ -3,10 +3,10 @@ module github.com/idembolt/idem/tests/senders
 go 1.25.0
 
 require (
-	github.com/slack-go/slack v0.17.3
-	github.com/standard-webhooks/standard-webhooks/libraries v1.3.0
+	github.com/slack-go/slack v0.29.0
+	github.com/standard-webhooks/standard-webhooks/libraries v1.4.2
 	github.com/stretchr/testify v1.12.1
-	github.com/stripe/stripe-go/v85 v85.0.0
+	github.com/stripe/stripe-go/v85 v85.2.0
 )
 
 require (

@@ -6,8 +6,8 @@ require (
 	github.com/idembolt/idem v0.0.0-20270104233824-1aa4245f1d17
 	github.com/idembolt/idem/idempg v0.0.0-20270104233824-a3867d3e4ef3
 	github.com/idembolt/idem/idemredis v0.0.0-20270104233824-0cc8d88c25ed
-	github.com/jackc/pgx/v5 v5.12.0
-	github.com/redis/rueidis v1.0.78
+	github.com/jackc/pgx/v5 v5.14.1
+	github.com/redis/rueidis v1.0.79
 	github.com/stretchr/testify v1.12.1
 )
 
@@ -17,13 +17,13 @@ require (
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
-	github.com/jackc/puddle/v2 v2.2.3 // indirect
+	github.com/jackc/puddle/v2 v2.2.4 // indirect
 	github.com/rivo/uniseg v0.4.7 // indirect
 	github.com/rs/cors v1.11.1 // indirect
 	github.com/spf13/cobra v1.10.2 // indirect
 	github.com/spf13/pflag v1.0.10 // indirect
 	go.etcd.io/bbolt v1.5.0 // indirect
-	go.yaml.in/yaml/v3 v3.0.5 // indirect
+	go.yaml.in/yaml/v3 v3.0.6 // indirect
 	golang.org/x/sync v0.22.0 // indirect
 	golang.org/x/sys v0.47.0 // indirect
 	golang.org/x/term v0.45.0 // indirect
