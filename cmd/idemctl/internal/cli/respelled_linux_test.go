@@ -88,13 +88,14 @@ func TestRowsOfASavedSheetAreHeldBack(t *testing.T) {
 	require.NoError(t, json.Unmarshal(data, &pairs))
 	amounts := []string{"1200", "1,200.00", "1.20E+03", "$1,200", "1 200 kr", "CHF 1'200", "TRUE", "#N/A", ""}
 	dates := []string{"01/05/26", "5-Jan-26", "Jan 5, 2026", "Montag, 5. Januar 2026", "Jan-26", "2026年1月5日", "12:00:00 AM", "46027"}
+	const asIs = "--as-is=formula,cell-error,invisible,space" // these doubts would reject the row before it is compared
 	random := rand.New(rand.NewPCG(5, 8))
 	for _, pair := range pairs {
 		m := newMailer(t)
 		m.now = time.Now().UTC() // import dates its keys by the real clock
 		m.booted = m.now
-		require.Equal(t, 1, m.eachRow("ran", "k {id}", []sheetRow{{pair[0], "", "Ada", "1 Main St", "1200.0", "2026-01-05"}}).Completed, pair)
-		require.Equal(t, 1, m.eachRow("named", "k {id}", []sheetRow{{pair[0], "", "Ada", "", "1200.0", "2026-01-05"}}).Completed, pair)
+		require.Equal(t, 1, m.eachRow("ran", "k {id}", []sheetRow{{pair[0], "", "Ada", "1 Main St", "1200.0", "2026-01-05"}}, asIs).Completed, pair)
+		require.Equal(t, 1, m.eachRow("named", "k {id}", []sheetRow{{pair[0], "", "Ada", "", "1200.0", "2026-01-05"}}, asIs).Completed, pair)
 		id, err := json.Marshal(map[string]string{"id": "k " + pair[0]})
 		require.NoError(t, err)
 		p := m.call(string(id), "import", "-", "--scope", "imported", "--retention", "10d")
@@ -110,7 +111,7 @@ func TestRowsOfASavedSheetAreHeldBack(t *testing.T) {
 			{"named", sheetRow{pair[1], "", "Ada Lovelace", "", amount, date}},
 			{"imported", sheetRow{pair[1], "", "Ada", "1 Main St", amount, date}},
 		} {
-			res := m.eachRow(c.scope, "k {id}", []sheetRow{c.row}, "--dry-run")
+			res := m.eachRow(c.scope, "k {id}", []sheetRow{c.row}, "--dry-run", asIs)
 			rejected := strings.Contains(res.said, "invalid list") && strings.Contains(strings.ToUpper(pair[1]), "E") // visibly rounded
 			require.True(t, res.HeldBack == 1 || rejected, "%q, then %q: %s", pair[0], c, res.said)
 		}
