@@ -77,7 +77,7 @@ func DoTx[T any](ctx context.Context, g *idem.Guard, db *sql.DB, key idem.Key, i
 	return idem.Do(ctx, g, key, input, func(ctx context.Context, _ *idem.Attempt) (T, error) {
 		var mark opentx.Mark
 		defer mark.Leave()
-		value, err := fn(mark.Enter(ctx), t.tx)
+		value, err := fn(mark.Enter(ctx), t.tx.Tx)
 		switch { // these must not reach the caller's classifier, which may take every error for permanent or unknown
 		case transient(err):
 			err = idem.Retryable(fmt.Errorf("the function of %q %s: %w", key.String(), contention(err), err))

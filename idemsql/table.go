@@ -97,7 +97,7 @@ func (t table) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tx, err := t.db.BeginTx(ctx, nil)
+	tx, err := beginPinned(ctx, t.db, nil)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"database/sql/driver"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -251,7 +252,9 @@ type hookedTx struct {
 
 func (tx hookedTx) Commit() error {
 	if err := tx.at("commit"); err != nil {
-		_ = tx.Rollback()
+		if !errors.Is(err, errStaysOpen) {
+			_ = tx.Rollback()
+		}
 		return err
 	}
 	if err := tx.Tx.Commit(); err != nil {
