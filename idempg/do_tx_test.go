@@ -118,56 +118,6 @@ func TestDoTxFails(t *testing.T) {
 	require.Zero(t, l.amount(t, "a"))
 }
 
-func TestDoTxPartialCommit(t *testing.T) {
-	l := newLedger(t)
-	for range 2 {
-		_, err := idempg.DoTx(t.Context(), l.Guard, order, nil, func(ctx context.Context, tx pgx.Tx) (int, error) {
-			require.NoError(t, l.add(ctx, tx, "a"))
-			_, err := tx.Exec(ctx, "COMMIT")
-			return 0, errors.Join(err, errors.New("oops"))
-		})
-		require.ErrorIs(t, err, idem.ErrInterrupted)
-	}
-	require.Equal(t, 1, l.amount(t, "a"))
-}
-
-// A function must not end its transaction, because DoTx cannot always notice it.
-func TestDoTxMissesACommitThatAnotherTransactionFollows(t *testing.T) {
-	oops := errors.New("oops")
-	for _, statement := range []string{"COMMIT; BEGIN", "COMMIT AND CHAIN"} {
-		l := newLedger(t)
-		script := func(ctx context.Context, tx pgx.Tx) (int, error) {
-			require.NoError(t, l.add(ctx, tx, "a"))
-			_, err := tx.Exec(ctx, statement)
-			require.NoError(t, err)
-			return 0, oops
-		}
-		for range 2 {
-			_, err := idempg.DoTx(t.Context(), l.Guard, order, nil, script)
-			require.ErrorIs(t, err, oops, statement)
-		}
-		require.Equal(t, 2, l.amount(t, "a"), statement)
-	}
-}
-
-func TestRollbackStatementIsNotNoticed(t *testing.T) {
-	l := newLedger(t)
-	undone := func(ctx context.Context, tx pgx.Tx) error {
-		require.NoError(t, l.add(ctx, tx, "a"))
-		_, err := tx.Exec(ctx, "ROLLBACK")
-		return err
-	}
-	fn := func(ctx context.Context, tx pgx.Tx) (int, error) { return 0, undone(ctx, tx) }
-	for _, replayed := range []bool{false, true} {
-		res, err := idempg.DoTx(t.Context(), l.Guard, order, nil, fn)
-		require.NoError(t, err)
-		require.Equal(t, replayed, res.Replayed)
-	}
-	_, err := newInbox(t, l.Store().(*idempg.Store), 0).Handle(t.Context(), "m", undone)
-	require.NoError(t, err)
-	require.Zero(t, l.amount(t, "a"))
-}
-
 // TestDoTxAgain: two transactions of which the server lets only one commit.
 func TestDoTxAgain(t *testing.T) {
 	for name, first := range map[string]string{

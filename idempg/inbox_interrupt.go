@@ -1,0 +1,33 @@
+package idempg
+
+import (
+	"context"
+	"errors"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/floor"
+)
+
+// interrupt leaves a message to an operator, after its handler has ended the transaction. The
+// record replaces a mark that the handler has committed. It returns the error for the caller.
+func (in *Inbox) interrupt(ctx context.Context, messageID string, cause error) error {
+	ctx = context.WithoutCancel(ctx) // Config.Timeout bounds each write
+	rec := in.markOf(messageID)
+	rec.State, rec.Value, rec.Error = idem.Interrupted, nil, errEnded.Error()
+	rec.OnInterrupted = idem.RecoveryFailClosed
+	if expiry := floor.Plain(rec.ExpiresAt); expiry.Raise(rec.UpdatedAt, in.retention) {
+		rec.ExpiresAt, rec.ErrorNames = expiry.At, expiry.Names(rec.UpdatedAt)
+	}
+	for {
+		stored, err := in.store.Create(ctx, rec)
+		if errors.Is(err, idem.ErrConflict) {
+			stored, err = in.store.Swap(ctx, stored.Version, rec)
+		}
+		switch {
+		case err == nil:
+			return &idem.InterruptedError{Record: stored, Cause: cause}
+		case !errors.Is(err, idem.ErrConflict):
+			return &idem.NotRecordedError{Key: rec.Key, Store: err, Func: cause}
+		}
+	}
+}
