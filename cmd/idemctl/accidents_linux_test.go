@@ -38,9 +38,9 @@ func TestAccidentsWithFiles(t *testing.T) {
 		"store absent": {script: "mkdir aside; mv idem.db* aside; (sleep 1; mv -n aside/* .; touch back) >/dev/null 2>&1 &"},
 		"store returns in parts": {script: `mkdir aside; mv idem.db* aside
 			(sleep 1; head -c 9000 aside/idem.db >idem.db; sleep 1; mv aside/* .; touch back) >/dev/null 2>&1 &`},
-		"journal copied":  {script: "cp -p idem.db-wal copy; mv copy idem.db-wal; touch back", otherWrites: true},
+		"journal copied":  {script: "cp -p idem.db.journal copy; mv copy idem.db.journal; touch back", otherWrites: true},
 		"sqlite3":         {script: "echo .tables | sqlite3 idem.db; touch back", programs: []string{"sqlite3"}, harmless: true},
-		"journal removed": {script: "rm idem.db-wal; touch back", losesShared: true},
+		"journal removed": {script: "rm idem.db.journal; touch back", losesShared: true},
 	}
 	victims := map[string]victim{"Open": goVictim(idem.Open), "OpenShared": goVictim(idem.OpenShared), "run": runVictim, "each": eachVictim}
 	for what, a := range accidents {
@@ -67,7 +67,7 @@ func TestAccidentsWithFiles(t *testing.T) {
 				g, err := idem.Open(filepath.Join(s.dir, "idem.db"))
 				if a.losesShared && shares && err != nil {
 					require.ErrorIs(t, err, idem.ErrJournal)
-					require.ErrorContains(t, err, "idem.db-wal is missing")
+					require.ErrorContains(t, err, "idem.db.journal is missing")
 					return
 				}
 				require.NoError(t, err)
@@ -105,7 +105,7 @@ func (s *shop) beginJournal(t *testing.T, open guardOpener, scope string) (*idem
 		require.NoError(t, err)
 		keys = append(keys, key)
 	}
-	require.FileExists(t, path+"-wal")
+	require.FileExists(t, path+".journal")
 	return g, keys
 }
 
@@ -132,7 +132,7 @@ const pausedJob = "touch paused; until [ -e resumed ]; do sleep 0.02; done"
 func (s *shop) resumeAfter(t *testing.T, job *child, script string, next func()) bool {
 	t.Helper()
 	s.shell(t, "until [ -e paused ]; do sleep 0.02; done")
-	require.FileExists(t, filepath.Join(s.dir, "idem.db-wal"))
+	require.FileExists(t, filepath.Join(s.dir, "idem.db.journal"))
 	s.shell(t, script)
 	next()
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "resumed"), nil, 0o600))

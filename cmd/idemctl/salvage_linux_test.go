@@ -28,9 +28,9 @@ func TestSalvageInPlaceKilledAtEachName(t *testing.T) {
 		call, suffix, more string
 		replaced           bool
 	}{
-		"link the journal":       {call: "linkat", suffix: ".before-restore-wal"},
+		"link the journal":       {call: "linkat", suffix: ".before-restore.journal"},
 		"link the file":          {call: "linkat", suffix: ".before-restore"},
-		"copy the journal":       {call: "renameat", suffix: ".before-restore-wal", more: withoutLinks},
+		"copy the journal":       {call: "renameat", suffix: ".before-restore.journal", more: withoutLinks},
 		"copy the file":          {call: "renameat", suffix: ".before-restore", more: withoutLinks},
 		"replace the file":       {call: "renameat"},
 		"remove the old journal": {call: "unlinkat", suffix: wal.Suffix, replaced: true},
@@ -96,7 +96,7 @@ func killSalvage(t *testing.T, corrupt, inject string) (killed, replaced bool) {
 	require.Zero(t, code, "%s: %s", inject, errOut)
 	left, aside := storeFiles(t, path), ".before-restore"
 	for name := range left {
-		require.Regexp(t, `^(\.before-restore(-2)?)?(-wal)?$`, name, inject)
+		require.Regexp(t, `^(\.before-restore(-2)?)?(\.journal)?$`, name, inject)
 	}
 	if _, found := left[aside+"-2"]; found {
 		aside += "-2"

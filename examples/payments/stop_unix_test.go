@@ -30,7 +30,7 @@ func TestStopped(t *testing.T) {
 			require.NoError(t, service.cmd.Process.Signal(signal))
 			require.Equal(t, []string{"invoice-1 charged as ch-1"}, service.ended(t, true))
 			require.NoError(t, pay.Wait())
-			require.NoFileExists(t, filepath.Join(dir, "payments.db-wal"))
+			require.NoFileExists(t, filepath.Join(dir, "payments.db.journal"))
 		})
 	}
 }

@@ -62,7 +62,7 @@ func TestKilled(t *testing.T) {
 	drain(t, l.url)
 	require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(t, s.cmd.Wait())
-	require.NoFileExists(t, filepath.Join(dir, "shop.db-wal"))
+	require.NoFileExists(t, filepath.Join(dir, "shop.db.journal"))
 
 	c := countAll(t, dir)
 	c.orders(t, l.told)

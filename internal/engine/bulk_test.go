@@ -241,7 +241,7 @@ func TestBatchSupersedesALeftoverJournal(t *testing.T) {
 	v := (&bulkVisitor{t: t, full: true}).open(asKilled(t, service.w.Path))
 	v.full = false
 	for i, leftover := range []bool{true, false} {
-		require.Equal(t, leftover, v.pipeline.leftover)
+		require.Equal(t, leftover, v.pipeline.leftover != "")
 		ops := creations(10*i, 3, runItemBytes)
 		ops[0].Key, ops[0].If = key, At(v.version(key))
 		b, _ := v.stage(InRun, ops)

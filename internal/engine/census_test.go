@@ -258,6 +258,6 @@ func TestFlushInStepsMeetsCorruptCensus(t *testing.T) {
 	f.content, err = os.ReadFile(path)
 	require.NoError(t, err)
 	crashed := f.corrupt(t, lateItem, flipValue)
-	require.NoError(t, os.WriteFile(crashed+"-wal", log, 0o600))
+	require.NoError(t, os.WriteFile(crashed+".journal", log, 0o600))
 	require.NoError(t, requireTotal(t, openAged(t, crashed, Config{Visitor: true}), agedItems+logged).Tolerated)
 }

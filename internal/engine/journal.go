@@ -32,7 +32,7 @@ type journal struct {
 	log      *wal.Log     // nil until it is begun
 	logging  atomic.Bool  // there is a log; for others than the leader
 	flushing *flush       // the last one, or nil
-	leftover bool         // the log of an earlier holder is still there, for lack of space; flushing is about it
+	leftover string       // the path of an earlier holder's log that is still there, for lack of space; flushing is about it
 }
 
 // flush is a merge.Flush and its outcome.
@@ -61,7 +61,6 @@ func (j *journal) createLog(segmentBytes int64) error {
 	if fileid.IsMountPoint(j.w.Path) {
 		return errMountedAlone
 	}
-	j.w.File.ProtectJournal()
 	config := j.w.Config.Log
 	config.Admit, config.SegmentBytes = j.admit, segmentBytes
 	log, err := wal.Create(j.w.LogPath(), config, j.w.Stored().Flushed)
@@ -70,7 +69,7 @@ func (j *journal) createLog(segmentBytes int64) error {
 	}
 	if err = durable.SyncDir(filepath.Dir(j.w.Path)); err == nil {
 		j.w.Note(format.MetaNoLog, nil)
-		err = j.w.Update(writer.Ordinary, func(tx *format.Tx) error { tx.Meta.Set(format.MetaLog, []byte{1}); return nil }, nil)
+		err = j.w.Update(writer.Ordinary, func(tx *format.Tx) error { tx.Meta.RequireLog(); return nil }, nil)
 	}
 	if errors.Is(err, boltfile.ErrUnknown) {
 		return j.w.Health.Poison(errors.Join(err, log.Close())) // the file may say already that there is a log
@@ -137,8 +136,8 @@ func (j *journal) redoFlush(f *flush) {
 	if f.err = j.merger.DropUnfinished(); f.err == nil && j.w.Current().Frozen != nil {
 		f.err = j.merger.Flush(&f.Flush)
 	}
-	if f.err == nil && j.leftover {
-		f.err = j.retireLog()
+	if f.err == nil && j.leftover != "" {
+		f.err = j.retireLog(j.leftover)
 	}
 	f.pause.failed(began)
 	j.merger.Flushed(f.err)
@@ -147,7 +146,7 @@ func (j *journal) redoFlush(f *flush) {
 // recover makes the file complete after an opening: it takes over a log that was not joined, and removes what a crash has left.
 func (j *journal) recover(found *writer.Found) error {
 	if left := found.Journal; j.log == nil && (left.Exists || found.HasLog) {
-		if err := j.takeOver(left.Exists, left.Generation, left.State); err != nil {
+		if err := j.takeOver(left.Path, left.Exists, left.Generation, left.State); err != nil {
 			return fmt.Errorf("replay the journal: %w", err)
 		}
 	}
@@ -162,10 +161,10 @@ func (j *journal) recover(found *writer.Found) error {
 
 // takeOver flushes and removes a closed log, whose items are in the active segment. If there is no space for that, they stay in
 // memory as the frozen segment, and writes go to the file until finishFlush succeeds.
-func (j *journal) takeOver(exists bool, generation uint64, last format.State) error {
+func (j *journal) takeOver(path string, exists bool, generation uint64, last format.State) error {
 	f := j.freeze(generation, view.NewSegment())
 	close(f.done)
-	j.leftover = true
+	j.leftover = path
 	if j.redoFlush(f); !boltfile.NoSpace(f.err) || !exists {
 		return boltfile.AsFull(f.err)
 	}
@@ -194,14 +193,14 @@ func (j *journal) flushLog() error {
 }
 
 // retireLog removes a closed log whose items are all in the file.
-func (j *journal) retireLog() error {
+func (j *journal) retireLog(path string) error {
 	if err := j.finalCommit(); err != nil {
 		return err // and leave the log: the file says that it cannot do without
 	}
-	if err := j.w.RemoveLog(); err != nil {
+	if err := j.w.RemoveLog(path); err != nil {
 		return err
 	}
-	j.leftover = false
+	j.leftover = ""
 	return boltfile.UnlessNoSpace(j.w.File.CheckRoom()) // the flush may have used the reserve
 }
 
@@ -210,7 +209,7 @@ func (j *journal) finalCommit() error {
 	counts := sync.OnceValue(func() format.Counts { return j.w.TakeCounts(true) }) // a repair repeats the transaction
 	return boltfile.AsFull(j.w.Update(writer.Bulk, func(tx *format.Tx) error {
 		tx.State.Time = j.w.TimeState(tx.Now)
-		tx.Meta.Set(format.MetaLog, nil)
+		tx.Meta.ReleaseLog()
 		return j.w.ApplyCounts(tx, counts())
 	}, nil))
 }

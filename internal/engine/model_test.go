@@ -197,7 +197,7 @@ func (m *model) stored(value []byte) modelItem {
 func (m *model) crash() {
 	dir := m.t.TempDir()
 	synctest.Wait() // so that no page is torn: that is another test
-	for _, suffix := range []string{"", "-wal"} {
+	for _, suffix := range []string{"", ".journal"} {
 		from, err := os.Open(m.path + suffix)
 		if err != nil {
 			continue
@@ -297,7 +297,7 @@ func TestModel(t *testing.T) {
 				require.NoError(t, err)
 				t.Logf("%+v", info)
 				require.NoError(t, m.db.Close())
-				_, err = os.Stat(m.path + "-wal")
+				_, err = os.Stat(m.path + ".journal")
 				require.ErrorIs(t, err, os.ErrNotExist)
 				m.open()
 				m.check()

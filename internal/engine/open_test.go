@@ -124,7 +124,7 @@ func TestOpenRefusesDamage(t *testing.T) {
 		"without metadata":      {drop(format.BucketMeta, []byte("idem.meta.copy")), storage.ErrCorrupt},
 		"without a format":      {put("format", ""), storage.ErrCorrupt},
 		"of no format":          {put("format", "\x00\x00\x00\x00"), storage.ErrFormat},
-		"of a later format":     {put("format", "\x00\x00\x00\x04"), storage.ErrFormat},
+		"of a later format":     {put("format", "\x00\x00\x00\x05"), storage.ErrFormat},
 		"without an id":         {put("id", ""), storage.ErrCorrupt},
 		"without a secret":      {put("secret", ""), storage.ErrCorrupt},
 		"without a time":        {put("created", ""), storage.ErrCorrupt},

@@ -37,7 +37,7 @@ func TestStoreMovesBetweenPageSizes(t *testing.T) {
 			addExpiring(t, source, inRun, inJournal, time.Hour)
 
 			moved := asKilled(t, path)
-			require.FileExists(t, moved+"-wal")
+			require.FileExists(t, moved+".journal")
 			db := openJournaled(t, moved, nil)
 			addExpiring(t, db, inRun+inJournal, later, time.Hour)
 			require.NoError(t, db.Close())

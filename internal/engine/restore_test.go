@@ -87,7 +87,7 @@ func TestRestoreKilledAtEachStep(t *testing.T) {
 	kept, err := r.Run(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, []string{"ab", "ab", "ab", "a"}, seen)
-	require.NoFileExists(t, r.To+"-wal")
+	require.NoFileExists(t, r.To+".journal")
 
 	_, err = backup.Restore{From: kept[0], To: r.To}.Run(t.Context())
 	require.NoError(t, err)
@@ -145,7 +145,7 @@ func TestRestoreOverRemains(t *testing.T) {
 		"empty":   func(path string) error { return os.Truncate(path, 0) },
 		"zeroed":  func(path string) error { return os.WriteFile(path, make([]byte, 1<<16), 0o600) },
 	} {
-		for _, suffix := range []string{"", "-wal"} {
+		for _, suffix := range []string{"", ".journal"} {
 			r := pendingRestore(t)
 			require.NoError(t, harm(r.To+suffix))
 			_, err := r.Run(t.Context())

@@ -69,7 +69,7 @@ func putAndCrash(t *testing.T, path, key string) {
 	putNew(t, db, key)
 	crashed := asKilled(t, path)
 	require.NoError(t, db.Close())
-	for _, suffix := range []string{"", "-wal"} {
+	for _, suffix := range []string{"", ".journal"} {
 		content, err := os.ReadFile(crashed + suffix)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(path+suffix, content, 0o600))
@@ -103,7 +103,7 @@ func TestKilledRestoreLeavesNoFalseBackup(t *testing.T) {
 			want[r.To+".before-restore"] = "ab"
 		}
 		for _, name := range namesFrom(t, r.To+".before-restore") {
-			if !strings.HasSuffix(name, "-wal") {
+			if !strings.HasSuffix(name, ".journal") {
 				_, err := backup.Restore{From: name, To: r.To}.Run(t.Context())
 				require.NoError(t, err, name)
 				undone[name] = keysAt(t, r.To, true)
@@ -129,7 +129,7 @@ func TestRestoreRemovesOnlyItsSecondNames(t *testing.T) {
 	r := pendingRestore(t)
 	aside := r.To + ".before-restore"
 	require.NoError(t, os.Link(r.To, aside+"-7"))
-	require.NoError(t, os.Link(r.To+"-wal", aside+"-7-wal"))
+	require.NoError(t, os.Link(r.To+".journal", aside+"-7.journal"))
 	require.NoError(t, os.Link(r.To, aside+"-mine"))
 
 	_, err := backup.Restore{From: aside + "-7", To: r.To}.Run(t.Context())
@@ -138,5 +138,5 @@ func TestRestoreRemovesOnlyItsSecondNames(t *testing.T) {
 
 	_, err = r.Run(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, []string{aside, aside + "-mine", aside + "-wal"}, namesFrom(t, aside))
+	require.Equal(t, []string{aside, aside + "-mine", aside + ".journal"}, namesFrom(t, aside))
 }

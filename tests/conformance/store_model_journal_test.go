@@ -97,7 +97,7 @@ func (m *journalMachine) step(rt *rapid.T) {
 
 func (m *journalMachine) reopenElsewhere(rt *rapid.T) {
 	require.NoError(rt, m.store.Close())
-	require.NoFileExists(rt, m.path+"-wal")
+	require.NoFileExists(rt, m.path+".journal")
 	m.step(rt)
 	m.open(rt)
 }
@@ -116,7 +116,7 @@ func (m *journalMachine) copyFiles(rt *rapid.T) {
 	m.opens++
 	copied := filepath.Join(m.dir, fmt.Sprintf("crashed-%d.db", m.opens))
 	require.NoError(rt, m.store.View(m.ctx, func(*idem.Tx) error { // runs may be merged meanwhile: it keeps the pages that they free
-		for _, suffix := range []string{"", "-wal"} {
+		for _, suffix := range []string{"", ".journal"} {
 			data, err := os.ReadFile(m.path + suffix)
 			if suffix != "" && os.IsNotExist(err) {
 				continue
@@ -141,7 +141,7 @@ func (m *journalMachine) readOnly(rt *rapid.T) {
 	require.NoError(rt, m.store.Close())
 	m.config = config
 	m.open(rt)
-	if _, err := os.Stat(m.path + "-wal"); err != nil {
+	if _, err := os.Stat(m.path + ".journal"); err != nil {
 		require.ErrorIs(rt, err, fs.ErrNotExist, "it was to be recovered")
 	} else {
 		rt.Fatal("a journal was left after opening")

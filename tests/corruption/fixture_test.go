@@ -144,7 +144,7 @@ func usedStore(t *testing.T) (killed, closed image) {
 	require.NoError(t, err)
 	require.Equal(t, 2, info.Runs)
 
-	killed = image{c, "killed", usedPart(readFile(t, path)), readFile(t, path+"-wal"), (*headers.Load())[:2*pageSize]}
+	killed = image{c, "killed", usedPart(readFile(t, path)), readFile(t, path+".journal"), (*headers.Load())[:2*pageSize]}
 	require.NoError(t, s.Close())
 	return killed, image{c, "closed", usedPart(readFile(t, path)), nil, nil}
 }
@@ -196,7 +196,7 @@ func (m image) shared(t *testing.T) image {
 		c.tail = append(c.tail, rec.Key)
 	}
 	require.True(t, engine.HasSharedLog(path))
-	return image{&c, "shared", usedPart(readFile(t, path)), readFile(t, path+"-wal"), nil}
+	return image{&c, "shared", usedPart(readFile(t, path)), readFile(t, path+".journal"), nil}
 }
 
 func readFile(t *testing.T, path string) []byte {
@@ -213,7 +213,7 @@ func (m image) write(t *testing.T, dir string) string {
 	require.NoError(t, os.MkdirAll(dir, 0o700))
 	require.NoError(t, os.WriteFile(path, m.file, 0o600))
 	if m.journal != nil {
-		require.NoError(t, os.WriteFile(path+"-wal", m.journal, 0o600))
+		require.NoError(t, os.WriteFile(path+".journal", m.journal, 0o600))
 	}
 	return path
 }

@@ -88,7 +88,7 @@ func supersededTree(t *testing.T, write string, padding int) image {
 		}
 		require.NoError(t, err)
 	}
-	return image{c, write, usedPart(readFile(t, path)), readFile(t, path+"-wal"), nil}
+	return image{c, write, usedPart(readFile(t, path)), readFile(t, path+".journal"), nil}
 }
 
 // renamed flips the last bit of a key in the tree, which keeps the keys in order.

@@ -38,7 +38,7 @@ func checkRepair(t *testing.T, m image, l layout, d damage, path string) {
 	repairable = repairable && !l.listsBuckets(d.offset)
 	original := image{file: readFile(t, path)}
 	if m.journal != nil {
-		original.journal = readFile(t, path+"-wal")
+		original.journal = readFile(t, path+".journal")
 	}
 	var failed []idem.Key
 	s, err := idem.OpenBoltStore(t.Context(), path, d.config(t))

@@ -3,6 +3,7 @@ package corruption_test
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,6 +16,14 @@ import (
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
+// writeEarlier is write with the name that earlier releases gave the journal.
+func (m image) writeEarlier(t *testing.T) string {
+	t.Helper()
+	path := m.write(t, hook.MemoryDir(t))
+	require.NoError(t, os.Rename(path+".journal", path+"-wal"))
+	return path
+}
+
 // TestSalvageEarlierFormats salvages files of formats 1 and 2, whole and with a page zeroed.
 func TestSalvageEarlierFormats(t *testing.T) {
 	t.Parallel()
@@ -24,7 +33,7 @@ func TestSalvageEarlierFormats(t *testing.T) {
 		m := image{file: stored.Fixture(t, "../"+name+".gz"), journal: stored.Fixture(t, "../"+name+"-wal.gz")}
 		c := config()
 		c.ReadOnly = true
-		old, err := idem.OpenBoltStore(t.Context(), m.write(t, hook.MemoryDir(t)), c)
+		old, err := idem.OpenBoltStore(t.Context(), m.writeEarlier(t), c)
 		require.NoError(t, err)
 		want, secret := make(map[string][]byte), old.Secret()
 		require.NoError(t, hook.Engine(old).Scan(t.Context(), nil, nil, func(key, value, _ []byte) bool {
@@ -42,7 +51,7 @@ func TestSalvageEarlierFormats(t *testing.T) {
 				if m.file = bytes.Clone(m.file); zeroed >= 0 {
 					clear(m.file[zeroed*page:][:page])
 				}
-				path := m.write(t, hook.MemoryDir(t))
+				path := m.writeEarlier(t)
 				report, err := recovery.Salvage(t.Context(), path, path+".new")
 				require.NoError(t, err)
 				s, err := idem.OpenBoltStore(t.Context(), path+".new", c) // read-only: nothing expires

@@ -220,7 +220,7 @@ func TestSalvage(t *testing.T) {
 			require.ErrorIs(t, err, want)
 		}
 		fails(path, path, fs.ErrExist)
-		fails(path, path+"-wal", fs.ErrExist)
+		fails(path, path+".journal", fs.ErrExist)
 		fails(path, text, fs.ErrExist)
 		fails(text, path+".new", idem.ErrNotIdem)
 		s, err := idem.OpenBoltStore(t.Context(), path, config())

@@ -101,7 +101,7 @@ func (l diskLoad) peak(t *testing.T) (bytes int64) {
 				}
 				all.Wait()
 				time.Sleep(length / parts)
-				bytes = max(bytes, allocated(path)+allocated(path+"-wal"))
+				bytes = max(bytes, allocated(path)+allocated(path+".journal"))
 			}
 		}
 	})

@@ -166,7 +166,7 @@ func TestWarningsOfAWrappedFile(t *testing.T) {
 			var log bytes.Buffer
 			g, err := idem.Start(wrapper{s}, idem.WithLogger(slog.NewTextHandler(&log, nil)))
 			require.NoError(t, err)
-			require.NoError(t, os.MkdirAll(filepath.Join(path+"-wal", "obstacle"), 0o700))
+			require.NoError(t, os.MkdirAll(filepath.Join(path+".journal", "obstacle"), 0o700))
 			require.NoError(t, pay(g, 1))
 			require.NoError(t, g.Close())
 			require.Contains(t, log.String(), "without its journal")

@@ -14,6 +14,12 @@ import (
 
 func TestOrphanedJournalCreatesNoFile(t *testing.T) {
 	t.Parallel()
+	for _, suffix := range []string{".journal", "-wal"} {
+		t.Run(suffix, func(t *testing.T) { openBesideOrphans(t, suffix) })
+	}
+}
+
+func openBesideOrphans(t *testing.T, suffix string) {
 	const fixtures = "../upgrade/testdata/451926f2/"
 	service := stored.Fixture(t, fixtures+"killed.db-wal.gz")[:4096] // its header identifies a journal
 	journals := map[string]struct {
@@ -33,7 +39,7 @@ func TestOrphanedJournalCreatesNoFile(t *testing.T) {
 			t.Run(w.name+"/"+name, func(t *testing.T) {
 				dir := t.TempDir()
 				path := filepath.Join(dir, "idem.db")
-				require.NoError(t, os.WriteFile(path+"-wal", journal.content, 0o600))
+				require.NoError(t, os.WriteFile(path+suffix, journal.content, 0o600))
 				for _, giveUp := range []bool{false, true} {
 					_, _, err := w.open(path, idem.BoltConfig{GiveUpJournal: giveUp})
 					require.ErrorIs(t, err, journal.want)
@@ -41,11 +47,11 @@ func TestOrphanedJournalCreatesNoFile(t *testing.T) {
 				left, err := os.ReadDir(dir)
 				require.NoError(t, err)
 				require.Len(t, left, 1)
-				content, err := os.ReadFile(path + "-wal")
+				content, err := os.ReadFile(path + suffix)
 				require.NoError(t, err)
 				require.Equal(t, journal.content, content)
 
-				require.NoError(t, os.Rename(path+"-wal", path+".aside"))
+				require.NoError(t, os.Rename(path+suffix, path+".aside"))
 				_, closeGuard, err := w.open(path, idem.BoltConfig{})
 				require.NoError(t, err)
 				require.NoError(t, closeGuard())

@@ -34,7 +34,7 @@ func newHeldSharer(t *testing.T) heldSharer {
 	for i := range heldSharerKeys {
 		require.NoError(t, s.do(strconv.Itoa(i), func() {}))
 	}
-	require.FileExists(t, path+"-wal")
+	require.FileExists(t, path+".journal")
 	return s
 }
 
@@ -77,7 +77,7 @@ func TestShutdownKeepsItsDeadline(t *testing.T) {
 					require.ErrorIs(t, err, context.DeadlineExceeded)
 				}
 				require.Less(t, time.Since(began), 2100*time.Millisecond)
-				_, err := os.Stat(s.path + "-wal")
+				_, err := os.Stat(s.path + ".journal")
 				require.Equal(t, tt.keepsJournal, err == nil)
 
 				time.Sleep(long)
@@ -111,7 +111,7 @@ func TestCloseWaitsOnlyWhileThereIsAJournal(t *testing.T) {
 			}
 			require.NoError(t, s.Close())
 			require.WithinRange(t, time.Now(), began.Add(held), began.Add(held+2*time.Second))
-			require.NoFileExists(t, s.path+"-wal")
+			require.NoFileExists(t, s.path+".journal")
 		})
 	}
 }

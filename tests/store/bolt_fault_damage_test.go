@@ -178,7 +178,7 @@ func TestUnknownFileFormat(t *testing.T) {
 	path := faultFile(t, 1, 50)
 	inFile(t, path, func(tx *bolt.Tx) error {
 		require.NoError(t, sealed.Mirror(bucketMeta).Reset(tx, nil)) // else the entries prove that the number is corrupt
-		return tx.Bucket(bucketMeta).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, 4))
+		return tx.Bucket(bucketMeta).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, 5))
 	})
 	same := untouched(t, path)
 	for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, {Visitor: true}} {

@@ -61,7 +61,7 @@ func TestCompactErasesOnFullDisk(t *testing.T) {
 	purge(t, s, records/20)
 	_, err = s.Compact(t.Context(), nil)
 	require.NoError(t, err)
-	for _, suffix := range []string{"", "-wal"} {
+	for _, suffix := range []string{"", ".journal"} {
 		raw, err := os.ReadFile(s.Path() + suffix)
 		require.NoError(t, err)
 		require.False(t, bytes.Contains(raw, rec.Value), suffix)

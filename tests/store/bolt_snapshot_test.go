@@ -88,7 +88,7 @@ func requireAlone(t *testing.T, s *idem.BoltStore) {
 	entries, err := os.ReadDir(filepath.Dir(s.Path()))
 	require.NoError(t, err)
 	for _, e := range entries {
-		require.Contains(t, []string{"idem.db", "idem.db-wal"}, e.Name())
+		require.Contains(t, []string{"idem.db", "idem.db.journal"}, e.Name())
 	}
 }
 
@@ -135,9 +135,9 @@ func TestSnapshotIdentity(t *testing.T) {
 	require.NoError(t, restored.Close())
 	_, err = s.Create(t.Context(), completed("third", "v"))
 	require.NoError(t, err)
-	journal, err := os.ReadFile(s.Path() + "-wal")
+	journal, err := os.ReadFile(s.Path() + ".journal")
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(restored.Path()+"-wal", journal, 0o600))
+	require.NoError(t, os.WriteFile(restored.Path()+".journal", journal, 0o600))
 	_, err = idem.OpenBoltStore(t.Context(), restored.Path(), idem.BoltConfig{})
 	require.ErrorIs(t, err, idem.ErrJournal)
 }
@@ -152,7 +152,7 @@ func TestSnapshotOfReader(t *testing.T) {
 	}
 	path := faultPath(t)
 	var left [2][]byte
-	for i, suffix := range []string{"", "-wal"} {
+	for i, suffix := range []string{"", ".journal"} {
 		content, err := os.ReadFile(s.Path() + suffix)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(path+suffix, content, 0o600))
@@ -167,7 +167,7 @@ func TestSnapshotOfReader(t *testing.T) {
 		_, err := restored.Get(t.Context(), faultKey(fmt.Sprint(i)))
 		require.NoError(t, err)
 	}
-	for i, suffix := range []string{"", "-wal"} {
+	for i, suffix := range []string{"", ".journal"} {
 		content, err := os.ReadFile(path + suffix)
 		require.NoError(t, err)
 		require.Equal(t, left[i], content)

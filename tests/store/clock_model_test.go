@@ -106,7 +106,7 @@ func (b *box) shared() *idem.TransientStore {
 func (b *box) crash(s *idem.BoltStore) {
 	synctest.Wait()
 	next := filepath.Join(hook.MemoryDir(b.t), "idem.db")
-	for _, suffix := range []string{"", "-wal"} {
+	for _, suffix := range []string{"", ".journal"} {
 		data, err := os.ReadFile(b.path + suffix)
 		require.NoError(b.t, err)
 		require.NoError(b.t, os.WriteFile(next+suffix, data, 0o600))

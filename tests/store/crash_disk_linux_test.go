@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 
@@ -47,6 +48,7 @@ type diskLog struct {
 	mu       sync.Mutex
 	events   []diskEvent
 	logThere bool
+	logPath  string // of the journal that is there, or else of the next one
 	made     []byte // of a journal that is being made
 }
 
@@ -55,7 +57,7 @@ type diskLog struct {
 func recordDisk(t *testing.T, path string, c idem.BoltConfig) (*diskLog, idem.BoltConfig) {
 	t.Helper()
 	l := &diskLog{t: t, path: path, base: readDisk(t, path)}
-	l.logThere = l.base.log != nil
+	l.logThere, l.logPath = l.base.log != nil, l.base.logPath(path)
 	hook.Of(&c).Tap, hook.Of(&c).Commit = l.tap, l.commit
 	hook.Of(&c).Pages = func(f pagewalk.File) pagewalk.File { return recordedPages{f, l} }
 	return l, c
@@ -85,7 +87,7 @@ func (l *diskLog) tap(db *bolt.DB, c *wal.Config) {
 	})
 	c.WriteAt = func(f *os.File, b []byte, off int64) (int, error) {
 		old := make([]byte, len(b))
-		if _, err := f.ReadAt(old, off); err == nil && f.Name() == l.path+wal.Suffix && bytes.Equal(old, b) {
+		if _, err := f.ReadAt(old, off); err == nil && slices.Contains(wal.Paths(l.path), f.Name()) && bytes.Equal(old, b) {
 			return len(b), nil // sectors are atomic, so rewriting their contents cannot tear them
 		}
 		what := logWrite
@@ -154,7 +156,8 @@ func (l *diskLog) there() bool {
 // settle adds what is known to have happened since the last event.
 func (l *diskLog) settle() {
 	if l.logThere && l.named() {
-		if _, err := os.Lstat(l.path + wal.Suffix); err != nil {
+		if _, err := os.Lstat(l.logPath); err != nil {
+			l.logPath = l.path + wal.Suffix
 			l.events, l.logThere = append(l.events, diskEvent{what: logRemoved}), false
 		}
 	}
@@ -166,19 +169,36 @@ func (l *diskLog) named() bool {
 	return len(l.events) == 0 || l.events[len(l.events)-1].what != logCreated
 }
 
-// disk is the content of both files; log is nil if there is none.
-type disk struct{ file, log []byte }
+// disk is the content of a store's files; log is nil if there is none.
+type disk struct {
+	file, log []byte
+	former    bool   // log has the name that earlier releases gave it
+	spent     []byte // a journal without new batches under the other name, or nil
+}
 
+func (d disk) logPath(store string) string {
+	if d.former {
+		return store + wal.FormerSuffix
+	}
+	return store + wal.Suffix
+}
+
+func (d disk) spentPath(store string) string { return disk{former: !d.former}.logPath(store) }
+
+// readDisk takes the shorter of two journals for the spent one; see withSpent.
 func readDisk(t *testing.T, path string) disk {
 	t.Helper()
-	var d disk
-	var err error
-	d.file, err = os.ReadFile(path)
-	require.NoError(t, err)
-	d.log, err = os.ReadFile(path + wal.Suffix)
-	if err != nil {
-		require.ErrorIs(t, err, fs.ErrNotExist)
-		d.log = nil
+	read := func(name string) []byte {
+		content, err := os.ReadFile(name)
+		if err != nil {
+			require.ErrorIs(t, err, fs.ErrNotExist)
+		}
+		return content
+	}
+	d := disk{file: read(path), log: read(path + wal.Suffix), spent: read(path + wal.FormerSuffix)}
+	require.NotNil(t, d.file)
+	if d.spent != nil && (d.log == nil || len(d.spent) > len(d.log)) {
+		d.log, d.spent, d.former = d.spent, d.log, true
 	}
 	return d
 }
@@ -186,11 +206,13 @@ func readDisk(t *testing.T, path string) disk {
 func (d disk) write(t *testing.T, path string) {
 	t.Helper()
 	require.NoError(t, os.WriteFile(path, d.file, 0o600))
-	if d.log == nil {
-		require.NoError(t, removeAny(path+wal.Suffix))
-		return
+	for name, content := range map[string][]byte{d.logPath(path): d.log, d.spentPath(path): d.spent} {
+		if content == nil {
+			require.NoError(t, removeAny(name))
+		} else {
+			require.NoError(t, os.WriteFile(name, content, 0o600))
+		}
 	}
-	require.NoError(t, os.WriteFile(path+wal.Suffix, d.log, 0o600))
 }
 
 func removeAny(path string) error {
@@ -214,10 +236,8 @@ type crash struct {
 
 // crashes calls fn for every moment of the recording.
 func (l *diskLog) crashes(fn func(*crash)) {
-	c := &crash{durable: disk{append([]byte(nil), l.base.file...), append([]byte(nil), l.base.log...)}}
-	if l.base.log == nil {
-		c.durable.log = nil
-	}
+	c := &crash{durable: l.base}
+	c.durable.file, c.durable.log = bytes.Clone(l.base.file), bytes.Clone(l.base.log)
 	for i, e := range l.events {
 		c.at = i
 		c.begin(e, &l.made)
@@ -233,7 +253,8 @@ func (c *crash) begin(e diskEvent, made *[]byte) {
 		c.durable.log, c.pending.created = c.pending.created, nil
 	}
 	if c.pending.removed {
-		c.durable.log, c.pending.removed = nil, false
+		c.durable = disk{file: c.durable.file}
+		c.pending.removed = false
 	}
 	switch e.what {
 	case fileWrite:
@@ -277,6 +298,9 @@ func (c *crash) image(random *rand.Rand) disk {
 	case c.durable.log != nil && !(c.pending.removed && random.IntN(2) == 0):
 		d.log = append([]byte(nil), c.durable.log...)
 		tear(d.log, c.pending.log, random)
+		if d.former = c.durable.former; random.IntN(2) == 0 { // the recording does not show when it is removed
+			d.spent = c.durable.spent
+		}
 	}
 	return d
 }

@@ -61,7 +61,7 @@ func TestTortureSharedCrashStates(t *testing.T) {
 			} else if c.at < len(log.events) && random.IntN(len(log.events)) > 200 {
 				return
 			}
-			d := c.image(random)
+			d := c.image(random).withAnyNames(t, image, random)
 			if random.IntN(2) == 0 {
 				d = continueImage(t, d, image)
 			}

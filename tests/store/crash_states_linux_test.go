@@ -31,13 +31,14 @@ var crashConfig = hook.With(idem.BoltConfig{
 type crashCount struct {
 	rounds                                                    int
 	images, withLog, withoutLog, torn, recoveries, inRecovery int
-	transactions                                              int
+	transactions, former, both                                int
 }
 
 // TestTortureCrashStates records every write and sync of both files while a store
 // is used, merged, and closed, and then opens what a crash at any moment may have
 // left: what was synced, and of the rest any sectors, old, zero or garbage. The
 // writes of some recoveries are recorded too, for crashes during recovery.
+// The journal has either of its names, and some folders have both.
 func TestTortureCrashStates(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
@@ -45,7 +46,7 @@ func TestTortureCrashStates(t *testing.T) {
 	torture.Rounds(t, 3, func(t *testing.T, random *rand.Rand) { crashRound(t, random, &count) })
 	t.Logf("%d images, %d with a journal, %d without, %d torn, %d of %d recoveries",
 		count.images, count.withLog, count.withoutLog, count.torn, count.inRecovery, count.recoveries)
-	for _, n := range []int{count.withLog, count.withoutLog, count.torn, count.recoveries, count.inRecovery, count.transactions} {
+	for _, n := range []int{count.withLog, count.withoutLog, count.torn, count.recoveries, count.inRecovery, count.transactions, count.former, count.both} {
 		require.Greater(t, n, 20)
 	}
 	require.Greater(t, count.images, 1000)
@@ -75,7 +76,7 @@ func crashRound(t *testing.T, random *rand.Rand, count *crashCount) {
 		if last := c.at == len(log.events); !last && random.Float64() > share {
 			return
 		}
-		d := c.image(random)
+		d := c.image(random).withAnyNames(t, image, random)
 		count.add(c, d)
 		work.try(t, d, image, c.at)
 		if random.IntN(30) == 0 {
@@ -92,6 +93,12 @@ func (n *crashCount) add(c *crash, d disk) {
 		n.withLog++
 	} else {
 		n.withoutLog++
+	}
+	if d.former {
+		n.former++
+	}
+	if d.spent != nil {
+		n.both++
 	}
 	if len(c.pending.file)+len(c.pending.log) > 0 {
 		n.torn++

@@ -222,7 +222,8 @@ func (w *crashWork) verify(t *testing.T, path string, at int) {
 	require.Greater(t, probe.Version, highest, "a version was given again")
 	require.NoError(t, s.Delete(t.Context(), probe.Key, probe.Version))
 	require.NoError(t, s.Close())
-	require.NoFileExists(t, path+wal.Suffix, "a journal is left after a clean close")
+	left, exists := wal.Find(path)
+	require.False(t, exists, "%s is left after a clean close", left)
 }
 
 // requirePossible requires that rec is what one of the writes has left that may be

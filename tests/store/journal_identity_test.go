@@ -56,7 +56,7 @@ func TestOldBackup(t *testing.T) {
 			after, err := idem.OpenBoltStore(t.Context(), restored, idem.BoltConfig{})
 			if tt.refused {
 				require.ErrorIs(t, err, idem.ErrJournal)
-				require.ErrorContains(t, err, "move the -wal file aside")
+				require.ErrorContains(t, err, "move that journal aside")
 				require.ErrorContains(t, err, restored+wal.Suffix)
 				require.NoError(t, os.Remove(restored+wal.Suffix))
 				if name != "from before the journal, merged since" {

@@ -164,7 +164,7 @@ func TestRecoveryRefuses(t *testing.T) {
 				require.ErrorIs(t, err, tt.want)
 				require.ErrorContains(t, err, path+wal.Suffix)
 				if tt.file != nil {
-					require.ErrorContains(t, err, wal.Suffix+": it belongs to another store: restore the matching store file, or move the -wal file aside")
+					require.ErrorContains(t, err, wal.Suffix+": it belongs to another store: restore the matching store file, or move that journal aside")
 				}
 			}
 			for name, want := range map[string][]byte{path: file, path + wal.Suffix: log} {

@@ -34,7 +34,7 @@ func killedWithJournal(t *testing.T) string {
 	_, err = s.Create(t.Context(), completed("k0", faultValue(0, 10)))
 	require.NoError(t, err)
 	copyFile(t, live, killed)
-	copyFile(t, live+"-wal", killed+"-wal")
+	copyFile(t, live+".journal", killed+".journal")
 	require.NoError(t, s.Close())
 	return killed
 }
@@ -51,11 +51,11 @@ func TestMountedFileNeedsNoJournal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			host := killedWithJournal(t)
 			inside := mountAlone(t, host)
-			copyFile(t, host+"-wal", inside+"-wal") // where earlier releases wrote it
+			copyFile(t, host+".journal", inside+".journal")
 			g, err := open(inside)
 			require.NoError(t, err)
 			defer func() { require.NoError(t, g.Close()) }()
-			require.NoFileExists(t, inside+"-wal")
+			require.NoFileExists(t, inside+".journal")
 
 			for i := 1; i < keys; i++ {
 				_, err := g.Store().Create(t.Context(), completed(fmt.Sprint("k", i), faultValue(i, 10)))

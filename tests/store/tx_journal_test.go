@@ -35,7 +35,7 @@ func TestTxDeleteAndCrash(t *testing.T) {
 	require.ErrorIs(t, err, idem.ErrNotFound)
 	crashed := filepath.Join(t.TempDir(), "x.db")
 	copyFile(t, path, crashed)
-	copyFile(t, path+"-wal", crashed+"-wal")
+	copyFile(t, path+".journal", crashed+".journal")
 	again, err := idem.OpenBoltStore(t.Context(), crashed, idem.BoltConfig{})
 	require.NoError(t, err)
 	defer again.Close()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/stored"
@@ -29,10 +30,11 @@ func eachStore(t *testing.T, test func(t *testing.T, db, dir string)) {
 			t.Run(release+"/"+ending, func(t *testing.T) {
 				t.Parallel()
 				dir := "testdata/" + release + "/"
-				if ending == "killed" {
-					stored.Fixture(t, dir+"killed.db-wal.gz") // Unpack accepts a missing journal
+				db := stored.Unpack(t, dir+ending+".db")
+				if _, exists := wal.Find(db); ending == "killed" {
+					require.True(t, exists, "the fixture lacks its journal")
 				}
-				test(t, stored.Unpack(t, dir+ending+".db"), dir)
+				test(t, db, dir)
 			})
 		}
 	}
@@ -59,7 +61,8 @@ func TestLibrary(t *testing.T) {
 
 func TestSharedJournal(t *testing.T) {
 	t.Parallel()
-	for _, release := range stored.Releases(t, root, stored.FirstRelease, stored.SecondRelease) {
+	const format4 = "format4" // the shared store alone, from the first build that wrote NAME.journal
+	for _, release := range append(stored.Releases(t, root, stored.FirstRelease, stored.SecondRelease), format4) {
 		for name, open := range map[string]func(*testing.T, string) *idem.Guard{"Open": stored.Open, "OpenShared": openShared} {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				t.Parallel()

@@ -42,7 +42,7 @@ func (a *aside) keep() (err error) {
 		return fmt.Errorf("an unfinished restore left a second name of the store: %w", err)
 	}
 	name := a.vacantName()
-	for _, suffix := range []string{wal.Suffix, ""} { // in this order, the file never lacks its journal
+	for _, suffix := range append(wal.Suffixes(), "") { // in this order, the file never lacks its journal
 		err := a.linkOrCopy(a.store+suffix, name+suffix)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -76,27 +76,32 @@ func (a *aside) removeStale() error {
 	if err != nil {
 		return err
 	}
-	journal, _ := os.Lstat(a.store + wal.Suffix)
 	for _, e := range entries {
 		suffix, found := strings.CutPrefix(e.Name(), filepath.Base(a.store))
 		name := a.store + suffix
 		if !found || !anyAsideSuffix().MatchString(suffix) || !names(name, a.old) {
 			continue
 		}
-		err := os.Remove(name)
-		if err == nil && names(name+wal.Suffix, journal) {
-			err = os.Remove(name + wal.Suffix)
-		}
-		if err != nil {
+		if err := a.removeSecondName(name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func (a *aside) removeSecondName(name string) error {
+	err := os.Remove(name)
+	for _, suffix := range wal.Suffixes() {
+		if journal, _ := os.Lstat(a.store + suffix); err == nil && names(name+suffix, journal) {
+			err = os.Remove(name + suffix)
+		}
+	}
+	return err
+}
+
 func (a *aside) vacantName() string {
 	name := a.store + asideSuffix
-	for n := 2; exists(name) || exists(name+wal.Suffix); n++ {
+	for n := 2; exists(name) || slices.ContainsFunc(wal.Paths(name), exists); n++ {
 		name = fmt.Sprintf("%s%s-%d", a.store, asideSuffix, n)
 	}
 	return name

@@ -146,7 +146,7 @@ func (s *snapshot) recover(ctx context.Context) (err error) {
 		tx.State.Version, tx.State.Time = max(s.state.Version, s.issued)+format.LostVersions, s.state.Time
 		tx.Meta.Set(format.MetaID, id)
 		tx.Meta.Set(format.MetaOrigin, format.Origin{ID: s.db.reader.About.ID, At: s.state.Time.Now}.Encode())
-		tx.Meta.Set(format.MetaLog, nil)
+		tx.Meta.ReleaseLog()
 		tx.Meta.Set(format.MetaNoLog, nil)
 		tx.Meta.Set(format.MetaMachine, s.machine.Encode())
 		tx.Meta.Set(format.MetaReplaced, s.replaced)

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
@@ -34,12 +33,12 @@ func HasHeader(path string) bool { return hasBoltMagic(headOf(path)) }
 // RejectJournal returns ErrNotIdem if path holds a journal, or is the place of another store's journal.
 func RejectJournal(path string) error {
 	head := headOf(path)
-	store, named := strings.CutSuffix(path, wal.Suffix)
+	store, named := wal.StoreOf(path)
 	switch {
 	case named && (wal.HasMagic(head) || !hasBoltMagic(head) && HasHeader(store)):
 		return fmt.Errorf("%w: %s is the journal of the store %s", storage.ErrNotIdem, path, store)
 	case wal.HasMagic(head):
-		return fmt.Errorf("%w: %s is a journal, which belongs next to its store as STORE%s", storage.ErrNotIdem, path, wal.Suffix)
+		return fmt.Errorf("%w: %s is a journal, which belongs next to its store under its original name", storage.ErrNotIdem, path)
 	}
 	return nil
 }

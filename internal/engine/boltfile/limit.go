@@ -62,5 +62,5 @@ func explainTooLarge(err error, path string, l Limit) error {
 		return nil
 	}
 	return fmt.Errorf("open %s: this 32-bit process cannot map a file of %d MiB (%w): purge and compact the store with a "+
-		"64-bit idemctl, and keep its -wal file with it if you move it", path, stat.Size()>>20, err)
+		"64-bit idemctl, and keep its journal with it if you move it", path, stat.Size()>>20, err)
 }

@@ -101,8 +101,13 @@ type Meta map[string][]byte
 // Get returns an entry, or nil if there is none. It remains valid after the transaction.
 func (m Meta) Get(name []byte) []byte { return m[string(name)] }
 
-// Format returns the file format of a result of LoadMeta.
-func (m Meta) Format() int { return int(binary.BigEndian.Uint32(m.Get(MetaFormat))) }
+// Format returns the file format of a result of LoadMeta. Journaled counts as Current.
+func (m Meta) Format() int {
+	if m.isJournaled() {
+		return Current
+	}
+	return int(binary.BigEndian.Uint32(m.Get(MetaFormat)))
+}
 
 // LoadMeta returns all entries. It returns ErrNotIdem for another application's bbolt file, and ErrFormat for a store of a
 // later build.
@@ -119,7 +124,7 @@ func LoadMeta(root pagewalk.Bucket) (m Meta, err error) {
 	case len(m.Get(MetaFormat)) != 4:
 		return nil, fmt.Errorf("%w: its format is missing", storage.ErrCorrupt)
 	case m.Format() < First || m.Format() > Current:
-		return nil, fmt.Errorf("%w: the file has format %d, this build supports 1 to %d", storage.ErrFormat, m.Format(), Current)
+		return nil, fmt.Errorf("%w: the file has format %d, this build supports 1 to %d", storage.ErrFormat, m.Format(), Journaled)
 	case stored == nil && m.Format() == Current:
 		return nil, fmt.Errorf("%w: both copies of its metadata are lost", storage.ErrCorrupt)
 	}
@@ -169,11 +174,13 @@ func (m Meta) putPlain(tx *bolt.Tx) error {
 
 // reset replaces all entries, in the current format. It repeats the format's number where earlier releases look for it.
 func (m Meta) reset(tx *bolt.Tx) error {
-	m[string(MetaFormat)] = binary.BigEndian.AppendUint32(nil, Current)
+	if !m.isJournaled() {
+		m.Set(MetaFormat, encodeFormat(Current))
+	}
 	if err := MetaMirror.Reset(tx, map[string][]byte{string(KeyEntries): m.Encode()}); err != nil {
 		return err
 	}
-	return tx.Bucket(BucketMeta).Put(MetaFormat, m.Get(MetaFormat))
+	return tx.Bucket(BucketMeta).Put(MetaFormat, encodeFormat(Current))
 }
 
 // Encode returns the stored form.

@@ -27,6 +27,8 @@ type Stored struct {
 	Lost    Losses
 	Census  *SharedCensus // nil if it was left in the file
 	HasLog  bool
+	// LogSuffix is the result of Meta.LogSuffix.
+	LogSuffix string
 	// Abandoned says that the file has MetaAbandoned.
 	Abandoned bool
 	// Snapshot says that nobody has written to the file since it was made as one.
@@ -71,7 +73,8 @@ func readStored(root pagewalk.Bucket, how Reading) (s Stored, err error) {
 		return s, err
 	}
 	s.Format, s.Machine = meta.Format(), clock.DecodeMachine(meta.Get(MetaMachine))
-	s.HasLog, s.Snapshot = meta.Get(MetaLog) != nil, meta.Get(MetaOrigin) != nil
+	s.LogSuffix = meta.LogSuffix()
+	s.HasLog, s.Snapshot = s.LogSuffix != "", meta.Get(MetaOrigin) != nil
 	if s.Lost, err = DecodeLost(meta.Get(MetaLost)); err != nil {
 		return s, err
 	}
@@ -143,7 +146,7 @@ func CheckCopies(root pagewalk.Bucket, m Meta, runs bool) error {
 	}
 	_, problem := MetaMirror.Read(root, string(MetaFormat))
 	if problem == nil { // else the page may be unreadable
-		if number, _ := root.Readable(BucketMeta).Get(MetaFormat, nil); !bytes.Equal(number.Value, m.Get(MetaFormat)) {
+		if number, _ := root.Readable(BucketMeta).Get(MetaFormat, nil); !bytes.Equal(number.Value, encodeFormat(Current)) {
 			problem = fmt.Errorf("bucket %s: the format number is corrupt", BucketMeta)
 		}
 	}

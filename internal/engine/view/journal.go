@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,9 +22,11 @@ import (
 type Journal struct {
 	wal.Recovered
 	Exists bool
-	// Replaced says that the log beside the file is one that a restore has set aside. It was not read.
-	Replaced bool
-	State    format.State // of the last batch
+	Path   string       // of the log, or where it should be
+	State  format.State // of the last batch
+	// Spent are the paths of the logs that a writer removes: a restore has set them aside, or the
+	// file has all their batches and does not need them.
+	Spent []string
 
 	batches   []batchState
 	uncounted bool // an earlier build has written it, which kept no census
@@ -37,44 +40,67 @@ type batchState struct {
 // ReadJournal reads the log of the store at path and makes it durable, because a partial flush must not get ahead of it. giveUp
 // accepts that a log is missing which the file needs.
 func ReadJournal(path string, c wal.Config, found *format.Stored, giveUp bool) (*Journal, error) {
-	left, logPath := &Journal{Recovered: wal.Recovered{Generation: found.State.Flushed}}, path+wal.Suffix
-	if left.Replaced = wal.HasDigest(logPath, found.Replaced); left.Replaced {
-		return left, nil
-	}
-	recovered, err := wal.Read(logPath, c, found.State.Flushed)
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && found.HasLog && !giveUp:
-		advice := "put it back, or give it up with idemctl reset-journal, after which their work can run again; " +
-			"if this file is a copy of a store in use, copy that with the snapshot command instead"
-		if fileid.IsMountPoint(path) {
-			advice = "the store is mounted as a single file, so look for the journal next to the original file and mount that directory; " +
-				"use idemctl reset-journal only if the journal is lost, because their work can then run again"
+	left := &Journal{Recovered: wal.Recovered{Generation: found.State.Flushed}, Path: path + cmp.Or(found.LogSuffix, wal.Suffix)}
+	for _, logPath := range wal.Paths(path) {
+		if err := left.read(logPath, c, found); err != nil {
+			return nil, err
 		}
-		return nil, fmt.Errorf("%w: %s is missing, and with it the newest records: %s", storage.ErrJournal, logPath, advice)
-	case errors.Is(err, fs.ErrNotExist):
-		if found.HasLog {
-			left.Generation += 2 // whose batches do not count any more, should they come back
-			left.State = found.State
-			left.State.Version += format.LostVersions
-		}
-		return left, nil
-	case err != nil:
-		return nil, JournalError(err)
 	}
-	left.Exists, left.Recovered = true, recovered
-	for _, b := range recovered.Batches {
+	if found.HasLog && !left.Exists {
+		if !giveUp {
+			return nil, missingJournal(path, left.Path)
+		}
+		left.Generation += 2 // whose batches do not count any more, should they come back
+		left.State = found.State
+		left.State.Version += format.LostVersions
+	}
+	left.Joinable = left.Joinable && found.LogSuffix == wal.Suffix
+	for _, b := range left.Batches {
 		version, s, delta, counts, err := format.DecodeBatchState(b.State)
 		if err == nil && version > found.State.Version {
 			err = fmt.Errorf("%w: it was written for a file with version %d, this one has %d", wal.ErrForeign, version, found.State.Version)
 		}
 		if err != nil {
-			return nil, JournalError(fmt.Errorf("read journal %s: %w", logPath, err))
+			return nil, JournalError(fmt.Errorf("read journal %s: %w", left.Path, err))
 		}
 		left.State.Follow(s)
 		left.uncounted = left.uncounted || delta == nil
 		left.batches = append(left.batches, batchState{delta, counts})
 	}
 	return left, nil
+}
+
+// read examines one of the paths at which the store can have a log. Only the log that the file
+// names counts, because an outdated one under the other name looks like one without new batches.
+// A file that names none has format 1, or is a copy from before its log was begun.
+func (j *Journal) read(logPath string, c wal.Config, found *format.Stored) error {
+	if wal.HasDigest(logPath, found.Replaced) {
+		j.Spent = append(j.Spent, logPath)
+		return nil
+	}
+	switch recovered, err := wal.Read(logPath, c, found.State.Flushed); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return JournalError(err)
+	case found.HasLog && logPath == j.Path, !found.HasLog && !j.Exists && len(recovered.Batches) > 0:
+		j.Exists, j.Path, j.Recovered = true, logPath, recovered
+	case len(recovered.Batches) == 0:
+		j.Spent = append(j.Spent, logPath)
+	default:
+		return fmt.Errorf("%w: %s has records that the file lacks, but the file's journal is %s: if it was renamed, rename it back; "+
+			"otherwise restore the matching store file, or move it aside to abandon its records", storage.ErrJournal, logPath, j.Path)
+	}
+	return nil
+}
+
+func missingJournal(path, logPath string) error {
+	advice := "put it back, or give it up with idemctl reset-journal, after which their work can run again; " +
+		"if this file is a copy of a store in use, copy that with the snapshot command instead"
+	if fileid.IsMountPoint(path) {
+		advice = "the store is mounted as a single file, so look for the journal next to the original file and mount that directory; " +
+			"use idemctl reset-journal only if the journal is lost, because their work can then run again"
+	}
+	return fmt.Errorf("%w: %s is missing, and with it the newest records: %s", storage.ErrJournal, logPath, advice)
 }
 
 // JournalError gives the log's errors their meaning here.
@@ -86,7 +112,7 @@ func JournalError(err error) error {
 		return storage.Advised(fmt.Errorf("%w, or %w: %w: if no newer release has used the store, run idemctl salvage NEW and the commands that it prints", storage.ErrFormat, storage.ErrCorrupt, err))
 	case errors.Is(err, wal.ErrForeign):
 		cause := strings.Replace(err.Error(), ": "+wal.ErrForeign.Error(), "", 1) // ErrJournal says the same
-		const abandon = "move the -wal file aside and run idemctl reset-journal to abandon its records"
+		const abandon = "move that journal aside and run idemctl reset-journal to abandon its records"
 		advice := "restore the matching store file, or " + abandon
 		if errors.Is(err, wal.ErrGap) {
 			advice = "restore the matching store file; only if the file was never replaced or copied back, " +

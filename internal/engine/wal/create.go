@@ -32,9 +32,6 @@ const (
 	formatVersion = 1
 )
 
-// Suffix is what a log's name adds to that of its store.
-const Suffix = "-wal"
-
 // HasMagic reports whether a file that starts with head is a log.
 func HasMagic(head []byte) bool { return bytes.HasPrefix(head, []byte(headerMagic)) }
 

@@ -5,10 +5,11 @@ import (
 	"crypto/sha256"
 	"io"
 	"os"
+	"slices"
 )
 
-// Digest identifies the log at path by what is readable of its header, which contains random bytes. It is nil without a log.
-func Digest(path string) []byte {
+// digest identifies the log at path by what is readable of its header, which contains random bytes. It is nil without a log.
+func digest(path string) []byte {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil
@@ -19,7 +20,20 @@ func Digest(path string) []byte {
 	return sum.Sum(nil)
 }
 
-// HasDigest reports whether there is a log at path, and Digest has returned that digest for it.
-func HasDigest(path string, digest []byte) bool {
-	return digest != nil && bytes.Equal(Digest(path), digest)
+// Digests identifies all logs beside a store. It is nil if there is none.
+func Digests(store string) (digests []byte) {
+	for _, path := range Paths(store) {
+		digests = append(digests, digest(path)...)
+	}
+	return digests
+}
+
+// HasDigest reports whether there is a log at path, and a result of Digests includes it.
+func HasDigest(path string, digests []byte) bool {
+	for known := range slices.Chunk(digests, sha256.Size) {
+		if bytes.Equal(digest(path), known) {
+			return true
+		}
+	}
+	return false
 }

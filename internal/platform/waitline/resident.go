@@ -27,13 +27,6 @@ func Reside(f *os.File, name string, started time.Time) {
 	_ = take(f, resident, Number(name), false)
 }
 
-// sqliteReader is the first byte that SQLite's readers lock. It lies in the row since, far below epoch.
-const sqliteReader = 1<<30 + 2
-
-// PoseAsSQLiteReader takes the lock of a reader of SQLite, until Vacate or until f is closed. It does nothing outside Linux, where
-// such a lock can block flock(2) or writes to that byte.
-func PoseAsSQLiteReader(f *os.File) { _ = take(f, since, sqliteReader, true) } // the store works without it
-
 // Vacate ends the announcement.
 func Vacate(f *os.File) {
 	release(f, resident)

@@ -54,8 +54,10 @@ func SkipIfOmitted(t *testing.T, path string) {
 func Unpack(t *testing.T, name string) string {
 	path := filepath.Join(needs.SocketDir(t), "db")
 	Check(t, os.WriteFile(path, Fixture(t, name+".gz"), 0o600))
-	if _, err := os.Stat(name + "-wal.gz"); err == nil {
-		Check(t, os.WriteFile(path+"-wal", Fixture(t, name+"-wal.gz"), 0o600))
+	for _, suffix := range []string{".journal", "-wal"} {
+		if _, err := os.Stat(name + suffix + ".gz"); err == nil {
+			Check(t, os.WriteFile(path+suffix, Fixture(t, name+suffix+".gz"), 0o600))
+		}
 	}
 	return path
 }

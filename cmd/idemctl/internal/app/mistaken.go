@@ -2,7 +2,6 @@ package app
 
 import (
 	"path/filepath"
-	"strings"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/wal"
@@ -14,7 +13,7 @@ func RejectJournal(path string, code int) error {
 	if err == nil {
 		return nil
 	}
-	store, named := strings.CutSuffix(path, wal.Suffix)
+	store, named := wal.StoreOf(path)
 	if !named {
 		store = "STORE"
 	}
@@ -24,7 +23,7 @@ func RejectJournal(path string, code int) error {
 // rejectJournalName is RejectJournal for commands that go on to open the store, which detects a renamed journal. It reads no file
 // for an ordinary name.
 func rejectJournalName(path string, code int) error {
-	if !strings.HasSuffix(path, wal.Suffix) {
+	if _, named := wal.StoreOf(path); !named {
 		return nil
 	}
 	return RejectJournal(path, code)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
+	"github.com/idembolt/idem/internal/engine/wal"
 )
 
 // WriteFile has write fill the file of a name, or standard output for "-". A file that is there is
@@ -99,7 +100,7 @@ func (a *App) RefuseTarget(name, path string, t outfile.Target, inputs []string)
 	if err != nil {
 		return err
 	}
-	for _, own := range []string{db, db + "-wal"} {
+	for _, own := range append(wal.Paths(db), db) {
 		if t.Is(own) {
 			return Usage("%s %q is the store's own file", name, path)
 		}

@@ -101,7 +101,7 @@ func (m *machine) reboot() { m.boots, m.booted = m.boots+1, m.now }
 func (m *machine) pullPlug() {
 	synctest.Wait()
 	dir := m.newDir()
-	for _, suffix := range []string{"", "-wal"} {
+	for _, suffix := range []string{"", ".journal"} {
 		data, err := os.ReadFile(m.path + suffix)
 		if suffix != "" && os.IsNotExist(err) {
 			continue

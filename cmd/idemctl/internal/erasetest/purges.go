@@ -45,7 +45,7 @@ func (s *site) filesHold(text string) bool {
 	}
 	file, err := os.ReadFile(s.Path)
 	require.NoError(s.t, err)
-	journal, err := os.ReadFile(s.Path + "-wal")
+	journal, err := os.ReadFile(s.Path + ".journal")
 	if !errors.Is(err, os.ErrNotExist) {
 		require.NoError(s.t, err)
 	}

@@ -27,8 +27,8 @@ func newResetJournalCommand(a *app.App) *cobra.Command {
 		GroupID: app.GroupMaintain,
 		Short:   "Recover a store whose journal is lost",
 		Long: `Abandons a lost journal. A killed service leaves its newest records in the
-journal (write-ahead log), <name>-wal, and the store cannot be opened without
-it. Restore it if you can: use this command only if it is permanently lost.
+journal (write-ahead log), <name>.journal, and the store cannot be opened
+without it. Restore it if you can: use this command only if it is lost for good.
 Any key written since the store was last closed cleanly may be forgotten, and
 then runs again if retried. Others revert to an earlier state, so a completed
 key may become interrupted. The affected keys cannot be identified, so the

@@ -32,7 +32,8 @@ func diagnoseModes(f *findings, s *statistics) {
 }
 
 func diagnoseFileMode(f *findings, s *statistics, dirMode fs.FileMode) {
-	mode, journal := s.info.Mode, s.path+wal.Suffix
+	mode := s.info.Mode
+	journal, _ := wal.Find(s.path)
 	journalMode, files := modeOf(journal), render.ShellQuote(s.path)
 	if (mode|journalMode)&0o077 == 0 {
 		return

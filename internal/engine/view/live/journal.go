@@ -25,7 +25,7 @@ func (j *journal) follow(path string, found *format.Stored, counter format.Count
 	}
 	flushed := found.State.Flushed
 	maps.DeleteFunc(j.segments, func(generation uint64, _ *view.Segment) bool { return generation <= flushed })
-	return j.tail.Follow(path+wal.Suffix, found.About.ID, flushed, func() { clear(j.segments) }, func(generation uint64, b wal.Batch) error {
+	return j.tail.Follow(path+found.LogSuffix, found.About.ID, flushed, func() { clear(j.segments) }, func(generation uint64, b wal.Batch) error {
 		_, _, err := j.segment(generation).Follow(b, counter)
 		return err
 	})

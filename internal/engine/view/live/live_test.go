@@ -65,7 +65,7 @@ func fill(t *testing.T, s *idem.BoltStore) (records int) {
 		_, err := s.Create(t.Context(), completed(s, keyOf(records), fmt.Appendf(nil, "value %d.", records)))
 		require.NoError(t, err)
 	}
-	require.FileExists(t, s.Path()+"-wal")
+	require.FileExists(t, s.Path()+".journal")
 	return records
 }
 
@@ -226,7 +226,7 @@ func TestAReaderChangesNothing(t *testing.T) {
 	service := serve(t, path)
 	records := fill(t, service)
 	contents := func() (both [][]byte) {
-		for _, name := range []string{path, path + "-wal"} {
+		for _, name := range []string{path, path + ".journal"} {
 			data, err := os.ReadFile(name)
 			require.NoError(t, err)
 			both = append(both, data)
@@ -275,12 +275,12 @@ func TestACorruptJournalIsNotItsEnd(t *testing.T) {
 	for _, value := range []string{"value 32.", "value 45."} { // the first batch, and a later one
 		path := newPath(t)
 		fill(t, serve(t, path))
-		data, err := os.ReadFile(path + "-wal")
+		data, err := os.ReadFile(path + ".journal")
 		require.NoError(t, err)
 		at := bytes.Index(data, []byte(value))
 		require.Positive(t, at)
 		data[at] ^= 1
-		require.NoError(t, os.WriteFile(path+"-wal", data, 0o600))
+		require.NoError(t, os.WriteFile(path+".journal", data, 0o600))
 		_, err = tryInspect(t.Context(), path, new(live.Session))
 		require.ErrorIs(t, err, idem.ErrCorrupt)
 	}

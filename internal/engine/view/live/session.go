@@ -53,8 +53,8 @@ func hasService(path string) bool {
 	if stat, err := os.Lstat(path); err != nil || !stat.Mode().IsRegular() { // opening a pipe would block
 		return false
 	}
-	if _, err := os.Lstat(path + wal.Suffix); err == nil {
-		return !wal.IsShared(path + wal.Suffix)
+	if logPath, exists := wal.Find(path); exists {
+		return !wal.IsShared(logPath)
 	}
 	f, err := os.Open(path)
 	if err != nil {

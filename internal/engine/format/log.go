@@ -1,0 +1,34 @@
+package format
+
+import (
+	"encoding/binary"
+
+	"github.com/idembolt/idem/internal/engine/wal"
+)
+
+// LogSuffix returns the suffix of the log that the file cannot do without, or "" if it needs none.
+func (m Meta) LogSuffix() string {
+	switch {
+	case m.Get(MetaLog) == nil:
+		return ""
+	case m.isJournaled():
+		return wal.Suffix
+	}
+	return wal.FormerSuffix
+}
+
+// RequireLog says that the file, which has the current format, needs a log under wal.Suffix.
+func (m Meta) RequireLog() {
+	m.Set(MetaLog, []byte{1})
+	m.Set(MetaFormat, encodeFormat(Journaled))
+}
+
+// ReleaseLog says that the file is complete without a log.
+func (m Meta) ReleaseLog() {
+	m.Set(MetaLog, nil)
+	m.Set(MetaFormat, encodeFormat(m.Format()))
+}
+
+func (m Meta) isJournaled() bool { return string(m.Get(MetaFormat)) == string(encodeFormat(Journaled)) }
+
+func encodeFormat(number int) []byte { return binary.BigEndian.AppendUint32(nil, uint32(number)) }
