@@ -5,7 +5,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/engine/wal"
 )
 
 // rejectUnlessEmpty keeps a snapshot from replacing a store with another secret. An empty one may
@@ -22,8 +21,7 @@ func rejectUnlessEmpty(ctx context.Context, a *app.App, path string) error {
 		return context.Cause(ctx)
 	}
 	return app.Fail(app.ExitUsage,
-		"--db with the path of the snapshot's store; or, if this store's finished work may run again, move the file and any "+
-			wal.Suffix+" file away first",
+		"--db with the path of the snapshot's store; or, if this store's finished work may run again, move the file and any journal away first",
 		"%s is another store: it has data, and a different secret from the snapshot: nothing was changed", path)
 }
 
