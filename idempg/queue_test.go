@@ -93,6 +93,9 @@ func (b *busyPool) serve(conn net.Conn) {
 			time.Sleep(time.Duration(b.delay.Swap(0)))
 			sendRow(backend, start, null)
 		}
+		if query.String == "" || strings.HasPrefix(query.String, "--") { // an unset statement, or the pool's ping
+			backend.Send(&pgproto3.EmptyQueryResponse{})
+		}
 		for range strings.Count(query.String, "write") {
 			sendRow(backend, version, null, start)
 		}
