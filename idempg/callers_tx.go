@@ -132,7 +132,12 @@ func (c *callersTx) readTrace(limit time.Duration, before string) (string, error
 	if err != nil {
 		return "", fmt.Errorf("check the transaction: %w", withLostConnection(ctx, c.Conn(), err))
 	}
-	return string(results[len(results)-1].Rows[0][0]), nil
+	for _, result := range results {
+		if len(result.Rows) == 1 && len(result.Rows[0]) == 1 {
+			return string(result.Rows[0][0]), nil
+		}
+	}
+	return "", errors.New("check the transaction: the server or a proxy has answered SHOW without a value")
 }
 
 // withLostConnection explains an error of a statement that follows the function.
