@@ -119,6 +119,9 @@ func Migrate(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 	if pool == nil {
 		return errors.New("idempg: Migrate needs a pool")
 	}
+	if err := checkReusable(pool, nil); err != nil {
+		return err
+	}
 	if schema == "" {
 		schema = DefaultSchema
 	}
