@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/idembolt/idem"
 )
@@ -32,30 +33,74 @@ func (t *Table[T]) indexRows(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	var writers sync.WaitGroup
-	slots := make(chan struct{}, indexWriters)
-	for rec, err := range t.store.Scan(ctx, idem.Query{Prefix: t.scope + "/"}) {
+	// Each write reads all rows that its record names, so the repeats of a value share one write.
+	seen, repeats := make(map[pair]bool), make(map[string]group)
+	w := t.newIndexWriter(ctx)
+	defer w.fail(nil)
+	for rec, err := range t.store.Scan(w.ctx, idem.Query{Prefix: t.scope + "/"}) {
 		if err != nil && rec.Key == (idem.Key{}) {
-			fail(err)
+			w.fail(err)
 			break
 		}
 		row, readErr := t.read(rec)
-		if err != nil || readErr != nil || row.taken == "" ||
-			indexed[pairOf(t.indexKey(row.taken), rec.Key.ID)] >= rec.ExpiresAt.UnixMicro() {
+		if err != nil || readErr != nil || row.taken == "" {
 			continue
 		}
-		slots <- struct{}{}
-		writers.Go(func() {
-			defer func() { <-slots }()
-			if err := t.indexRow(ctx, row); err != nil && !unreadable(err) {
-				fail(err)
-			}
-		})
+		key := t.indexKey(row.taken)
+		switch value := pairOf(key, ""); {
+		case indexed[pairOf(key, rec.Key.ID)] >= rec.ExpiresAt.UnixMicro():
+		case seen[value]:
+			repeats[row.taken] = repeats[row.taken].with(rec)
+		default:
+			seen[value] = true
+			w.start(row.taken, group{}.with(rec))
+		}
 	}
-	writers.Wait()
-	return context.Cause(ctx)
+	w.running.Wait()
+	for value, rows := range repeats {
+		w.start(value, rows)
+	}
+	w.running.Wait()
+	return context.Cause(w.ctx)
+}
+
+// group is rows that have one value.
+type group struct {
+	ids   []string
+	until time.Time // when the last of them expires
+}
+
+func (g group) with(row idem.Record) group {
+	g.ids = append(g.ids, row.Key.ID)
+	if g.until.Before(row.ExpiresAt) {
+		g.until = row.ExpiresAt
+	}
+	return g
+}
+
+// indexWriter writes index records concurrently, until one fails.
+type indexWriter[T any] struct {
+	table   *Table[T]
+	ctx     context.Context
+	fail    context.CancelCauseFunc
+	running sync.WaitGroup
+	slots   chan struct{}
+}
+
+func (t *Table[T]) newIndexWriter(ctx context.Context) *indexWriter[T] {
+	w := &indexWriter[T]{table: t, slots: make(chan struct{}, indexWriters)}
+	w.ctx, w.fail = context.WithCancelCause(ctx)
+	return w
+}
+
+func (w *indexWriter[T]) start(value string, rows group) {
+	w.slots <- struct{}{}
+	w.running.Go(func() {
+		defer func() { <-w.slots }()
+		if err := w.table.indexGroup(w.ctx, value, rows); err != nil && !unreadable(err) {
+			w.fail(err)
+		}
+	})
 }
 
 // pair is a digest of an index record's key and a row that it names.
@@ -85,18 +130,18 @@ func (t *Table[T]) scanIndex(ctx context.Context) (map[pair]int64, error) {
 	return indexed, nil
 }
 
-// indexRow makes the index record of a row's value name the row, for as long as the row is kept. If
-// the row has changed since the scan, the name means nothing.
-func (t *Table[T]) indexRow(ctx context.Context, row *stored[T]) error {
+// indexGroup makes the index record of a value name the rows, for as long as they are kept. If a
+// row has changed since the scan, its name means nothing.
+func (t *Table[T]) indexGroup(ctx context.Context, value string, rows group) error {
 	for {
-		x, err := t.loadIndex(ctx, row.taken)
+		x, err := t.loadIndex(ctx, value)
 		if err != nil {
 			return err
 		}
-		if x.names(row.rec.Key.ID) {
-			err = t.prolong(ctx, x, row.rec.ExpiresAt)
+		if unnamed := x.lacks(rows.ids); len(unnamed) == 0 {
+			err = t.prolong(ctx, x, rows.until)
 		} else {
-			err = t.join(ctx, x, row)
+			err = t.join(ctx, x, value, group{unnamed, rows.until})
 		}
 		if !errors.Is(err, errRaced) {
 			return err
@@ -104,24 +149,33 @@ func (t *Table[T]) indexRow(ctx context.Context, row *stored[T]) error {
 	}
 }
 
-// join adds the row to an index record, and drops the names that mean nothing.
-func (t *Table[T]) join(ctx context.Context, x index, row *stored[T]) error {
+// lacks returns those of the IDs that the record does not name.
+func (x *index) lacks(ids []string) []string {
+	named := make(map[string]bool)
+	for _, id := range x.rows() {
+		named[id] = true
+	}
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return named[id] })
+}
+
+// join adds the rows to the index record of a value, and drops the names that mean nothing.
+func (t *Table[T]) join(ctx context.Context, x index, value string, rows group) error {
 	var ids []string
 	for _, id := range x.rows() {
 		other, err := t.load(ctx, t.key(id))
 		if err != nil && !unreadable(err) {
 			return err
 		}
-		if err != nil || other.taken == row.taken || other.body.Pending == x.body.Token {
+		if err != nil || other.taken == value || other.body.Pending == x.body.Token {
 			ids = append(ids, id)
 		}
 	}
-	rec, err := x.naming(append(ids, row.rec.Key.ID), idem.StoreNow(t.store))
+	rec, err := x.naming(append(ids, rows.ids...), idem.StoreNow(t.store))
 	if err != nil {
 		return err
 	}
-	if rec.ExpiresAt.Before(row.rec.ExpiresAt) {
-		rec.ExpiresAt = row.rec.ExpiresAt
+	if rec.ExpiresAt.Before(rows.until) {
+		rec.ExpiresAt = rows.until
 	}
 	_, err = t.put(ctx, x.rec, rec)
 	return err
