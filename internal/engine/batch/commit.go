@@ -107,6 +107,9 @@ func (b *Batch) apply(tx *format.Tx, changes []format.Change) error {
 			return err
 		}
 	}
+	if err := tx.Tree.Index(); err != nil { // its pages count too
+		return err
+	}
 	b.Pages = tx.Pages()
 	if err := b.User.apply(tx.Raw); err != nil {
 		return err

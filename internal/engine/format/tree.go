@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/checked"
@@ -62,6 +63,7 @@ type Tree struct {
 	state                 *State
 	Keys                  *TreeKeys
 	now                   time.Time
+	unindexed             map[string]int64 // the expiry of each item that waits for Index
 }
 
 // Get returns the value of a key, or nil. Like checked.Bucket.Get it aborts the transaction on corruption, which includes another
@@ -100,7 +102,26 @@ func (t Tree) Apply(c *Change) error {
 
 func (t Tree) put(key, value []byte) error {
 	t.Keys.Add(key)
-	return errors.Join(t.Items.Put(key, value), t.Expiry.Put(Due{item.Expires(value), key}.Encode(), nil))
+	t.unindexed[string(key)] = item.Expires(value)
+	return t.Items.Put(key, value)
+}
+
+// Index adds the items that were put since its last call to the expiry index, and must precede the
+// commit. It adds them in the index's own order: bbolt splits no page before the commit, so inserts
+// in the order of the keys would take quadratic time.
+func (t Tree) Index() error {
+	entries := make([][]byte, 0, len(t.unindexed))
+	for key, at := range t.unindexed {
+		entries = append(entries, Due{at, []byte(key)}.Encode())
+	}
+	clear(t.unindexed)
+	slices.SortFunc(entries, bytes.Compare)
+	for _, entry := range entries {
+		if err := t.Expiry.Put(entry, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Take removes what the tree has under a key, with its entry in the index. It fails if corruption may have renamed the item:
@@ -116,6 +137,7 @@ func (t Tree) Take(key, old []byte, damaged bool) error {
 		t.state.Items--
 		t.state.Bytes -= int64(len(old))
 	}
+	delete(t.unindexed, string(key))
 	var err error
 	if damaged {
 		err = t.deleteEntries(key)

@@ -30,6 +30,7 @@ func NewTx(raw *bolt.Tx, s *State, meta Meta, runs run.Set, keys *TreeKeys, now 
 	t := Tree{Items: checked.Open(raw, BucketTree), Expiry: checked.Open(raw, BucketExpiry), Counts: openNotes(raw), state: s, Keys: keys, now: now}
 	t.Items.Trust, t.Items.Committed.Owns = ReadTree(root, runs).keyIntact, runs.OnlyTreeReaches
 	t.Items.Load = new(checked.Load)
+	t.unindexed = make(map[string]int64)
 	t.Expiry.Raw.FillPercent = IndexFill
 	return &Tx{Raw: raw, Root: root, Tree: t, Now: now, State: s, Meta: meta}
 }

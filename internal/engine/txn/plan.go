@@ -102,8 +102,8 @@ func (tx *Tx) userWrites() []batch.BucketWrite {
 	var writes []batch.BucketWrite
 	for _, name := range tx.order {
 		b := tx.buckets[name]
-		for key, value := range b.values {
-			writes = append(writes, batch.BucketWrite{Bucket: name, Key: []byte(key), Value: value})
+		for key, value := range b.values.All() {
+			writes = append(writes, batch.BucketWrite{Bucket: name, Key: key, Value: value})
 		}
 		for _, value := range b.appended {
 			writes = append(writes, batch.BucketWrite{Bucket: name, Value: value})

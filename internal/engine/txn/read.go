@@ -10,12 +10,11 @@ import (
 	"fmt"
 	"hash"
 	"iter"
-	"maps"
-	"slices"
 
 	"github.com/idembolt/idem/internal/engine/batch"
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/engine/overlay"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -56,10 +55,6 @@ func pairs(root pagewalk.Bucket, bucket string, from, to []byte, visit func(key,
 }
 
 func corrupt(page error) error { return fmt.Errorf("%w: %w", storage.ErrCorrupt, page) }
-
-func (r *txRead) holds(key []byte) bool {
-	return bytes.Compare(key, r.from) >= 0 && (r.to == nil || bytes.Compare(key, r.to) <= 0)
-}
 
 // look runs fn on a durable state of the file. The caller holds mu.
 func (tx *Tx) look(fn func(pagewalk.Bucket) error) error {
@@ -165,76 +160,102 @@ const (
 // the sequence.
 func (tx *Tx) Range(bucket string, from, to []byte) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
-		own, err := tx.ownKeys(bucket, from, to)
+		s, err := tx.beginRange(bucket, from, to)
 		if err != nil {
 			yield(Pair{}, err)
 			return
 		}
-		r := txRead{bucket: bucket, from: bytes.Clone(from), to: bytes.Clone(to)}
-		h := newPairHash()
-		defer func() {
-			r.sum = h.sum()
-			tx.mu.Lock()
-			defer tx.mu.Unlock()
-			tx.open--
-			_ = tx.noteRead(r) // it keeps the transaction from committing
-		}()
-		show := func(p Pair) bool {
-			key := bytes.Clone(p.Key) // the loop may change its copy
-			if yield(p, nil) {
-				return true
-			}
-			r.to = key // no more than this was seen
-			return false
-		}
-		for file, err := range tx.filePairs(bucket, from, to) {
-			if err != nil {
-				yield(Pair{}, err)
-				return
-			}
-			for len(own) > 0 && bytes.Compare(own[0].Key, file.Key) < 0 {
-				p := own[0]
-				if own = own[1:]; p.Value != nil && !show(p) {
-					return
-				}
-			}
-			h.add(file.Key, file.Value)
-			if len(own) > 0 && bytes.Equal(own[0].Key, file.Key) {
-				file, own = own[0], own[1:]
-			}
-			if file.Value != nil && !show(file) {
-				return
-			}
-		}
-		for _, p := range own {
-			if p.Value != nil && !show(p) {
-				return
-			}
-		}
+		defer tx.endRange(s)
+		s.merge(tx.filePairs(bucket, s.read.from, s.read.to), yield)
 	}
 }
 
-// ownKeys are the transaction's own writes in an interval, in order.
-func (tx *Tx) ownKeys(bucket string, from, to []byte) ([]Pair, error) {
+// rangeScan is a loop over a Range.
+type rangeScan struct {
+	start  string
+	own    overlay.View // the transaction's writes before the loop
+	next   Pair         // the first of their puts that was not shown; not a copy
+	read   txRead
+	hash   *pairHash
+	resume []byte // see bucketWrites.resume; nil if it has not advanced
+}
+
+func (tx *Tx) beginRange(bucket string, from, to []byte) (*rangeScan, error) {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	if err := tx.check(bucket, []byte{0}, false); err != nil {
 		return nil, err
 	}
 	tx.open++
-	w := tx.buckets[bucket]
-	if w == nil {
-		return nil, nil
-	}
-	var own []Pair
-	interval := txRead{from: from, to: to}
-	for _, key := range slices.Sorted(maps.Keys(w.values)) {
-		if interval.holds([]byte(key)) {
-			own = append(own, Pair{[]byte(key), bytes.Clone(w.values[key])})
+	s := &rangeScan{start: string(from), hash: newPairHash()}
+	s.read = txRead{bucket: bucket, from: bytes.Clone(from), to: bytes.Clone(to)}
+	if w := tx.buckets[bucket]; w != nil {
+		s.own = w.values.Snapshot()
+		s.next.Key, s.next.Value = s.own.FirstPut(from, to)
+		if resume := w.resume[s.start]; resume != nil {
+			s.read.from = resume
 		}
 	}
-	return own, nil
+	return s, nil
 }
+
+func (tx *Tx) endRange(s *rangeScan) {
+	s.read.sum = s.hash.sum()
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	tx.open--
+	_ = tx.noteRead(s.read) // it keeps the transaction from committing
+	if s.resume != nil {
+		tx.buckets[s.read.bucket].resume[s.start] = s.resume
+	}
+}
+
+// merge yields the transaction's puts and the stored pairs that it has not written, in order.
+func (s *rangeScan) merge(stored iter.Seq2[Pair, error], yield func(Pair, error) bool) {
+	allReplaced := true
+	for p, err := range stored {
+		if err != nil {
+			yield(Pair{}, err)
+			return
+		}
+		if !s.showOwn(p.Key, yield) {
+			return
+		}
+		s.hash.add(p.Key, p.Value)
+		_, replaced := s.own.Get(p.Key)
+		if allReplaced = allReplaced && replaced; allReplaced {
+			s.resume = successor(p.Key)
+		}
+		if !replaced && !s.show(p, yield) {
+			return
+		}
+	}
+	s.showOwn(nil, yield)
+}
+
+// showOwn yields the transaction's puts before a key, or all that remain if it is nil. It reports
+// whether the loop continues.
+func (s *rangeScan) showOwn(before []byte, yield func(Pair, error) bool) bool {
+	for s.next.Key != nil && (before == nil || bytes.Compare(s.next.Key, before) < 0) {
+		if !s.show(Pair{bytes.Clone(s.next.Key), bytes.Clone(s.next.Value)}, yield) {
+			return false
+		}
+		s.next.Key, s.next.Value = s.own.FirstPut(successor(s.next.Key), s.read.to)
+	}
+	return true
+}
+
+func (s *rangeScan) show(p Pair, yield func(Pair, error) bool) bool {
+	key := bytes.Clone(p.Key) // the loop may change its copy
+	if yield(p, nil) {
+		return true
+	}
+	s.read.to = key // no more than this was seen
+	return false
+}
+
+// successor returns the smallest key above key.
+func successor(key []byte) []byte { return append(bytes.Clone(key), 0) }
 
 // filePairs reads page after page.
 func (tx *Tx) filePairs(bucket string, from, to []byte) iter.Seq2[Pair, error] {
@@ -246,7 +267,7 @@ func (tx *Tx) filePairs(bucket string, from, to []byte) iter.Seq2[Pair, error] {
 				return
 			}
 			if more = !all; more {
-				next = append(bytes.Clone(page[len(page)-1].Key), 0)
+				next = successor(page[len(page)-1].Key)
 			}
 			for _, p := range page {
 				if !yield(p, nil) {

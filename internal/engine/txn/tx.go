@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/batch"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/overlay"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
@@ -51,8 +52,11 @@ type Tx struct {
 
 // bucketWrites is what a transaction has written to a bucket.
 type bucketWrites struct {
-	values   map[string][]byte // nil: deleted
+	values   overlay.Writes
 	appended [][]byte
+	// resume maps the start of an earlier Range to the key before which it found only stored pairs
+	// that values replaces. That read is checked at the commit, so another Range need not repeat it.
+	resume map[string][]byte
 }
 
 // txItem is an item that a transaction has read or written.
@@ -286,7 +290,7 @@ func (tx *Tx) Get(bucket string, key []byte) ([]byte, error) {
 		return nil, err
 	}
 	if own := tx.buckets[bucket]; own != nil {
-		if value, ok := own.values[string(key)]; ok {
+		if value, ok := own.values.Get(key); ok {
 			return bytes.Clone(value), nil
 		}
 	}
@@ -321,7 +325,7 @@ func (tx *Tx) write(bucket string, key, value []byte) error {
 	if err := tx.grow(&tx.written, len(key)+len(value)); err != nil {
 		return err
 	}
-	tx.writes(bucket).values[string(key)] = value
+	tx.writes(bucket).values.Set(bytes.Clone(key), value)
 	return nil
 }
 
@@ -344,7 +348,7 @@ func (tx *Tx) Append(bucket string, value []byte) error {
 func (tx *Tx) writes(bucket string) *bucketWrites {
 	w := tx.buckets[bucket]
 	if w == nil {
-		w = &bucketWrites{values: make(map[string][]byte)}
+		w = &bucketWrites{resume: make(map[string][]byte)}
 		tx.buckets[bucket] = w
 		tx.order = append(tx.order, bucket)
 	}

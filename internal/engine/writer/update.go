@@ -74,6 +74,9 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 		if err := fn(tx); err != nil {
 			return err
 		}
+		if err := tx.Tree.Index(); err != nil {
+			return err
+		}
 		if !tx.HasKeyCounts { // or a store that commits without a pause could cache nothing
 			endMove()
 		}

@@ -33,10 +33,10 @@ type series struct {
 }
 
 func (s *series) add(b *testing.B, call func()) {
-	before, began := processorTime(b), time.Now()
+	before, began := ProcessorTime(b), time.Now()
 	call()
 	s.times = append(s.times, time.Since(began))
-	s.cpu += processorTime(b) - before
+	s.cpu += ProcessorTime(b) - before
 }
 
 // median is in microseconds.
@@ -50,8 +50,8 @@ func (s *series) work() float64 {
 	return float64(s.cpu.Nanoseconds()) / 1e3 / float64(len(s.times))
 }
 
-// processorTime is what this process has used so far.
-func processorTime(b *testing.B) time.Duration {
+// ProcessorTime is what this process has used so far.
+func ProcessorTime(b testing.TB) time.Duration {
 	var used syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
 		b.Fatal(err)
