@@ -9,7 +9,7 @@ import (
 )
 
 // plan checks the transaction against the newest state and stages its writes. It stages nothing unless all of it can be.
-func (tx *Tx) plan(b *batch.Batch) (version uint64, err error) {
+func (tx *Tx) plan(b *batch.Batch, writes []batch.BucketWrite) (version uint64, err error) {
 	if err := tx.verify(b); err != nil {
 		return 0, err
 	}
@@ -32,7 +32,7 @@ func (tx *Tx) plan(b *batch.Batch) (version uint64, err error) {
 			b.Remove(st)
 		}
 	}
-	b.User.Add(tx.userWrites())
+	b.User.Add(writes)
 	if last == nil {
 		return 0, nil
 	}
@@ -102,7 +102,7 @@ func (tx *Tx) userWrites() []batch.BucketWrite {
 	var writes []batch.BucketWrite
 	for _, name := range tx.order {
 		b := tx.buckets[name]
-		for key, value := range b.values.All() {
+		for key, value := range b.ordered().All() {
 			writes = append(writes, batch.BucketWrite{Bucket: name, Key: key, Value: value})
 		}
 		for _, value := range b.appended {

@@ -190,7 +190,7 @@ func (tx *Tx) beginRange(bucket string, from, to []byte) (*rangeScan, error) {
 	s := &rangeScan{start: string(from), hash: newPairHash()}
 	s.read = txRead{bucket: bucket, from: bytes.Clone(from), to: bytes.Clone(to)}
 	if w := tx.buckets[bucket]; w != nil {
-		s.own = w.values.Snapshot()
+		s.own = w.ordered()
 		s.next.Key, s.next.Value = s.own.FirstPut(from, to)
 		if resume := w.resume[s.start]; resume != nil {
 			s.read.from = resume

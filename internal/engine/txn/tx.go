@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -52,11 +54,29 @@ type Tx struct {
 
 // bucketWrites is what a transaction has written to a bucket.
 type bucketWrites struct {
+	recent   map[string][]byte // not in values yet; nil: deleted
 	values   overlay.Writes
 	appended [][]byte
 	// resume maps the start of an earlier Range to the key before which it found only stored pairs
 	// that values replaces. That read is checked at the commit, so another Range need not repeat it.
 	resume map[string][]byte
+}
+
+func (w *bucketWrites) get(key []byte) (value []byte, written bool) {
+	if value, written = w.recent[string(key)]; written {
+		return value, true
+	}
+	return w.values.Get(key)
+}
+
+// ordered returns all puts and deletions so far. They enter the tree late and sorted, because
+// scattered inserts into a large one miss the processor's caches.
+func (w *bucketWrites) ordered() overlay.View {
+	for _, key := range slices.Sorted(maps.Keys(w.recent)) {
+		w.values.Set([]byte(key), w.recent[key])
+	}
+	w.recent = make(map[string][]byte)
+	return w.values.Snapshot()
 }
 
 // txItem is an item that a transaction has read or written.
@@ -113,8 +133,9 @@ func (m *Manager) tryUpdate(ctx context.Context, fn func(*Tx) error) (version ui
 	if err := tx.checkEarly(ctx); err != nil {
 		return 0, err
 	}
+	writes := tx.userWrites() // here, where nobody waits for it
 	err = m.write(ctx, int(tx.written), func(b *batch.Batch) (err error) {
-		version, err = tx.plan(b)
+		version, err = tx.plan(b, writes)
 		return err
 	})
 	return version, err
@@ -290,7 +311,7 @@ func (tx *Tx) Get(bucket string, key []byte) ([]byte, error) {
 		return nil, err
 	}
 	if own := tx.buckets[bucket]; own != nil {
-		if value, ok := own.values.Get(key); ok {
+		if value, ok := own.get(key); ok {
 			return bytes.Clone(value), nil
 		}
 	}
@@ -325,7 +346,7 @@ func (tx *Tx) write(bucket string, key, value []byte) error {
 	if err := tx.grow(&tx.written, len(key)+len(value)); err != nil {
 		return err
 	}
-	tx.writes(bucket).values.Set(bytes.Clone(key), value)
+	tx.writes(bucket).recent[string(key)] = value
 	return nil
 }
 
@@ -348,7 +369,7 @@ func (tx *Tx) Append(bucket string, value []byte) error {
 func (tx *Tx) writes(bucket string) *bucketWrites {
 	w := tx.buckets[bucket]
 	if w == nil {
-		w = &bucketWrites{resume: make(map[string][]byte)}
+		w = &bucketWrites{recent: make(map[string][]byte), resume: make(map[string][]byte)}
 		tx.buckets[bucket] = w
 		tx.order = append(tx.order, bucket)
 	}
