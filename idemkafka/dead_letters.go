@@ -3,11 +3,9 @@ package idemkafka
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/idembolt/idem"
@@ -26,14 +24,7 @@ type DeadLetter func(ctx context.Context, record *kgo.Record, reason error) erro
 // then has inbox.HeaderOmitted.
 func DeadLetters(client *kgo.Client, topic string) DeadLetter {
 	p := &producer{client: client}
-	turn := make(chan struct{}, 1) // a broker rejects whole batches, so a small letter must not share one with a large letter
 	return func(ctx context.Context, record *kgo.Record, reason error) (err error) {
-		select {
-		case turn <- struct{}{}:
-			defer func() { <-turn }()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 		own := slices.DeleteFunc(slices.Clone(record.Headers), func(h kgo.RecordHeader) bool {
 			return h.Key == inbox.HeaderID || h.Key == inbox.HeaderReason || h.Key == inbox.HeaderSource
 		})
@@ -49,7 +40,7 @@ func DeadLetters(client *kgo.Client, topic string) DeadLetter {
 			{Topic: topic, Key: record.Key, Value: []byte{}, Headers: slices.Concat(own, added, omitted)}, // nil would be a tombstone
 			{Topic: topic, Key: id, Value: []byte{}, Headers: slices.Concat(added, omitted)},
 		} {
-			if err = p.produce(ctx, letter); !errors.Is(err, kerr.MessageTooLarge) && !errors.Is(err, kerr.RecordListTooLarge) {
+			if err = p.produce(ctx, letter); !tooLarge(err) {
 				break
 			}
 		}

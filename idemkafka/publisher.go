@@ -20,6 +20,11 @@ import (
 // An event that Kafka refuses is tried again and then parked. If the brokers or the topic are away events wait, in order, without being parked.
 // A missing topic fails the attempt immediately, so that events for other topics do not wait for it.
 //
+// Kafka rejects whole batches, so each event of a rejected batch is resent alone, and only that
+// answer counts. Records that the program itself produces to the topic with the same client can
+// still share its batch. Resends are serial: to avoid them, set kgo.ProducerBatchMaxBytes to the
+// topic's limit.
+//
 // The client must keep kgo.AllISRAcks, its default, and must not be transactional. Otherwise it
 // reports success for records that Kafka can still lose.
 func Publisher(client *kgo.Client, topic func(outbox.Event) string) func(context.Context, outbox.Event) error {
@@ -39,10 +44,14 @@ func Publisher(client *kgo.Client, topic func(outbox.Event) string) func(context
 
 // refused reports whether the same record would get the same error again, however well the brokers are.
 func refused(err error) bool {
-	for _, target := range []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidTopicException, kerr.InvalidRecord} {
-		if errors.Is(err, target) {
-			return true
-		}
-	}
-	return false
+	return batchRefused(err) || errors.Is(err, kerr.InvalidTopicException)
+}
+
+// batchRefused reports whether Kafka has rejected a batch for its content.
+func batchRefused(err error) bool {
+	return tooLarge(err) || errors.Is(err, kerr.InvalidRecord)
+}
+
+func tooLarge(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }

@@ -3,6 +3,7 @@ package brokertest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -79,17 +80,25 @@ func Outage(t *testing.T, d Destination, end func()) {
 }
 
 // TooLarge tests that an event with a payload of this size is parked, and that the next arrives.
+// Concurrent events, which would be too large together, must not fail. A quarter of size must fit.
 func TooLarge(t *testing.T, d Destination, size int) {
 	t.Helper()
+	const parts, concurrent = 4, 2 * outbox.DefaultWorkers
 	large := event("large")
 	large.Payload = make([]byte, size)
-	s, stop := startRelay(t, []outbox.Event{event("a"), large, event("b")}, d.Publish)
+	events, want := []outbox.Event{event("a"), large, event("b")}, []string{"a", "b"}
+	for i := range concurrent {
+		e := separateEvent(fmt.Sprintf("part-%02d", i))
+		e.Payload = make([]byte, size/parts)
+		events, want = append(events, e), append(want, e.ID)
+	}
+	s, stop := startRelay(t, events, d.Publish)
 	defer stop()
 	await(t, "an empty outbox", func() bool { return s.stats(t).Depth == 0 })
 	if failed := s.stats(t).Failed; failed != outbox.DefaultMaxAttempts {
-		t.Errorf("the event was parked after %d attempts, not %d", failed, outbox.DefaultMaxAttempts)
+		t.Errorf("%d attempts have failed, not the %d of the large event", failed, outbox.DefaultMaxAttempts)
 	}
-	expectArrivals(t, d, s, []string{"a", "b"}, 1)
+	expectArrivals(t, d, s, want, 1)
 }
 
 // separateEvent returns an event that waits for no other.
