@@ -35,9 +35,14 @@ type Config struct {
 	// MaxAge bounds for how long such a result is repeated after another process has purged or corrected it. That is a matter
 	// of milliseconds, unless the signal of it is lost. 0 means one minute.
 	MaxAge time.Duration
-	// AcceptLoss goes on with a server that has lost its records, after a warning, and opens the store on one that may evict
-	// them. It is for a store in front of another one, see package tiered. Without it writes are refused with ErrLost until the
-	// store is opened again.
+	// AcceptCrashLoss opens the store on a server that does not sync each write to an append-only
+	// file. After a crash of that server, the keys that it has lost run again, usually without an
+	// error. Open still rejects a server that evicts records, and writes still return ErrLost.
+	AcceptCrashLoss bool
+	// AcceptLoss is for a store in front of another one, see package tiered. It opens the store on
+	// a server that evicts records or has no persistence, and continues with a warning after the
+	// server has lost its records. Without it, writes then return ErrLost until the store is
+	// opened again.
 	AcceptLoss bool
 	// RequirePrimary makes Open fail on a replica, with an error that matches idem.ErrUnavailable, unless the client reaches a primary
 	// within Timeout. Without it Open warns, and Get and Scan return the replica's records, which may be stale.

@@ -116,7 +116,7 @@ func (c *tally) load(t *testing.T, stores ...*idemredis.Store) (stop func()) {
 // TestServerKilledUnderLoad: it is back within a second, and nobody but it has to do anything.
 func TestServerKilledUnderLoad(t *testing.T) {
 	t.Parallel()
-	server := startServer(t, "--appendfsync", "always")
+	server := startServer(t)
 	config := idemredis.Config{Timeout: time.Minute, SessionTimeout: time.Minute} // however long the server needs
 	calls := newTally()
 	store := open(t, server.client(), config)

@@ -40,7 +40,7 @@ func TestWipedServerIsNoticed(t *testing.T) {
 			server := startServer(t, "--appendonly", "no")
 			client := server.client()
 			var log strings.Builder
-			strict := open(t, client, idemredis.Config{})
+			strict := open(t, client, idemredis.Config{AcceptCrashLoss: true})
 			lenient := open(t, client, idemredis.Config{AcceptLoss: true, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			rec, err := strict.Create(t.Context(), record(strict, "a"))
 			require.NoError(t, err)
@@ -58,7 +58,7 @@ func TestWipedServerIsNoticed(t *testing.T) {
 			require.Contains(t, log.String(), "keys that were used may run again")
 			_, err = strict.Create(t.Context(), record(strict, "b"))
 			require.ErrorIs(t, err, idemredis.ErrLost, "until it is opened again")
-			_, err = open(t, client, idemredis.Config{}).Create(t.Context(), record(strict, "b"))
+			_, err = open(t, client, idemredis.Config{AcceptCrashLoss: true}).Create(t.Context(), record(strict, "b"))
 			require.NoError(t, err)
 		})
 	}
@@ -68,7 +68,7 @@ func TestReturnToAnOlderCopyIsNotNoticed(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "--appendonly", "no", "--save", "")
 	client := server.client()
-	running := open(t, client, idemredis.Config{})
+	running := open(t, client, idemredis.Config{AcceptCrashLoss: true})
 	server.must("SAVE")
 	for _, id := range []string{"a", "b"} {
 		_, err := running.Create(t.Context(), record(running, id))
@@ -79,7 +79,7 @@ func TestReturnToAnOlderCopyIsNotNoticed(t *testing.T) {
 
 	_, err := running.Create(t.Context(), record(running, "a"))
 	require.NoError(t, err)
-	later := open(t, client, idemredis.Config{})
+	later := open(t, client, idemredis.Config{AcceptCrashLoss: true})
 	_, err = later.Create(t.Context(), record(later, "b"))
 	require.NoError(t, err)
 }

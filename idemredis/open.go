@@ -20,10 +20,14 @@ import (
 // stays the caller's, who closes it after the store. It may be one for a single server, for Sentinel or for a Cluster.
 // Create it with NewClient, so that it follows a failover.
 //
-// Open returns ErrUnsafe for a server that evicts records or is a writable replica, and ErrLost for
-// a store that has lost some of its partitions. It does not notice a flush or a return to an older
-// copy: see ErrLost. It opens an existing store on a server that is full or read-only, so that its
-// records can be read.
+// Open returns ErrUnsafe for a server that evicts records, is a writable replica, or can lose
+// acknowledged writes in a crash. Every node needs appendonly yes, appendfsync always and
+// no-appendfsync-on-rewrite no: see Config.AcceptCrashLoss. The last two stay unchecked if the
+// server denies CONFIG GET.
+//
+// Open returns ErrLost for a store that has lost some of its partitions. It does not notice a flush
+// or a return to an older copy: see ErrLost. It opens an existing store on a server that is full or
+// read-only, so that its records can be read.
 func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) {
 	c, err := c.withDefaults()
 	if err != nil {

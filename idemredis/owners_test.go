@@ -25,7 +25,7 @@ func TestOwnerWithoutHeartbeat(t *testing.T) {
 // TestRestartLosesHeartbeat: a holder counts as alive until it has had time to notice, unless it closes the store.
 func TestRestartLosesHeartbeat(t *testing.T) {
 	t.Parallel()
-	server := startServer(t, "--appendfsync", "always")
+	server := startServer(t)
 	holder := open(t, server.client(), idemredis.Config{SessionTimeout: time.Hour})
 	require.Equal(t, "1", server.must("DEL", "{idem:"+holder.Owner()+"}alive"))
 	server.Kill()

@@ -34,7 +34,7 @@ func newServer(t testing.TB, settings ...string) *server {
 	t.Helper()
 	dbserver.NeedRedis(t)
 	dir := needs.SocketDir(t)
-	require.NoError(t, dbserver.InitRedis(dir, "appendonly yes"))
+	require.NoError(t, dbserver.InitRedis(dir, dbserver.RedisDurable))
 	return &server{dbserver.Redis(dir, settings...), t}
 }
 

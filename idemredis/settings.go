@@ -8,8 +8,8 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// checkSettings refuses servers that evict records, unless that is accepted, and warns of those that would start again without any. Where a
-// server does not tell, as some hosted ones do not, the store goes on: README.md says what it relies on.
+// checkSettings rejects servers that evict records or lose them in a crash, unless that is
+// accepted. A setting that a server withholds, as some hosted ones do, stays unchecked.
 func (s *Store) checkSettings(ctx context.Context) error {
 	for address, node := range s.client.Nodes() {
 		info, err := s.infoOf(ctx, node)
@@ -22,9 +22,8 @@ func (s *Store) checkSettings(ctx context.Context) error {
 			return fmt.Errorf("%w: server %s has maxmemory-policy %s, so that keys in use would run again when its memory is full: set it to noeviction",
 				ErrUnsafe, address, policy)
 		}
-		if infoField(info, "aof_enabled") == "0" && !s.savesSnapshots(ctx, node) {
-			s.config.Logger.Warn("idemredis: a server keeps nothing on disk, so that keys run again after its restart: set appendonly yes",
-				"server", address)
+		if loss := s.unacceptedCrashLoss(ctx, node, info); loss != "" {
+			return fmt.Errorf("%w: server %s %s", ErrUnsafe, address, loss)
 		}
 	}
 	return nil
@@ -39,20 +38,13 @@ func (s *Store) infoOf(ctx context.Context, node rueidis.Client) (info string, e
 	return info, err
 }
 
-// savesSnapshots reports whether the server writes its data from time to time. It is taken to where it does not tell.
-func (s *Store) savesSnapshots(ctx context.Context, node rueidis.Client) bool {
-	save, known := s.setting(ctx, node, "save")
-	return !known || save != ""
-}
-
-// setting returns a configuration parameter, unless the server withholds it.
-func (s *Store) setting(ctx context.Context, node rueidis.Client, name string) (value string, known bool) {
-	_, err := s.within(ctx, func(ctx context.Context) error {
-		values, err := node.Do(ctx, node.B().ConfigGet().Parameter(name).Build()).AsStrMap()
-		value = values[name]
+// settings returns configuration parameters, without those that the server withholds.
+func (s *Store) settings(ctx context.Context, node rueidis.Client, names ...string) (values map[string]string) {
+	_, _ = s.within(ctx, func(ctx context.Context) (err error) {
+		values, err = node.Do(ctx, node.B().ConfigGet().Parameter(names...).Build()).AsStrMap()
 		return err
 	})
-	return value, err == nil
+	return values
 }
 
 // infoField returns the value of a line of INFO, or "".

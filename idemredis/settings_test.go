@@ -3,7 +3,6 @@ package idemredis_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,27 +30,13 @@ func TestOpenRefusesEviction(t *testing.T) {
 		require.ErrorIs(t, err, idemredis.ErrUnsafe)
 		require.ErrorContains(t, err, "maxmemory-policy "+policy)
 		require.ErrorContains(t, err, "set it to noeviction")
+		_, err = idemredis.Open(t.Context(), client, idemredis.Config{AcceptCrashLoss: true})
+		require.ErrorIs(t, err, idemredis.ErrUnsafe)
 		open(t, client, idemredis.Config{AcceptLoss: true})
 	}
 	_, err := server.command("CONFIG", "SET", "maxmemory-policy", "noeviction")
 	require.NoError(t, err)
 	open(t, client, idemredis.Config{})
-}
-
-func TestOpenWarnsOfNoPersistence(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		settings []string
-		warned   bool
-	}{
-		{[]string{"--appendonly", "no"}, true},
-		{[]string{"--appendonly", "no", "--save", "3600 1"}, false},
-		{[]string{"--appendonly", "yes"}, false},
-	} {
-		var log strings.Builder
-		open(t, startServer(t, c.settings...).client(), idemredis.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
-		require.Equal(t, c.warned, strings.Contains(log.String(), "set appendonly yes"), "%v: %q", c.settings, log.String())
-	}
 }
 
 func TestOpenRefusesBadConfigurations(t *testing.T) {
@@ -77,13 +62,13 @@ func says(t *testing.T, store *idemredis.Store, warning string) {
 // TestWarnings: what has become of the server since the store was opened.
 func TestWarnings(t *testing.T) {
 	t.Parallel()
-	server := startServer(t, "--appendfsync", "always", "--save", "3600 1")
+	server := startServer(t)
 	store := open(t, server.client(), idemredis.Config{})
 	require.Empty(t, store.Warnings(t.Context()))
 	for _, c := range []struct{ setting, value, warning string }{
 		{"maxmemory-policy", "allkeys-lru", "Set it to noeviction"},
-		{"no-appendfsync-on-rewrite", "yes", "Set no-appendfsync-on-rewrite no"}, {"appendfsync", "everysec", "Set appendfsync always"},
-		{"appendonly", "no", "since the last snapshot run again. Set appendonly yes"}, {"save", "", "keeps nothing on disk"},
+		{"no-appendfsync-on-rewrite", "yes", "has no-appendfsync-on-rewrite yes"}, {"appendfsync", "everysec", "has appendfsync everysec"},
+		{"appendonly", "no", "has appendonly no"},
 		{"maxmemory", "1mb", "Raise maxmemory"},
 	} {
 		_, err := server.command("CONFIG", "SET", c.setting, c.value)
@@ -101,7 +86,6 @@ func TestReplicaWarnings(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	primary, replica, _ := startPair(t)
-	primary.must("CONFIG", "SET", "appendfsync", "always")
 	store := open(t, primary.client(), idemredis.Config{Replicas: 1})
 	require.Empty(t, store.Warnings(t.Context()))
 	require.NoError(t, replica.Signal(syscall.SIGSTOP))
@@ -115,13 +99,13 @@ func TestDiskOfServerFull(t *testing.T) {
 	needs.Root(t) // to mount a small disk that only the server sees
 	needs.Mounts(t)
 	t.Parallel()
-	server := newServer(t)
+	server := newServer(t, "--appendfsync", "everysec") // with always, a full disk stops it
 	disk := filepath.Join(server.Dir, "disk")
 	require.NoError(t, os.Mkdir(disk, 0o700))
 	server.Within = []string{"unshare", "--mount", "sh", "-c", `mount -t tmpfs -o size=4m tmpfs "$0" && exec "$@"`, disk}
 	server.Args = append(server.Args, "--dir", disk)
 	server.start()
-	store := open(t, server.client(), idemredis.Config{})
+	store := open(t, server.client(), idemredis.Config{AcceptCrashLoss: true})
 	small, err := store.Create(t.Context(), record(store, "small"))
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {

@@ -34,7 +34,7 @@ func TestTiered(t *testing.T) {
 // TestTieredServerLost: the store behind still has the result when Redis is emptied, evicts everything, and is gone.
 func TestTieredServerLost(t *testing.T) {
 	t.Parallel()
-	server := startServer(t)
+	server := startServer(t, "--appendonly", "no")
 	client := server.client()
 	g, err := idem.New(before(t, open(t, client, idemredis.Config{AcceptLoss: true})))
 	require.NoError(t, err)

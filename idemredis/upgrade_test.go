@@ -18,6 +18,7 @@ func TestReleasedLayoutsReplay(t *testing.T) {
 			s := newServer(t, "--appendonly", "no") // otherwise Redis ignores the dump
 			require.NoError(t, os.WriteFile(filepath.Join(s.Dir, "dump.rdb"), dump, 0o600))
 			s.start()
+			s.must("CONFIG", "SET", "appendonly", "yes")
 			upgradeCases(s.socket()).Verify(t, upgradeGuard(t, s.socket()), dir+"answers.json")
 		})
 	}

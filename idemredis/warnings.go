@@ -60,14 +60,22 @@ func (s *Store) channelWarning(ctx context.Context) []string {
 		"replay a purged result. Add the ACL rules &{%s* +@pubsub", s.config.Prefix)}
 }
 
-// Notes returns the reasons why a failover can lose acknowledged work. Unlike Warnings, they may be a deliberate choice.
-// idemctl doctor shows them.
+// Notes returns the reasons why a failover or a crash can lose acknowledged work. Unlike Warnings,
+// they may be a deliberate choice. idemctl doctor shows them.
 func (s *Store) Notes(ctx context.Context) (found []string) {
 	if s.config.AcceptLoss {
 		return nil
 	}
 	for address, node := range s.client.Nodes() {
-		info, _ := s.infoOf(ctx, node) // Warnings reports the error
+		info, err := s.infoOf(ctx, node)
+		if err != nil {
+			continue // Warnings reports it
+		}
+		if s.config.AcceptCrashLoss {
+			if loss := s.crashLoss(ctx, node, info); loss != "" {
+				found = append(found, fmt.Sprintf("Redis %s %s", address, loss))
+			}
+		}
 		if there := infoNumber(info, "connected_slaves"); infoField(info, "role") == "master" && there > int64(s.replicas) {
 			found = append(found, fmt.Sprintf("A failover can lose acknowledged work: writes wait for %d of the %d replicas of redis %s. "+
 				"Raise that number (replicas in a URL), or shut the primary down for a planned failover instead of forcing one", s.replicas, there, address))
@@ -81,7 +89,7 @@ func (s *Store) warningsOf(ctx context.Context, node rueidis.Client, info string
 	if policy := infoField(info, "maxmemory_policy"); policy != "" && policy != "noeviction" {
 		found = append(found, "has maxmemory-policy "+policy+": keys in use run again when its memory is full. Set it to noeviction")
 	}
-	if warning := s.persistenceWarning(ctx, node, info); warning != "" {
+	if warning := s.unacceptedCrashLoss(ctx, node, info); warning != "" {
 		found = append(found, warning)
 	}
 	if infoField(info, "aof_last_write_status") == "err" || infoField(info, "rdb_last_bgsave_status") == "err" {
@@ -101,7 +109,7 @@ func (s *Store) warningsOf(ctx context.Context, node rueidis.Client, info string
 		found = append(found, fmt.Sprintf("had fewer than %d replicas that confirm writes: calls fail. Restore the replicas", s.replicas))
 	}
 	if good := infoField(info, "min_slaves_good_slaves"); good != "" { // present only with min-replicas-to-write
-		value, _ := s.setting(ctx, node, "min-replicas-to-write")
+		value := s.settings(ctx, node, "min-replicas-to-write")["min-replicas-to-write"]
 		if needed, _ := strconv.ParseInt(value, 10, 64); infoNumber(info, "min_slaves_good_slaves") < max(needed, 1) {
 			found = append(found, "has "+good+" usable replicas, fewer than min-replicas-to-write: writes fail. Restore the replicas")
 		}
@@ -115,25 +123,6 @@ func (s *Store) warningsOf(ctx context.Context, node rueidis.Client, info string
 		}
 	}
 	return found
-}
-
-// persistenceWarning describes how a crash can lose acknowledged writes, or returns "".
-func (s *Store) persistenceWarning(ctx context.Context, node rueidis.Client, info string) string {
-	noLog := infoField(info, "aof_enabled") == "0"
-	switch {
-	case noLog && !s.savesSnapshots(ctx, node):
-		return "keeps nothing on disk: keys run again after its restart. Set appendonly yes"
-	case s.config.AcceptLoss:
-		return ""
-	case noLog:
-		return "has no append-only file: after a crash, keys used since the last snapshot run again. Set appendonly yes"
-	}
-	for _, safe := range []struct{ name, value string }{{"appendfsync", "always"}, {"no-appendfsync-on-rewrite", "no"}} {
-		if value, _ := s.setting(ctx, node, safe.name); value != "" && value != safe.value {
-			return fmt.Sprintf("has %s %s: after a machine crash, the latest keys run again. Set %[1]s %[3]s", safe.name, value, safe.value)
-		}
-	}
-	return ""
 }
 
 func infoNumber(info, name string) int64 {

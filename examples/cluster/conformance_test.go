@@ -73,7 +73,7 @@ func (s *stores) postgres(t *testing.T) idem.Store {
 }
 
 func (s *stores) redis(t *testing.T) idem.Store {
-	config := idemredis.Config{Prefix: fmt.Sprint("test-", s.made.Add(1)), Secret: secret, Timeout: largestWrite}
+	config := idemredis.Config{Prefix: fmt.Sprint("test-", s.made.Add(1)), Secret: secret, Timeout: largestWrite, AcceptCrashLoss: true}
 	store, err := idemredis.Open(t.Context(), s.client, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, store.Close()) })

@@ -44,7 +44,7 @@ func configureRedis(dir string, lines ...string) error {
 		return err
 	}
 	defer free.Close()
-	return dbserver.InitRedis(dir, append(lines, fmt.Sprint("port ", free.Addr().(*net.TCPAddr).Port), "appendonly yes", "appendfsync always")...)
+	return dbserver.InitRedis(dir, append(lines, fmt.Sprint("port ", free.Addr().(*net.TCPAddr).Port), dbserver.RedisDurable)...)
 }
 
 func followRedis(ctx context.Context, dir, leader string) error {

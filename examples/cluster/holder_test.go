@@ -35,7 +35,7 @@ func startSite(t *testing.T, engine string) site {
 	needServer(t, engine)
 	s := site{engine, needs.SocketDir(t)}
 	if engine == "redis" {
-		require.NoError(t, dbserver.InitRedis(s.dir, "port 0"))
+		require.NoError(t, dbserver.InitRedis(s.dir, dbserver.RedisDurable))
 		dbserver.Redis(s.dir).Run(t)
 		return s
 	}

@@ -30,7 +30,7 @@ func corruptiblePostgres(t *testing.T) (string, func(string)) {
 }
 
 func corruptibleRedis(t *testing.T) (string, func(string)) {
-	r := newRedis(t, "appendonly yes")
+	r := newRedis(t, "")
 	return r.url(t, "default", false), func(key string) {
 		const script = `for _, name in ipairs(redis.call('KEYS', '*')) do
 			if name:sub(-#ARGV[1]) == ARGV[1] then redis.call('SETRANGE', name, 9000, '\255') end

@@ -120,11 +120,10 @@ func askRedis(t *testing.T, s *dbserver.Server, command ...string) string {
 // redisNodes takes the number of replicas that writes wait for. One Sentinel decides, so that no election can fail.
 func redisNodes(t *testing.T, replicas int) *nodes {
 	t.Helper()
-	const durable = "appendonly yes\nappendfsync always\nport "
 	primary, port := needs.Port(t), needs.Port(t)
-	n := &nodes{servers: []*dbserver.Server{redisWith(t, needs.SocketDir(t), durable+primary)}}
+	n := &nodes{servers: []*dbserver.Server{redisWith(t, needs.SocketDir(t), "port "+primary)}}
 	for range 2 {
-		replica := redisWith(t, needs.SocketDir(t), durable+needs.Port(t)+"\nreplicaof 127.0.0.1 "+primary)
+		replica := redisWith(t, needs.SocketDir(t), "port "+needs.Port(t)+"\nreplicaof 127.0.0.1 "+primary)
 		eventually(t, "a replica", func() bool { return strings.Contains(askRedis(t, replica, "INFO"), "master_link_status:up") })
 		n.servers = append(n.servers, replica)
 	}

@@ -218,13 +218,14 @@ func replicaRedis(readOnly string) func(*testing.T, func(string)) string {
 	}
 }
 
-// startingRedis restarts the server with a snapshot that it loads slowly, until the setting is reset.
+// startingRedis restarts the server with a file that it loads slowly, until the setting is reset.
 func startingRedis(delay time.Duration, sentinel bool) func(*testing.T, func(string)) string {
 	return func(t *testing.T, seed func(string)) string {
 		r := seededRedis(t, seed)
 		r.do(t, "CONFIG", "SET", "rdbcompression", "no")
 		r.do(t, "EVAL", "for n = 1, 10000 do redis.call('SET', n, string.rep('x', 1024)) end", "0")
-		r.do(t, "SAVE")
+		r.do(t, "BGREWRITEAOF")
+		r.await(t, "aof_rewrite_in_progress:0")
 		r.Stop()
 		r.Args = append(r.Args, "--key-load-delay", "10000", "--loading-process-events-interval-bytes", "1024")
 		require.NoError(t, r.Start())

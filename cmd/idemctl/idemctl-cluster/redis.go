@@ -22,7 +22,7 @@ import (
 )
 
 // redisParameters are checked because rueidis ignores others: a misspelt prefix would select another store.
-const redisParameters = "prefix, replicas, session_timeout, password, db, addr, master_set, " +
+const redisParameters = "prefix, replicas, accept_crash_loss, session_timeout, password, db, addr, master_set, " +
 	"cacert, cert, key, skip_verify, dial_timeout, write_timeout, protocol, client_name"
 
 func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTimeout time.Duration, log *slog.Logger) (app.Server, func(), error) {
@@ -36,6 +36,10 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTim
 	if err != nil || replicas < 0 {
 		return nil, nil, app.Usage("replicas in the Redis URL must be a number, 0 or more")
 	}
+	acceptCrashLoss, err := strconv.ParseBool(cmp.Or(query.Get("accept_crash_loss"), "false"))
+	if err != nil {
+		return nil, nil, app.Usage("accept_crash_loss in the Redis URL must be true or false")
+	}
 	options, err := redisOptions(u)
 	if err != nil {
 		return nil, nil, app.Usage("%w", err)
@@ -46,7 +50,7 @@ func connectRedis(ctx context.Context, u url.URL, c app.ServerConfig, sessionTim
 	}
 	store, err := openRedis(ctx, client, idemredis.Config{
 		Prefix: cmp.Or(query.Get("prefix"), "idem"), Replicas: replicas, SessionTimeout: sessionTimeout, Timeout: callTimeout(sessionTimeout),
-		RequirePrimary: c.Job, Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log,
+		AcceptCrashLoss: acceptCrashLoss, RequirePrimary: c.Job, Secret: c.Secret, CacheBytes: cacheBytes(c), Logger: log,
 	}, c.Create)
 	if err != nil {
 		client.Close()

@@ -39,7 +39,7 @@ var restartable = map[string]func(*testing.T) (*dbserver.Server, string){
 	"redis": func(t *testing.T) (*dbserver.Server, string) {
 		t.Helper()
 		port := needs.Port(t)
-		return redisWith(t, needs.SocketDir(t), "appendonly yes\nappendfsync always\nport "+port), "redis://127.0.0.1:" + port + "?prefix=idem"
+		return redisWith(t, needs.SocketDir(t), "port "+port), "redis://127.0.0.1:" + port + "?prefix=idem"
 	},
 }
 

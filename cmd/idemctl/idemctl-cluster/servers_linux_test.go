@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -63,14 +64,17 @@ func postgresWith(t *testing.T, dir string, settings ...string) {
 func startRedis(t *testing.T) string {
 	t.Helper()
 	port := needs.Port(t)
-	redisWith(t, needs.SocketDir(t), protected+"appendonly yes\nappendfsync always\nport "+port)
+	redisWith(t, needs.SocketDir(t), protected+"port "+port)
 	return "redis://:" + password + "@127.0.0.1:" + port + "?prefix="
 }
 
-// redisWith runs a server or Sentinel in dir.
+// redisWith runs a server or Sentinel in dir. A server is durable unless config overrides that.
 func redisWith(t *testing.T, dir, config string, args ...string) *dbserver.Server {
 	t.Helper()
 	dbserver.NeedRedis(t)
+	if !slices.Contains(args, "--sentinel") {
+		config = dbserver.RedisDurable + "\n" + config
+	}
 	require.NoError(t, dbserver.InitRedis(dir, config))
 	server := dbserver.Redis(dir, args...)
 	runServer(t, server)

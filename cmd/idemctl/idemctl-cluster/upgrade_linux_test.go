@@ -56,5 +56,5 @@ func restoreRedis(t *testing.T, dump []byte) string {
 	dir, port := needs.SocketDir(t), needs.Port(t)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), dump, 0o600))
 	redisWith(t, dir, protected+"appendonly no\nport "+port) // otherwise Redis ignores the dump
-	return "redis://:" + password + "@127.0.0.1:" + port
+	return "redis://:" + password + "@127.0.0.1:" + port + "?accept_crash_loss=true"
 }

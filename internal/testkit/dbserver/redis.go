@@ -15,6 +15,9 @@ import (
 // RedisSocketName is the name of the socket in a Redis server's directory.
 const RedisSocketName = "redis.sock"
 
+// RedisDurable is the configuration with which a server syncs each write, as idemredis requires.
+const RedisDurable = "appendonly yes\nappendfsync always"
+
 const redisConfig = "redis.conf"
 
 // RedisSocket returns the path of the socket of the server in dir.
