@@ -19,9 +19,6 @@
 // before that, and refuses to run anything with [idem.ErrElsewhere]; so does one that is made later, such as in a service that went back
 // to its last release. What works on the old store without a guard notices nothing: [Store.Copy] finds what it writes, not in time.
 //
-// On a BoltStore or a MemoryStore, such a guard finds out too late, so close it first: see
-// [Store.Switch].
-//
 // # What it costs
 //
 // One more read of the old store for each call until everything has moved. A record that moves costs two writes of the new store and one

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -118,13 +119,19 @@ func TestTortureModel(t *testing.T) {
 func search(t *testing.T, scenarios []scenario) (all int) {
 	for _, c := range scenarios {
 		began := time.Now()
-		states, err := interleave.Search(newWorld(t, "", c))
+		states, err := explore(t, "", c)
 		require.NoError(t, err, c.name)
 		t.Logf("%s: %d states in %s", c.name, states, time.Since(began).Round(time.Millisecond))
 		all += states
 	}
 	t.Logf("%d states", all)
 	return all
+}
+
+// explore searches in fake time, because every Switch waits for other guards to notice.
+func explore(t *testing.T, broken rule, c scenario) (states int, err error) {
+	synctest.Test(t, func(t *testing.T) { states, err = interleave.Search(newWorld(t, broken, c)) })
+	return states, err
 }
 
 // TestModelFindsBrokenRules takes away one rule after the other.
@@ -142,7 +149,7 @@ func TestModelFindsBrokenRules(t *testing.T) {
 		if broken == copyWaits {
 			c = scenario{"", budget{switches: 1, copies: 1}, 1, [2]int{1, 1}, results}
 		}
-		_, err := interleave.Search(newWorld(t, broken, c))
+		_, err := explore(t, broken, c)
 		require.ErrorContains(t, err, found, "without the rule that %s", broken)
 		t.Logf("without the rule that %s: %v", broken, err)
 	}

@@ -28,7 +28,7 @@ func Move(ctx context.Context, from, to idem.Store) (*Store, error) {
 }
 
 func newStore(ctx context.Context, from, to idem.Store, offline bool) (*Store, error) {
-	s := &Store{from: &side{from, passthrough.To(from)}, to: &side{to, passthrough.To(to)}, shared: shared(from), offline: offline}
+	s := &Store{from: &side{from, passthrough.To(from)}, to: &side{to, passthrough.To(to)}, offline: offline}
 	s.known.Store(int32(Before))
 	if _, ok := to.(idem.VersionSkipper); !ok {
 		return nil, fmt.Errorf("move records: the new store, a %T, does not implement idem.VersionSkipper: fencing tokens would decrease", to)
@@ -95,23 +95,10 @@ func (s *Store) begin(ctx context.Context) error {
 // microseconds this is eleven days.
 const versionsAhead = 1_000_000_000_000
 
-// shared reports whether several processes can work on a store at the same time.
-func shared(store idem.Store) bool {
-	switch store.(type) {
-	case *idem.BoltStore, *idem.MemoryStore:
-		return false
-	}
-	return true
-}
-
 // Switch has the new store decide from now on, for all processes. It may be called by each of them, and does nothing if that was
 // done. Before, every process that uses the old store must do so through a Store of this package. A guard on the old store alone runs
 // nothing any more: its calls fail with idem.ErrElsewhere. Switch first waits 4 seconds, so that
 // such a guard notices.
-//
-// It does not wait if the old store is a *idem.BoltStore or a *idem.MemoryStore, which no other
-// process can use. Close any guard on such a store alone before Switch: for up to 3 seconds, it
-// could run keys again that are in the new store.
 func (s *Store) Switch(ctx context.Context) error {
 	for {
 		err := s.takeOver(ctx)
@@ -174,7 +161,7 @@ func (s *Store) takeOver(ctx context.Context) error {
 func (s *Store) giveNotice(ctx context.Context, now note) (note, error) {
 	now.closed, now.target = true, s.target
 	version, err := now.write(ctx, s.from, leaving)
-	if now.version = version; err != nil || !s.shared {
+	if now.version = version; err != nil {
 		return now, err
 	}
 	select {
