@@ -19,7 +19,7 @@ import (
 
 var docs = filepath.Join("..", "..", "..", "..", "docs")
 
-const updateCommand = "UPDATE=1 go test ./cmd/idemctl/internal/cli"
+const updateCommand = "UPDATE=1 go test -run TestGeneratedPages ./cmd/idemctl/internal/cli"
 
 // exitCodesPage is docs/exit-codes.md as the tables in exit.go make it.
 func exitCodesPage() string {
