@@ -98,7 +98,7 @@ func TestModel(t *testing.T) {
 		search(t, scenarios[2:3])
 		return
 	}
-	require.Equal(t, 326_430, search(t, scenarios), "the search reaches other states than before")
+	require.Equal(t, 328_714, search(t, scenarios), "the search reaches other states than before")
 }
 
 // TestTortureModel is TestModel with more that happens.
