@@ -156,19 +156,20 @@ func TestBatch(t *testing.T) {
 	b.press(t, "button.main")
 	b.reach(t, "resolved", "Resolved 1 record")
 
-	// Remove the whole scope. What runs after the preview stays.
+	// Remove the whole scope. The interrupted item stays, and so does what runs after the preview.
 	b.open(t, "records?prefix=thumbnails/")
 	b.press(t, `.bulk a[href*="do=remove"]`)
-	b.reach(t, "remove", "Remove 8 records?")
+	b.reach(t, "remove", "Remove 7 records?")
 	require.NoError(t, os.WriteFile(filepath.Join(w.dir, "gate"), []byte("\n"), 0o600))
 	require.NoError(t, slow.Wait())
 	require.NoError(t, w.each(t, "thumbnails", "photos/huge-1.tif", "photos/broken-1.jpg").Run())
 	require.Equal(t, 2, w.ran("photos/huge-1.tif"))
 	b.press(t, "button.main")
-	b.reach(t, "removed", "Removed 7 records")
+	b.reach(t, "removed", "Removed 6 records")
 	left, err := w.command(t, "ls", "-o", "name", "--kind", "run,run.chunk").Output()
 	require.NoError(t, err)
 	require.Equal(t, []string{
-		"thumbnails/photos/broken-1.jpg", "thumbnails/photos/huge-1.tif", "thumbnails/photos/slow.jpg", "welcome-mails/ada@example.com",
+		"thumbnails/photos/broken-1.jpg", "thumbnails/photos/huge-1.tif", "thumbnails/photos/huge-2.tif",
+		"thumbnails/photos/slow.jpg", "welcome-mails/ada@example.com",
 	}, strings.Fields(string(left)))
 }

@@ -113,7 +113,7 @@ func (d desk) failOnce(t *testing.T) {
 	d.waitForText(t, "Continue with the remaining 2")
 }
 
-const removeAll = "bulk?do=remove&all=yes&scope=order"
+const removeAll = "bulk?do=remove&all=yes&scope=order&state=interrupted"
 
 // TestDoubleClick repeats every button that changes records while its first request is held.
 func TestDoubleClick(t *testing.T) {
