@@ -48,7 +48,8 @@ func (j scriptedJob) write(name, text string) string {
 }
 
 func (j scriptedJob) args(flags ...string) []string {
-	return slices.Concat(j.call, flags, []string{"--", "sh", "-c", `cd "$0"; echo >>runs; . ./script`, j.dir})
+	retention := []string{"--retention", "24h"} // shorter than an unresolved record is kept
+	return slices.Concat(j.call, retention, flags, []string{"--", "sh", "-c", `cd "$0"; echo >>runs; . ./script`, j.dir})
 }
 
 func (j scriptedJob) runs() int {

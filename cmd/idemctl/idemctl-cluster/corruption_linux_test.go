@@ -82,7 +82,7 @@ func checkCorruption(t *testing.T, access []string, bad string) {
 		return out.String()
 	}
 	dir := t.TempDir()
-	exits(app.ExitPartial, "export", filepath.Join(dir, "all"))
+	exits(app.ExitPartial, "export", filepath.Join(dir, "all"), "--records-only")
 	exits(app.ExitPartial, "export", filepath.Join(dir, "some"), "--scope", "run")
 	if bad != "run/large" {
 		return

@@ -40,6 +40,9 @@ func testNested(t *testing.T, server string) {
 	} {
 		for _, outer := range [][]string{{"run", "--key", c.name}, {"each", "--scope", c.name, "--file", list}} {
 			t.Setenv("IDEM_DB", c.variable)
+			if c.variable == "" {
+				require.NoError(t, os.Unsetenv("IDEM_DB"))
+			}
 			key := c.name + "-" + outer[0]
 			inner := []string{"--", os.Args[0], "run", "-q", "--key", key}
 			if c.innerDB != "" {
