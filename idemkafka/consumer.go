@@ -56,7 +56,7 @@ func Consume(ctx context.Context, client []kgo.Opt, handle Handler, dead DeadLet
 		}
 		c.poll()
 		c.release(c.client, c.all(), true)
-		c.client.Close()
+		leaveAndClose(c.client)
 		if run.Pause(run.Backoff(0)) {
 			continue // a client never reads a recreated topic, but a new one does
 		}
@@ -65,6 +65,15 @@ func Consume(ctx context.Context, client []kgo.Opt, handle Handler, dead DeadLet
 		}
 		return nil
 	}
+}
+
+// leaveAndClose limits the time for leaving the group, which Close alone would retry for as long as
+// any request. A member that could not leave loses its partitions when its session ends.
+func leaveAndClose(client *kgo.Client) {
+	ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
+	defer cancel()
+	_ = client.LeaveGroupContext(ctx)
+	client.Close()
 }
 
 // place is a partition of a topic.
