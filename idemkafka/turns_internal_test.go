@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestTurns(t *testing.T) {
@@ -29,4 +31,24 @@ func TestTurns(t *testing.T) {
 	turns.Lock()
 	defer turns.Unlock()
 	require.NotContains(t, turns.queues, to)
+}
+
+// A record that waits for an unavailable partition keeps its turn indefinitely.
+func TestResendStopsHoldingUpItsTopic(t *testing.T) {
+	t.Parallel()
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
+	require.NoError(t, err)
+	defer cluster.Close()
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...))
+	require.NoError(t, err)
+	defer client.Close()
+	to := destination{client, "orders"}
+	stuck, resend, later := to.takeTurn(false), to.takeTurn(true), to.takeTurn(false)
+	defer stuck.end()
+	defer later.end()
+
+	err = (&producer{client: client}).send(t.Context(), resend, &kgo.Record{Topic: to.topic})
+	require.ErrorIs(t, err, errCrowded)
+	require.False(t, refused(err))
+	require.Len(t, later.ready, 1)
 }
