@@ -36,6 +36,13 @@ func (b *batch) keepsItem() {
 	}
 }
 
+// markFirstItems stores the mark if the call has kept items without doing so, as when a pipe pauses.
+func (b *batch) markFirstItems() {
+	if b.relisting.since.Load() != nil && !b.relisting.marks.Swap(true) {
+		_ = markListed(b.store, &b.flags) // the write at the end reports a failure
+	}
+}
+
 // markListed stores that the call keeps items of its scope now.
 func markListed(store idem.Store, f *eachFlags) error {
 	return updateList(store, f.Scope, func(list *summary.StoredList) {

@@ -32,6 +32,7 @@ func (b *batch) publishSize() (stop func()) {
 			if b.flags.dryRun || !app.Sleep(ctx, sizeAfter) {
 				return
 			}
+			b.markFirstItems()
 		}
 		running := summary.StoredList{Process: procid.Self().String()}
 		running.Items = b.queue.size.Load()
