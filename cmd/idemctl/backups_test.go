@@ -78,7 +78,7 @@ func TestBackupOfAnotherStoreIsKept(t *testing.T) {
 			}
 			for _, second := range usable {
 				if slices.Contains(whole, first) && !slices.Contains(whole, second) {
-					own.requireKept(file, second+file, "it is a whole backup")
+					own.requireKept(file, second+file, "a backup of more")
 					continue
 				}
 				own.run(0, second+file)
@@ -143,5 +143,18 @@ func TestVerifyNamesAMissingSecret(t *testing.T) {
 	for command, lacks := range map[string]bool{"export": false, "export --records-only": true} {
 		_, said := s.pipe(0, strings.NewReader(s.run(0, command)), "verify -")
 		require.Equal(t, lacks, strings.Contains(said, "cannot replace a lost store"), command)
+	}
+}
+
+func TestBackupKeepsItsBuckets(t *testing.T) {
+	t.Parallel()
+	const withoutBuckets = "export --records-only --with-secret "
+	s, file := usedSite(t, "closed", "1"), filepath.Join(t.TempDir(), "backup")
+	s.run(0, withoutBuckets+file)
+	s.run(0, withoutBuckets+file)
+	s.sell("0", "a")
+	for _, first := range []string{"export ", "snapshot "} {
+		s.run(0, first+file)
+		s.requireKept(file, withoutBuckets+file, "a backup of more")
 	}
 }

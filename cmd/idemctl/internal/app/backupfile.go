@@ -13,12 +13,17 @@ import (
 	"github.com/idembolt/idem/internal/totals"
 )
 
+// Coverage is what a backup can bring back.
+type Coverage struct {
+	Keys    bool // all records, with the secret that recognizes their duplicates
+	Buckets bool
+}
+
 // backupFile describes what a command is about to replace.
 type backupFile struct {
 	// found reports an export, or a snapshot that nobody has written to since.
-	found bool
-	// whole reports that it can replace a lost store.
-	whole bool
+	found  bool
+	covers Coverage
 	// secretSHA256 identifies its store, whose ID changes with a restore or a move. It is empty if
 	// the secret is unknown.
 	secretSHA256 string
@@ -67,15 +72,15 @@ func findBackup(ctx context.Context, name string, t outfile.Target) (backupFile,
 	switch {
 	case errors.Is(err, idem.ErrNotIdem), errors.Is(err, fs.ErrNotExist):
 		header, found := archive.HeaderOf(t.Path)
-		whole := header.Secret != nil && len(header.Omits) == 0
-		return backupFile{found: found, whole: whole, secretSHA256: header.SecretSHA256}, nil
+		covers := Coverage{Keys: header.Secret != nil && len(header.Omits) == 0, Buckets: header.Buckets}
+		return backupFile{found: found, covers: covers, secretSHA256: header.SecretSHA256}, nil
 	case errors.Is(err, idem.ErrLocked):
 		return backupFile{}, Usage("%q is a store that is in use", name)
 	case err != nil:
 		return backupFile{}, Fail(ExitFailure, "",
 			"%q may be a store: name another file, or remove it if its finished work may run again: %w", name, AboutFile(t.Path, err))
 	}
-	snapshot := backupFile{found: true, whole: true, secretSHA256: archive.SecretSHA256(s.Secret())}
+	snapshot := backupFile{found: true, covers: Coverage{Keys: true, Buckets: true}, secretSHA256: archive.SecretSHA256(s.Secret())}
 	info, err := s.Info(totals.Optional(ctx))
 	if err = errors.Join(err, s.Close()); err == nil && info.SnapshotOf == "" {
 		return backupFile{}, Usage("%q is a store, not a snapshot: name another file, or remove it if its finished work may run again", name)

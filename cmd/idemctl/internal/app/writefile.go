@@ -26,9 +26,9 @@ func (a *App) WriteFile(ctx context.Context, name string, write func(io.Writer) 
 	return a.replace(ctx, name, t, write)
 }
 
-// WriteBackup is WriteFile for a snapshot or an export, which may replace one of the same store.
-// One that is partial, because it lacks the secret or has a filter, replaces no whole backup.
-func (a *App) WriteBackup(ctx context.Context, name string, partial bool, write func(io.Writer) error) error {
+// WriteBackup is WriteFile for a snapshot or an export, which may replace one of the same store
+// that covers no more.
+func (a *App) WriteBackup(ctx context.Context, name string, covers Coverage, write func(io.Writer) error) error {
 	if name == "-" {
 		return write(a.Out)
 	}
@@ -44,9 +44,9 @@ func (a *App) WriteBackup(ctx context.Context, name string, partial bool, write 
 		if err := a.refuseOtherStore(ctx, old); err != nil {
 			return err
 		}
-		if partial && old.whole {
+		if old.covers.Keys && !covers.Keys || old.covers.Buckets && !covers.Buckets {
 			return Fail(ExitUsage, "another file name; or remove the file if it is not needed",
-				"it is a whole backup, and this export has a filter or lacks the secret")
+				"it is a backup of more than this export, which has a filter or omits the secret or the buckets")
 		}
 		return write(w)
 	})
