@@ -19,7 +19,7 @@ const leeway = time.Second
 type Mark struct {
 	// Kept leads to the expiry that run has set. The mark is void if the record has another.
 	Kept time.Duration `json:"kept_ns"`
-	// Least leads to the expiry that others had set before run moved it.
+	// Least leads to the expiry that others had set before run moved it, or have asked for since.
 	Least time.Duration `json:"least_ns,omitempty"`
 }
 

@@ -27,6 +27,7 @@ func newExtendCommand(a *app.App) *cobra.Command {
 		Short:   "Keep records for longer",
 		Long: `Keeps the given keys, or the records that match all conditions, for at least
 --retention from now. It never shortens a retention, and changes nothing else.
+A later idemctl run cannot shorten a record below that time either.
 Chunks, unique entries and the command of a batch are extended with the records
 that need them. extend shows a summary and prompts first. Use --yes in scripts.
 

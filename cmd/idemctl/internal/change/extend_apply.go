@@ -31,7 +31,7 @@ func (c *extendCommand) apply(ctx context.Context, plan *extendPlan) error {
 			previewed = plan.rows[e.Key]
 		}
 		// One that expires at exactly that time was extended as a companion, and is yet to be counted.
-		short := !plan.lasts(&e.Record) || e.ExpiresAt.Equal(plan.until)
+		short := !plan.lasts(&e.Record) || e.ExpiresAt.Equal(plan.until) || plan.marked[e.Key]
 		return previewed && short && e.Damage == nil && !c.spares(e) && !mayFinish(&e.Found)
 	})
 	err = c.changeAll(ctx, due, func(s idem.Store, e *records.Entry) (*int, error) {
@@ -85,9 +85,12 @@ func (p *extendPlan) extend(ctx context.Context, s idem.Store, key idem.Key) (bo
 		return !mayFinish(&found)
 	}
 	rec, err = private.Amend(ctx, s, rec, func(next *idem.Record) bool {
-		due := idle(*next) && !p.lasts(next)
+		if !idle(*next) {
+			return false
+		}
+		due := !p.lasts(next)
 		private.Retain(next, p.until)
-		return due
+		return p.raiseMark(next) || due
 	})
 	return err == nil && rec.Version != 0 && idle(rec), err
 }

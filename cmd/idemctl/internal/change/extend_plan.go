@@ -28,6 +28,9 @@ type extendPlan struct {
 	scopes     scopeRecords
 	rows       map[idem.Key]bool // of tables, whose unique entries must last as long
 
+	commandScopes map[string]bool   // with a command's record that lasts
+	marked        map[idem.Key]bool // which last, but which run could shorten
+
 	DryRun bool    `json:"dry_run"`
 	Until  *string `json:"until"`
 	preview
@@ -47,12 +50,13 @@ func (c *extendCommand) preview(ctx context.Context, pr app.Printer) (*extendPla
 	until := r.Now().Add(c.retention).Truncate(time.Microsecond)
 	plan := &extendPlan{
 		name: records.StoreName(&r.Info), now: r.Now(), until: until, date: r.Offset().Format(until), only: r.Only, rows: map[idem.Key]bool{},
+		commandScopes: map[string]bool{}, marked: map[idem.Key]bool{},
 		DryRun: c.dryRun, Until: admin.Time(r.Offset().Wall(until)), preview: newPreview(), skipped: newSkipped(),
 	}
 	if err := plan.scopes.load(ctx, r, c.keys); err != nil {
 		return nil, err
 	}
-	if err := c.survey(pr, c.entries(ctx, r, idem.Query{OmitValues: true}, func(e *records.Entry) bool { return c.count(plan, e) })); err != nil {
+	if err := c.survey(pr, c.previewed(ctx, r, plan)); err != nil {
 		return nil, err
 	}
 	r.WarnKinds(c.filter.Kinds)
@@ -71,6 +75,9 @@ func (c *extendCommand) count(plan *extendPlan, e *records.Entry) bool {
 	case plan.lasts(&e.Record):
 		plan.Sufficient++
 		plan.scopes.meet(e.Key) // an import may have left the item to outlive it
+		if e.Kind == kind.Run {
+			plan.commandScopes[e.Key.Scope] = true
+		}
 	default:
 		plan.add(&e.Record)
 		plan.scopes.meet(e.Key)

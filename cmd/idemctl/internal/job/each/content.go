@@ -33,7 +33,7 @@ func (c content) size() (n int) {
 // missingInputError keeps an item from running because an input does not exist.
 type missingInputError struct{ error }
 
-// commonInputs hashes once per call each --input that is the same for all items.
+// commonInputs hashes each --input that is the same for all items once, and again if it changes.
 type commonInputs struct {
 	mu   sync.Mutex
 	read map[string]commonInput
@@ -42,14 +42,22 @@ type commonInputs struct {
 type commonInput struct {
 	input job.Input
 	err   error
+	file  fs.FileInfo // from before the read; nil if there was none
 }
 
-// get calls read for the first item that needs the path. Only that item learns of the file, so that
-// a new modification time does not rewrite every record.
+// outdated reports whether the path now leads to a regular file other than the one that was read.
+func (c commonInput) outdated(now fs.FileInfo) bool {
+	return now != nil && now.Mode().IsRegular() &&
+		(c.file == nil || now.Size() != c.file.Size() || !now.ModTime().Equal(c.file.ModTime()))
+}
+
+// get calls read for the first item that needs the path in its present state. Only that item learns
+// of the file, so that a new modification time does not rewrite every record.
 func (c *commonInputs) get(path string, read func() (job.Input, error)) (job.Input, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if known, ok := c.read[path]; ok {
+	file, _ := os.Stat(path) // read reports an error
+	if known, ok := c.read[path]; ok && !known.outdated(file) {
 		known.input.Learned = false
 		return known.input, known.err
 	}
@@ -57,7 +65,7 @@ func (c *commonInputs) get(path string, read func() (job.Input, error)) (job.Inp
 		c.read = map[string]commonInput{}
 	}
 	in, err := read()
-	c.read[path] = commonInput{input: in, err: err}
+	c.read[path] = commonInput{input: in, err: err, file: file}
 	return in, err
 }
 

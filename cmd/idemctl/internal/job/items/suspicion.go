@@ -1,6 +1,7 @@
 package items
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/idembolt/idem"
@@ -35,7 +36,12 @@ func (r *rowReader) examine(values []string) *Suspicion {
 			doubts = append(doubts, doubt.OfCell(r.line, value)...)
 			continue
 		}
-		r.report.Add(doubt.OfTotal(r.line, value)...)
+		for _, d := range doubt.OfTotal(r.line, value) {
+			if r.keyAfter(doubt.Clean, values) != doubt.Clean(value) {
+				d.Cause = fmt.Sprintf("the key's cell %.60q looks like that of a row of totals", value)
+			}
+			r.report.Add(d)
+		}
 		doubts = append(doubts, doubt.OfKey(r.line, value)...)
 		if _, ok := r.lines.InUTF8(value); ok && !r.report.AsIs.Has(doubt.Encoding) {
 			decoded = true

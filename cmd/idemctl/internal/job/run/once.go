@@ -53,7 +53,7 @@ func (r *onceRun) once(ctx context.Context) (res idem.Result[runner.Result], err
 	if err != nil {
 		return res, err
 	}
-	r.shortenReplaced(ctx)
+	r.shortenReplaced(ctx, parts)
 	res, err = r.callInTurn(ctx, g, parts)
 	if r.Ran != nil {
 		res.Value = *r.Ran

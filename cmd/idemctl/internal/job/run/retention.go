@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/floor"
 	"github.com/idembolt/idem/internal/convention/ownexpiry"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
@@ -99,17 +100,24 @@ func (r *onceRun) lengthen(ctx context.Context, rec idem.Record) (idem.Record, e
 	})
 }
 
-// shorten lets rec expire after --retention from now, as far as run has set its expiry.
+// shorten lets rec expire after --retention from now, as far as run has set its expiry. An
+// interrupted record stays as long as before, and only its outcome gets the earlier expiry.
 func (r *onceRun) shorten(ctx context.Context, rec idem.Record) (idem.Record, error) {
 	next := rec.Carried()
 	least := leastExpiry(&next)
-	next.GraceUntil, next.ExpiresAt = time.Time{}, r.Store.Now().Add(r.flags.Retention).Truncate(time.Microsecond)
-	if least.After(next.ExpiresAt) {
-		next.ExpiresAt = least
+	until := r.Store.Now().Add(r.flags.Retention).Truncate(time.Microsecond)
+	if least.After(until) {
+		until = least
 	}
-	if rec.Version == 0 || !next.ExpiresAt.Before(rec.ExpiresAt) {
+	if rec.Version == 0 || !until.Before(private.Expiry(&rec).Ordinary) {
 		return rec, nil
 	}
+	expiry := floor.Plain(until)
+	if rec.State == idem.Interrupted && !rec.Resume {
+		expiry.At, expiry.Retention = next.ExpiresAt, r.flags.Retention
+	}
+	next.GraceUntil = time.Time{}
+	private.SetExpiry(&next, expiry)
 	markExpiry(&next, least)
 	stored, err := r.Store.Swap(ctx, rec.Version, next)
 	if errors.Is(err, idem.ErrConflict) { // the other write stands until the next call
@@ -120,7 +128,7 @@ func (r *onceRun) shorten(ctx context.Context, rec idem.Record) (idem.Record, er
 
 // shortenReplaced precedes the guard, which would pass the expiry of a record that it replaces on
 // to the new one. After an error the guard does so, and a later replay reports that.
-func (r *onceRun) shortenReplaced(ctx context.Context) {
+func (r *onceRun) shortenReplaced(ctx context.Context, parts idem.Parts) {
 	if !r.flags.mayShorten() {
 		return
 	}
@@ -129,17 +137,27 @@ func (r *onceRun) shortenReplaced(ctx context.Context) {
 		return
 	}
 	released := rec.Resume && job.ActionOn(r.Store, &rec).Retries()
-	if released || job.Finished(&rec) && r.flags.OnChange == job.RerunChange {
+	if released || r.reruns(&rec, parts) || job.Finished(&rec) && r.flags.OnChange == job.RerunChange {
 		_, _ = r.shorten(ctx, rec)
 	}
 }
 
+// reruns reports whether the call, whose input is parts, repeats the interrupted attempt of rec.
+func (r *onceRun) reruns(rec *idem.Record, parts idem.Parts) bool {
+	if rec.State != idem.Interrupted || r.flags.OnInterrupted != job.RerunInterrupted {
+		return false
+	}
+	fp, err := idem.NewFingerprint(r.Store.Secret(), parts)
+	return err == nil && (rec.Fingerprint.Equal(fp) || r.flags.OnChange == job.RerunChange)
+}
+
 // leastExpiry returns the part of a record's expiry that run has not set.
 func leastExpiry(rec *idem.Record) time.Time {
+	expires := private.Expiry(rec).Ordinary
 	if rec.Kind != runlog.Kind {
-		return rec.ExpiresAt
+		return expires
 	}
-	return ownexpiry.Least(rec.Value, rec.UpdatedAt, rec.ExpiresAt)
+	return ownexpiry.Least(rec.Value, rec.UpdatedAt, expires)
 }
 
 // attemptFunc is the work of an attempt: the command, or its mark.
@@ -157,7 +175,8 @@ func (r *onceRun) markingExpiry(work attemptFunc) attemptFunc {
 // markExpiry records that run has set the expiry of rec beyond least.
 func markExpiry(rec *idem.Record, least time.Time) {
 	if rec.Kind == runlog.Kind {
-		rec.Value = ownexpiry.Set(rec.Value, ownexpiry.Mark{Kept: rec.ExpiresAt.Sub(rec.UpdatedAt), Least: least.Sub(rec.UpdatedAt)})
+		kept := private.Expiry(rec).Ordinary.Sub(rec.UpdatedAt)
+		rec.Value = ownexpiry.Set(rec.Value, ownexpiry.Mark{Kept: kept, Least: least.Sub(rec.UpdatedAt)})
 	}
 }
 
