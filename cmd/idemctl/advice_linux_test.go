@@ -79,7 +79,7 @@ func TestPrintedMergeNeedsPreparedJobs(t *testing.T) {
 	t.Parallel()
 	merge := printedFrom(t, "backup.md", "idemctl export --db old.db", "```")
 	batch := func(flags string) string {
-		return "idemctl each --scope mail -a list --input list " + flags + " -- sh -c 'test ! -e outage && echo sent >>log' {}"
+		return "idemctl each --scope mail -a list --as-is space --input list " + flags + " -- sh -c 'test ! -e outage && echo sent >>log' {}"
 	}
 	const accept = "--db main.db --accept-command --on-change accept"
 	for name, c := range map[string]struct {

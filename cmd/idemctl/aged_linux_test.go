@@ -80,7 +80,7 @@ func TestOneKeyCostsTheSameInAnOldStore(t *testing.T) {
 	t.Parallel()
 	young, old := agedShop(t, 6), agedShop(t, 60)
 	for _, command := range []string{
-		"run --key new true", "run --key k000007 true", "get s/7", "ls", "ls --scope run", "ls s/7 --limit 1", "purge s/7 --yes",
+		"run --key new true", "run --key k000007 true", "get s/7", "ls --limit 100", "ls --scope run --limit 100", "ls s/7 --limit 1", "purge s/7 --yes",
 		"resolve run/killed --completed --reason checked", "extend s/8 --retention 90d --yes", "OpenShared",
 	} {
 		read := func(s *shop) int {

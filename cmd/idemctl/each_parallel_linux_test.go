@@ -50,7 +50,7 @@ func TestEachExpandsAsParallel(t *testing.T) {
 			require.NoError(t, err)
 			require.NotEmpty(t, want)
 
-			code, out, errOut := s.run(slices.Concat([]string{"each", "--scope", "s"}, flags, []string{"--"}, command)...)
+			code, out, errOut := s.run(slices.Concat([]string{"each", "--scope", "s", "--as-is", "space"}, flags, []string{"--"}, command)...)
 			require.Zero(t, code, errOut)
 			require.Equal(t, string(want), out)
 		})

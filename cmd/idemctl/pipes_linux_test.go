@@ -145,7 +145,7 @@ func TestPrintedCommandsReportFailures(t *testing.T) {
 	failWith := func(flag string) string {
 		return fmt.Sprintf(`case "$*" in *%s*) ;; *) exec %q "$@"; esac`, flag, idemctl)
 	}
-	ls := printedFrom(t, "cli.md", "idemctl ls --state failed --limit 0", "```")
+	ls := printedFrom(t, "cli.md", "idemctl ls --state failed -o name", "```")
 	restore := fromGuide(t, "cli.md", "idemctl import /backup/idem.jsonl --dry-run\n", "\n")
 	powerCut := printedFrom(t, "recovery.md", "for log in *.log", "```")
 	for name, c := range map[string]struct{ script, program, fault string }{

@@ -137,7 +137,7 @@ func TestRecipeRedoesOnlyDeletedOutputs(t *testing.T) {
 	j.machine.write(t, "copy.sh", printedScript(t, "copy.sh"))
 	j.machine.write(t, "usr/local/bin/cp", "#!/bin/sh\n"+`touch "$2" && echo "$2" >>log`)
 	j.machine.write(t, "photos.txt", "kept\r\ndeleted\nback\\slash \nhashed\tname\nhashed\tdeleted\n")
-	j.succeed("mkdir copies && sh copy.sh --file photos.txt && rm log")
+	j.succeed("mkdir copies && sh copy.sh --as-is space --file photos.txt && rm log")
 
 	j.succeed("mv copies away && ! sh job.sh && mv away copies")
 	j.succeed("rm copies/*deleted && sh job.sh && sh job.sh")
