@@ -46,7 +46,7 @@ func TestNewestReleaseAfterBulkChanges(t *testing.T) {
 		newStore bool
 		soon     int // records that expire within 60 days afterwards
 	}{
-		"import of a key list": {line: "import rows --scope third", soon: 3*keys + 1},
+		"import of a key list": {line: "import rows --scope third --retention 30d", soon: 3*keys + 1},
 		"import of an export":  {line: "import export", newStore: true, soon: 2*keys + 1},
 		"purge":                {line: "purge --scope other --yes", soon: keys + 1},
 		"extend":               {line: "extend --scope s --retention 90d --yes", soon: keys},
@@ -57,10 +57,10 @@ func TestNewestReleaseAfterBulkChanges(t *testing.T) {
 			f.write("rows", string(rows))
 			f.write("list", "large\n")
 			f.write("job", `echo "$1" >>ran; test "$1" = large && seq 800000`) // more than one commit holds
-			want := f.prints(current, fmt.Sprintf(batch, "")) + string(bodies)
+			want := f.prints(current, fmt.Sprintf(batch, "--retention 30d")) + string(bodies)
 			f.write("list", string(list))
-			f.prints(current, "import rows --scope other")
-			f.prints(current, "import rows --scope s")
+			f.prints(current, "import rows --scope other --retention 30d")
+			f.prints(current, "import rows --scope s --retention 30d")
 			require.NotEqual(t, "0", f.prints(runs, ""), "the imports have written no sorted run")
 			if c.newStore {
 				f.write("export", f.prints(current, "export --with-secret"))
@@ -72,7 +72,7 @@ func TestNewestReleaseAfterBulkChanges(t *testing.T) {
 				f.prints(idemctl, "check")
 				soon := f.prints(idemctl, "ls --expires-within 60d --limit 0 -o name")
 				require.Equal(t, c.soon, strings.Count(soon, "/key-")+strings.Count(soon, "s/large"))
-				got := f.prints(idemctl, fmt.Sprintf(batch, "--replay-output"))
+				got := f.prints(idemctl, fmt.Sprintf(batch, "--replay-output --retention 30d"))
 				require.True(t, got == want, "the replay differs: %d bytes, want %d", len(got), len(want))
 				f.works(idemctl, "new", job("new", "")...)
 				f.prints(idemctl, "compact")

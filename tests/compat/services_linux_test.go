@@ -21,7 +21,7 @@ func TestNewestReleaseOnSharedSocket(t *testing.T) {
 	inBothOrders(t, buildNewestRelease(t), buildTree(t, "../.."), func(f sharedFile, service, client string) {
 		f.dir = needs.SocketDir(f)
 		f.serve(service)
-		f.share(client, service)
+		f.share(together, client, service)
 
 		f.works(client, "run/job-a", "ls", "--state", "completed", "--scope", "run")
 		f.works(client, "completed", "get", "run/job-a")
@@ -58,7 +58,7 @@ func TestNewestReleaseOnSharedServer(t *testing.T) {
 			inBothOrders(t, released, current, func(f sharedFile, first, second string) {
 				stores++
 				url := fmt.Sprint(server, "store", stores)
-				f.share(f.withStore(first, url), f.withStore(second, url))
+				f.share(together, f.withStore(first, url), f.withStore(second, url))
 				require.NoFileExists(f, filepath.Join(f.dir, "idem.db"))
 			})
 		})

@@ -89,18 +89,27 @@ func inBothOrders(t *testing.T, released, current string, test func(f sharedFile
 	t.Run("working tree first", func(t *testing.T) { test(sharedFile{t, t.TempDir()}, current, released) })
 }
 
-// The newest release and the working tree use one file at the same time, and neither is rejected.
+// The newest release and the working tree hold jobs in one file at the same time. Their batches take
+// turns, because 08be07ad rejects the file while a busy program of a later release has its journal.
 func TestNewestReleaseOnSharedFile(t *testing.T) {
 	inBothOrders(t, buildNewestRelease(t), buildTree(t, "../.."), func(f sharedFile, first, second string) {
-		f.share(first, second)
+		f.share(inTurns, first, second)
 		f.works(first, "", "check")
 		f.works(second, "", "check")
 	})
 }
 
+// pace says whether the batches of two programs overlap.
+type pace int
+
+const (
+	together pace = iota
+	inTurns
+)
+
 // share has two programs use the store at the same time. Each must respect the other's running
 // jobs and replay its results.
-func (f sharedFile) share(programs ...string) {
+func (f sharedFile) share(batches pace, programs ...string) {
 	keys := []string{"held-0", "held-1"}
 	var finishes []func() error
 	for i, idemctl := range programs {
@@ -128,6 +137,9 @@ func (f sharedFile) share(programs ...string) {
 	for _, idemctl := range programs {
 		all.Go(func() { runJobs(idemctl) })
 		all.Go(func() { runBatch(idemctl) })
+		if batches == inTurns {
+			all.Wait()
+		}
 	}
 	all.Wait()
 	for _, finish := range finishes {
