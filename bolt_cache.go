@@ -11,8 +11,12 @@ import (
 
 // cacheCost is roughly what a record takes in memory.
 func cacheCost(r *Record) int64 {
-	const overhead = 512
-	return int64(overhead + len(r.Value) + len(r.Key.Scope) + len(r.Key.ID) + len(r.Owner) + len(r.Error) +
+	const overhead, historyOverhead = 512, 96
+	history := 0
+	if r.Failures != nil {
+		history = historyOverhead + len(r.Failures.LastError)
+	}
+	return int64(overhead + history + len(r.Value) + len(r.Key.Scope) + len(r.Key.ID) + len(r.Owner) + len(r.Error) +
 		len(r.Note) + 48*(len(r.Fingerprint.parts)+len(r.Steps)) + stepBytes(r.Steps))
 }
 

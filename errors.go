@@ -15,8 +15,8 @@ import (
 
 // Errors of Do and of everything built on it.
 var (
-	// ErrInProgress is returned while another attempt holds the key. From a guarded call, the
-	// error is a *InProgressError.
+	// ErrInProgress is returned while another attempt holds the key, or while the key is not due
+	// under WithBackoff. From a guarded call, the error is a *InProgressError.
 	ErrInProgress = errors.New("in progress elsewhere")
 	// ErrHeldByCaller is returned at once to a function that asks for the key which it
 	// holds itself: to wait would be for ever. It is recognised by the context that the
@@ -171,16 +171,21 @@ func (e *PolicyError) Error() string { return "invalid policy: " + e.Field + " "
 // Is reports whether target is ErrInvalidPolicy.
 func (e *PolicyError) Is(target error) bool { return target == ErrInvalidPolicy }
 
-// InProgressError says that another attempt holds the key. It matches
-// ErrInProgress.
+// InProgressError says that another attempt holds the key, or that the key is not due under
+// WithBackoff. It matches ErrInProgress.
 type InProgressError struct {
 	Record Record
-	// RetryAfter is a hint: at least a second, at most half a minute.
+	// RetryAfter is a hint: at least a second, at most half a minute. For a key that is not due,
+	// it is the rest of the wait.
 	RetryAfter time.Duration
 }
 
 // Error says it in one line.
 func (e *InProgressError) Error() string {
+	if h := e.Record.Failures; !h.retryAt().IsZero() {
+		cause, _, _ := strings.Cut(h.LastError, "\n") // a command's second line is its output
+		return fmt.Sprintf("%q is waiting after failure %d, retry after %s: %s", e.Record.Key.String(), h.Count, e.RetryAfter, cause)
+	}
 	return fmt.Sprintf("%q is in progress elsewhere, retry after %s", e.Record.Key.String(), e.RetryAfter)
 }
 

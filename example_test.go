@@ -611,7 +611,7 @@ func ExampleWithForce() {
 	// 2 true <nil>
 }
 
-// The last failure stays visible until the next run.
+// Record.Error shows the last failure until the next run.
 func ExampleWithKeepFailure() {
 	guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}), idem.WithKeepFailure())
 	if err != nil {
@@ -629,6 +629,28 @@ func ExampleWithKeepFailure() {
 	// Output:
 	// "quota exceeded" <nil>
 	// "" <nil>
+}
+
+// A failing key waits before its next attempt, and its record tells why.
+func ExampleWithBackoff() {
+	guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}), idem.WithBackoff(time.Hour))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer guard.Close() //nolint:errcheck // a memory store
+
+	ctx, key := context.Background(), idem.Key{Scope: "upload", ID: "notes.txt"}
+	for range 2 {
+		res, err := idem.Do(ctx, guard, key, nil, func(context.Context, *idem.Attempt) (int, error) {
+			return 0, errors.New("quota exceeded")
+		})
+		failures := res.Record.Failures
+		fmt.Println("waiting:", errors.Is(err, idem.ErrInProgress), failures.Count, failures.LastError)
+	}
+
+	// Output:
+	// waiting: false 1 quota exceeded
+	// waiting: true 1 quota exceeded
 }
 
 // Work that is safe to run twice needs no operator after a timeout or a crash.

@@ -26,7 +26,8 @@ import (
 //	       uvarint number of fingerprint parts; if not 0: 1 byte version, then
 //	       per part text name and 16 bytes sum
 //	       if there are steps: uvarint their number, per step text name and value
-//	       if there are names of errors: uvarint their number, per name text
+//	       if there are names of errors: uvarint their number, per name text;
+//	       the last ones may hold the FailureHistory
 //	       if there is a fence: uvarint
 //	       uvarint value length, value, end of record
 //
@@ -106,10 +107,10 @@ func encodeRecord(r *Record) []byte {
 			b = appendText(b, s.Value)
 		}
 	}
-	if len(r.ErrorNames) > 0 {
+	if names := storedNames(r); len(names) > 0 {
 		b[2] |= flagErrorNames
-		b = binary.AppendUvarint(b, uint64(len(r.ErrorNames)))
-		for _, name := range r.ErrorNames {
+		b = binary.AppendUvarint(b, uint64(len(names)))
+		for _, name := range names {
 			b = appendText(b, name)
 		}
 	}
@@ -159,7 +160,7 @@ func decodeHead(key, enc []byte, cut int, withValue bool) (Record, error) {
 		r.Steps = d.steps()
 	}
 	if enc[2]&flagErrorNames != 0 {
-		r.ErrorNames = d.errorNames()
+		r.setStoredNames(d.errorNames())
 	}
 	if enc[2]&flagFence != 0 {
 		r.fence = d.uvarint()

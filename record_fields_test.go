@@ -15,6 +15,7 @@ func TestCodecKeepsEveryField(t *testing.T) {
 	rec := sampleRecord()
 	rec.State, rec.Resume, rec.OnInterrupted, rec.fence = Interrupted, true, RecoveryRerun, 5
 	rec.Steps, rec.ErrorNames = []StepResult{{Name: "seat", Value: []byte("1")}}, []string{"declined"}
+	rec.Failures = &FailureHistory{Count: 2, Since: rec.CreatedAt, LastAt: rec.UpdatedAt, LastError: "down", RetryAt: rec.LeaseUntil}
 
 	notStored := []string{"GraceUntil", "Replays", "LastReplayAt", "Mismatches", "DistinctMismatches", "Size"}
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[Record]()) {

@@ -47,6 +47,7 @@ func (s *subject) full(id string) idem.Record {
 		ExpiresAt: now.Add(2*time.Hour + 50021*time.Microsecond),
 		Steps:     []idem.StepResult{{Name: "reserve", Value: []byte("1")}, {Name: "größe", Value: []byte{}}},
 		Value:     []byte(`{"receipt":"ü"}`), ValueOmitted: 1 << 33, Error: "declined: no funds", Note: "checked by hand",
+		Failures: &idem.FailureHistory{Count: 2, Since: now.Add(-time.Hour + time.Microsecond), LastAt: now, LastError: "timed out"},
 	}
 }
 

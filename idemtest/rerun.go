@@ -16,6 +16,8 @@ func rerunChecks() []check {
 		{name: "force replaces a finished record", run: everyWay(rerunForced)},
 		{name: "forced calls that wait run once each, in turn", overlaps: true, run: everyWay(rerunCrowd)},
 		{name: "kept failure is visible and frees the key", run: everyWay(rerunKeptFailure)},
+		{name: "failures are remembered beyond a success", run: everyWay(failuresRemembered)},
+		{name: "failing key waits without a write", run: everyWay(failuresBackOff)},
 		{name: "forgotten key is new", run: everyWay(rerunForgotten)},
 		{name: "running attempt is not overridden", overlaps: true, run: everyWay(rerunRunning)},
 		{name: "unresolved attempt is left to the recovery", run: everyWay(rerunUnresolved)},

@@ -88,3 +88,21 @@ func TestErase(t *testing.T) {
 		})
 	}
 }
+
+func TestEraseRemovesTheLastErrorOfAHealedKey(t *testing.T) {
+	t.Parallel()
+	s := idem.NewMemoryStore(idem.MemoryConfig{})
+	old, err := s.Create(t.Context(), idem.Record{
+		Key: idem.Key{Scope: "s", ID: "1"}, State: idem.Completed, ExpiresAt: time.Now().Add(time.Hour),
+		Failures: &idem.FailureHistory{Count: 2, LastError: "secret"},
+	})
+	require.NoError(t, err)
+	for call := range 2 {
+		require.NoError(t, resolve.Erase(t.Context(), s, resolve.Target{Key: old.Key, Version: old.Version}))
+		got, err := s.Get(t.Context(), old.Key)
+		require.NoError(t, err)
+		require.Equal(t, &idem.FailureHistory{Count: 2, LastError: "its error was erased"}, got.Failures)
+		require.Equal(t, call == 0, got.Version != old.Version, "only a change is written")
+		old = got
+	}
+}

@@ -153,5 +153,23 @@ func (f sharedFile) share(batches pace, programs ...string) {
 			f.works(idemctl, key, job(key, "cat")...)
 		}
 	}
-	f.ranOnce(slices.Concat(keys, jobs, items)...)
+	f.ranOnce(slices.Concat(keys, jobs, items, f.heal(programs))...)
+}
+
+// heal has each program fail a job, which each program then completes, and which all must replay
+// although its record may have a failure history. It returns the keys.
+func (f sharedFile) heal(programs []string) (keys []string) {
+	const script = `[ -e "$0" ] || { : >"$0"; echo down >&2; exit 69; }; echo "$0" >>ran; echo "$0"`
+	for _, failing := range programs {
+		for _, healing := range programs {
+			key := fmt.Sprint("healed-", len(keys))
+			keys = append(keys, key)
+			args := []string{"run", "--key", key, "--", "sh", "-c", script, key}
+			require.Error(f, f.command(failing, args...).Run())
+			for _, idemctl := range append([]string{healing}, programs...) {
+				f.works(idemctl, key, args...)
+			}
+		}
+	}
+	return keys
 }

@@ -17,9 +17,21 @@ func JoinError(ending, lastLine string) string {
 
 // SplitError undoes JoinError. lastLine is output, which may be private. The error of another kind of record has none.
 func SplitError(rec *idem.Record) (public, lastLine string) {
-	if rec.Kind != kind.Run {
-		return rec.Error, ""
+	return splitError(rec.Kind, rec.Error)
+}
+
+// SplitLastError is SplitError for the last error of the record's history, if it has one.
+func SplitLastError(rec *idem.Record) (public, lastLine string) {
+	if rec.Failures == nil {
+		return "", ""
 	}
-	public, lastLine, _ = strings.Cut(rec.Error, "\n")
+	return splitError(rec.Kind, rec.Failures.LastError)
+}
+
+func splitError(recordKind, text string) (public, lastLine string) {
+	if recordKind != kind.Run {
+		return text, ""
+	}
+	public, lastLine, _ = strings.Cut(text, "\n")
 	return public, lastLine
 }

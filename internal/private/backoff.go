@@ -1,0 +1,41 @@
+package private
+
+import (
+	"errors"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/backoff"
+)
+
+// RetryAt returns the store time before which a call with the record's input and
+// idem.WithBackoff(limit) starts no attempt. It is zero if the record has no wait.
+func RetryAt(rec *idem.Record, limit time.Duration) time.Time {
+	h := rec.Failures
+	if h == nil {
+		return time.Time{}
+	}
+	return backoff.Until(rec.Key.String(), h.Count, h.LastAt, h.RetryAt, limit)
+}
+
+// MakeDue ends the wait of a record and keeps its history. It reports whether that changed it.
+func MakeDue(rec *idem.Record) bool {
+	if !hasWait(rec) {
+		return false
+	}
+	h := *rec.Failures
+	h.RetryAt = time.Time{}
+	rec.Failures = &h
+	return true
+}
+
+// Waiting reports whether err is the answer of idem.Do for a key that is not due.
+func Waiting(err error) (*idem.InProgressError, bool) {
+	var waiting *idem.InProgressError
+	if !errors.As(err, &waiting) || !hasWait(&waiting.Record) {
+		return nil, false
+	}
+	return waiting, true
+}
+
+func hasWait(rec *idem.Record) bool { return rec.Failures != nil && !rec.Failures.RetryAt.IsZero() }
