@@ -30,11 +30,14 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 		return answer{}, err
 	}
 	scope := h.selection(r.Context(), &filter{Selector: selector.Selector{Scope: b.Scope}}, (*selector.Selector).At)
+	b.Watch(summary.ReadList(r.Context(), h.guard.Store(), b.Scope))
 	next, err := h.walk(r.Context(), scope, countTime, func(f *admin.Found) bool {
 		b.Add(&f.Record, f.State, f.OwnerAlive)
 		return true
 	})
-	b.Finish()
+	if b.Finish(); next != "" {
+		b.Watch(nil)
+	}
 	b.ReadList(r.Context(), h.guard.Store())
 	b.Partly = next != ""
 	return answer{page: "batch", title: visible(b.Scope), body: b}, err

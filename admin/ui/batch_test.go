@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/admin/ui"
 	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 // item stores a command's record as idemctl each would. The state "retryable" is a failure that the next call retries.
@@ -164,6 +165,27 @@ func TestBatchShowsItsList(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, s.page(t, "batch?scope=order"), want)
 	}
+}
+
+func TestBatchCountsAReleasedItemAsNotStarted(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, ui.Config{})
+	s.item(t, "1", "completed", "", nil)
+	items, notStarted := int64(40), int64(37)
+	list := summary.StoredList{List: summary.List{Items: &items, NotStarted: &notStarted}}
+	for _, id := range []string{"1", "2", "3"} {
+		list.Open.Add(id)
+	}
+	rec, err := s.guard.Store().Get(t.Context(), key("1"))
+	require.NoError(t, err)
+	rec.Key, rec.Kind = idem.Key{Scope: "each.command", ID: "order"}, "each.command"
+	rec.Value, err = json.Marshal(list)
+	require.NoError(t, err)
+	_, err = s.guard.Store().Create(t.Context(), rec)
+	require.NoError(t, err)
+
+	require.Contains(t, s.page(t, "batch?scope=order"), "The last list had 40 items; not started: 39.")
+	require.Contains(t, s.page(t, ""), ">39</td>")
 }
 
 func TestBatchOfAnEndedPeriod(t *testing.T) {

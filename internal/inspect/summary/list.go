@@ -30,6 +30,8 @@ type StoredList struct {
 	Process string `json:"process,omitempty"`
 	// WarnedEmpty reports that a call has warned of the scope's expiry since a list last had items.
 	WarnedEmpty bool `json:"warned_empty,omitempty"`
+	// Open identifies the unfinished items, so that a reader notices when their records are removed.
+	Open OpenItems `json:"open,omitzero"`
 	// Listed outlasts the list: it describes all calls that have kept items of the scope.
 	Listed listed.Mark `json:"listed,omitzero"`
 }
@@ -76,6 +78,8 @@ func (b *Batch) setList(stored *StoredList) {
 	if list.Items != nil && list.NotStarted == nil {
 		missing := max(0, *list.Items-b.Total())
 		list.NotStarted, list.Estimated = &missing, true
+	} else {
+		b.watched.addReleased(&list, stored.Open)
 	}
 	b.List = &list
 }

@@ -136,6 +136,9 @@ func (s *Summary) lists() []*Top[Entry] {
 // Reached notes that the pass has read up to the key next, or everything if next is "". The lists are valid once it sets Done.
 func (s *Summary) Reached(next string) {
 	if s.Next, s.Done = next, next == "" || s.Overdue(); s.Done {
+		if next != "" { // the last scope may have more records
+			s.batch.Watch(nil)
+		}
 		s.beginScope("")
 		s.finish()
 		s.finishAttention()

@@ -30,6 +30,10 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 	r.Select(&of.filter)
 	r.Unsized = true
 	b, damaged := &summary.Batch{Scope: of.filter.Scope, Causes: summary.Causes{LastLines: of.lastLines}}, 0
+	watch := func(s app.Store) error { b.Watch(summary.ReadList(ctx, s, b.Scope)); return nil }
+	if err := r.With(ctx, watch); err != nil {
+		return err
+	}
 	for e, err := range r.Entries(ctx, idem.Query{OmitValues: true}, func(*records.Entry) bool { return true }) {
 		if err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 // dispatcher is the state of the items that a batch has taken.
 type dispatcher struct {
 	queue     *itemQueue
+	postponed *postponedItems
 	limits    callLimits
 	output    batchOutput
 	nextStart time.Time      // with --delay
@@ -63,7 +64,9 @@ func (b *batch) process(ctx context.Context) {
 		}
 		it, ok, ended := b.queue.next(b.starting, nil)
 		if ended {
-			listErr = b.queue.err
+			if listErr = b.queue.err; listErr == nil {
+				return b.nextPostponed()
+			}
 		}
 		return task{item: it}, ok
 	})
@@ -100,6 +103,9 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 			}
 			if !b.take(j.item) {
 				b.report.count(b.key(j.item), itemOutcome{status: itemSkipped})
+				continue
+			}
+			if b.postpone(j.item, o) {
 				continue
 			}
 			j.out = b.newOutput(j.item)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 const (
@@ -21,6 +22,7 @@ const (
 // remainingCounter counts the items that a call did not get to. It only reads the store.
 type remainingCounter struct {
 	probe *finder // of a dry run
+	open  *summary.OpenItems
 
 	seen                   int
 	recorded               []itemDigest // the scope's keys, sorted; nil until a scan is cheaper than a read per item
@@ -41,17 +43,16 @@ func (b *batch) countRemaining(signalled context.Context) {
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(signalled), windDownTime)
 	}
 	defer cancel()
-	r := remainingCounter{probe: newFinder(ctx, b)}
+	r := remainingCounter{probe: newFinder(ctx, b), open: &sum.open}
 	r.probe.flags.dryRun = true
 	defer func() {
 		if sum.NotStarted == nil {
 			sum.notStartedSoFar = int64(len(distinct(r.notStarted)))
 		}
 	}()
-	for _, it := range b.left {
-		if r.add(ctx, it) != nil {
-			return
-		}
+	setAside, err := r.addSetAside(ctx, &b.dispatcher)
+	if err != nil {
+		return
 	}
 	for unread := false; ; unread = true {
 		var stalled <-chan time.Time
@@ -60,7 +61,7 @@ func (b *batch) countRemaining(signalled context.Context) {
 		}
 		it, ok, ended := q.next(ctx, stalled)
 		if ended && q.size.Load() != nil {
-			sum.reachedAll = !unread && len(b.left) == 0
+			sum.reachedAll = !unread && setAside == 0
 			break
 		}
 		if !ok {
@@ -73,6 +74,24 @@ func (b *batch) countRemaining(signalled context.Context) {
 	notStarted := int64(len(distinct(r.notStarted)))
 	remaining := notStarted + int64(len(distinct(r.unfinished)))
 	sum.NotStarted, sum.Remaining = &notStarted, &remaining
+}
+
+// addSetAside adds the items that the call has taken and not finished, and returns their number.
+func (r *remainingCounter) addSetAside(ctx context.Context, d *dispatcher) (int, error) {
+	for _, it := range d.left {
+		if err := r.add(ctx, it); err != nil {
+			return 0, err
+		}
+	}
+	for n := len(d.left); ; n++ {
+		it, ok, err := d.postponed.next()
+		if !ok {
+			return n, err
+		}
+		if err := r.add(ctx, it); err != nil {
+			return 0, err
+		}
+	}
 }
 
 func (r *remainingCounter) add(ctx context.Context, it item) error {
@@ -99,6 +118,7 @@ func (r *remainingCounter) add(ctx context.Context, it item) error {
 	}
 	if o.status != itemSkipped {
 		r.unfinished = append(r.unfinished, digest)
+		r.open.Add(it.id)
 	}
 	return err
 }

@@ -60,6 +60,7 @@ func (b *batch) rememberSize() {
 	}
 	sum, cause := &b.report.sum, context.Cause(b.starting)
 	list := summary.StoredList{List: summary.List{Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(cause, errLimit)}}
+	list.Open = sum.open
 	if sum.Items == 0 {
 		last := cmp.Or(summary.ReadList(context.Background(), b.store, b.flags.Scope), &summary.StoredList{})
 		// --limit 0 only counts, so a batch that was stopped in another way stays unfinished.
@@ -81,6 +82,14 @@ func (b *batch) rememberSize() {
 		b.report.note("the size of the list was not stored, so stats may show an earlier one, " +
 			"and --older-than may select listed items: " + err.Error())
 	}
+}
+
+// openItems returns those of the job's last call.
+func (b *batch) openItems() summary.OpenItems {
+	if b.flags.dryRun {
+		return summary.OpenItems{}
+	}
+	return cmp.Or(summary.ReadList(b.starting, b.store, b.flags.Scope), &summary.StoredList{}).Open
 }
 
 // discountStarted keeps the stored size of the job's list, of which n more items have a record now.

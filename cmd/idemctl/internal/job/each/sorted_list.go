@@ -99,7 +99,7 @@ type runCursor struct {
 	next func() (item, error)
 }
 
-// all yields the items in order, without their keyParts. It may be called once, after the last add.
+// all yields the items in order. It may be called once, after the last add.
 // An error ends the sequence.
 func (s *sortedList) all() iter.Seq2[item, error] {
 	return func(yield func(item, error) bool) {
@@ -153,6 +153,11 @@ func appendItem(b []byte, it item) []byte {
 	for _, column := range it.columns {
 		b = appendText(appendText(b, column.Name), column.Data)
 	}
+	b = binary.AppendUvarint(b, uint64(len(it.keyParts)))
+	for _, name := range it.keyParts {
+		b = appendText(b, name)
+	}
+	b = binary.AppendUvarint(b, uint64(it.failedAt))
 	return appendSuspicion(b, it.suspicion)
 }
 
@@ -188,6 +193,10 @@ func (r *itemReader) item() (item, error) {
 	for range r.number() {
 		it.columns = append(it.columns, idem.Part{Name: string(r.text()), Data: r.text()})
 	}
+	for range r.number() {
+		it.keyParts = append(it.keyParts, string(r.text()))
+	}
+	it.failedAt = int64(r.number())
 	it.suspicion = r.suspicion()
 	return it, r.err
 }

@@ -23,6 +23,7 @@ func TestSortedListReturnsEveryItem(t *testing.T) {
 			it := item{number: int64(n + 1), id: fmt.Sprint(random.IntN(length)), text: padding}
 			if n%2 == 0 {
 				it.values, it.columns = []string{"", it.id}, idem.Parts{{Name: "cell", Data: []byte(it.id)}, {Name: "empty", Data: []byte{}}}
+				it.keyParts, it.failedAt = []string{"cell"}, int64(n)
 			}
 			want = append(want, it)
 			require.NoError(t, sorted.add(it))
