@@ -58,6 +58,9 @@ func (i *item) convert(o walltime.Offset) {
 
 func (r *Record) convert(o walltime.Offset) {
 	o.ConvertText(r.CreatedAt, r.StartedAt, r.UpdatedAt, r.LeaseUntil, r.ExpiresAt, r.LastReplayAt)
+	if h := r.Failures; h != nil {
+		o.ConvertText(h.Since, h.LastAt, h.RetryAt)
+	}
 }
 
 func (a Attempts) converted(o walltime.Offset) Attempts {

@@ -122,7 +122,7 @@ func TestOpenAPI(t *testing.T) {
 	require.NoError(t, err)
 	var d document
 	require.NoError(t, json.Unmarshal(text, &d))
-	g, err := idem.Open(t.TempDir() + "/idem.db")
+	g, err := idem.Open(t.TempDir()+"/idem.db", idem.WithKeepFailure())
 	require.NoError(t, err)
 	defer g.Close()
 	for i, answer := range []error{nil, idem.Unknown(errors.New("no answer")), idem.Unknown(errors.New("no answer"))} {

@@ -43,6 +43,9 @@ type Record struct {
 	Mismatches         uint64   `json:"mismatches"`
 	DistinctMismatches int      `json:"distinct_mismatches"`
 	SizeBytes          int      `json:"size_bytes"`
+
+	// Failures is null unless the record has a failure history.
+	Failures *FailureHistory `json:"failures"`
 }
 
 // NewRecord returns the JSON form of what was found.
@@ -74,6 +77,7 @@ func NewRecord(f *Found) Record {
 	if f.Record.State == idem.Failed { // an unfinished record keeps its retention there
 		r.ErrorNames = append(r.ErrorNames, f.ErrorNames...)
 	}
+	r.Failures = newFailureHistory(f.Failures)
 	r.Replays, r.LastReplayAt = f.Replays, Time(f.LastReplayAt)
 	r.Mismatches, r.DistinctMismatches, r.SizeBytes = f.Mismatches, f.DistinctMismatches, f.Size
 	return r

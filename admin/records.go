@@ -63,7 +63,7 @@ func (h *Handler) list(r *http.Request) (any, error) {
 		return nil, refuse(http.StatusBadRequest, "invalid_parameter", err.Error())
 	}
 	judge, offset := h.judge(), walltime.Offset(0)
-	if hasDate := s.OlderThan.IsDate() || s.Since.IsDate() || s.ExpiresWithin.IsDate(); hasDate && r.Header.Get(timesHeader) != storeTimes {
+	if hasDate := s.OlderThan.IsDate() || s.Since.IsDate() || s.ExpiresWithin.IsDate() || s.FailingFor.IsDate(); hasDate && r.Header.Get(timesHeader) != storeTimes {
 		offset = walltime.OfStore(ctx, h.guard.Store())
 	}
 	q := idem.Query{After: form.Get("after"), Expired: isSet(form, "expired"), OmitValues: !isSet(form, "values")}

@@ -21,7 +21,7 @@ func TestOlderServiceCannotWiden(t *testing.T) {
 	call(t, a.guard, "order:eu", "2", nil)
 	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		form := r.URL.Query()
-		for _, name := range []string{"scope", "match", "older_than", "since", "expires_within", "error", "contains", "listed"} {
+		for _, name := range []string{"scope", "match", "older_than", "since", "expires_within", "failing_for", "error", "contains", "listed"} {
 			form.Del(name)
 		}
 		r.URL.RawQuery = form.Encode()
@@ -37,6 +37,7 @@ func TestOlderServiceCannotWiden(t *testing.T) {
 		"older_than=1h":               nil,
 		"since=2999-01-01":            nil,
 		"expires_within=1s":           nil,
+		"failing_for=1h":              nil,
 		"error=not+answer":            {"order/2"},
 		"scope=order&contains=made":   {"order/1", "order/3"},
 		"contains=:eu":                {"order:eu/2"},

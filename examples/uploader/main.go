@@ -21,14 +21,20 @@ func main() {
 	log.SetFlags(0)
 	path := flag.String("db", "uploads.db", "`file` that records the uploads")
 	force := flag.Bool("force", false, "upload unchanged files too")
+	backoff := flag.Duration("backoff", 0, "let a failing file wait between runs, for up to this `duration`")
+	offline := flag.Bool("offline", false, "simulate an outage")
 	flag.Parse()
-	var opts []idem.CallOption
+	server := sender(send)
+	if *offline {
+		server = sendOffline
+	}
+	opts := []idem.CallOption{idem.WithBackoff(*backoff)}
 	if *force {
 		opts = append(opts, idem.WithForce())
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
-	if err := uploadAll(ctx, *path, flag.Args(), send, opts...); err != nil {
+	if err := uploadAll(ctx, *path, flag.Args(), server, opts...); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -44,13 +50,17 @@ func send(ctx context.Context, name string, content []byte) error {
 	return err
 }
 
+var errOffline = errors.New("503 Service Unavailable")
+
+func sendOffline(context.Context, string, []byte) error { return errOffline }
+
 func uploadAll(ctx context.Context, path string, files []string, send sender, opts ...idem.CallOption) error {
 	guard, err := idem.OpenShared(path,
 		idem.WithRetention(365*24*time.Hour),
 		idem.WithSlidingRetention(),     // the year counts from the last run that named the file
 		idem.WithRerunOnChange(),        // an edited file is no mismatch
 		idem.WithRecovery(idem.Rerun()), // an upload that Ctrl-C or a crash interrupted needs no operator
-		idem.WithKeepFailure(),          // idemctl get shows why an upload failed
+		idem.WithKeepFailure(),          // idemctl shows why, how often and since when an upload has failed
 	)
 	if err != nil {
 		return err

@@ -22,6 +22,12 @@ func changedAfter(rec *idem.Record, state string, cutoff time.Time) bool {
 	return rec.CreatedAt.After(cutoff) || rec.StartedAt.After(cutoff) || !running && rec.UpdatedAt.After(cutoff)
 }
 
+// failingBy reports whether a key is failing, and already was at the cutoff.
+func failingBy(rec *idem.Record, cutoff time.Time) bool {
+	since := shown.FailingSince(rec)
+	return !since.IsZero() && !since.After(cutoff)
+}
+
 // jobKeys finds the keys that jobs still use. It is safe for concurrent use.
 type jobKeys struct {
 	last atomic.Pointer[scopeMark] // records arrive in the order of their keys

@@ -18,7 +18,7 @@ import (
 func FuzzSelector(f *testing.F) {
 	for _, seed := range []string{
 		"", "scope=pay&prefix=pay/a", "scope=p*y&match=*/[a-c]", "prefix=p&id=a", "kind=run,each&state=Completed,failed", "error=out&contains=a",
-		"older_than=1h&since=2026-01-01&expires_within=7d", "match=[", "since=0s",
+		"older_than=1h&since=2026-01-01&expires_within=7d", "match=[", "since=0s", "failing_for=1h", "failing_for=0s",
 		"older_than=0001-01-01", "expires_within=0001-01-01", // the zero time is a date like any other
 	} {
 		f.Add(seed, "pay/a")
@@ -28,7 +28,7 @@ func FuzzSelector(f *testing.F) {
 		form, _ := url.ParseQuery(query) // a server also keeps the valid parameters
 		s, err := Parse(form)
 		if err != nil {
-			require.Regexp(t, `^(scope|prefix|match|id|state|older_than|since|expires_within|error|contains)\b`, err.Error())
+			require.Regexp(t, `^(scope|prefix|match|id|state|older_than|since|expires_within|failing_for|error|contains)\b`, err.Error())
 			return
 		}
 		m := s.At(now, 0)

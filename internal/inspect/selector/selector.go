@@ -22,10 +22,11 @@ type Selector struct {
 	Match         string // a glob for the whole key
 	ID            string // see matchesID and hashedID
 	Kinds, States []string
-	// OlderThan bounds the last change and a job's last listing, Since the last activity, and
-	// ExpiresWithin the expiry.
-	OlderThan, Since, ExpiresWithin spelling.Cutoff
-	// Error is text in the recorded error, and Contains is text in the key or the result.
+	// OlderThan bounds the last change and a job's last listing, Since the last activity,
+	// ExpiresWithin the expiry, and FailingFor the first failure of a key that is still failing.
+	OlderThan, Since, ExpiresWithin, FailingFor spelling.Cutoff
+	// Error is text in the recorded error, and Contains is text in the key, the result or an
+	// earlier error. Error never selects completed work, which a purge would let run again.
 	Error, Contains string
 }
 
@@ -47,7 +48,7 @@ func (s *Selector) All() []Condition {
 		{"scope", s.Scope}, {"prefix", s.Prefix}, {"match", s.Match}, {"id", s.ID},
 		{"kind", strings.Join(s.Kinds, ",")}, {"state", strings.Join(s.States, ",")},
 		{"older_than", s.OlderThan.String()}, {"since", s.Since.String()}, {"expires_within", s.ExpiresWithin.String()},
-		{"error", s.Error}, {"contains", s.Contains},
+		{"failing_for", s.FailingFor.String()}, {"error", s.Error}, {"contains", s.Contains},
 	}
 }
 
@@ -79,7 +80,9 @@ func Parse(form url.Values) (Selector, error) {
 	if text := form.Get("kind"); text != "" {
 		s.Kinds = Kinds(text)
 	}
-	for name, cutoff := range map[string]*spelling.Cutoff{"older_than": &s.OlderThan, "since": &s.Since, "expires_within": &s.ExpiresWithin} {
+	for name, cutoff := range map[string]*spelling.Cutoff{
+		"older_than": &s.OlderThan, "since": &s.Since, "expires_within": &s.ExpiresWithin, "failing_for": &s.FailingFor,
+	} {
 		text := form.Get(name)
 		if text == "" {
 			continue

@@ -1,12 +1,14 @@
 package summary
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/idembolt/idem"
 )
 
-// Entry is what a summary lists of a record. The JSON names are those of admin.Record.
+// Entry is what a summary lists of a record. The JSON names are those of admin.Record, which
+// nests the failures.
 type Entry struct {
 	Scope              string    `json:"scope"`
 	ID                 string    `json:"id"`
@@ -22,7 +24,14 @@ type Entry struct {
 	Replays            uint64    `json:"replays"`
 	Mismatches         uint64    `json:"mismatches"`
 	DistinctMismatches int       `json:"distinct_mismatches"`
+	// Failures and FailingSince are the count and the beginning of the failure history, if any.
+	Failures     int       `json:"failure_count,omitempty"`
+	FailingSince time.Time `json:"failing_since,omitzero"`
+	RetryAt      time.Time `json:"retry_at,omitzero"` // zero unless the key is waiting
 }
+
+// began is when the key first failed, or else when its attempt began.
+func (e *Entry) began() time.Time { return cmp.Or(e.FailingSince, e.StartedAt) }
 
 // Key returns the record's key.
 func (e *Entry) Key() idem.Key { return idem.Key{Scope: e.Scope, ID: e.ID} }

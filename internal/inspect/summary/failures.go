@@ -14,10 +14,15 @@ type Failures struct {
 	GivenUp     Sample `json:"given_up"`              // failed commands without a period, unless an operator resolved them
 	Periodic    Sample `json:"periodic"`              // the same with a calendar period
 
+	// These divide Retryable.
+	Persistent Sample `json:"retryable_persistent"` // see keepsFailing; their period has not ended
+	Transient  Sample `json:"retryable_transient"`
+	Waiting    int64  `json:"retryable_waiting"` // those of Transient whose back-off has not ended
+
 	AllPeriodic int64 `json:"periodic_all"` // like Periodic.Count, but including the superseded periods
 }
 
-// Sample counts keys, and keeps the one whose attempt began first.
+// Sample counts keys, and keeps the one that first failed or began.
 type Sample struct {
 	Count  int64  `json:"count"`
 	Oldest *Entry `json:"oldest,omitempty"`
@@ -25,7 +30,7 @@ type Sample struct {
 
 func (s *Sample) add(count int64, oldest *Entry) {
 	s.Count += count
-	if count > 0 && (s.Oldest == nil || oldest.StartedAt.Before(s.Oldest.StartedAt)) {
+	if count > 0 && (s.Oldest == nil || oldest.began().Before(s.Oldest.began())) {
 		kept := *oldest
 		s.Oldest = &kept
 	}
@@ -36,10 +41,18 @@ func (f *Failures) add(r *idem.Record, e *Entry, placed bool) {
 	switch state := shown.State(e.State); {
 	case state == shown.Retryable && idem.StandsForWork(r.BuiltinKind()):
 		f.Retryable.add(1, e)
+		if keepsFailing(r) {
+			f.Persistent.add(1, e)
+		} else {
+			f.Transient.add(1, e)
+			if !e.RetryAt.IsZero() {
+				f.Waiting++
+			}
+		}
 		if !RetryableFailure(r, e.State) {
 			f.Interrupted++
 		}
-	case state == shown.Failed && shown.GivenUp(r) && r.BuiltinKind() == kind.Run: // a declined card is routine
+	case state == shown.Failed && shown.GivenUp(r) && r.BuiltinKind() == kind.Run: // for programs, see judgePermanent
 		f.GivenUp.add(1, e)
 	case state == shown.Failed && placed:
 		if _, resolved := r.Settled(); !resolved {
@@ -55,5 +68,10 @@ func (f *Failures) addPeriod(of *Failures, ended bool) {
 	f.Interrupted += of.Interrupted
 	if ended {
 		f.Ended += of.Retryable.Count
+		f.Transient.add(of.Retryable.Count, of.Retryable.Oldest)
+		return
 	}
+	f.Transient.add(of.Transient.Count, of.Transient.Oldest)
+	f.Waiting += of.Waiting
+	f.Persistent.add(of.Persistent.Count, of.Persistent.Oldest)
 }

@@ -37,6 +37,8 @@ type Summary struct {
 	ExpireLater       int64             `json:"expire_later"`
 
 	Causes // of all scopes
+	// Healed has the last errors of completed keys that failed within Only.Since, if that is set.
+	Healed Causes `json:"-"`
 
 	Scopes      Top[Scope] `json:"scopes"`
 	Batches     Top[Batch] `json:"batches"` // the scopes that have commands
@@ -57,11 +59,12 @@ type Summary struct {
 	data  ExpiringData               // likewise
 	entry Entry                      // reused, so that Add does not allocate
 
-	lastDay []idem.HourCounts // the end of the history
-	replays replays           // of the scope being counted
-	failing map[string]uint64 // the candidates for Attention.Failing
-	period  *jobPeriod        // of the scope being counted, or nil
-	jobs    []*job            // those that may have further keys
+	lastDay   []idem.HourCounts // the end of the history
+	replays   replays           // of the scope being counted
+	permanent Sample            // likewise: the candidates for Attention.Permanent
+	failing   map[string]uint64 // the candidates for Attention.Failing
+	period    *jobPeriod        // of the scope being counted, or nil
+	jobs      []*job            // those that may have further keys
 }
 
 // State sums the records in one state.
@@ -141,6 +144,7 @@ func (s *Summary) Reached(next string) {
 		}
 		s.beginScope("")
 		s.finish()
+		s.Healed.finish()
 		s.finishAttention()
 		s.Scopes.Sort()
 		s.Batches.Sort()

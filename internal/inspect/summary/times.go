@@ -18,13 +18,16 @@ func (s *Summary) Times() []*time.Time {
 		times = append(times, &b.UpdatedAt)
 	}
 	failures := s.Attention.Failures
-	entries := []*Entry{failures.Retryable.Oldest, failures.GivenUp.Oldest, failures.Periodic.Oldest}
+	entries := []*Entry{
+		failures.Retryable.Oldest, failures.Persistent.Oldest, failures.Transient.Oldest, failures.GivenUp.Oldest,
+		failures.Periodic.Oldest, s.Attention.Permanent.Oldest, s.Attention.Reruns.Oldest,
+	}
 	for _, list := range s.lists() {
 		entries = append(entries, list.First...)
 	}
 	for _, e := range entries {
 		if e != nil {
-			times = append(times, &e.StartedAt, &e.UpdatedAt, &e.LeaseUntil, &e.ExpiresAt, &e.LastReplayAt)
+			times = append(times, &e.StartedAt, &e.UpdatedAt, &e.LeaseUntil, &e.ExpiresAt, &e.LastReplayAt, &e.FailingSince, &e.RetryAt)
 		}
 	}
 	return times

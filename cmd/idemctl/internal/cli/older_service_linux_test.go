@@ -37,7 +37,7 @@ func (s olderService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	form := r.URL.Query()
-	for _, name := range strings.Fields("scope match id kind state older_than since expires_within error contains listed partial") {
+	for _, name := range strings.Fields("scope match id kind state older_than since expires_within failing_for error contains listed partial") {
 		form.Del(name)
 	}
 	r.URL.RawQuery = form.Encode()

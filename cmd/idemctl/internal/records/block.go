@@ -16,7 +16,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
@@ -28,7 +27,7 @@ func Block(e *Entry, pr app.Printer, now time.Time, format string) *app.Block {
 	b := app.NewBlock(pr, now)
 	b.Add("Key", render.Bold.Text(e.Key.String()))
 	b.Add("State", stateLine(e, now))
-	b.Line("Next call", nextCallText(e, pr, now))
+	b.Line("Next call", waitText(e, pr, now)+nextCallText(e, pr, now))
 	b.Line("Kind", e.Kind)
 	b.Line("Attempt", fmt.Sprint(e.Attempt))
 	b.Moment("Created", e.CreatedAt)
@@ -48,9 +47,7 @@ func Block(e *Entry, pr app.Printer, now time.Time, format string) *app.Block {
 	b.Line("Replays", replaysText(e, pr, now))
 	b.Line("Steps", stepsText(e))
 	b.Add("Value", valueCell(e, format))
-	failure, lastLine := runvalue.SplitError(&e.Record)
-	b.Line("Error", failure)
-	b.Line("Last line", lastLine)
+	addErrors(b, e, pr, now)
 	b.Line("Note", e.Note)
 	b.Line("Released", e.Released)
 	b.Line("Version", fmt.Sprint(e.Version))
@@ -99,7 +96,7 @@ func stateLine(e *Entry, now time.Time) render.Cell {
 	cell := StateStyle(e.State).Text(stateText(e, now))
 	if summary.RetryableFailure(&e.Record, e.State) {
 		cell.Text, cell.Piped = cell.Text+": it failed", cell.Text
-		if !shown.Periodic(&e.Record) { // otherwise the line "Next call" explains
+		if !shown.Periodic(&e.Record) && shown.RetryAt(&e.Record, now).IsZero() { // otherwise the line "Next call" explains
 			cell.Text += ", and the next call retries it"
 		}
 	}

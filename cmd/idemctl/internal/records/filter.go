@@ -58,8 +58,9 @@ func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 	flags.Var(app.NewCutoffFlag(&f.OlderThan), "older-than", "only records last changed or listed before this, such as 10m, 30d or 2026-11-30")
 	flags.Var(app.NewCutoffFlag(&f.Since), "since", "only records whose last attempt began or ended since this age or date")
 	flags.Var(app.NewCutoffFlag(&f.ExpiresWithin), "expires-within", "only records that expire within this time, or by this date")
+	flags.Var(app.NewCutoffFlag(&f.FailingFor), "failing-for", "only keys that have been failing for this long, or since this date")
 	flags.Var(app.NewTextFlag("error", &f.Error), "error", "only records whose error contains `TEXT`")
-	flags.Var(app.NewTextFlag("contains", &f.Contains), "contains", "only records whose key or stored result contains `TEXT`")
+	flags.Var(app.NewTextFlag("contains", &f.Contains), "contains", "only records whose key, result or earlier error contains `TEXT`")
 	f.given = make(map[string]int)
 	for _, c := range f.All() {
 		flag := flags.Lookup(c.Flag())
@@ -84,7 +85,7 @@ func (f *Filter) Validate(a *app.App) error {
 		case f.given[c.Name] > 1 && !c.IsList():
 			return app.Usage("--%s %w", c.Flag(), selector.ErrRepeated)
 		case c.Value != "" || f.given[c.Name] == 0:
-		case c.Name == "since" || c.Name == "expires_within":
+		case c.Name == "since" || c.Name == "expires_within" || c.Name == "failing_for":
 			return app.Usage("--%s: %v", c.Flag(), selector.ErrZero)
 		default:
 			a.Warn("--%s is empty or zero, so it selects every record", c.Flag())
@@ -115,7 +116,7 @@ func (r *Reader) SelectSparing(f *Filter) {
 	r.selectBy(f, f.SparingAt(r.Now(), o))
 	switch {
 	case !o.Matters():
-	case o < 0 && (f.OlderThan.IsDate() || f.ExpiresWithin.IsDate()):
+	case o < 0 && (f.OlderThan.IsDate() || f.ExpiresWithin.IsDate() || f.FailingFor.IsDate()):
 		r.app.Warn("the store's time is %s ahead of the clock, so the date selects only records that precede it by both: use a duration, or see %s",
 			render.Age(r.Info.Ahead), r.app.Hint("doctor"))
 	case o > 0 && f.Since.IsDate():

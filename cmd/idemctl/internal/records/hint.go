@@ -35,7 +35,7 @@ func (r *Reader) HintPeriodic(ctx context.Context, f *Filter) {
 
 // HintReleased points to the released calls, if f asks for failures and has found none. Only the history of a file counts them.
 func (r *Reader) HintReleased(ctx context.Context, f *Filter, found int) error {
-	asks := f.names(shown.Failed) || f.names(shown.Retryable) || f.Error != ""
+	asks := f.names(shown.Failed) || f.names(shown.Retryable) || f.Error != "" || !f.FailingFor.IsZero()
 	if r.app.Flags.Quiet || !asks || found > 0 || !HasFile(&r.Info) {
 		return nil
 	}

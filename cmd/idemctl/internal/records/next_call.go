@@ -45,6 +45,15 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	return does + " until " + until + "; after that, it " + after
 }
 
+// waitText precedes nextCallText while a key is not due.
+func waitText(e *Entry, pr app.Printer, now time.Time) string {
+	due := shown.RetryAt(&e.Record, now)
+	if due.IsZero() {
+		return ""
+	}
+	return "waits until " + pr.Moment(due, now) + " if it has a back-off; after that, it "
+}
+
 // periodText is nextCallText for a key of --once-per, which follows the wall clock.
 func periodText(e *Entry, does string, pr app.Printer) string {
 	const after = "; after that, --once-per uses a new key"

@@ -6,6 +6,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -48,6 +49,20 @@ func (v view) errors(most int) section {
 	t.title, t.command = "Most frequent errors", v.errorHint(v.Errors[0])
 	addErrors(&t, &v.Causes, most, "other errors")
 	t.dropColumns(func(name string, _ bool) bool { return name == "state" && !v.app.Flags.Full })
+	return t
+}
+
+// healed lists the errors within --since that a success has followed.
+func (v view) healed(most int) section {
+	if len(v.Healed.Errors) == 0 {
+		return section{}
+	}
+	f := v.hintFilter()
+	f.States, f.Contains = []string{string(shown.Completed)}, cmp.Or(f.Contains, v.Healed.Errors[0].Literal())
+	t := newErrorTable(false)
+	t.title, t.command = "Errors that have healed", v.app.Hint("ls "+render.Printable(f.String()))
+	addErrors(&t, &v.Healed, most, "other errors")
+	t.dropColumns(func(name string, _ bool) bool { return name == "state" })
 	return t
 }
 

@@ -52,7 +52,9 @@ func diagnose(a *app.App, s *statistics) []finding {
 	f := findings{list: []finding{}}
 	diagnoseAttempts(a, &f, s)
 	diagnoseSteps(a, &f, s)
+	diagnosePersistent(a, &f, s)
 	diagnoseFailures(a, &f, s)
+	diagnosePermanent(a, &f, s)
 	diagnoseReruns(a, &f, s)
 	diagnoseBatches(a, &f, s)
 	diagnoseFailingScopes(a, &f, s)

@@ -65,7 +65,10 @@ func inState(names ...string) condition {
 }
 
 func containing(text string) condition {
-	return condition{"contains", text, func(r *record) bool { return strings.Contains(r.key(), text) || strings.Contains(r.result, text) }}
+	return condition{"contains", text, func(r *record) bool {
+		inHistory := r.history && r.failure == "" && strings.Contains(earlierError, text)
+		return strings.Contains(r.key(), text) || strings.Contains(r.result, text) || inHistory
+	}}
 }
 
 func inScope(scope string) condition {
@@ -96,6 +99,7 @@ func (s *Store) conditions(rng *rand.Rand) query {
 		olderThan(older, cutoff(-older)),
 		{"since", cutoff(-since), func(r *record) bool { return r.active < since }},
 		{"expires_within", cutoff(within), func(r *record) bool { return r.expires < within }},
+		{"failing_for", cutoff(-older), func(r *record) bool { return r.failingFor(older) }},
 		{"error", failure, func(r *record) bool { return strings.Contains(r.failure, failure) }},
 		containing(pick(rng, texts()...)),
 	}

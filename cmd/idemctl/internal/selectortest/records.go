@@ -4,6 +4,7 @@ package selectortest
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -30,6 +31,7 @@ type record struct {
 	encoding                 encoding
 	late                     bool // written by Finish, over an earlier version if rewritten is set
 	rewritten                bool
+	history                  bool // it first failed when it was created
 	kept                     bool // a job may have listed it just now
 }
 
@@ -45,6 +47,17 @@ const (
 )
 
 func (r *record) key() string { return r.scope + "/" + r.id }
+
+// earlierError is the last error of a record that has a history, but no error now.
+const earlierError = "no answer for pi_777"
+
+// failingFor reports whether the record has been failing for so many hours.
+func (r *record) failingFor(hours int) bool {
+	if r.history {
+		return r.state != "completed" && r.state != "expired" && r.created >= hours
+	}
+	return r.failure != "" && r.active >= hours
+}
 
 // Store is the model of a store, and the source of its selectors.
 type Store struct {
@@ -72,7 +85,7 @@ func Begin(t *testing.T, store idem.Store, seed uint64) *Store {
 			state: pick(rng, append(states(), "completed", "completed")...), created: 1 + rng.IntN(48), expires: rng.IntN(48),
 			encoding: pick(rng, goJSON, plainJSON, asciiJSON, slashJSON), late: rng.IntN(2) == 0, rewritten: rng.IntN(2) == 0,
 		}
-		r.active = 1 + rng.IntN(r.created)
+		r.active, r.history = 1+rng.IntN(r.created), i%3 == 0
 		switch r.state {
 		case "expired":
 			r.expires, r.late, r.result = -1, true, pick(rng, texts()...)
@@ -150,6 +163,9 @@ func (s *Store) encode(t *testing.T, store idem.Store, r *record) idem.Record {
 		rec.State, rec.Resume = idem.Interrupted, r.state == "retryable"
 	case "processing":
 		rec.State, rec.Owner, rec.LeaseUntil = idem.Processing, "worker", s.at(1)
+	}
+	if r.history {
+		rec.Failures = &idem.FailureHistory{Count: 1, Since: rec.CreatedAt, LastAt: rec.UpdatedAt, LastError: cmp.Or(r.failure, earlierError)}
 	}
 	if r.result != "" {
 		rec.Value = r.value(t, store, rec.Key)
