@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/platform/procid"
 )
 
 // batch is the page of one scope.
@@ -19,6 +20,7 @@ type batch struct {
 	*summary.Batch
 	Now    time.Time
 	Partly bool // the counts are lower bounds
+	Active bool // the counts will change
 }
 
 // Ended reports whether the scope is a period that has ended.
@@ -29,6 +31,7 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 	if err := (idem.Key{Scope: b.Scope, ID: "id"}).Validate(); err != nil {
 		return answer{}, err
 	}
+	called := hasCaller(summary.ReadList(r.Context(), h.guard.Store(), b.Scope)) // first: it may end during the count
 	scope := h.selection(r.Context(), &filter{Selector: selector.Selector{Scope: b.Scope}}, (*selector.Selector).At)
 	b.Watch(summary.ReadList(r.Context(), h.guard.Store(), b.Scope))
 	next, err := h.walk(r.Context(), scope, countTime, func(f *admin.Found) bool {
@@ -39,8 +42,17 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 		b.Watch(nil)
 	}
 	b.ReadList(r.Context(), h.guard.Store())
-	b.Partly = next != ""
+	b.Partly, b.Active = next != "", b.Running > 0 || called
 	return answer{page: "batch", title: visible(b.Scope), body: b}, err
+}
+
+// hasCaller reports whether the call of each that stored a list may be alive, as between two items.
+func hasCaller(list *summary.StoredList) bool {
+	if list == nil {
+		return false
+	}
+	id, err := procid.Parse(list.Process)
+	return err == nil && id.Liveness() != procid.Dead
 }
 
 // batchLink is the address of a scope's page.

@@ -9,9 +9,6 @@ import (
 	"github.com/idembolt/idem/internal/resolve"
 )
 
-// maxReasonBytes is the limit of idem.Guard.Settle, which a preview does not call.
-const maxReasonBytes = 900
-
 // bulk is a request to resolve or remove several records: those picked from a list, or else all that match its filter.
 type bulk struct {
 	Remove bool
@@ -78,13 +75,8 @@ func (b *bulk) Fields() [][2]string {
 // resolution reads the outcome of a bulk request.
 func (h *Handler) resolution(ctx context.Context, b *bulk) (*resolve.Resolution, error) {
 	r, err := (&finding{Verdict: b.Verdict, Message: b.Message, Reason: b.Reason}).resolution(nil)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case b.Reason == "":
-		return nil, errNoReason
-	case len(b.Reason) > maxReasonBytes:
-		return nil, mistake("Shorten the reason: it may have 900 bytes.")
 	}
 	r.Encoders = make(map[string]resolve.Encoder)
 	for name, encode := range h.config.Results {

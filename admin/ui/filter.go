@@ -21,6 +21,9 @@ const (
 	paramCause = "cause" // one group of errors
 )
 
+// paramSearch is the text of the main search field: see keySearch.
+const paramSearch = "search"
+
 // filter is what the address of a list specifies. All of its conditions must hold.
 type filter struct {
 	selector.Selector
@@ -43,12 +46,13 @@ func (h *Handler) filterOf(request url.Values) (filter, error) {
 		return filter{}, invalid(err.Error())
 	}
 	f := filter{After: request.Get("after"), form: form}
-	for _, name := range figureParameters() {
+	for _, name := range pageParameters() {
 		if len(request[name]) > 1 {
 			return f, invalid(name + " " + selector.ErrRepeated.Error())
 		}
 		f.form.Set(name, request.Get(name))
 	}
+	f.form.Set(paramSearch, strings.TrimSpace(request.Get(paramSearch)))
 	if request.Has("older") { // ignoring it would offer recent records for removal
 		return f, invalid("There is no condition older: use older_than")
 	}
@@ -66,10 +70,11 @@ func parameters() (names []string) {
 	for _, c := range new(selector.Selector).All() {
 		names = append(names, c.Name)
 	}
-	return append(names, figureParameters()...)
+	return append(names, pageParameters()...)
 }
 
-func figureParameters() []string { return []string{paramItems, paramShown, paramCause} }
+// pageParameters returns the names of the conditions that the selector lacks.
+func pageParameters() []string { return []string{paramSearch, paramItems, paramShown, paramCause} }
 
 // lists reports whether a list includes a record that the selector has selected.
 func (f *filter) lists(found *admin.Found) bool {
@@ -170,8 +175,8 @@ func (f filter) ShownAs(state string) string {
 	}
 }
 
-// Set reports whether the selector has a condition.
-func (f filter) Set() bool { return !f.Empty() }
+// Set reports whether the selector has a condition, or there is a search.
+func (f filter) Set() bool { return !f.Empty() || f.Get(paramSearch) != "" }
 
 // Tabs returns the states of records, those that need an operator first.
 func (filter) Tabs() []string {

@@ -60,7 +60,7 @@ func TestBulkKeepsEveryCondition(t *testing.T) {
 	s := newSite(t, ui.Config{AllowWrites: true})
 	s.item(t, "1", "interrupted", "killed", nil)
 	for _, query := range []string{
-		"scope=orde", "prefix=order/2", "match=*2", "id=2", "kind=func,http", "state=retryable", "older_than=1h",
+		"search=2", "scope=orde", "prefix=order/2", "match=*2", "id=2", "kind=func,http", "state=retryable", "older_than=1h",
 		"since=2999-01-01", "expires_within=1m", "error=timeout", "contains=absent", "shown=failed", "cause=kill",
 	} {
 		form, err := url.ParseQuery(query)
@@ -87,7 +87,7 @@ func TestBulkKeepsEveryCondition(t *testing.T) {
 func TestFilterIsText(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, ui.Config{AllowWrites: true})
-	for _, name := range []string{"scope", "prefix", "match", "id", "kind", "state", "older_than", "since", "expires_within", "error", "contains", "items", "shown", "cause"} {
+	for _, name := range []string{"search", "scope", "prefix", "match", "id", "kind", "state", "older_than", "since", "expires_within", "error", "contains", "items", "shown", "cause"} {
 		for _, path := range []string{"records?", "bulk?do=remove&all=yes&"} {
 			_, page := s.get(t, path+url.Values{name: {`"><b>`}}.Encode())
 			require.Contains(t, page, "<h1>", name)

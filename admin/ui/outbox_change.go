@@ -128,9 +128,6 @@ func (h *Handler) retryAll(r *http.Request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if err := r.ParseForm(); err != nil { // a truncated form would select the default outbox
-		return answer{}, unreadableForm(err)
-	}
 	bucket := r.PostFormValue("bucket")
 	ids, err := h.parkedIDs(r.Context(), o, bucket)
 	if err != nil {

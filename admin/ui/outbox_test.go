@@ -42,7 +42,7 @@ func (s *shop) add(t *testing.T, ids ...string) {
 	t.Helper()
 	require.NoError(t, s.store.Update(t.Context(), func(tx *idem.Tx) error {
 		for _, id := range ids {
-			e := outbox.Event{ID: id, AggregateType: "order", AggregateID: id, Type: "Placed", Payload: []byte(`{"card":"4242"}`), Headers: map[string]string{"tenant": "acme"}}
+			e := outbox.Event{ID: id, AggregateType: "order", AggregateID: id, Type: "Placed", Payload: []byte(`{"card":"s3cret"}`), Headers: map[string]string{"tenant": "acme"}}
 			if err := s.outbox.Append(tx, e); err != nil {
 				return err
 			}
@@ -90,14 +90,14 @@ func TestOverviewNamesParkedEvents(t *testing.T) {
 	_, page = s.get(t, "outbox?bucket=mails")
 	require.Contains(t, page, "no route")
 	require.NotContains(t, page, "e-2")
-	require.NotContains(t, page, "4242")
+	require.NotContains(t, page, "s3cret")
 	_, page = s.get(t, "outbox?bucket=mails&parked=false")
 	require.Contains(t, page, `href="event?bucket=mails&amp;number=2"`)
 	_, page = s.get(t, "event?bucket=mails&number=2")
 	require.Contains(t, page, "The relay will publish it.")
-	require.NotContains(t, page, "4242")
+	require.NotContains(t, page, "s3cret")
 	_, page = s.get(t, "event?bucket=mails&number=2&value=show")
-	require.Contains(t, page, "4242")
+	require.Contains(t, page, "s3cret")
 	require.Contains(t, page, "tenant: acme")
 }
 
@@ -182,7 +182,7 @@ func TestWhoMayChangeEvents(t *testing.T) {
 				require.Equal(t, http.StatusForbidden, status, action)
 			}
 			_, page := s.get(t, "event?bucket=mails&id=e-1&value=show")
-			require.NotContains(t, page, "4242")
+			require.NotContains(t, page, "s3cret")
 			require.NoError(t, s.outbox.Drop(t.Context(), "e-1"), "it is still there")
 		})
 	}

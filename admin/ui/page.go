@@ -23,6 +23,7 @@ type answer struct {
 	body   any
 	status int    // 200 if it is 0
 	goTo   string // another page, after a change
+	offers []offer
 }
 
 // frame is what every template is given.
@@ -34,8 +35,12 @@ type frame struct {
 	Values   bool // may be shown and searched
 	Body     any
 	Problems []string // what a person should know of the store
+	Offers   []offer  // for a read-only page
+	Idemctl  bool     // idemctl ui serves the page
+	Revisit  string   // see revisit
 
-	offset walltime.Offset
+	offset     walltime.Offset
+	invocation string // see invoker; "" if none is known
 }
 
 // parsePages returns the templates by name, each within the layout.
@@ -61,11 +66,15 @@ func (h *Handler) write(w http.ResponseWriter, r *http.Request, a answer, err er
 	}
 	f := frame{Title: a.title, Page: a.page, Writes: h.config.AllowWrites, Values: !h.config.HideValues, Body: a.body, offset: h.offset(r.Context())}
 	if info, err := h.info(r.Context()); err == nil {
-		f.Store, f.Problems = info.Path, info.Warnings
+		f.Store, f.Problems, f.invocation = info.Path, info.Warnings, invocationOf(&info)
 		if info.ID != "" { // it is a file, not the address of a service
 			f.Store = filepath.Base(info.Path)
 		}
 	}
+	if s, ok := h.guard.Store().(invoker); ok {
+		f.Idemctl, f.invocation = true, s.Invocation()
+	}
+	f.Offers, f.Revisit = a.offers, h.revisit(r)
 	var page bytes.Buffer
 	if err := h.pages[a.page].Execute(&page, f); err != nil {
 		h.log.Error("idem ui", "page", a.page, "error", err)
@@ -75,6 +84,23 @@ func (h *Handler) write(w http.ResponseWriter, r *http.Request, a answer, err er
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(cmp.Or(a.status, http.StatusOK))
 	_, _ = page.WriteTo(w)
+}
+
+// revisit returns the address that stands for the answer to a form in the browser's history, or ""
+// for another page. No answer is cached, so the browser could only offer to send the form again.
+func (h *Handler) revisit(r *http.Request) string {
+	switch form := r.PostForm; {
+	case r.Method != http.MethodPost:
+		return ""
+	case form.Has("key"):
+		return recordLink(form.Get("key"))
+	case form.Has("bucket"):
+		return eventLink{Bucket: form.Get("bucket")}.List(form.Has("id") || !form.Has("number"))
+	}
+	if f, err := h.filterOf(r.Form); err == nil {
+		return f.With()
+	}
+	return "records"
 }
 
 var errNoFile = errors.New("the store has no file")
@@ -123,7 +149,7 @@ var (
 	errForeign  = &problem{status: http.StatusForbidden, title: "Request rejected", text: "Cross-origin request rejected. Nothing was changed."}
 	errReadOnly = &problem{
 		status: http.StatusForbidden, title: "Read only",
-		text: "The web UI is read-only. Start idemctl ui with --allow-writes, or set AllowWrites where it is mounted.",
+		text: "Nothing was changed.",
 	}
 )
 

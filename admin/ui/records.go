@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -25,7 +24,6 @@ type list struct {
 	Next    string         // address of the next page, or ""
 	Partly  bool           // the time was over before the page was full
 	Kinds   map[string]int // has an entry for each kind that was read
-	ByID    bool           // no key begins with the search text, so it was taken as an id
 
 	Retryable retryableFailures
 }
@@ -61,12 +59,6 @@ func (h *Handler) records(r *http.Request) (answer, error) {
 		return answer{}, err
 	}
 	l, err := h.list(r.Context(), f)
-	if err == nil && len(l.Kinds) == 0 && len(l.Records) == 0 && f.Prefix != "" && !strings.HasSuffix(f.Prefix, "/") && f.ID+f.After == "" {
-		if f, err = h.filterOf(f.changed("id", f.Prefix, "prefix", "")); err == nil { // no key begins with it
-			l, err = h.list(r.Context(), f)
-			l.ByID = true
-		}
-	}
 	if err == nil && f.After == "" && slices.Contains(f.States, idem.Failed.String()) && !slices.Contains(f.States, admin.StateRetryable) {
 		l.Retryable, err = h.retryableFailures(r.Context(), &f)
 	}

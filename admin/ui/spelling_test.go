@@ -16,7 +16,7 @@ func TestSearchSpellings(t *testing.T) {
 	_, err := s.do(t, "77", nil)
 	require.NoError(t, err)
 	for query, want := range map[string][]string{
-		"prefix=7": {"order/7"}, "prefix=id_hash%3D7902699be42c": {"order/7"}, "id=77": {"order/77"},
+		"search=7": {"order/7", "order/77"}, "search=id_hash%3D7902699be42c": {"order/7"}, "id=77": {"order/77"},
 		"state=Failed,+Completed": {"order/77"}, "older_than=30D": nil, "older_than=2001-01-01": nil,
 	} {
 		status, page := s.get(t, "records?"+query)

@@ -71,7 +71,7 @@ func TestPagesDescribeSteps(t *testing.T) {
 		says(bulk("resolve", "completed"))(c.ended)
 		says(bulk("resolve", "failed"))(c.ended)
 		says(bulk("resolve", "retry"))(c.resumed, deadline)
-		form := says(s.get(t, "settle?key=order%2F7"))(c.ended, c.resumed, "resolve --step", "work outside idem.Step")
+		form := says(s.get(t, "settle?key=order%2F7"))(c.ended, c.resumed, "--step", "work outside idem.Step")
 		says(s.fill(t, form, "settle", "verdict", "completed", "reason", "r"))(c.ended)
 		says(s.fill(t, form, "settle", "verdict", "failed", "message", "no", "reason", "r"))(c.ended)
 		confirm := says(s.fill(t, form, "settle", "verdict", "retry", "reason", "r"))(c.resumed, deadline)

@@ -42,7 +42,7 @@ browser keeps until it is closed. For remote access, forward the port:
   ssh -L 7070:127.0.0.1:7070 HOST
 
 Nothing can be changed unless --allow-writes is given. Everything but live
-events works without JavaScript or a mouse: "/" focuses the search field, and
+updates works without JavaScript or a mouse: "/" focuses the search field, and
 "j" and "k" move through a list.`,
 		Example: `  idemctl ui --db /var/lib/shop/idem.db
   idemctl ui --allow-writes --open

@@ -1,9 +1,11 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"iter"
+	"path/filepath"
+	"strings"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
@@ -13,20 +15,49 @@ import (
 )
 
 // pageStore is an app.Handle with what the page of ui shows beside records.
-type pageStore struct{ *app.Handle }
+type pageStore struct {
+	*app.Handle
+	reader     *app.Handle // never waits for a service's lock
+	onServer   bool
+	invocation string
+}
 
 // openPageStore fails unless the store can be reached now.
-func openPageStore(ctx context.Context, a *app.App, writes bool) (pageStore, error) {
+func openPageStore(ctx context.Context, a *app.App, writes bool) (s pageStore, err error) {
+	if s.reader, err = a.Open(ctx, app.Read); err != nil {
+		return s, err
+	}
+	if s.invocation, err = invocation(a, s.reader.Path); err != nil {
+		return s, err
+	}
+	s.Handle, s.onServer = s.reader, a.OnServer()
 	if writes {
-		h, err := a.Open(ctx, app.Write|app.Transient)
-		return pageStore{h}, err
+		s.Handle, err = a.Open(ctx, app.Write|app.Transient)
+		return s, err
 	}
-	h, err := a.Open(ctx, app.Read)
-	if err == nil {
-		err = h.Read(ctx, func(app.Store) error { return nil })
-	}
-	return pageStore{h}, err
+	return s, s.Read(ctx, func(app.Store) error { return nil })
 }
+
+// invocation returns the beginning of a command for the store that app.DBPath has named. The command
+// is pasted into another shell, so it must depend on neither the directory nor the environment.
+func invocation(a *app.App, store string) (_ string, err error) {
+	other := app.App{Connect: a.Connect}
+	switch {
+	case a.OnServer():
+		other.Flags.DB = store
+	case a.FileOnly() == nil:
+		other.Flags.DB, err = filepath.Abs(store)
+	default:
+		other.Flags.Addr = store
+		if file := cmp.Or(a.Flags.TokenFile, a.Getenv("IDEM_TOKEN_FILE")); file != "" {
+			other.Flags.TokenFile, err = filepath.Abs(file)
+		}
+	}
+	return strings.TrimSuffix(other.Hint(""), " "), err
+}
+
+// Invocation returns the program and the flags with which the web UI begins a printed command.
+func (s pageStore) Invocation() string { return s.invocation }
 
 func look[T any](ctx context.Context, s pageStore, read func(app.Store) (T, error)) (found T, err error) {
 	err = s.Read(ctx, func(now app.Store) (err error) { found, err = read(now); return err })
@@ -91,17 +122,30 @@ func (s pageStore) DropWaitingEvent(ctx context.Context, bucket, id string, numb
 	return s.Use(ctx, func(now app.Store) error { return app.Outboxes(now).DropWaitingEvent(ctx, bucket, id, number) })
 }
 
-// Events yields what happens in the service that has the file open.
-func (s pageStore) Events(ctx context.Context) iter.Seq2[admin.Event, error] {
-	return func(yield func(admin.Event, error) bool) {
-		service, err := s.Service(ctx)
-		if service != nil {
-			service.Events(ctx)(yield)
-			return
-		}
-		if err == nil {
-			err = errors.New("no service has the file open")
-		}
-		yield(admin.Event{}, err)
+var (
+	errNoService = errors.New("no service has the file open")
+	errNoSocket  = errors.New("the process that has the file open has no admin socket that this user can reach: see docs/admin-api.md")
+	errNoEvents  = errors.New("a database server sends no events: use --addr with the admin API of a service")
+)
+
+// EventSource returns the service that answers now, or why none does.
+func (s pageStore) EventSource(ctx context.Context) (service *admin.Client, err error) {
+	if s.onServer {
+		return nil, errNoEvents
 	}
+	err = s.reader.Read(ctx, func(now app.Store) (err error) {
+		service, _ = now.(*admin.Client)
+		switch {
+		case service != nil:
+			_, err = service.Info(ctx) // if it has stopped, Read continues on the file
+			return err
+		case app.IsHeld(now):
+			return errNoSocket
+		}
+		return errNoService
+	})
+	if errors.Is(err, idem.ErrLocked) {
+		err = errNoSocket
+	}
+	return service, err
 }

@@ -62,9 +62,9 @@ func (w workshop) ran(item string) int {
 }
 
 // signIn starts idemctl ui and shows it in a new tab.
-func (w workshop) signIn(t *testing.T) *tab {
+func (w workshop) signIn(t *testing.T, flags ...string) *tab {
 	t.Helper()
-	cmd := w.command(t, "ui", "--allow-writes")
+	cmd := w.command(t, append([]string{"ui"}, flags...)...)
 	printed, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
@@ -122,7 +122,7 @@ func TestBatch(t *testing.T) {
 	t.Cleanup(func() { _ = slow.Wait() })
 	require.Eventually(t, func() bool { return w.ran("photos/slow.jpg") == 1 }, time.Minute, 10*time.Millisecond)
 
-	b := w.signIn(t)
+	b := w.signIn(t, "--allow-writes")
 	b.reach(t, "overview", "2 keys are interrupted")
 	require.Equal(t, "3|4|2|1|1|0|0|0", b.text(t, ".batches td.number:not(.wide)"))
 	b.press(t, ".batches a")

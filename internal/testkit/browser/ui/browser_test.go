@@ -92,6 +92,11 @@ func (b *tab) wait(t *testing.T, expression string) {
 	}, time.Minute, 10*time.Millisecond, expression)
 }
 
+func (b *tab) waitForText(t *testing.T, text string) {
+	t.Helper()
+	b.wait(t, `document.querySelector("main").textContent.includes("`+text+`")`)
+}
+
 func eval[T any](t *testing.T, b *tab, expression string) T {
 	t.Helper()
 	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](expression))
@@ -119,7 +124,7 @@ func TestSettleByKeyboard(t *testing.T) {
 	b.do(t, chromedp.KeyEvent("/"))
 	require.Equal(t, "search", eval[string](t, b, `document.activeElement.id`))
 	b.do(t, chromedp.SetValue(chromedp.CSS("#search"), "order/7"), chromedp.KeyEvent("\r")) // the driver has typed the slash too
-	b.wait(t, `location.search.includes("prefix=order%2F7") && document.querySelectorAll("tbody tr").length === 1`)
+	b.wait(t, `location.search.includes("search=order%2F7") && document.querySelectorAll("tbody tr").length === 1`)
 	b.do(t, chromedp.KeyEvent("j"), chromedp.KeyEvent("\r"))
 	b.wait(t, `document.querySelector("h1").textContent === "order/7"`)
 	b.do(t, chromedp.Focus(chromedp.CSS("a.main")), chromedp.KeyEvent("\r"))

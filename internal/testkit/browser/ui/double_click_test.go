@@ -95,11 +95,6 @@ func (d desk) click(t *testing.T, count int) chromedp.Action[chromedp.Void] {
 	return chromedp.MouseClickXY(at[0], at[1], chromedp.ClickCount(count))
 }
 
-func (d desk) waitForText(t *testing.T, text string) {
-	t.Helper()
-	d.wait(t, `document.querySelector("main").textContent.includes("`+text+`")`)
-}
-
 func (d desk) chooseOutcome(t *testing.T) {
 	t.Helper()
 	d.do(t, chromedp.Click(chromedp.CSS("input[value=completed]")), chromedp.SendKeys(chromedp.CSS("input[name=reason]"), "seen at the bank\r"))

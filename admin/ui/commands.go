@@ -1,0 +1,124 @@
+package ui
+
+import (
+	"cmp"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/cmdline"
+)
+
+// invoker is the store of idemctl ui.
+type invoker interface {
+	// Invocation returns the program and the flags that reach the store from any directory.
+	Invocation() string
+}
+
+// invocationOf returns the beginning of a command for a store's file, or "" if it has none.
+func invocationOf(info *idem.BoltInfo) string {
+	path, err := filepath.Abs(info.Path)
+	if info.ID == "" || err != nil {
+		return ""
+	}
+	return "idemctl " + cmdline.Flag("--db", path)
+}
+
+// Command returns a whole call of idemctl, or "" if no call is known to reach the store.
+func (f frame) Command(args string) string {
+	if f.invocation == "" {
+		return ""
+	}
+	return f.invocation + " " + args
+}
+
+// Message makes the commands that a message of the library suggests go to the store.
+func (f frame) Message(text string) string {
+	return visible(cmdline.Complete(text, func(command string) string {
+		return cmp.Or(f.Command(command), "idemctl "+command)
+	}))
+}
+
+// offer is a command that does what a button of a page does if writes are allowed.
+type offer struct{ Says, Args string }
+
+// offers returns the commands that resolve and remove the record.
+func (d detail) offers() (all []offer) {
+	key := d.Key.String()
+	if d.Damage != nil {
+		return []offer{{"To remove the record, so that its work can run again:", cmdline.Args("purge", key, "--damaged")}}
+	}
+	if d.CanSettle {
+		ended, resumed := "", "The next call "+nextCall(d.Found, "does the work")+"."
+		if steps := progress(d.Found); steps != nil {
+			ended, resumed = steps.IfEnded(), steps.IfResumed()
+		} else if !d.IsCommand() {
+			ended = "This stores no result."
+		}
+		resolve := func(outcome, reason string) string {
+			return cmdline.Args("resolve", key, outcome+" "+cmdline.Flag("--reason", reason))
+		}
+		all = []offer{
+			{
+				"Check the external system first, and give your evidence as the reason. If the work was done, use this command. " + ended,
+				resolve("--completed", "checked: the work was done"),
+			},
+			{
+				"If it failed permanently, use this one. " + ended,
+				resolve(cmdline.Flag("--failed", "it failed permanently"), "checked: the work failed"),
+			},
+			{"If nothing happened, use this one. " + resumed, resolve("--retry", "checked: nothing happened")},
+		}
+	}
+	if d.State != idem.Processing.String() {
+		all = append(all, offer{"To remove the record, after a prompt that states the consequences:", cmdline.Args("purge", key, "")})
+	}
+	return all
+}
+
+// Get returns the arguments that show the record with the given flags.
+func (d detail) Get(flags string) string { return cmdline.Args("get", d.Key.String(), flags) }
+
+// Stats returns the arguments that count the scope.
+func (b batch) Stats() string { return "stats " + cmdline.Flag("--scope", b.Scope) }
+
+// flags adds the flag that selects the outbox to others.
+func (l eventLink) flags(others ...string) string {
+	if l.Bucket != "" {
+		others = append(others, cmdline.Flag("--bucket", l.Bucket))
+	}
+	return strings.Join(others, " ")
+}
+
+// offers returns the command that requeues the listed events.
+func (l outboxList) offers() []offer {
+	if !l.Parked || len(l.Events) == 0 {
+		return nil
+	}
+	return []offer{{"To retry all parked events:", "outbox retry " + l.flags("--all")}}
+}
+
+// offers returns the commands that requeue and drop the event.
+func (e *outboxEvent) offers() []offer {
+	switch {
+	case e.ID == nil:
+		return nil
+	case !e.Parked:
+		return []offer{{"To drop the oldest waiting event with this id:", cmdline.Args("outbox drop", *e.ID, e.flags("--waiting"))}}
+	}
+	return []offer{
+		{"To retry the event:", cmdline.Args("outbox retry", *e.ID, e.flags())},
+		{"To drop it:", cmdline.Args("outbox drop", *e.ID, e.flags())},
+	}
+}
+
+// Print returns the arguments that print the event with its payload. No flag selects a single
+// parked event, so those print all of them.
+func (e *outboxEvent) Print() string {
+	only := "--after " + strconv.FormatUint(e.Number-1, 10) + " --limit 1"
+	if e.Parked {
+		only = "--parked --limit 0"
+	}
+	return "outbox ls " + e.flags(only, "-o jsonl --payload")
+}
