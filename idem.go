@@ -100,8 +100,8 @@
 //
 // A nil error completes the record. [Permanent] stores the failure. A plain
 // error means that nothing happened: the key is released and a retry runs
-// ([WithKeepFailure] keeps the error visible, and [WithBackoff] delays the retry), resuming after any
-// finished [Step]. An error that leaves the outcome open ([Unknown], an ended
+// ([WithKeepFailure] keeps the error visible, and [WithBackoff] delays the retry), resuming after
+// any finished [Step]. An error that leaves the outcome open ([Unknown], an ended
 // context, a network timeout, a lost connection, a killed command, a panic) makes
 // the record Interrupted, because a timeout from a payment provider does not mean
 // "not charged". [Retryable] and [WithClassifier] change how an error is classified.

@@ -32,6 +32,9 @@ func records(t testing.TB) []idem.Record {
 		of("completed", idem.Completed, func(r *idem.Record) { r.Value = []byte("v") }),
 		of("empty", idem.Completed, func(r *idem.Record) { r.Value = []byte{} }),
 		of("failed", idem.Failed, func(r *idem.Record) { r.Error, r.ErrorNames = "\x1b[2J", []string{"declined"} }),
+		of("healed", idem.Completed, func(r *idem.Record) {
+			r.Failures = &idem.FailureHistory{Count: 3, Since: now.Add(-time.Hour), LastAt: now, LastError: "down\n\xff"}
+		}),
 		of("interrupted", idem.Interrupted, func(r *idem.Record) { r.Note = "\xff" }),
 		of("large", idem.Completed, func(r *idem.Record) { r.Value = bytes.Repeat([]byte{0}, idem.MaxValueBytes) }),
 		of("nil", idem.Completed, func(r *idem.Record) { r.Fingerprint = idem.Fingerprint{} }),
@@ -40,6 +43,10 @@ func records(t testing.TB) []idem.Record {
 			r.Resume, r.Steps = true, []idem.StepResult{{Name: "seat", Value: []byte("7")}, {Name: "meal", Value: []byte{}}}
 		}),
 		of("processing", idem.Processing, func(r *idem.Record) { r.LeaseUntil = now.Add(time.Minute) }),
+		of("waiting", idem.Interrupted, func(r *idem.Record) {
+			r.Resume, r.Error = true, "down"
+			r.Failures = &idem.FailureHistory{Count: 1, Since: now, LastAt: now, LastError: r.Error, RetryAt: now.Add(time.Minute)}
+		}),
 	}
 }
 
