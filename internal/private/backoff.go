@@ -18,6 +18,15 @@ func RetryAt(rec *idem.Record, limit time.Duration) time.Time {
 	return backoff.Until(rec.Key.String(), h.Count, h.LastAt, h.RetryAt, limit)
 }
 
+// RetainedFrom returns the time from which the retention of a record counts: the end of its wait,
+// or else its last update.
+func RetainedFrom(rec *idem.Record) time.Time {
+	if hasWait(rec) {
+		return rec.Failures.RetryAt
+	}
+	return rec.UpdatedAt
+}
+
 // MakeDue ends the wait of a record and keeps its history. It reports whether that changed it.
 func MakeDue(rec *idem.Record) bool {
 	if !hasWait(rec) {

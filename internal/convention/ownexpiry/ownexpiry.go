@@ -15,7 +15,8 @@ const field = "own_expiry"
 // leeway allows for a store that rounds its times.
 const leeway = time.Second
 
-// Mark describes an expiry. Its durations count from the record's UpdatedAt.
+// Mark describes an expiry. Its durations count from the record's UpdatedAt, or from the end of
+// its wait if it has one.
 type Mark struct {
 	// Kept leads to the expiry that run has set. The mark is void if the record has another.
 	Kept time.Duration `json:"kept_ns"`
@@ -23,18 +24,18 @@ type Mark struct {
 	Least time.Duration `json:"least_ns,omitempty"`
 }
 
-// Least returns the earliest expiry that run may give to a record with the given value, UpdatedAt
-// and ExpiresAt. Without a valid mark, that is the expiry that it has.
-func Least(value []byte, updated, expires time.Time) time.Time {
+// Least returns the earliest expiry that run may give to a record with the given value, start
+// of retention and expiry. Without a valid mark, that is the expiry that it has.
+func Least(value []byte, from, expires time.Time) time.Time {
 	var fields map[string]json.RawMessage
 	var m Mark
 	if json.Unmarshal(value, &fields) != nil || json.Unmarshal(fields[field], &m) != nil {
 		return expires
 	}
-	if (expires.Sub(updated) - m.Kept).Abs() > leeway {
+	if (expires.Sub(from) - m.Kept).Abs() > leeway {
 		return expires
 	}
-	return updated.Add(m.Least)
+	return from.Add(m.Least)
 }
 
 // Set returns a result with the mark, and with all its other fields, including those of later

@@ -50,7 +50,8 @@ func (p *extendPlan) countMarked(e *records.Entry) bool {
 // mayBeShortened reports whether run could let a record that lasts expire before the plan's time.
 func (p *extendPlan) mayBeShortened(rec *idem.Record) bool {
 	expires := private.Expiry(rec).Ordinary
-	return rec.Kind == kind.Run && !expires.Before(p.until) && ownexpiry.Least(rec.Value, rec.UpdatedAt, expires).Before(p.until)
+	return rec.Kind == kind.Run && !expires.Before(p.until) &&
+		ownexpiry.Least(rec.Value, private.RetainedFrom(rec), expires).Before(p.until)
 }
 
 // raiseMark keeps run from shortening rec below the plan's time, and reports whether that changed it.
@@ -58,7 +59,8 @@ func (p *extendPlan) raiseMark(rec *idem.Record) bool {
 	if !p.mayBeShortened(rec) {
 		return false
 	}
-	kept := private.Expiry(rec).Ordinary.Sub(rec.UpdatedAt)
-	rec.Value = ownexpiry.Set(rec.Value, ownexpiry.Mark{Kept: kept, Least: p.until.Sub(rec.UpdatedAt)})
+	from := private.RetainedFrom(rec)
+	kept := private.Expiry(rec).Ordinary.Sub(from)
+	rec.Value = ownexpiry.Set(rec.Value, ownexpiry.Mark{Kept: kept, Least: p.until.Sub(from)})
 	return true
 }

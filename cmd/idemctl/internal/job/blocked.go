@@ -70,6 +70,7 @@ func leaveToOperator(ctx context.Context, s idem.Store, key idem.Key, owner stri
 	}
 	return private.Amend(ctx, s, rec, func(next *idem.Record) bool {
 		next.OnInterrupted = idem.RecoveryFailClosed
+		private.MakeDue(next) // no time ends its wait now
 		return next.Owner == owner && ActionOn(s, next) == verdict.Reject
 	})
 }

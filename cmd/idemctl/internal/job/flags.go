@@ -22,6 +22,7 @@ type Flags struct {
 	Lease         time.Duration
 	Timeout       time.Duration
 	Wait          time.Duration
+	Backoff       time.Duration
 	OnFailure     string
 	OnInterrupted string
 	OnChange      string
@@ -66,6 +67,8 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 	flags.Var(app.NewDurationFlag(&f.Timeout, 0), "timeout", "send the command SIGTERM after this time, then SIGKILL 5s later")
 	app.AddChoice(cmd, "on-failure", &f.OnFailure, RetryFailure, "`WHAT` later calls do about a failed command: retry, or replay the failure", RetryFailure, ReplayFailure)
 	flags.Var(app.NewCountFlag("give-up-after", &f.giveUpAfter, 0), "give-up-after", "replay a key's failure once `N` calls have failed, not counting --retry-codes (default 0, never)")
+	flags.Var(app.NewDurationFlag(&f.Backoff, 0), "backoff",
+		"skip a failed key until it is due, and exit with 75; its wait doubles with each failure in a row, from about a minute up to `MAX`")
 	app.AddChoice(cmd, "on-interrupted", &f.OnInterrupted, failInterrupted, "`WHAT` to do about an interrupted run: fail, or rerun if running twice does no harm",
 		failInterrupted, RerunInterrupted)
 	f.outcomes.register(cmd)
@@ -125,6 +128,9 @@ func (f *Flags) Validate() error {
 	}
 	if f.giveUpAfter > 0 && f.OnFailure == ReplayFailure {
 		return app.Usage("--give-up-after cannot be combined with --on-failure replay, which gives up after the first failure: remove one of them")
+	}
+	if f.Backoff != 0 && (f.Backoff < idem.MinRetention || f.Backoff > idem.MaxRetention) {
+		return app.Usage("invalid --backoff: the longest wait must be from %s to five years, such as 1h", idem.MinRetention)
 	}
 	if err := f.validateSync(); err != nil {
 		return err

@@ -23,6 +23,7 @@ func stories() map[string]func(*job) {
 		"output": pendingLosesItsOutput, "respelled": noSpellingStandsForPending, "period": marksKeepToTheirPeriod,
 		"spellings": pendingRunsOnceInAnySpelling, "resolved": interruptedItemsCanBeResolved,
 		"unfinished": unfinishedItemsStay, "mistakes": mistakesMarkNothing, "preview": dryRunMarksNothing, "size": listKeepsItsSize,
+		"waiting": pendingEndsTheWait,
 	}
 }
 
@@ -127,6 +128,20 @@ func pendingRunsOnce(j *job) {
 	j.call("a b c d", "", 0, "")
 	require.Empty(j.t, j.get("b").Note)
 	require.Equal(j.t, 500*day, j.get("b").lifetime())
+}
+
+func pendingEndsTheWait(j *job) {
+	j.flags = "--backoff 1h"
+	j.behave("a", "exit 1")
+	for range 3 { // so that the last wait outlasts a slow test
+		j.call("a", "", 1, "a")
+		require.Contains(j.t, j.mark("a", pending, 0), "1 marked as pending")
+	}
+	j.call("a", "", 1, "a")
+	j.call("a b", "", 75, "b")
+	j.mark("a", "--dry-run", 75)
+	j.mark("a", done, 0)
+	j.call("a b", "", 0, "")
 }
 
 func pendingKeepsTheCommand(j *job) {

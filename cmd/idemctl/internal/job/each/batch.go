@@ -11,6 +11,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/verdict"
 )
 
@@ -110,6 +111,9 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 			}
 			j.out = b.newOutput(j.item)
 		}
+		if b.flags.dryRun && o.status == itemPending {
+			o = b.predict(j.item, o)
+		}
 		switch {
 		case o.status != itemPending:
 			b.finish(ctx, j, o)
@@ -177,7 +181,8 @@ func (b *batch) mayFailFast(it item) bool {
 		return false
 	}
 	action := job.ActionOn(b.store, &rec)
-	return action != verdict.Replay && !action.Retries()
+	mayWait := !private.RetryAt(&rec, b.flags.Backoff).IsZero()
+	return mayWait || action != verdict.Replay && !action.Retries()
 }
 
 // work runs a task in a slot.
@@ -265,7 +270,8 @@ func (b *batch) finish(ctx context.Context, j task, o itemOutcome) {
 // failsFast reports whether an outcome triggers --fail-fast. Resolving an item as failed lets a batch pass it, unless failures are
 // replayed: the record then stands for the failure that stopped the earlier call.
 func (b *batch) failsFast(o itemOutcome) bool {
-	return o.status == itemInterrupted || o.status == itemFailed && (!o.recorded || b.flags.ReplaysFailures())
+	failed := o.status == itemFailed && (!o.recorded || b.flags.ReplaysFailures())
+	return failed || o.status == itemInterrupted || o.status == itemWaiting
 }
 
 // awaitOthers follows the items that other processes were running, so that success means that the whole list is done. A call that

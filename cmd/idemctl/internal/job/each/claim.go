@@ -45,8 +45,22 @@ func (b *batch) claimOf(it item) (itemClaim, error) {
 	return claim, nil
 }
 
+// optionsOf returns the options of an item's call, apart from its rules.
+func (b *batch) optionsOf(claim *itemClaim) (opts []idem.CallOption) {
+	if b.flags.Sliding {
+		opts = append(opts, idem.WithSlidingRetention())
+	}
+	if claim.rerun {
+		opts = append(opts, idem.WithRerunOnChange())
+	}
+	return opts
+}
+
 // refused is the outcome of an item whose claim the guard refused with err and the given record.
 func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
+	if w, ok := private.Waiting(err); ok {
+		return b.waiting(&w.Record)
+	}
 	var mismatch *idem.MismatchError
 	var missing *missingInputError
 	switch {

@@ -93,6 +93,9 @@ func (m *marker) apply(s idem.Store, it *markedItem) (markResult, error) {
 // change is apply for the given record, whose version is 0 if the item has none.
 func (m *marker) change(s idem.Store, it *markedItem, rec *idem.Record) (markResult, error) {
 	finished := rec.Version != 0 && job.Finished(rec)
+	if due := rec.Carried(); m.flags.markPending && private.MakeDue(&due) {
+		return m.endWait(s, due)
+	}
 	switch {
 	case rec.Version != 0 && !finished && !rec.Resume:
 		unmarkable := *rec
@@ -130,10 +133,23 @@ func (m *marker) change(s idem.Store, it *markedItem, rec *idem.Record) (markRes
 	return m.replace(s, rec, done, rules.Lifetime(m.flags.Retention, m.flags.Sliding))
 }
 
+// endWait stores a record whose wait under --backoff has been removed.
+func (m *marker) endWait(s idem.Store, due idem.Record) (_ markResult, err error) {
+	if !m.flags.dryRun {
+		due.GraceUntil = time.Time{}
+		_, err = s.Swap(m.ctx, due.Version, due)
+	}
+	return markResult{status: itemMarked}, err
+}
+
 // replace writes next in place of old. It lasts for the given time, or as long as old would have.
 func (m *marker) replace(s idem.Store, old *idem.Record, next idem.Record, lifetime time.Duration) (res markResult, err error) {
 	now := idem.StoreNow(s)
 	next.Key, next.CreatedAt, next.StartedAt, next.UpdatedAt = old.Key, now, now, now
+	if old.State != idem.Completed && old.Kind == next.Kind { // as a run does
+		next.Failures = old.Failures
+		private.MakeDue(&next)
+	}
 	next.ExpiresAt = old.Carried().ExpiresAt
 	if until := now.Add(lifetime); until.After(next.ExpiresAt) {
 		next.ExpiresAt = until

@@ -133,7 +133,7 @@ func (r *onceRun) shortenReplaced(ctx context.Context, parts idem.Parts) {
 		return
 	}
 	rec, err := r.Store.Get(ctx, r.Key)
-	if err != nil {
+	if err != nil || r.Store.Now().Before(private.RetryAt(&rec, r.flags.Backoff)) {
 		return
 	}
 	released := rec.Resume && job.ActionOn(r.Store, &rec).Retries()
@@ -157,7 +157,7 @@ func leastExpiry(rec *idem.Record) time.Time {
 	if rec.Kind != runlog.Kind {
 		return expires
 	}
-	return ownexpiry.Least(rec.Value, rec.UpdatedAt, expires)
+	return ownexpiry.Least(rec.Value, private.RetainedFrom(rec), expires)
 }
 
 // attemptFunc is the work of an attempt: the command, or its mark.
@@ -175,8 +175,9 @@ func (r *onceRun) markingExpiry(work attemptFunc) attemptFunc {
 // markExpiry records that run has set the expiry of rec beyond least.
 func markExpiry(rec *idem.Record, least time.Time) {
 	if rec.Kind == runlog.Kind {
-		kept := private.Expiry(rec).Ordinary.Sub(rec.UpdatedAt)
-		rec.Value = ownexpiry.Set(rec.Value, ownexpiry.Mark{Kept: kept, Least: least.Sub(rec.UpdatedAt)})
+		from := private.RetainedFrom(rec)
+		kept := private.Expiry(rec).Ordinary.Sub(from)
+		rec.Value = ownexpiry.Set(rec.Value, ownexpiry.Mark{Kept: kept, Least: least.Sub(from)})
 	}
 }
 
