@@ -43,9 +43,9 @@ func (l list) MissingKinds() []string {
 	return slices.DeleteFunc(spelling.List(l.Filter.Get("kind")), func(kind string) bool { return kind == "" || l.Kinds[kind] > 0 })
 }
 
-// HasErrors reports whether a listed record failed or was interrupted.
+// HasErrors reports whether a listed record has an error, or had one before.
 func (l list) HasErrors() bool {
-	return slices.ContainsFunc(l.Records, func(f admin.Found) bool { return cause(&f) != "" })
+	return slices.ContainsFunc(l.Records, func(f admin.Found) bool { return cause(&f) != "" || f.Failures != nil })
 }
 
 // CanResolve reports whether a listed record can be resolved.

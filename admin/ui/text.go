@@ -21,7 +21,7 @@ func functions() template.FuncMap {
 		"visible": visible, "count": quantity.Count[int], "total": quantity.Count[uint64], "size": quantity.Bytes[int], "bytes": quantity.Bytes[int64], "age": age, "ago": ago, "exact": exact, "machine": machine,
 		"recordLink": recordLink, "known": summary.Why, "batchLink": batchLink, "itemsLink": itemsLink, "shownState": shownState, "cause": causeAndLine, "pick": pick,
 		"progress": progress, "briefly": briefly, "nextCall": nextCall, "number": quantity.Count[int64], "plural": plural, "int64": func(n int) int64 { return int64(n) },
-		"ifNotKept": ifNotKept, "withoutResult": func() string { return shown.WithoutResult },
+		"failure": failure, "ifNotKept": ifNotKept, "withoutResult": func() string { return shown.WithoutResult },
 		"outboxLink": func(bucket string, parked bool) string { return eventLink{Bucket: bucket}.List(parked) },
 	}
 }
