@@ -108,7 +108,7 @@ func runResult(rec *idem.Record, done bool, text []byte) ([]byte, error) {
 	}
 	value, err := json.Marshal(result)
 	if len(value) > idem.MaxValueBytes {
-		return nil, MisfitError("the output is too large for the record: use idemctl resolve --value-file")
+		return nil, MisfitError("the output is too large for the record: store the result with --value-file, as idemctl help resolve describes")
 	}
 	return value, err
 }

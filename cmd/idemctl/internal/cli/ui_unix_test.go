@@ -32,11 +32,17 @@ type servedPage struct {
 
 func serveUI(t *testing.T, args ...string) *servedPage {
 	t.Helper()
+	return serveUIIn(t, nil, append([]string{"ui"}, args...))
+}
+
+// serveUIIn runs a whole command line of idemctl ui in an environment.
+func serveUIIn(t *testing.T, env map[string]string, args []string) *servedPage {
+	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	printed, out := io.Pipe()
 	code := make(chan int, 1)
 	go func() {
-		code <- Run(ctx, append([]string{"ui"}, args...), strings.NewReader(""), out, io.Discard, func(string) string { return "" })
+		code <- Run(ctx, args, strings.NewReader(""), out, io.Discard, func(name string) string { return env[name] })
 		_ = out.Close()
 	}()
 	t.Cleanup(func() { cancel(); require.Equal(t, app.ExitOK, <-code) })
