@@ -103,7 +103,7 @@ func (w workshop) printedCommandsWork(t *testing.T) {
 	w.paste(t, b, "event?number=4", "drop")
 	w.paste(t, b, "event?id=-1", "retry")
 	w.paste(t, b, "event?id=it's", "drop")
-	w.paste(t, b, "outbox", "--all")
+	w.paste(t, b, "outbox", "retry --all")
 	stats, err := events.Stats(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, [2]uint64{2, 0}, [2]uint64{stats.Depth, stats.Parked})
