@@ -27,7 +27,11 @@ func (s *shop) upload(result error, files ...string) {
 			}
 			return 0, nil
 		})
-		require.ErrorIs(s.t, err, result)
+		if result == nil {
+			require.NoError(s.t, err)
+		} else {
+			require.ErrorContains(s.t, err, result.Error())
+		}
 	}
 	require.NoError(s.t, g.Close())
 }
