@@ -41,11 +41,11 @@ func TestRecipesThroughBadNights(t *testing.T) {
 			},
 			map[string]outcome{
 				"backup":  {"B? B? B? b b", "r r r - -"},
-				"inbox":   {"ABC! ABC! ABC! abc -", "r r r - -"},
+				"inbox":   {"ABC! ABC! ABC! abc -", "r k k - -"},
 				"dumps":   {"ABC! ABC! ABC! abc abc", "r r r - -"},
-				"files":   {"ABC! ABC! ABC! abc -", "r r r - -"},
-				"sheet":   {"ABC! ABC! ABC! abc -", "r r r - -"},
-				"quota":   {"AB! AB! AB! ab c", "pr pr pr - -"},
+				"files":   {"ABC! ABC! ABC! abc -", "r k k - -"},
+				"sheet":   {"ABC! ABC! ABC! abc -", "r k k - -"},
+				"quota":   {"AB! AC! BC! ab c", "pr kpr kp k -"},
 				"migrate": {"A! ! ! ! !", "iu iu iu iu iu"},
 			},
 		},
@@ -58,9 +58,9 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				"backup":  {"B? B? B? B? B?", "r r r r r"},
 				"inbox":   {"aBc! B! B! ! !", "r r g g g"},
 				"dumps":   {"aBc! B! aBc! aBc! aBc!", "r r r r r"},
-				"files":   {"aBc! B! B! B! B!", "r r r r r"},
-				"sheet":   {"aBc! B! B! B! B!", "r r r r r"},
-				"quota":   {"aB! ? Bc! B! !", "pr pr pr gp gp"},
+				"files":   {"aBc! B! B! B! B!", "r r k k k"},
+				"sheet":   {"aBc! B! B! B! B!", "r r k k k"},
+				"quota":   {"aB! ? Bc! B! !", "pr pr kp gp gp"},
 				"migrate": {"aB! ! ! ! !", "iu iu iu iu iu"},
 			},
 		},
@@ -149,7 +149,7 @@ func TestRecipesThroughBadNights(t *testing.T) {
 // findingLetters abbreviates the findings that bad nights cause. Any other finding keeps its name.
 var findingLetters = strings.NewReplacer(
 	"note retryable", "r", "note given-up", "g", "note failed-period", "p", "note unfinished-batches", "u",
-	"problem interrupted", "i",
+	"problem interrupted", "i", "problem keeps-failing", "k",
 )
 
 func TestRecipesThroughGoodNights(t *testing.T) {
@@ -309,7 +309,12 @@ func (j *cronJob) ageRecords(by time.Duration) {
 	defer func() { require.NoError(j.t, store.Close()) }()
 	for rec, err := range store.Scan(ctx, idem.Query{}) {
 		require.NoError(j.t, err)
-		for _, at := range []*time.Time{&rec.CreatedAt, &rec.StartedAt, &rec.UpdatedAt, &rec.LeaseUntil, &rec.ExpiresAt} {
+		times := []*time.Time{&rec.CreatedAt, &rec.StartedAt, &rec.UpdatedAt, &rec.LeaseUntil, &rec.ExpiresAt}
+		if rec.Failures != nil {
+			h := *rec.Failures
+			rec.Failures, times = &h, append(times, &h.Since, &h.LastAt, &h.RetryAt)
+		}
+		for _, at := range times {
 			if !at.IsZero() {
 				*at = at.Add(-by)
 			}
