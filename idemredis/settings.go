@@ -2,6 +2,7 @@ package idemredis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -38,12 +39,16 @@ func (s *Store) infoOf(ctx context.Context, node rueidis.Client) (info string, e
 	return info, err
 }
 
-// settings returns configuration parameters, without those that the server withholds.
+// settings returns configuration parameters, without those that the server withholds. It logs any
+// other reason why they are missing.
 func (s *Store) settings(ctx context.Context, node rueidis.Client, names ...string) (values map[string]string) {
-	_, _ = s.within(ctx, func(ctx context.Context) (err error) {
+	_, err := s.within(ctx, func(ctx context.Context) (err error) {
 		values, err = node.Do(ctx, node.B().ConfigGet().Parameter(names...).Build()).AsStrMap()
 		return err
 	})
+	if refusal := new(rueidis.RedisError); err != nil && !errors.As(err, &refusal) {
+		s.config.Logger.Warn("idemredis: the settings of a server could not be checked", "error", err)
+	}
 	return values
 }
 
