@@ -47,6 +47,7 @@ func TestEachBacksOff(t *testing.T) {
 	m.again(soon).runs("bad c", backsOff+"--fail-fast -j 2", 75, "")
 	m.again(soon).runs("bad c", backsOff+"--limit 2 --max-failures 1", 75, "c")
 	require.Equal(t, failed, m.again(soon).record("bad"))
+	require.Contains(t, m.again(soon).call("", "ls", "-o", "wide", "s/bad").out, "waits if it has a back-off")
 
 	m.runs("bad", backsOff, 1, "bad")
 	require.Contains(t, m.again(soon).runs("bad", backsOff+"--mark-pending", 0, "").err, "1 marked as pending")

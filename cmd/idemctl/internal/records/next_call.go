@@ -69,10 +69,13 @@ func periodText(e *Entry, does string, pr app.Printer) string {
 }
 
 // nextCallCell is the column of a list. A pipe gets the verdict on the key itself, whatever its period.
-func nextCallCell(e Entry) render.Cell {
+func nextCallCell(e *Entry, now time.Time) render.Cell {
 	does := e.NextCall()
 	if does == "" {
 		return render.NoCell()
+	}
+	if !shown.RetryAt(&e.Record, now).IsZero() {
+		does = "waits if it has a back-off, or " + does
 	}
 	return render.Cell{Text: shown.NextCall(&e.Record, does), Piped: does}
 }

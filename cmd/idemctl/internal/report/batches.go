@@ -78,7 +78,7 @@ func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 	}
 	p.Line("")
 	if retried := b.Retryable - b.Lapsed; retried > 0 {
-		p.Line("The next call retries %s.", app.Plural(int(retried), "key"))
+		p.Line("Later calls retry %s.", app.Plural(int(retried), "key"))
 	}
 	if b.Lapsed > 0 {
 		p.Line("%s", periodRule)
