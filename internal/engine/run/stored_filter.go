@@ -8,7 +8,7 @@ func FilterOf(keys []string) []byte {
 	for i, key := range keys {
 		hashes[i] = hash([]byte(key))
 	}
-	return newFilter(hashes, bitsPerKey).encode()
+	return newFilter(hashes).encode()
 }
 
 // Matcher decodes a stored filter. An empty or corrupt one matches every key.
