@@ -16,7 +16,7 @@ import (
 
 // lease keeps a claimed record alive while its function runs. It renews at a
 // third of the lease's length by a timer, so a run that is shorter costs no
-// goroutine and no write.
+// goroutine and no write. As a rule it costs no timer either: see gate.track.
 //
 // An owner that runs but cannot renew gives up before others may take over. One that has stalled is too late for that, so it asks
 // the store first. Whoever takes over, resolves, purges or expires a key changes its record, which makes that renewal a conflict.
@@ -24,18 +24,18 @@ import (
 type lease struct {
 	guard  *Guard
 	terms  leaseTerms
-	cancel context.CancelCauseFunc  // of the function's context
+	work   *ending                  // of the function's contexts
 	losing func(takeover time.Time) // may be nil, see rules.Call.Losing
 
 	values  context.Context // the function's, for the store
 	writing ending          // ended by stop, which must not wait for a renewal that waits for a lock
 
-	mu    sync.Mutex // held during a renewal: stop waits for it
-	rec   Record     // as last written
-	until time.Time  // by this process's clock: when to give up, see giveUpAt
-	timer *time.Timer
-	due   time.Time // when the lease is next at work, unless the process stalls
-	late  bool      // until was extended after a stall, and no renewal has been in time since
+	mu    sync.Mutex  // held during a renewal: stop waits for it
+	rec   *Record     // as last written; replaced, never changed, because it begins as the attempt's
+	until time.Time   // by this process's clock: when to give up, see giveUpAt
+	timer *time.Timer // nil until schedule or the first step
+	due   time.Time   // when the lease is next at work, unless the process stalls
+	late  bool        // until was extended after a stall, and no renewal has been in time since
 	ended bool
 	lost  error
 
@@ -43,7 +43,7 @@ type lease struct {
 	trusted atomic.Int64 // for how long after began the work may start a step without waiting for a renewal
 	expires atomic.Int64 // how long after began others may take the key over
 
-	forgetOwner func() bool               // ends the watch over the owner, see OwnerContext
+	forgetOwner func() bool               // ends the watch over the owner, see OwnerContext; may be nil
 	ownerLoss   atomic.Pointer[ownerLoss] // set before the work is cancelled, which may then reach stop first
 }
 
@@ -60,31 +60,45 @@ func (c *call) leaseTerms() leaseTerms {
 	return leaseTerms{length: c.policy.Lease, lifetime: c.lifetime(), retention: c.retention()}
 }
 
-// startLease begins to renew rec, which was sent to the store at the given
-// time. It cancels the function's context with ErrLeaseLost when the key is
-// taken over or cannot be renewed in time.
-func startLease(ctx context.Context, g *Guard, terms leaseTerms, rec Record, sent time.Time, cancel context.CancelCauseFunc, losing func(time.Time)) *lease {
-	l := &lease{guard: g, terms: terms, cancel: cancel, losing: losing, values: ctx, rec: rec, began: sent}
-	l.forgetOwner = func() bool { return true }
-	if o, ok := g.store.(OwnerContext); ok {
-		owner := o.OwnerContext(procid.OfOwner(rec.Owner))
+// start begins the lease of an attempt whose function has the context ctx, and returns when its
+// first renewal is due. The caller must see that schedule is called by then. The lease ends the
+// attempt's contexts with ErrLeaseLost when the key is taken over or cannot be renewed in time.
+func (l *lease) start(ctx context.Context, a *Attempt) (due time.Time) {
+	l.guard, l.terms, l.work, l.losing = a.guard, a.call.leaseTerms(), &a.ending, a.call.rules.Losing
+	l.values, l.rec, l.began = ctx, &a.rec, a.sent
+	due = l.renewed(a.sent)
+	l.due = due
+	l.awake()
+	if o, ok := l.guard.store.(OwnerContext); ok {
+		owner := o.OwnerContext(procid.OfOwner(l.rec.Owner))
 		l.forgetOwner = context.AfterFunc(owner, func() { l.loseOwner(context.Cause(owner)) })
 	}
-	l.mu.Lock() // the timer may fire before it is stored
-	defer l.mu.Unlock()
-	if l.lost == nil {
-		l.renewed(sent)
-	}
-	return l
+	return due
 }
 
-// renewed notes that the store has accepted a lease that began at sent.
-func (l *lease) renewed(sent time.Time) {
+// schedule gives the lease its timer. It never waits: whoever holds l.mu has no need of it.
+func (l *lease) schedule() {
+	if l.mu.TryLock() {
+		defer l.mu.Unlock()
+		l.needTimer()
+	}
+}
+
+// needTimer is schedule for the holder of l.mu. It leaves l.due as it is, because a process that
+// has stalled since the start must still notice that.
+func (l *lease) needTimer() {
+	if l.timer == nil && !l.ended && l.lost == nil {
+		l.timer = time.AfterFunc(time.Until(l.due), l.renew)
+	}
+}
+
+// renewed notes that the store has accepted a lease that began at sent, and returns when to renew it.
+func (l *lease) renewed(sent time.Time) (due time.Time) {
 	l.until = giveUpAt(sent, l.terms.length)
 	l.late = l.late && !time.Now().Before(l.until)
 	l.trusted.Store(int64(l.until.Sub(l.began)))
 	l.expires.Store(int64(sent.Sub(l.began) + l.terms.length))
-	l.renewAt(sent.Add(l.terms.length / 3))
+	return sent.Add(l.terms.length / 3)
 }
 
 // expiry is when the last confirmed lease ends, by this process's clock.
@@ -93,10 +107,6 @@ func (l *lease) expiry() time.Time { return l.began.Add(time.Duration(l.expires.
 func (l *lease) renewAt(t time.Time) {
 	l.due = t
 	l.awake()
-	if l.timer == nil {
-		l.timer = time.AfterFunc(time.Until(t), l.renew)
-		return
-	}
 	l.timer.Reset(time.Until(t))
 }
 
@@ -138,10 +148,10 @@ func (l *lease) awaitConfirmation(ctx context.Context) {
 // renewLateClaim renews a claim that was acknowledged too late to use. If the store confirms that,
 // it replaces rec. It returns when the claim that now stands was sent.
 func (g *Guard) renewLateClaim(ctx context.Context, terms leaseTerms, rec *Record, sent time.Time) time.Time {
-	again := time.Now()
-	if again.Before(giveUpAt(sent, terms.length)) {
+	if time.Until(giveUpAt(sent, terms.length)) > 0 {
 		return sent
 	}
+	again := time.Now()
 	if o, ok := g.store.(OwnerContext); ok && o.OwnerContext(procid.OfOwner(rec.Owner)).Err() != nil {
 		return sent
 	}
@@ -179,7 +189,9 @@ func giveUpAt(sent time.Time, lease time.Duration) time.Time { return sent.Add(l
 // last written and why the lease was lost, if it was.
 func (l *lease) stop() (Record, error) {
 	l.writing.end(nil)
-	l.forgetOwner()
+	if l.forgetOwner != nil {
+		l.forgetOwner()
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if loss := l.ownerLoss.Load(); loss != nil {
@@ -187,10 +199,10 @@ func (l *lease) stop() (Record, error) {
 	}
 	l.ended = true
 	l.trusted.Store(math.MaxInt64)
-	if l.timer != nil { // else the lease was lost before it began
+	if l.timer != nil {
 		l.timer.Stop()
 	}
-	return l.rec, l.lost
+	return *l.rec, l.lost
 }
 
 func (l *lease) renew() {
@@ -199,11 +211,11 @@ func (l *lease) renew() {
 	if l.ended || l.lost != nil {
 		return
 	}
-	rec, err := l.swap(l.rec)
+	rec, err := l.swap(*l.rec)
 	switch {
 	case err == nil:
 	case errors.Is(err, ErrConflict) && rec.Owner == l.rec.Owner && rec.State == Processing:
-		l.rec = rec // an earlier renewal was written although it reported an error
+		l.rec = &rec // an earlier renewal was written although it reported an error
 		l.renewAt(time.Now())
 	case errors.Is(err, ErrConflict):
 		l.lose(leaseLost(rec), time.Now())
@@ -245,7 +257,7 @@ func (l *lease) loseOwner(cause error) {
 }
 
 func (l *lease) stopWork(err error, takeover time.Time) {
-	l.cancel(err)
+	l.work.end(err)
 	if l.losing != nil {
 		l.losing(takeover)
 	}
@@ -300,25 +312,32 @@ func (l *lease) saveSteps(steps []StepResult) error {
 func (l *lease) writeSteps(steps []StepResult) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.needTimer()
 	switch {
 	case l.lost != nil:
-		l.rec.Steps = steps // the attempt's end stores them, unless the key is taken over first
+		l.rec = l.withSteps(steps) // the attempt's end stores them, unless the key is taken over first
 		return l.lost
 	case l.ended:
 		return fmt.Errorf("%w: the attempt has ended", ErrLeaseLost)
 	}
 	for {
-		next := l.rec
-		next.Steps = steps
-		rec, err := l.swap(next)
+		next := l.withSteps(steps)
+		rec, err := l.swap(*next)
 		if errors.Is(err, context.DeadlineExceeded) {
-			l.rec.Steps = steps // the lease has ended the wait, but the attempt's end can wait longer
+			l.rec = next // the lease has ended the wait, but the attempt's end can wait longer
 		}
 		if !errors.Is(err, ErrConflict) || rec.Owner != l.rec.Owner || rec.State != Processing {
 			return err
 		}
-		l.rec = rec
+		l.rec = &rec
 	}
+}
+
+// withSteps returns a copy of the record that has the given steps.
+func (l *lease) withSteps(steps []StepResult) *Record {
+	next := *l.rec
+	next.Steps = steps
+	return &next
 }
 
 // swap writes the record with a lease that begins now.
@@ -338,7 +357,7 @@ func (l *lease) swap(next Record) (Record, error) {
 		}
 		return rec, err
 	}
-	l.rec = rec
-	l.renewed(sent)
+	l.rec = &rec
+	l.renewAt(l.renewed(sent))
 	return rec, nil
 }

@@ -1,7 +1,6 @@
 package idem
 
 import (
-	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,15 +16,17 @@ func TestStopReportsALossThatCancelledTheWork(t *testing.T) {
 		g, err := New(NewMemoryStore(MemoryConfig{}))
 		require.NoError(t, err)
 		defer g.Close()
-		ctx, cancel := context.WithCancelCause(t.Context())
 		var notified atomic.Bool
 		stopped := make(chan struct{})
-		l := startLease(ctx, g, leaseTerms{length: time.Minute}, Record{}, time.Now(), cancel, func(time.Time) {
+		a := newAttempt(g, &call{callSettings: &g.settings.call}, &Record{}, time.Now())
+		a.call.rules.Losing = func(time.Time) {
 			first := !notified.Swap(true)
 			if first {
 				<-stopped
 			}
-		})
+		}
+		l := &a.lease
+		l.start(t.Context(), a)
 		go l.loseOwner(ErrUnavailable)
 		synctest.Wait()
 

@@ -7,7 +7,6 @@
 package floor
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +19,8 @@ const (
 	Lifetime = Least + 7*24*time.Hour
 
 	prefix = "floor "
+	// longestEntry is the limit of a name in ErrorNames.
+	longestEntry = 64
 	// leewayHours lets an expiry move with its record to a store that has another clock.
 	leewayHours = 2
 )
@@ -61,8 +62,12 @@ func (e *Expiry) Names(updated time.Time) []string {
 	if !e.Raised() {
 		return nil
 	}
-	bound := hoursBetween(updated, e.At) + leewayHours
-	return []string{fmt.Sprintf(prefix+"%d %s %s", bound, e.At.Sub(e.Ordinary), e.Retention)}
+	var room [longestEntry]byte // every claim has an entry, so this allocates only the result
+	entry := strconv.AppendInt(append(room[:0], prefix...), hoursBetween(updated, e.At)+leewayHours, 10)
+	for _, d := range [...]time.Duration{e.At.Sub(e.Ordinary), e.Retention} {
+		entry = append(append(entry, ' '), d.String()...)
+	}
+	return []string{string(entry)}
 }
 
 func hoursBetween(from, to time.Time) int64 { return (to.Unix() - from.Unix()) / (60 * 60) }
