@@ -60,3 +60,19 @@ func TestShortCallHasNoTimerOfItsOwn(t *testing.T) {
 	require.NoError(t, err)
 	require.Nil(t, g.gate.timer)
 }
+
+// The shared timer fires late in a process that has stalled.
+func TestLeaseThatIsScheduledAfterAStallAsksTheStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := memoryGuard(t)
+		defer g.Close()
+		_, err := Do(t.Context(), g, Key{"timer", "stalled"}, nil, func(ctx context.Context, a *Attempt) (int, error) {
+			g.gate.timer.Stop()
+			time.Sleep(API.Lease - API.Lease/24)
+			g.gate.scheduleLeases()
+			return Step(ctx, a, "next", func(context.Context) (int, error) { return 1, nil })
+		})
+		require.NoError(t, err)
+	})
+}
