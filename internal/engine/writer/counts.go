@@ -9,7 +9,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/view"
 )
 
-// Counts do not justify a commit. A visitor that has nothing else to write adds them to the file's memo, and the next commit of any
+// Counts do not justify a commit. A process that has nothing else to write adds them to the file's memo, and the next commit of any
 // process moves them to their buckets.
 
 // foldAppendices moves a memo with appendices to the buckets. That takes a separate commit, which keeps statistics from failing

@@ -32,6 +32,13 @@ func (w *Writer) Noted(name []byte) (value []byte, will bool) {
 	return value, will
 }
 
+// HasNotes reports whether the next commit will write an entry of the metadata.
+func (w *Writer) HasNotes() bool {
+	w.notes.mu.Lock()
+	defer w.notes.mu.Unlock()
+	return len(w.notes.entries) > 0
+}
+
 func (n *notes) take() (taken format.Meta) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
