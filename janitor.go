@@ -45,7 +45,7 @@ func (c JanitorConfig) withDefaults() (JanitorConfig, error) {
 }
 
 // Janitor removes expired records of a store in the background. A round that
-// finds nothing writes nothing.
+// finds nothing writes nothing, unless it shrinks a file that is mostly free.
 //
 // To spare the disk, it removes most records of a file in bulk, so a record can
 // stay for a day after it has expired, or for weeks in a running service. Its key is

@@ -40,10 +40,12 @@ func (db *DB) Shrink(ctx context.Context, progress func(done, all int64)) error 
 		return err
 	}
 	defer db.w.Health.Leave()
-	if !db.shrinking.TryLock() {
+	if !db.shrinking.CompareAndSwap(false, true) {
 		return fmt.Errorf("%w: it is being compacted already", storage.ErrBusy)
 	}
-	defer db.shrinking.Unlock()
+	defer db.shrinking.Store(false)
+	db.moving.Lock()
+	defer db.moving.Unlock()
 	open, stop := context.WithCancel(ctx)
 	defer stop()
 	err := db.shrink(open, func(done, all int64) {
@@ -59,9 +61,7 @@ func (db *DB) Shrink(ctx context.Context, progress func(done, all int64)) error 
 }
 
 func (db *DB) shrink(ctx context.Context, progress func(done, all int64)) error {
-	if m := db.w.Memo(); !m.Head.Empty() || m.HasAppendices() {
-		_ = db.w.Touch() // counts are best effort
-	}
+	_ = db.commitMemo() // counts are best effort
 	if err := db.w.Repair(ctx); err != nil {
 		return err
 	}

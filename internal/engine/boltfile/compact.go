@@ -39,27 +39,39 @@ func (f *File) Compact(ctx context.Context, moved func(bytes int64)) error {
 	if runtime.GOOS == "windows" {
 		return fmt.Errorf("cut off the end of a file that is mapped: %w", errors.ErrUnsupported)
 	}
-	c := &compaction{file: f, ctx: ctx, moved: moved}
+	c := &compaction{file: f, ctx: ctx, moved: moved, patience: readerTime}
 	if err := c.patiently(f.FreeLeaked); err != nil {
 		return err
 	}
+	if err := f.thenStoreFreelist(c.moveAll); err != nil {
+		return err
+	}
+	if err := c.patiently(f.cutEnd); err != nil {
+		return err
+	}
+	return c.truncate()
+}
+
+// moveAll moves leaves for as long as that gains anything.
+func (c *compaction) moveAll() error {
 	for pass, before := 0, int64(0); ; pass, before = pass+1, c.behind {
 		if err := c.look(pass == 0); err != nil {
 			return err
 		}
 		if len(c.leaves) == 0 || pass > 1 && c.behind >= before { // what is left fits into no gap
-			break
+			return nil
 		}
 		if err := c.move(); err != nil {
 			return err
 		}
 	}
-	if err := c.patiently(f.cutEnd); err != nil {
-		return err
-	}
+}
+
+// truncate gives back what lies behind the last page.
+func (c *compaction) truncate() error {
 	for more := true; more; {
 		began := time.Now()
-		err := c.patiently(func() (err error) { more, err = f.truncate(); return err })
+		err := c.patiently(func() (err error) { more, err = c.file.truncate(); return err })
 		if err == nil {
 			err = c.rest(began)
 		}
@@ -80,6 +92,25 @@ type compaction struct {
 	bytes  int64           // that were moved
 
 	pageSize int64
+	patience time.Duration // with readers
+	enough   func() bool   // see Trimming; nil means never
+}
+
+// errEnough ends a compaction that a later call continues.
+var errEnough = errors.New("enough for now")
+
+// packedEnd returns how many pages hold that many bytes, with room for what is written meanwhile.
+func packedEnd(used, pageSize int64) uint64 {
+	pages := uint64(used / pageSize)
+	return pages + pages/32 + 16
+}
+
+// asCorrupt marks an error that is a pagewalk.Problem.
+func asCorrupt(err error) error {
+	if damaged := (pagewalk.Problem{}); errors.As(err, &damaged) {
+		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
+	}
+	return err
 }
 
 // look finds the leaves to be moved. The first time those are among them that are less than half full.
@@ -89,9 +120,8 @@ func (c *compaction) look(first bool) error {
 	return f.View(func(tx *bolt.Tx) error {
 		meta := checked.Meta(tx)
 		c.pageSize = meta.PageSize
-		used := uint64(f.usedBy(tx) / meta.PageSize)
-		end := used + used/32 + 16 // with room for what is written meanwhile
-		_, err := pagewalk.Leaves(f.pages(), meta, func(l pagewalk.Leaf) bool {
+		end := packedEnd(f.usedBy(tx), meta.PageSize)
+		_, err := pagewalk.Leaves(f.pages(), meta, 0, func(l pagewalk.Leaf) bool {
 			if l.Last >= end {
 				c.behind += int64(l.Pages)
 			}
@@ -100,10 +130,7 @@ func (c *compaction) look(first bool) error {
 			}
 			return true
 		})
-		if damaged := (pagewalk.Problem{}); errors.As(err, &damaged) {
-			return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
-		}
-		return err
+		return asCorrupt(err)
 	})
 }
 
@@ -117,7 +144,7 @@ func (c *compaction) move() error {
 			return err
 		}
 		began, n, pages := time.Now(), 0, 0
-		err := c.file.Update(true, func(tx *bolt.Tx) error {
+		err := c.file.updateInSeries(func(tx *bolt.Tx) error {
 			var load checked.Load
 			for n < len(c.leaves) && pages < pagesAtOnce && !load.IsFull() {
 				leaf := &c.leaves[n]
@@ -128,7 +155,7 @@ func (c *compaction) move() error {
 				c.file.touched(tx.Size(), viewBytes)
 			}
 			return nil
-		}, func() {})
+		})
 		if err != nil && !errors.Is(err, ErrNoSpace) { // on a full disk, leaves that fit into no gap stay where they are
 			return err
 		}
@@ -170,12 +197,12 @@ func rewrite(tx *bolt.Tx, l *pagewalk.Leaf, pageSize int64, load *checked.Load) 
 	return b.Put(l.Key, value)
 }
 
-// patiently calls fn again until it does not return ErrBusy, for readerTime. fn holds up writers, so most of the time is theirs.
+// patiently calls fn again until it does not return ErrBusy, for c.patience. fn holds up writers, so most of the time is theirs.
 func (c *compaction) patiently(fn func() error) error {
 	for began := time.Now(); ; {
 		tried := time.Now()
 		err := fn()
-		if !errors.Is(err, storage.ErrBusy) || time.Since(began) > readerTime {
+		if !errors.Is(err, storage.ErrBusy) || time.Since(began) >= c.patience {
 			return err
 		}
 		if err := c.pause(max(readerPause, 9*time.Since(tried))); err != nil {
@@ -186,6 +213,9 @@ func (c *compaction) patiently(fn func() error) error {
 
 // rest leaves the disk to others for as long as it was taken from them.
 func (c *compaction) rest(began time.Time) error {
+	if c.enough != nil && c.enough() {
+		return errEnough
+	}
 	if c.file.config.Visitor { // nobody else is there
 		return c.ctx.Err()
 	}

@@ -120,6 +120,32 @@ func (f *File) commitNothing(withList bool) error {
 	return f.update(true, withList, func(*bolt.Tx) error { return nil }, func() {})
 }
 
+// updateInSeries is a bulk Update that omits a long freelist, which would be most of what it writes.
+// Call it within thenStoreFreelist.
+func (f *File) updateInSeries(fn func(*bolt.Tx) error) error {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	return f.update(true, !f.exhausted && f.db.Stats().FreePageN <= longFreelist, fn, func() {})
+}
+
+// thenStoreFreelist calls series, and stores the freelist however that ends: without it, the next
+// opening would read the whole file.
+func (f *File) thenStoreFreelist(series func() error) error {
+	err := series()
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	return cmp.Or(UnlessNoSpace(f.storeFreelist()), err)
+}
+
+// storeFreelist commits the freelist if the last commit has omitted it. The caller holds writing.
+func (f *File) storeFreelist() error {
+	meta, err := pagewalk.ReadMeta(f.handle, math.MaxUint64)
+	if err != nil || meta.HasFreelist() {
+		return cmp.Or(f.failed, err)
+	}
+	return f.commitNothing(true)
+}
+
 var errPinned = fmt.Errorf("%w: a long read transaction is open", storage.ErrBusy)
 
 // pinned returns how many pages are free as soon as readers have ended that began before they were.

@@ -16,7 +16,7 @@ func (f *File) Erase(ctx context.Context) error {
 	release := f.KeepSize()
 	err := f.View(f.requireSoundPages) // a corrupt freelist may name pages that are in use
 	release()
-	c := &compaction{file: f, ctx: ctx}
+	c := &compaction{file: f, ctx: ctx, patience: readerTime}
 	for next := uint64(1); next != 0 && err == nil; {
 		began := time.Now()
 		err = c.patiently(func() error {

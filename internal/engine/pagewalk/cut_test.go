@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -278,6 +279,20 @@ func TestCutDamaged(t *testing.T) {
 	}
 }
 
+// leavesFrom returns the first pages of the leaves that Leaves visits, except in the bucket that lies
+// among plain keys, which it may pass over.
+func leavesFrom(t *testing.T, r *bytes.Reader, m pagewalk.Meta, from uint64) (firsts []uint64) {
+	t.Helper()
+	_, err := pagewalk.Leaves(r, m, from, func(l pagewalk.Leaf) bool {
+		if len(l.Bucket) < 2 {
+			firsts = append(firsts, l.Last+1-uint64(l.Pages))
+		}
+		return true
+	})
+	require.NoError(t, err)
+	return firsts
+}
+
 // TestLeaves compares what Leaves finds with what bbolt tells.
 func TestLeaves(t *testing.T) {
 	t.Parallel()
@@ -292,7 +307,7 @@ func TestLeaves(t *testing.T) {
 	defer db.Close()
 	found := make(map[string]int)
 	require.NoError(t, db.View(func(tx *bolt.Tx) error {
-		pages, err := pagewalk.Leaves(r, m, func(l pagewalk.Leaf) bool {
+		pages, err := pagewalk.Leaves(r, m, 0, func(l pagewalk.Leaf) bool {
 			b := tx.Cursor().Bucket()
 			for _, name := range l.Bucket {
 				b = b.Bucket(name)
@@ -309,12 +324,18 @@ func TestLeaves(t *testing.T) {
 		require.Equal(t, map[string]int{"": 1, "large": tx.Bucket([]byte("large")).Stats().LeafPageN - 1, "large/nested": 1}, found)
 		return err
 	}))
+	from := m.Pages - 10
+	all, late := leavesFrom(t, r, m, 0), leavesFrom(t, r, m, from)
+	require.Less(t, len(late), len(all))
+	for _, first := range all {
+		require.True(t, first < from || slices.Contains(late, first), "page %d", first)
+	}
 	visits := 0
-	_, err = pagewalk.Leaves(r, m, func(pagewalk.Leaf) bool { visits++; return false })
+	_, err = pagewalk.Leaves(r, m, 0, func(pagewalk.Leaf) bool { visits++; return false })
 	require.NoError(t, err)
 	require.Equal(t, 1, visits)
 	fields(data[int64(m.Root)*m.PageSize:]).set16(8, freelist)
-	_, err = pagewalk.Leaves(r, m, func(pagewalk.Leaf) bool { return true })
+	_, err = pagewalk.Leaves(r, m, 0, func(pagewalk.Leaf) bool { return true })
 	require.ErrorAs(t, err, new(pagewalk.Problem))
 }
 

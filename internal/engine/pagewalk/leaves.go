@@ -19,17 +19,25 @@ type Leaf struct {
 
 // Leaves calls visit for each leaf that is not empty, in no particular order, until it returns false, and returns how many pages are
 // reached. Its error is a Problem if the pages make no sense.
-func Leaves(r io.ReaderAt, m Meta, visit func(Leaf) bool) (pages uint64, err error) {
+//
+// It leaves out most leaves that start before the page from, without reading them: those that follow
+// a sibling whose first key names no bucket.
+func Leaves(r io.ReaderAt, m Meta, from uint64, visit func(Leaf) bool) (pages uint64, err error) {
 	var problem error
 	w := &walker{r: r, meta: m, seen: make(pageSet, m.Pages/64+1), report: func(p Problem) bool { problem = p; return false }}
 	type node struct {
 		bucket [][]byte
 		id     uint64
 		above  uint64 // the highest branch that begins with it
+		parent uint64 // the branch that points to it, or 0
 	}
+	plain := m.Pages // the last branch that was found to point to leaves without buckets
 	for todo := []node{{id: m.Root}}; len(todo) > 0; {
 		n := todo[len(todo)-1]
 		todo = todo[:len(todo)-1]
+		if n.parent == plain && n.id < from {
+			continue
+		}
 		page, err := w.page(n.id)
 		if err == nil {
 			_, err = rootLink(n.id).children(page, m.PageSize)
@@ -48,7 +56,7 @@ func Leaves(r io.ReaderAt, m Meta, visit func(Leaf) bool) (pages uint64, err err
 		for i := range int(u16(page[10:])) {
 			element := page[pageHeaderSize+i*elementSize:]
 			if isBranch {
-				todo = append(todo, node{n.bucket, u64(element[8:]), n.above})
+				todo = append(todo, node{n.bucket, u64(element[8:]), n.above, n.id})
 				n.above = 0
 				continue
 			}
@@ -62,6 +70,9 @@ func Leaves(r io.ReaderAt, m Meta, visit func(Leaf) bool) (pages uint64, err err
 			if nested && u64(value) != 0 {
 				todo = append(todo, node{bucket: append(slices.Clip(n.bucket), bytes.Clone(key)), id: u64(value)})
 			}
+		}
+		if !isBranch && !leaf.Nested && n.parent != 0 {
+			plain = n.parent
 		}
 		slices.Reverse(todo[older:]) // the kernel reads ahead only forwards
 		if leaf.Key != nil && !visit(leaf) {

@@ -1,0 +1,55 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/idembolt/idem/internal/engine/boltfile"
+)
+
+// trimTime is the turn of Trim within a visitor's housekeeping.
+const trimTime = 50 * time.Millisecond
+
+// Trim shrinks a file that is mostly free, because every short-lived holder reads and rewrites the
+// list of its free pages. It returns how many bytes it has moved, and whether to call it again.
+//
+// A service continues until ctx ends. A visitor stops after turn, because others wait for its lock.
+// Only a failure of the store is an error: what a reader, a full disk or corruption prevents is left
+// to a later call.
+func (db *DB) Trim(ctx context.Context, turn time.Duration) (moved int64, more bool, err error) {
+	if db.readOnly {
+		return 0, false, nil
+	}
+	if err := db.enterWrite(ctx); err != nil {
+		return 0, false, err
+	}
+	defer db.w.Health.Leave()
+	if err := db.w.CheckIdentity(); err != nil {
+		return 0, false, err
+	}
+	return db.trim(ctx, turn)
+}
+
+func (db *DB) trim(ctx context.Context, turn time.Duration) (moved int64, more bool, err error) {
+	if db.readOnly || ctx.Err() != nil || !db.moving.TryLock() {
+		return 0, false, nil
+	}
+	defer db.moving.Unlock()
+	w, began := db.w, time.Now()
+	moved, more, err = w.File.Trim(ctx, boltfile.Trimming{Prepare: db.commitMemo, Enough: func() bool {
+		return !db.serves && time.Since(began) >= turn || db.shrinking.Load() || w.Health.IsClosed()
+	}})
+	if errors.Is(err, boltfile.ErrUnknown) || boltfile.IsFault(err) {
+		return moved, false, w.Health.ReadError(err)
+	}
+	return moved, more, nil
+}
+
+// commitMemo stores the counts of the memo, which moving pages would lose.
+func (db *DB) commitMemo() error {
+	if m := db.w.Memo(); m.Head.Empty() && !m.HasAppendices() {
+		return nil
+	}
+	return db.w.Touch()
+}

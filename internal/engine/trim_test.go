@@ -1,0 +1,177 @@
+//go:build !windows
+
+package engine
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/idembolt/idem/internal/engine/checked"
+	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/housekeeping"
+)
+
+// hollowStore is a store with 72 MiB of free pages before its items.
+type hollowStore struct {
+	t       *testing.T
+	path    string
+	counter counter
+	commits int
+	onDone  func() // is called after each commit
+}
+
+const hollowItems = 2000
+
+// newHollowStore puts a value of that many bytes at the end of the file.
+func newHollowStore(t *testing.T, lastBytes int) *hollowStore {
+	t.Helper()
+	s := &hollowStore{t: t, path: filepath.Join(t.TempDir(), "idem.db"), onDone: func() {}}
+	db := s.open(false)
+	put := func(name string, values, size int) {
+		require.NoError(t, db.w.File.Update(true, func(tx *bolt.Tx) error {
+			b, err := tx.CreateBucket([]byte(name))
+			for i := range values {
+				err = errors.Join(err, b.Put([]byte{byte(i)}, make([]byte, size)))
+			}
+			return err
+		}, func() {}))
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		put(name, 1, 24<<20)
+		put("after "+name, 1, 200<<10) // it keeps the gaps apart
+	}
+	inRun.fill(t, db, hollowItems, time.Now().Add(time.Hour))
+	put("last", 1, lastBytes)
+	require.NoError(t, db.w.File.Update(true, func(tx *bolt.Tx) error {
+		return errors.Join(tx.DeleteBucket([]byte("a")), tx.DeleteBucket([]byte("b")), tx.DeleteBucket([]byte("c")))
+	}, func() {}))
+	require.NoError(t, db.Close())
+	return s
+}
+
+func (s *hollowStore) open(visitor bool) *DB {
+	hooks := inRun.hooks()
+	hooks.Tap = withoutSyncs
+	hooks.Commit = func(next func() error) error {
+		defer s.onDone()
+		s.commits++
+		return next()
+	}
+	db, err := Open(s.t.Context(), s.path, Config{SegmentBytes: 4 << 20, Visitor: visitor, Counter: &s.counter, Hooks: hooks})
+	require.NoError(s.t, err)
+	return db
+}
+
+func (s *hollowStore) size() int64 {
+	info, err := os.Stat(s.path)
+	require.NoError(s.t, err)
+	return info.Size()
+}
+
+func (s *hollowStore) requireWhole() {
+	db := s.open(true)
+	for i := range hollowItems {
+		require.NoError(s.t, db.Get(s.t.Context(), fmt.Appendf(nil, "k%05d", i), func(value, _ []byte) error {
+			require.NotNil(s.t, value)
+			return nil
+		}))
+	}
+	require.NoError(s.t, db.w.File.View(func(tx *bolt.Tx) error {
+		_, err := db.w.File.CheckPages(tx, func(problem error) { s.t.Error(problem) })
+		return err
+	}))
+	require.NoError(s.t, db.Close())
+}
+
+func TestJanitorTrims(t *testing.T) {
+	t.Parallel()
+	s := newHollowStore(t, 100<<10)
+	db := s.open(true)
+	s.counter.take.Keys = map[string][]byte{"k00000": bytes.Repeat([]byte("1"), 5000)} // an appendix
+	require.NoError(t, db.Close())
+
+	db = s.open(false)
+	_, err := db.Expire(housekeeping.Mark(t.Context()), 100)
+	require.NoError(t, err)
+	require.Less(t, s.size(), int64(4<<20))
+	require.NoError(t, db.Get(t.Context(), []byte("k00000"), func(_, counts []byte) error {
+		require.Len(t, counts, 5000)
+		return nil
+	}))
+	require.NoError(t, db.Close())
+	s.requireWhole()
+}
+
+// TestTrimInTurns: each process continues the work, and leaves the freelist for the next.
+func TestTrimInTurns(t *testing.T) {
+	t.Parallel()
+	s := newHollowStore(t, 100<<10)
+	turns := 0
+	for more := true; more; turns++ {
+		db := s.open(true)
+		var err error
+		_, more, err = db.Trim(t.Context(), 0)
+		require.NoError(t, err)
+		require.NoError(t, db.w.File.View(func(tx *bolt.Tx) error {
+			require.True(t, checked.Meta(tx).HasFreelist())
+			return nil
+		}))
+		require.NoError(t, db.Close())
+		require.Less(t, turns, 100)
+	}
+	require.Greater(t, turns, 2)
+	require.Less(t, s.size(), int64(36<<20))
+	s.requireWhole()
+}
+
+// TestTrimSurvivesKill copies the file after each commit.
+func TestTrimSurvivesKill(t *testing.T) {
+	t.Parallel()
+	s := newHollowStore(t, 100<<10)
+	db, withoutList := s.open(true), 0
+	s.onDone = func() {
+		content, err := os.ReadFile(s.path)
+		require.NoError(t, err)
+		meta, err := pagewalk.ReadMeta(bytes.NewReader(content), math.MaxUint64)
+		require.NoError(t, err)
+		if !meta.HasFreelist() {
+			withoutList++
+		}
+		left := &hollowStore{t: t, path: s.path + ".killed", onDone: func() {}}
+		require.NoError(t, os.WriteFile(left.path, content, 0o600))
+		left.requireWhole()
+	}
+	_, more, err := db.Trim(t.Context(), time.Hour)
+	require.NoError(t, err)
+	require.False(t, more)
+	require.Greater(t, withoutList, 1, "moves do not write the long list")
+	require.NoError(t, db.Close())
+}
+
+// TestTrimLeavesWhatFitsNowhere: moving the last value would only make the file grow.
+func TestTrimLeavesWhatFitsNowhere(t *testing.T) {
+	t.Parallel()
+	s := newHollowStore(t, 30<<20)
+	before, db := s.size(), s.open(true)
+	trim := func() {
+		_, more, err := db.Trim(t.Context(), time.Hour)
+		require.NoError(t, err)
+		require.False(t, more)
+	}
+	trim()
+	s.commits = 0
+	trim()
+	require.Zero(t, s.commits)
+	require.LessOrEqual(t, s.size(), before)
+	require.NoError(t, db.Close())
+	s.requireWhole()
+}
