@@ -25,6 +25,25 @@ func init() {
 	})
 }
 
+// Get implements Store. The record has no counts.
+func (s *batchedStore) Get(ctx context.Context, key Key) (rec Record, err error) {
+	if err := key.Validate(); err != nil {
+		return Record{}, err // its text form could be that of a valid key
+	}
+	text := key.appendText(nil)
+	value, err := s.batch.Get(ctx, text)
+	if value != nil && err == nil {
+		rec, err = decodeRecord(text, value, true)
+	}
+	switch {
+	case err != nil:
+		return Record{}, s.err(err)
+	case rec.State == 0 || !s.live(&rec):
+		return Record{}, ErrNotFound
+	}
+	return rec, nil
+}
+
 // Create implements Store.
 func (s *batchedStore) Create(ctx context.Context, rec Record) (Record, error) {
 	return s.put(ctx, s.batch, &rec, engine.Absent(), false)
@@ -57,6 +76,6 @@ func chunkProgress(ctx context.Context, s Store, rec *Record) *rules.ChunkProgre
 // hasLastChunk reports whether the last extended chunk is still extended. A restore between two batches undoes the progress
 // without changing the version of the record.
 func (s *batchedStore) hasLastChunk(ctx context.Context) bool {
-	last, err := s.Get(ctx, storedKey([]byte(s.chunks.After)))
+	last, err := s.BoltStore.Get(ctx, storedKey([]byte(s.chunks.After)))
 	return err == nil && !last.ExpiresAt.Before(s.chunks.Until)
 }

@@ -13,20 +13,42 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
 // runItemBytes is a size of which three items make a run.
 const runItemBytes = 50_000
 
-var placements = map[string]Placement{"tree": InTree, "run": InRun}
+// batchKind is how a test begins a batch.
+type batchKind int
+
+const (
+	asRun    batchKind = iota // if it is large enough
+	intoTree                  // as beside a leftover journal
+	singly
+)
+
+func (k batchKind) begin(db *DB, keys int) *Batch {
+	if k == singly {
+		return db.NewSingleBatch()
+	}
+	b := db.NewBatch(keys)
+	b.toTree = b.toTree || k == intoTree
+	return b
+}
+
+var placements = map[string]batchKind{"tree": intoTree, "run": asRun}
 
 // bulkVisitor is a visitor whose disk can fill up.
 type bulkVisitor struct {
 	*DB
+	raw   *bolt.DB
 	t     *testing.T
 	full  bool
 	pages []int64 // that each commit has rewritten
@@ -37,13 +59,12 @@ func newBulkVisitor(t *testing.T) *bulkVisitor {
 }
 
 func (v *bulkVisitor) open(path string) *bulkVisitor {
-	var raw *bolt.DB
 	rewritten := func() int64 {
-		stats := raw.Stats()
+		stats := v.raw.Stats()
 		return stats.TxStats.GetNodeCount()
 	}
 	db, err := openLoadingLists(v.t, path, Config{Visitor: true, SegmentBytes: 1 << 16, Hooks: Hooks{
-		Tap: func(db *bolt.DB, _ *wal.Config) { raw, db.NoSync = db, true },
+		Tap: func(db *bolt.DB, _ *wal.Config) { v.raw, db.NoSync = db, true },
 		Commit: func(next func() error) error {
 			if v.full {
 				return boltfile.ErrNoSpace
@@ -68,8 +89,8 @@ func creations(first, n, size int) (ops []Op) {
 }
 
 // stage returns a batch with as many of the operations as it takes, including those that conflict.
-func (v *bulkVisitor) stage(placement Placement, ops []Op) (b *Batch, taken int) {
-	b = v.NewBatch(placement)
+func (v *bulkVisitor) stage(placement batchKind, ops []Op) (b *Batch, taken int) {
+	b = placement.begin(v.DB, len(ops))
 	for i, op := range ops {
 		_, _, err := b.Apply(v.t.Context(), op)
 		if errors.Is(err, ErrBatchFull) {
@@ -84,13 +105,28 @@ func (v *bulkVisitor) stage(placement Placement, ops []Op) (b *Batch, taken int)
 }
 
 // commitAll returns how many operations each batch has taken.
-func (v *bulkVisitor) commitAll(placement Placement, ops []Op) (sizes []int) {
+func (v *bulkVisitor) commitAll(placement batchKind, ops []Op) (sizes []int) {
 	for len(ops) > 0 {
 		b, taken := v.stage(placement, ops)
 		require.NoError(v.t, b.Commit())
 		ops, sizes = ops[taken:], append(sizes, taken)
 	}
 	return sizes
+}
+
+// flushRun makes a separate run of new items, as the flush of a service does.
+func (v *bulkVisitor) flushRun(ops []Op) {
+	segment, census, state := view.NewSegment(), make(format.Census), &v.pipeline.planned
+	for _, op := range ops {
+		state.Version++
+		item.Stamp(op.Key, op.Value, state.Version, clock.Micros(op.Expires))
+		census.Enter(op.Value, time.Now())
+		segment.Add(wal.Entry{Key: op.Key, Version: state.Version, Value: op.Value, Mark: true})
+	}
+	segment.Census.AddAll(census)
+	segment.Last.Store(state)
+	flush := &merge.Flush{Segment: segment, Generation: v.w.Stored().Flushed}
+	require.NoError(v.t, v.merger.Flush(flush))
 }
 
 func (v *bulkVisitor) version(key []byte) (version uint64) {
@@ -148,11 +184,11 @@ func TestBatchKeepsToThePageBudget(t *testing.T) {
 		},
 		"tombstones": func(v *bulkVisitor) []Op {
 			ops := scattered("+", 400)
-			v.commitAll(InRun, ops)
+			v.commitAll(asRun, ops)
 			for i, op := range ops {
 				ops[i] = Op{Key: op.Key, If: At(v.version(op.Key))}
 			}
-			v.commitAll(InTree, ops)
+			v.commitAll(intoTree, ops)
 			return scattered("+", 400)
 		},
 	} {
@@ -186,8 +222,8 @@ func TestWhichBatchesBecomeRuns(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := newBulkVisitor(t)
-			v.commitAll(InTree, creations(0, 3, runItemBytes))
-			b, _ := v.stage(InRun, tt.ops)
+			v.commitAll(intoTree, creations(0, 3, runItemBytes))
+			b, _ := v.stage(asRun, tt.ops)
 			require.NoError(t, b.Commit())
 			require.Len(t, v.w.Current().Runs, tt.runs)
 			require.Equal(t, tt.runs > 0, b.MadeRun())
@@ -200,12 +236,12 @@ func TestReplacingTheItemsOfARunMakesARun(t *testing.T) {
 	t.Parallel()
 	const items = 3000
 	v := newBulkVisitor(t)
-	v.commitAll(InRun, creations(0, items, 50))
+	v.commitAll(asRun, creations(0, items, 50))
 	ops := creations(0, items, 50)
 	for i := range ops {
 		ops[i].If = At(v.version(ops[i].Key))
 	}
-	require.Equal(t, []int{items}, v.commitAll(InRun, ops))
+	require.Equal(t, []int{items}, v.commitAll(asRun, ops))
 	require.Zero(t, v.w.Stored().Items, "the tree stays empty")
 	v.requireItems(items)
 }
@@ -226,7 +262,7 @@ func TestBatchThatCannotCommitWritesNothing(t *testing.T) {
 			require.ErrorIs(t, b.Commit(), ErrNotTogether, "another write has outdated its conditions")
 			v.requireItems(1)
 
-			v.commitAll(Singly, creations(0, 3, runItemBytes))
+			v.commitAll(singly, creations(0, 3, runItemBytes))
 			require.Equal(t, claimed, v.version(budgetKey(1)))
 			v.requireItems(3)
 		})
@@ -244,7 +280,7 @@ func TestBatchSupersedesALeftoverJournal(t *testing.T) {
 		require.Equal(t, leftover, v.pipeline.leftover != "")
 		ops := creations(10*i, 3, runItemBytes)
 		ops[0].Key, ops[0].If = key, At(v.version(key))
-		b, _ := v.stage(InRun, ops)
+		b, _ := v.stage(asRun, ops)
 		require.NoError(t, b.Commit())
 		recovered := (&bulkVisitor{t: t}).open(asKilled(t, v.w.Path))
 		require.NoError(t, v.Flush(t.Context()))

@@ -126,8 +126,8 @@ func (l *loaded) concurrently(ops []Op) {
 	callers.Wait()
 }
 
-func (l *loaded) inBatches(placement Placement, ops []Op) {
-	b := l.NewBatch(placement)
+func (l *loaded) inBatches(placement batchKind, ops []Op) {
+	b := placement.begin(l.DB, len(ops))
 	for _, op := range ops {
 		_, _, err := b.Apply(l.t.Context(), op)
 		require.NoError(l.t, err)
@@ -190,8 +190,8 @@ func TestTransactionsKeepToTheirLoad(t *testing.T) {
 		"recovery into the tree": {service, 0, recovery},
 		"recovery into a run":    {service, inRun, recovery},
 		"concurrent writes":      {visitor, 0, (*loaded).concurrently},
-		"batch in the tree":      {visitor, 0, func(l *loaded, ops []Op) { l.inBatches(InTree, ops) }},
-		"batch as a run":         {visitor, inRun, func(l *loaded, ops []Op) { l.inBatches(InRun, ops) }},
+		"batch in the tree":      {visitor, 0, func(l *loaded, ops []Op) { l.inBatches(intoTree, ops) }},
+		"batch as a run":         {visitor, inRun, func(l *loaded, ops []Op) { l.inBatches(asRun, ops) }},
 		"compaction": {visitor, 50, func(l *loaded, _ []Op) {
 			require.NoError(l.t, l.Shrink(l.t.Context(), func(int64, int64) {}))
 		}},

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,7 +18,11 @@ type ascending struct {
 
 func (a *ascending) add(items int) (runs int) {
 	a.items += items
-	return len(a.commitAll(InRun, creations(a.items-items, items, runItemBytes)))
+	for ops := range slices.Chunk(creations(a.items-items, items, runItemBytes), BulkBytes/runItemBytes+1) {
+		a.flushRun(ops)
+		runs++
+	}
+	return runs
 }
 
 // addLarge merges new runs into one of over 16 MiB, until they have become the given number.

@@ -44,7 +44,7 @@ func TestReplacedAndRemovedItemsAreMerged(t *testing.T) {
 				ops[i].Expires = ops[i].Expires.Add(time.Duration(i) * spacing)
 			}
 			night := func(ops []Op) {
-				v.commitAll(InRun, ops)
+				v.commitAll(asRun, ops)
 				for i := range ops {
 					if ops[i].Value != nil {
 						ops[i].If = At(v.version(ops[i].Key))
@@ -81,7 +81,7 @@ func TestImportLeavesTheRestOfAnExpiredRun(t *testing.T) {
 		v := newBulkVisitor(t)
 		ops := creations(0, 100, runItemBytes)
 		ops[0].Expires = time.Now().Add(time.Minute)
-		v.commitAll(InRun, ops)
+		v.commitAll(asRun, ops)
 		for job := merge.NewJob(v.w.Current().Runs); len(v.w.Current().Runs) > 1; {
 			_, err := v.merger.Step(job)
 			require.NoError(t, err)
@@ -92,7 +92,7 @@ func TestImportLeavesTheRestOfAnExpiredRun(t *testing.T) {
 		require.Equal(t, 1, removed)
 		require.Len(t, v.w.Current().Runs, 2, "expiry stops after the first table")
 
-		v.commitAll(InRun, creations(100, 3, runItemBytes))
+		v.commitAll(asRun, creations(100, 3, runItemBytes))
 		require.Zero(t, v.mergeAsAnImport())
 		v.requireItems(102)
 	})

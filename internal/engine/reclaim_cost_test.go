@@ -23,17 +23,17 @@ func TestFewSmallRunsReadALongCensus(t *testing.T) {
 		aged[i].Expires = aged[i].Expires.Add(time.Duration(i) * time.Minute)
 	}
 	large := creations(0, 200, runItemBytes)
-	v.commitAll(InRun, append(aged, large...))
+	v.commitAll(asRun, append(aged, large...))
 	for job := merge.NewJob(v.w.Current().Runs); len(v.w.Current().Runs) > 1; {
 		_, err := v.merger.Step(job)
 		require.NoError(t, err)
 	}
-	readsCensus := func(ops []Op) bool {
+	readsCensus := func(add func([]Op), ops []Op) bool {
 		require.NoError(t, v.Close())
 		v.open(path)
 		require.False(t, v.w.HasCensus())
 		runs := len(v.w.Current().Runs)
-		v.commitAll(InRun, ops)
+		add(ops)
 		require.Len(t, v.w.Current().Runs, runs+1)
 		return v.merger.Pick(merge.Lazy) != nil
 	}
@@ -41,11 +41,11 @@ func TestFewSmallRunsReadALongCensus(t *testing.T) {
 	for i := range large {
 		large[i].Value, large[i].If = nil, At(v.version(large[i].Key))
 	}
-	require.True(t, readsCensus(append(large, creations(200, 3, runItemBytes)...)), "a small run removes most bytes")
+	require.True(t, readsCensus(func(ops []Op) { v.commitAll(asRun, ops) }, append(large, creations(200, 3, runItemBytes)...)), "a small run removes most bytes")
 
 	reads := 0
 	for i := range batches {
-		if readsCensus(creations(300+3*i, 3, runItemBytes)) {
+		if readsCensus(v.flushRun, creations(300+3*i, 3, runItemBytes)) {
 			reads++
 		}
 	}
@@ -64,7 +64,7 @@ func TestRemovalsSeldomEndASharedLog(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "idem.db")
 			v := (&bulkVisitor{t: t}).open(path)
 			ops := creations(0, 10, sharedWithheldBytes/8)
-			v.commitAll(InTree, ops)
+			v.commitAll(intoTree, ops)
 			for i := range ops {
 				ops[i].Value, ops[i].If = nil, At(v.version(ops[i].Key))
 			}

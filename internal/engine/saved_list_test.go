@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/run"
 	"github.com/idembolt/idem/internal/engine/view"
@@ -76,9 +77,10 @@ func TestStepsCostTheSameAmongTenTimesTheTables(t *testing.T) {
 	allocations := func(tables int) (flushing, merging float64) {
 		db := openWithTables(t, tables)
 		flushing = testing.AllocsPerRun(5, func() {
-			segment := view.NewSegment()
-			segment.Add(stampedEntry("new"))
-			require.NoError(t, db.merger.WriteRun(segment))
+			e := stampedEntry("new")
+			items := []memtable.Item{{Key: e.Key, Entry: memtable.Entry{Version: e.Version, Value: e.Value}}}
+			_, err := db.merger.WriteRun(items, nil, format.State{})
+			require.NoError(t, err)
 		})
 		merging = testing.AllocsPerRun(4, func() {
 			_, err := db.merger.Step(merge.NewJob(db.w.Current().Runs[:2]))

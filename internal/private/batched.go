@@ -6,7 +6,8 @@ import (
 	"github.com/idembolt/idem/internal/private/rules"
 )
 
-// Batched returns a view of file whose Create, Swap and Delete go to a batch of its engine. Reads do not see the batch.
+// Batched returns a view of file whose Get, Create, Swap and Delete go to a batch of its engine.
+// Get omits the counts of a record, and Scan does not see the batch.
 //
 // If the batch fills up among the chunks of a value, Amend returns engine.ErrBatchFull and leaves its position in chunks. Once that
 // batch has committed, the same call continues in another one, even on another opening of the file.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/testkit/needs"
@@ -23,13 +23,22 @@ const paddingBytes = 60_000
 // change gives n keys a value of that size, or deletes them if it is 0.
 type change struct{ from, n, size int }
 
+func (ch change) keys(yield func([]byte) bool) {
+	for i := ch.from; i < ch.from+ch.n; i++ {
+		if !yield([]byte(key(i).String())) {
+			return
+		}
+	}
+}
+
 // afterBatch makes the changes that corruption does not prevent in one batch, and returns the contents that the store must then have.
-func (c *contents) afterBatch(t *testing.T, s *idem.BoltStore, placement engine.Placement, changes ...change) *contents {
+func (c *contents) afterBatch(t *testing.T, s *idem.BoltStore, changes ...change) *contents {
 	t.Helper()
-	ctx, batch, next := t.Context(), hook.Engine(s).NewBatch(placement), *c
+	ctx, batch, next := t.Context(), hook.Engine(s).NewBatch(0), *c
 	next.keys, next.records = slices.Clone(c.keys), maps.Clone(c.records)
 	to := private.Batched(s, batch, new(rules.ChunkProgress))
 	for _, ch := range changes {
+		batch.Load(ctx, ch.keys)
 		for i := ch.from; i < ch.from+ch.n; i++ {
 			var rec idem.Record
 			var err error
@@ -37,7 +46,10 @@ func (c *contents) afterBatch(t *testing.T, s *idem.BoltStore, placement engine.
 			case ch.size == 0:
 				err = to.Delete(ctx, key(i), old.Version)
 			case exists:
-				rec, err = to.Swap(ctx, old.Version, record(s, key(i), ch.size))
+				if rec, err = to.Get(ctx, key(i)); err == nil {
+					require.Equal(t, old.Version, rec.Version, "the batch has read an outdated record")
+					rec, err = to.Swap(ctx, old.Version, record(s, key(i), ch.size))
+				}
 			default:
 				rec, err = to.Create(ctx, record(s, key(i), ch.size))
 			}
@@ -75,9 +87,9 @@ func importedStore(t *testing.T) image {
 	s, err := idem.OpenBoltStore(t.Context(), path, visitor)
 	require.NoError(t, err)
 	c := &contents{records: map[idem.Key]idem.Record{}, secret: s.Secret()}
-	c = c.afterBatch(t, s, engine.InRun, change{0, 70, 120}, change{70, 3, paddingBytes})
-	c = c.afterBatch(t, s, engine.InTree, change{200, 40, 130}, change{20, 5, 130}, change{25, 3, 0})
-	c = c.afterBatch(t, s, engine.InRun, change{100, 30, 140}, change{130, 20, paddingBytes},
+	c = c.afterBatch(t, s, change{0, 70, 120}, change{70, 3, paddingBytes})
+	c = c.afterBatch(t, s, change{200, 40, 130}, change{20, 5, 130}, change{25, 3, 0})
+	c = c.afterBatch(t, s, change{100, 30, 140}, change{130, 20, paddingBytes},
 		change{0, 10, 140}, change{10, 4, 0}, change{23, 3, 140}, change{20, 1, 0}, change{200, 3, 140}, change{203, 2, 0})
 	require.Len(t, c.keys, 163)
 	require.Len(t, c.records, 154)
@@ -96,7 +108,7 @@ func outsidePadding(d damage) bool {
 func TestTortureBatches(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
-	placements := []engine.Placement{engine.InRun, engine.InRun, engine.InTree}
+	paddings := []int{paddingBytes, paddingBytes, format.DirectBytes} // the last sends the batch to the tree
 	sweep(t, func(t *testing.T, m image, _ layout, d damage, path string) {
 		want := m.contents
 		for _, writes := range []bool{true, false} {
@@ -108,8 +120,8 @@ func TestTortureBatches(t *testing.T) {
 				return
 			}
 			if writes {
-				want = want.afterBatch(t, s, placements[d.offset%len(placements)],
-					change{1000, 4, paddingBytes}, change{5, 25, 170}, change{210, 8, 170}, change{100, 3, 0}, change{220, 3, 0})
+				want = want.afterBatch(t, s,
+					change{1000, 4, paddings[d.offset%len(paddings)]}, change{5, 25, 170}, change{210, 8, 170}, change{100, 3, 0}, change{220, 3, 0})
 			}
 			_, err = s.Get(t.Context(), key(0))
 			if errors.Is(err, idem.ErrPoisoned) {

@@ -26,8 +26,8 @@ import (
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
-func beginBatch(s *idem.BoltStore, placement engine.Placement) (*engine.Batch, idem.Store) {
-	batch := hook.Engine(s).NewBatch(placement)
+func beginBatch(s *idem.BoltStore) (*engine.Batch, idem.Store) {
+	batch := hook.Engine(s).NewBatch(0)
 	return batch, private.Batched(s, batch, new(rules.ChunkProgress))
 }
 
@@ -52,12 +52,28 @@ type bulkWork struct {
 	commits []map[string]uint64 // the versions by id, at the start and after each batch
 }
 
-// commit adds records in one batch, which also replaces or removes some of the previous batch and some of any age.
-func (w *bulkWork) commit(t *testing.T, placement engine.Placement, added int) {
-	batch, s := beginBatch(w.store, placement)
+// batchShape decides where a batch goes.
+type batchShape int
+
+const (
+	small     batchShape = iota // to the tree
+	large                       // to a new run
+	following                   // to the end of the newest run, because it only adds greater keys
+)
+
+// commit adds records in one batch. Unless that is following, it also replaces or removes some of the previous batch and some of any age.
+func (w *bulkWork) commit(t *testing.T, shape batchShape, added int) {
+	batch, s := beginBatch(w.store)
+	size, prefix, runs := 15_000, "", len(hook.Runs(w.store))
+	if shape == small {
+		size = 5000
+	}
 	versions, changed := maps.Clone(w.commits[len(w.commits)-1]), make(map[string]idem.Record)
-	value := func() string { return faultValue(w.random.IntN(1000), 15_000) }
+	value := func() string { return faultValue(w.random.IntN(1000), size) }
 	ids := slices.SortedFunc(maps.Keys(versions), func(a, b string) int { return int(versions[b]) - int(versions[a]) })
+	if shape == following {
+		ids, prefix = nil, fmt.Sprintf("g%03d", len(w.commits))
+	}
 	var err error
 	for i, id := range ids {
 		switch n := w.random.IntN(len(ids)); {
@@ -69,13 +85,14 @@ func (w *bulkWork) commit(t *testing.T, placement engine.Placement, added int) {
 		require.NoError(t, err)
 	}
 	for range added {
-		id := fmt.Sprintf("%016x", w.random.Uint64())
+		id := fmt.Sprintf("%s%016x", prefix, w.random.Uint64())
 		changed[id], err = s.Create(t.Context(), completed(id, value()))
 		require.NoError(t, err)
 	}
 	issued := w.log.now()
 	require.NoError(t, batch.Commit())
-	require.Equal(t, placement == engine.InRun, batch.MadeRun())
+	require.Equal(t, shape != small, batch.MadeRun())
+	require.Equal(t, shape == large, len(hook.Runs(w.store)) > runs)
 	for id, rec := range changed {
 		key := faultKey(id).String()
 		w.writes[key] = append(w.writes[key], crashWrite{rec, issued, w.log.now()})
@@ -118,19 +135,21 @@ func TestTortureBatchCrashStates(t *testing.T) {
 			crashWork: crashWork{log: log, writes: make(map[string][]crashWrite)},
 			store:     openFault(t, path, config), random: random, commits: []map[string]uint64{{}},
 		}
-		w.commit(t, engine.InTree, oneTable)
-		w.commit(t, engine.InRun, twoTables)
+		w.commit(t, small, oneTable)
+		w.commit(t, large, twoTables)
 		require.Len(t, hook.Runs(w.store)[0].Tables, 2)
+		w.commit(t, following, twoTables)
 		for i := range merge.TierRuns {
 			if i%8 == 0 {
-				w.commit(t, engine.InTree, oneTable)
+				w.commit(t, small, oneTable)
 			}
-			w.commit(t, engine.InRun, oneTable)
+			w.commit(t, large, oneTable)
 		}
 		require.True(t, w.mergeStep(t))
-		w.commit(t, engine.InRun, twoTables) // above a merge in progress
+		w.commit(t, following, oneTable) // into the output of that step
+		w.commit(t, large, twoTables)    // above a merge in progress
 		for steps := 0; w.mergeStep(t); steps++ {
-			require.Less(t, steps, 5)
+			require.Less(t, steps, 7)
 		}
 		require.Less(t, len(hook.Runs(w.store)), 5)
 		require.NoError(t, w.store.Close())
@@ -172,7 +191,7 @@ func TestTortureChunksOutliveTheirRecord(t *testing.T) {
 		var progress rules.ChunkProgress
 		for turn, want := range []error{engine.ErrBatchFull, engine.ErrBatchFull, nil} {
 			s := openFault(t, path, config)
-			batch := hook.Engine(s).NewBatch(engine.InTree)
+			batch := hook.Engine(s).NewBatch(1)
 			_, err := private.Amend(t.Context(), private.Batched(s, batch, &progress), job, func(next *idem.Record) bool {
 				next.ExpiresAt = job.ExpiresAt.AddDate(0, 0, 1+turn)
 				return true
@@ -194,11 +213,14 @@ func TestTortureChunksOutliveTheirRecord(t *testing.T) {
 	})
 }
 
-// batchingStore commits each write in a batch that is large enough for a run.
+// batchingStore commits each write in a batch.
 type batchingStore struct {
 	*idem.BoltStore
-	placement engine.Placement
+	padding int // the size of three further records
 }
+
+// runPadding is a padding that makes a run.
+const runPadding = 45_000
 
 func (s batchingStore) Create(ctx context.Context, rec idem.Record) (idem.Record, error) {
 	return s.padded(ctx, func(to idem.Store) (idem.Record, error) { return to.Create(ctx, rec) })
@@ -209,10 +231,10 @@ func (s batchingStore) Swap(ctx context.Context, version uint64, rec idem.Record
 }
 
 func (s batchingStore) padded(ctx context.Context, write func(idem.Store) (idem.Record, error)) (idem.Record, error) {
-	batch, to := beginBatch(s.BoltStore, s.placement)
+	batch, to := beginBatch(s.BoltStore)
 	rec, err := write(to)
 	for i := 0; i < 3 && err == nil; i++ {
-		_, err = to.Create(ctx, completed(fmt.Sprint("padding-", rec.Version, "-", i), faultValue(i, 45_000)))
+		_, err = to.Create(ctx, completed(fmt.Sprint("padding-", rec.Version, "-", i), faultValue(i, s.padding)))
 	}
 	if err != nil {
 		return rec, err
@@ -224,9 +246,9 @@ func (s batchingStore) padded(ctx context.Context, write func(idem.Store) (idem.
 func TestCrashAfterFailedSyncOfBatch(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
-	for name, placement := range map[string]engine.Placement{"tree": engine.InTree, "run": engine.InRun} {
+	for name, padding := range map[string]int{"tree": runPadding / 2, "run": runPadding} {
 		first := syncRole{name: name, config: idem.BoltConfig{Visitor: true}}
-		first.wrap = func(s *idem.BoltStore) idem.Store { return batchingStore{s, placement} }
+		first.wrap = func(s *idem.BoltStore) idem.Store { return batchingStore{s, padding} }
 		for _, next := range torture.Size([]syncRole{first, syncService, syncReader}, []syncRole{first}) {
 			t.Run(name+", then "+next.name, func(t *testing.T) {
 				for n := 1; n <= 9; n++ {
@@ -254,7 +276,7 @@ func TestBatchConvertsAnEarlierFormat(t *testing.T) {
 			}
 			runs := len(hook.Runs(s))
 			var err error
-			want[0], err = batchingStore{s, engine.InRun}.Swap(ctx, want[0].Version, want[0])
+			want[0], err = batchingStore{s, runPadding}.Swap(ctx, want[0].Version, want[0])
 			require.NoError(t, err)
 			require.Len(t, hook.Runs(s), runs+1)
 			require.NoError(t, s.Close())

@@ -43,11 +43,18 @@ func (b *Batch) Append(log *wal.Log) error {
 	return nil
 }
 
-// CommitAsSegment passes the batch to write as a segment that no log holds. The batch must change only items.
-func (b *Batch) CommitAsSegment(write func(*view.Segment) error) (err error) {
-	segment := view.NewSegment()
-	b.addTo(segment, b.entries())
-	b.w.Observe(b.keys(), nil, func() { err = write(segment) })
+// RunWriter adds sorted items to the runs in one transaction, with their census and the state after
+// them. It returns how many pages of the tree it has rewritten.
+type RunWriter func([]memtable.Item, format.Census, format.State) (pages int64, err error)
+
+// CommitAsRun is Commit through write. The batch must change only items.
+func (b *Batch) CommitAsRun(write RunWriter) (err error) {
+	items := make([]memtable.Item, len(b.order))
+	for i, st := range b.order {
+		items[i] = memtable.Item{Key: st.key, Entry: memtable.Entry{Version: st.Version, Value: st.Value, NewKey: st.newKey}}
+	}
+	slices.SortFunc(items, func(a, b memtable.Item) int { return bytes.Compare(a.Key, b.Key) })
+	b.w.Observe(b.keys(), nil, func() { b.Pages, err = write(items, b.census, b.State) })
 	return err
 }
 

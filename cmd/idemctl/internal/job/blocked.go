@@ -50,6 +50,7 @@ func (b *Blockers) Mark(store *app.Handle) {
 	ctx, cancel := context.WithTimeout(context.Background(), longestMarking)
 	defer cancel()
 	marks := app.Bulk[idem.Key, idem.Record]{
+		Key: func(key *idem.Key) idem.Key { return *key },
 		Apply: func(s idem.Store, key *idem.Key) (idem.Record, error) {
 			return leaveToOperator(ctx, s, *key, b.owners[*key])
 		},
