@@ -47,6 +47,7 @@ func (c *extendCommand) preview(ctx context.Context, pr app.Printer) (*extendPla
 		return nil, err
 	}
 	r.SelectSparing(&c.filter)
+	r.Unsized = true // the plan has no sizes
 	until := r.Now().Add(c.retention).Truncate(time.Microsecond)
 	plan := &extendPlan{
 		name: records.StoreName(&r.Info), now: r.Now(), until: until, date: r.Offset().Format(until), only: r.Only, rows: map[idem.Key]bool{},
