@@ -29,7 +29,7 @@ func newExtendCommand(a *app.App) *cobra.Command {
 --retention from now. It never shortens a retention, and changes nothing else.
 A later idemctl run cannot shorten a record below that time either.
 Chunks, unique entries and the command of a batch are extended with the records
-that need them. extend shows a summary and prompts first. Use --yes in scripts.
+that need them. extend shows a summary and prompts first.
 
 Running attempts are skipped, because their retention begins when they end.
 A record in a grace period is extended. An expired one is not revived.
@@ -46,9 +46,7 @@ intents count as running attempts, and are skipped.
 The markers of idemsql are in the application's database and keep their expiry.
 After it, only calls that use this store are still replayed.
 
-Exit code 3 means that none of the given keys exists, and 5 that some of them
-are missing or running, or that a record changed and was skipped. extend can be
-stopped and rerun at any time.`,
+extend can be stopped and rerun at any time.`,
 		SuggestFor: []string{"keep", "retain", "prolong"},
 		Example: `  idemctl extend charge/order-1042 --retention 90d
   idemctl extend --scope import --retention 90d --yes

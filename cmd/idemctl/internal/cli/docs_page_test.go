@@ -17,6 +17,7 @@ type reference struct {
 	strings.Builder
 	root    *cobra.Command
 	filters []manpage.Flag // described by their topic, and only named in each command
+	ofRun   []manpage.Flag // described under run, and only named under each
 }
 
 // commandsPage returns the text of docs/cli.md.
@@ -24,6 +25,8 @@ func commandsPage() string {
 	r := &reference{root: newRootCommand(&app.App{})}
 	export, _, _ := r.root.Find([]string{"export"}) // it has every filter
 	r.filters = slices.DeleteFunc(manpage.Flags(export.LocalFlags()), func(f manpage.Flag) bool { return !strings.HasPrefix(f.Meaning, "only ") })
+	run, _, _ := r.root.Find([]string{"run"})
+	r.ofRun = manpage.Flags(run.LocalFlags())
 
 	r.block("# Commands")
 	r.block("This is the help of `idemctl`, which `idemctl help` and the man pages also show. See also [JSON output](json.md)\n" +
@@ -98,19 +101,27 @@ func (r *reference) command(level string, cmd *cobra.Command) {
 		r.block("See the [exit codes](exit-codes.md#" + anchor(cmd.CommandPath()) + ").")
 	}
 	r.block(fenced("sh", cmd.Example))
+	r.flags(cmd)
+}
 
+// flags describes a command's flags, and only names those that another section describes.
+func (r *reference) flags(cmd *cobra.Command) {
+	shared, link := r.filters, "[Filters](#filters)"
+	if cmd.Name() == "each" {
+		shared, link = r.ofRun, "As in [`run`](#idemctl-run)"
+	}
 	var own []manpage.Flag
-	var filters []string
+	var names []string
 	for _, flag := range manpage.Flags(cmd.LocalFlags()) {
-		if slices.Contains(r.filters, flag) {
-			filters = append(filters, "`"+strings.Fields(flag.Syntax)[0]+"`")
+		if slices.Contains(shared, flag) {
+			names = append(names, "`"+strings.Fields(flag.Syntax)[0]+"`")
 		} else {
 			own = append(own, flag)
 		}
 	}
 	r.flagTable(own)
-	if len(filters) > 0 {
-		r.block("[Filters](#filters): " + strings.Join(filters, ", ") + ".")
+	if len(names) > 0 {
+		r.block(link + ": " + strings.Join(names, ", ") + ".")
 	}
 }
 

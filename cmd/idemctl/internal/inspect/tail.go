@@ -37,9 +37,7 @@ func newTailCommand(a *app.App) *cobra.Command {
 PREFIX, until Ctrl-C or until the service stops. It never blocks the service: if
 it falls behind, it reports an error and exits with 5. The service queues up to
 16,384 events after applying the filters, so a narrower filter helps. Calls of
-idemctl run on the same store are included.
-
-Exit code 6 means that no service is listening on the admin socket.`,
+idemctl run on the same store are included.`,
 		Example: `  idemctl tail
   idemctl tail charge/ --event failed,interrupted,mismatch
   bash -o pipefail -c 'idemctl tail -o jsonl | jq -r "select(.ran_ms > 1000).key"'`,

@@ -32,9 +32,7 @@ func newTopCommand(a *app.App) *cobra.Command {
 		Long: `Shows call outcomes, the replay rate and running attempts, oldest first, every 2
 seconds until Ctrl-C. In a pipe or with --once, it samples for 2 seconds and
 prints once. The overhead is small and independent of the store's size. Live
-rates cover the last 10 seconds.
-
-Exit code 6 means that no service is listening on the admin socket.`,
+rates cover the last 10 seconds.`,
 		Example: "  idemctl top\n  idemctl top --once -o json",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return top(cmd.Context(), a, once) },

@@ -18,8 +18,7 @@ func newFSMCommand(a *app.App) *cobra.Command {
 		Use:   "fsm",
 		Short: "Inspect state machines",
 		Long: `Inspects objects managed by package fsm. The store holds their states and
-histories, but not the machine's definition. For a diagram, call Machine.Mermaid
-or Machine.SVG in your program.`,
+histories, but not the machine's definition.`,
 		Example: `  idemctl fsm show orders/o-1042
   idemctl ls orders/ --kind fsm -o wide`,
 	}, newFSMShowCommand(a))
@@ -32,10 +31,7 @@ func newFSMShowCommand(a *app.App) *cobra.Command {
 		Long: `Shows an object's state and transitions, oldest first. Payloads are shown by
 size only; idemctl get --value prints the whole value.
 
-For a diagram, call Machine.Mermaid or Machine.SVG in your program.
-
-Exit code 3 means that there is no record. 1 means that it is corrupt or of
-another kind.`,
+For a diagram, call Machine.Mermaid or Machine.SVG in your program.`,
 		Example: `  idemctl fsm show orders/o-1042
   idemctl fsm show orders/o-1042 -o json`,
 		Args: cobra.ExactArgs(1),

@@ -27,7 +27,7 @@ func newOutboxDropCommand(a *app.App) *cobra.Command {
 		Use:   "drop ID…",
 		Short: "Remove parked or waiting events permanently",
 		Long: `Removes parked events without publishing them. Shows a summary and prompts
-first; use --yes in scripts.
+first.
 
 With --waiting, it removes the oldest waiting event with each id instead, and the
 later events of its aggregate are published without it. A relay may be running,

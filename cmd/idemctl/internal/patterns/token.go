@@ -63,7 +63,7 @@ func newTokenConsumeCommand(a *app.App) *cobra.Command {
 		Long: `Consumes a token. Exactly one caller gets exit code 0.
 
 Exit code 1 means that the token was used before, has expired or was issued to
-another subject, 3 that it is unknown in this scope. The message explains why.`,
+another subject, 3 that it is unknown in this scope.`,
 		Example: `  idemctl token consume - --scope signup < token.txt && ./sign-up.sh
   idemctl token consume "$TOKEN" --scope invite --subject ada@example.com`,
 		Args:              cobra.MinimumNArgs(1),
@@ -82,9 +82,7 @@ func newTokenInspectCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "inspect {TOKEN | -} --scope SCOPE",
 		Short: "Describe a token without consuming it",
-		Long: `Shows whether a token is open, used or expired, and whether it has a subject.
-
-Exit code 3 means that it is unknown in this scope.`,
+		Long:  "Shows whether a token is open, used or expired, and whether it has a subject.",
 		Example: `  idemctl token inspect - --scope signup < token.txt
   idemctl token inspect "$TOKEN" --scope signup -o json`,
 		Args:              cobra.MinimumNArgs(1),

@@ -32,7 +32,7 @@ without it. Restore it if you can: use this command only if it is lost for good.
 Any key written since the store was last closed cleanly may be forgotten, and
 then runs again if retried. Others revert to an earlier state, so a completed
 key may become interrupted. The affected keys cannot be identified, so the
-command prompts first. Use --yes in scripts.
+command prompts first.
 
 A store whose journal is not missing is left unchanged.`,
 		Example: "  idemctl reset-journal\n  idemctl reset-journal --db /var/lib/app/idem.db --yes",

@@ -25,10 +25,7 @@ func newVerifyCommand(a *app.App) *cobra.Command {
 		GroupID: app.GroupMaintain,
 		Short:   "Check a snapshot or an export",
 		Long: `Checks that a snapshot or export is complete and intact, without changing it.
-FILE is - for standard input.
-
-Exit code 0 means that it is intact, 4 that it has problems, 1 that it could not
-be read.`,
+FILE is - for standard input.`,
 		Example: "  idemctl verify /backup/idem.db\n  idemctl verify /backup/idem.jsonl -o json",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {

@@ -71,6 +71,5 @@ key's id hashed. gRPC calls are forwarded unprotected unless a route matches.
 
 The proxy locks the store; other idemctl commands use its admin socket. On
 SIGINT, SIGTERM or SIGHUP it stops accepting requests, waits up to --drain for
-running ones, and then ends event streams. It exits with 0 if all completed and
-1 if some were aborted. A second SIGINT or SIGTERM stops it immediately. There
-is no reload. --check lists all errors and exits with 0 or 2.`
+running ones, and then ends event streams. A second SIGINT or SIGTERM stops it
+immediately. There is no reload. --check lists all errors and exits with 0 or 2.`
