@@ -27,6 +27,7 @@ type Tx struct {
 // NewTx opens the tree for writing. keys learns of every key that is put there.
 func NewTx(raw *bolt.Tx, s *State, meta Meta, runs run.Set, keys *TreeKeys, now time.Time) *Tx {
 	root := checked.Root(raw)
+	root.Remember()
 	t := Tree{Items: checked.Open(raw, BucketTree), Expiry: checked.Open(raw, BucketExpiry), Counts: openNotes(raw), state: s, Keys: keys, now: now}
 	t.Items.Trust, t.Items.Committed.Owns = ReadTree(root, runs).keyIntact, runs.OnlyTreeReaches
 	t.Items.Load = new(checked.Load)

@@ -88,6 +88,7 @@ func (m *Merger) hasObsolete(ctx context.Context, runs run.Set) (found bool, err
 	}
 	for from, more := []byte(nil), true; more && err == nil; {
 		err = m.w.File.Read(func(root pagewalk.Bucket) error {
+			root.Remember()
 			sources := make([]run.Source, len(runs))
 			for i, r := range runs {
 				sources[i] = r.Cursor(root, from)

@@ -64,6 +64,7 @@ func (m *Merger) Due(limit int) (fromTree, fromLog [][]byte, err error) {
 		entries := m.dueInLog(l, interval)
 		logged := len(entries)
 		err := m.w.File.Read(func(root pagewalk.Bucket) error {
+			root.Remember()
 			entries = entries[:logged]
 			items := format.ReadTree(root, m.w.Current().Runs)
 			for after := (*format.Due)(nil); ; {

@@ -16,7 +16,8 @@ type Item struct {
 type Bucket struct {
 	pages  *Pages
 	root   uint64
-	inline []byte // the only leaf, if it is stored within page root
+	inline []byte   // the only leaf, if it is stored within page root
+	last   *reached // nil unless the pages remember it
 
 	// Sequence is the bucket's sequence number.
 	Sequence uint64
@@ -89,8 +90,10 @@ func (b Bucket) descend(pick func(node) int) (n node, depth int, err error) {
 }
 
 // route returns the element of a branch that leads to a key.
-func (n *node) route(key []byte) int {
-	i, found := n.search(key)
+func (n *node) route(key []byte) int { return routeOf(n.search(key)) }
+
+// routeOf is route, given the result of the search.
+func routeOf(i int, found bool) int {
 	if found {
 		return i
 	}
@@ -116,20 +119,39 @@ func (b Bucket) depth(edge func(node) int) int {
 // corrupt key, so trust must accept both; it receives the zero Item for an end of the bucket. trust is nil for items without a
 // checksum, where only the order of the keys is evidence.
 func (b Bucket) Get(key []byte, trust func(neighbour Item) bool) (Item, error) {
-	n, _, err := b.descend(func(n node) int { return n.route(key) })
+	n, err := b.reach(key, new(reached))
 	if err != nil || !b.Exists() {
 		return Item{}, err
 	}
-	if err := b.verifyOwner(&n); err != nil {
-		return Item{}, err
+	if !n.owned {
+		if err := b.verifyOwner(&n.node); err != nil {
+			return Item{}, err
+		}
+		n.owned = b.Owns != nil
 	}
 	i, found := n.search(key)
 	if found && n.verifyElement(i) == nil && (trust != nil || n.inOrder(i)) {
 		return n.item(i), nil
 	}
-	if err := n.verify(nil, b.pages.meta.PageSize); err != nil {
-		return Item{}, err
+	if !n.sound {
+		if err := n.verify(nil, b.pages.meta.PageSize); err != nil {
+			return Item{}, err
+		}
+		n.sound = true
 	}
+	if n.provedGap == i+1 {
+		return Item{}, nil
+	}
+	leaf := n.node // trust may look up other keys of the bucket
+	err = b.proveAbsent(&leaf, i, key, trust)
+	if err == nil && trust != nil && n.covers(key) {
+		n.provedGap = i + 1
+	}
+	return Item{}, err
+}
+
+// proveAbsent checks the neighbours of a key that would be element i of a verified leaf.
+func (b Bucket) proveAbsent(n *node, i int, key []byte, trust func(Item) bool) (err error) {
 	var before, after Item
 	if i > 0 {
 		before = n.item(i - 1)
@@ -138,19 +160,19 @@ func (b Bucket) Get(key []byte, trust func(neighbour Item) bool) (Item, error) {
 		after = n.item(i)
 	} else if n.id != b.root {
 		if after, err = b.Cursor(key).Next(); err != nil {
-			return Item{}, err
+			return err
 		}
 	}
 	if trust != nil && (!trust(before) || !trust(after)) {
-		return Item{}, problemf(n.id, "an item next to %q is corrupt or missing", key)
+		return problemf(n.id, "an item next to %q is corrupt or missing", key)
 	}
-	return Item{}, nil
+	return nil
 }
 
 // Find returns the value of a key, or nil if it is absent or unreadable. Unlike Get it proves no miss, so it is only for statistics
 // that have a checksum.
 func (b Bucket) Find(key []byte) []byte {
-	n, _, err := b.descend(func(n node) int { return n.route(key) })
+	n, err := b.reach(key, new(reached))
 	if i, found := n.search(key); err == nil && found && n.verifyElement(i) == nil {
 		return n.item(i).Value
 	}

@@ -185,6 +185,7 @@ func (r *Reader) Reconcile(left *Journal, strict bool) error {
 		return nil
 	}
 	return r.file.Read(func(root pagewalk.Bucket) error {
+		root.Remember()
 		stored, tree, now := r.Stored(), format.ReadTree(root, l.Runs), r.Clock.Now()
 		for _, it := range items {
 			old, err := tree.Get(it.Key)

@@ -25,6 +25,7 @@ func (r *Reader) Scan(prefix, after []byte, fn func(key, value, counts []byte) b
 		l := r.Current()
 		memory, end := l.page(prefix, after)
 		err := r.Read(l, func(root pagewalk.Bucket) error {
+			root.Remember()
 			merge := l.Merge
 			if corrupt {
 				merge = l.mergeCorrupt
