@@ -131,30 +131,42 @@ func decodeRecord(key, enc []byte, withValue bool) (Record, error) {
 }
 
 // decodeHead is decodeRecord for a stored form that lacks the last cut bytes of its value.
-func decodeHead(key, enc []byte, cut int, withValue bool) (Record, error) {
-	if err := knownHead(key, enc, cut); err != nil {
+func decodeHead(key, enc []byte, cut int, withValue bool) (r Record, err error) {
+	if err := r.decode(key, enc, cut, withValue); err != nil {
 		return Record{}, err
 	}
-	k, err := ParseKey(string(key))
-	if err != nil {
-		return Record{}, damaged(key, "its key is not valid")
-	}
-	r := Record{
-		Key: k, State: State(enc[1]), Version: item.Version(enc),
-		ExpiresAt:  clock.FromMicros(item.Expires(enc)),
-		LeaseUntil: clock.FromMicros(int64(binary.BigEndian.Uint64(enc[24:]))),
-		Size:       len(enc) + cut,
-		Resume:     enc[2]&flagResume != 0, OnInterrupted: RecoveryKind(enc[3]),
-	}
+	return r, nil
+}
+
+// decodeFront sets the fields that precede the texts, from a stored form that has a whole header.
+// It returns a decoder of the rest.
+func (r *Record) decodeFront(enc []byte) decoder {
+	r.State, r.Version = State(enc[1]), item.Version(enc)
+	r.Resume, r.OnInterrupted = enc[2]&flagResume != 0, RecoveryKind(enc[3])
+	r.ExpiresAt = clock.FromMicros(item.Expires(enc))
+	r.LeaseUntil = clock.FromMicros(int64(binary.BigEndian.Uint64(enc[24:])))
 	d := decoder{rest: enc[recordHeaderSize:]}
-	for _, t := range []*time.Time{&r.CreatedAt, &r.StartedAt, &r.UpdatedAt} {
-		*t = clock.FromMicros(d.varint())
-	}
+	r.CreatedAt = clock.FromMicros(d.varint())
+	r.StartedAt = clock.FromMicros(d.varint())
+	r.UpdatedAt = clock.FromMicros(d.varint())
 	r.Attempt = int(d.uvarint())
 	r.ValueOmitted = int64(d.uvarint())
+	return d
+}
+
+// decode is decodeHead in place, which spares a scan the copies. After an error, r is incomplete.
+func (r *Record) decode(key, enc []byte, cut int, withValue bool) (err error) {
+	if err := knownHead(key, enc, cut); err != nil {
+		return err
+	}
+	*r = Record{Size: len(enc) + cut}
+	if r.Key, err = ParseKey(string(key)); err != nil {
+		return damaged(key, "its key is not valid")
+	}
+	d := r.decodeFront(enc)
 	d.texts(&r.Kind, &r.Owner, &r.TraceID, &r.Error, &r.Note)
 	if err := d.fingerprint(key, &r.Fingerprint); err != nil {
-		return Record{}, err
+		return err
 	}
 	if enc[2]&flagSteps != 0 {
 		r.Steps = d.steps()
@@ -170,12 +182,12 @@ func decodeHead(key, enc []byte, cut int, withValue bool) (Record, error) {
 		r.Value = append([]byte{}, value...)
 	}
 	if d.failed || len(d.rest) != 0 {
-		return Record{}, damaged(key, "its fields are inconsistent")
+		return damaged(key, "its fields are inconsistent")
 	}
 	if err := r.validateFields(); err != nil {
-		return Record{}, damaged(key, err.Error())
+		return damaged(key, err.Error())
 	}
-	return r, nil
+	return nil
 }
 
 // knownFormat returns why this build cannot read a stored record, or nil.
@@ -306,6 +318,13 @@ func (d *decoder) texts(fields ...*string) {
 	}
 }
 
+// retext takes a text, and allocates only if the field has another.
+func (d *decoder) retext(field *string) {
+	if text := d.bytes(d.uvarint()); string(text) != *field {
+		*field = string(text)
+	}
+}
+
 func appendText[T ~string | []byte](b []byte, s T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
@@ -316,10 +335,8 @@ func leaseKeeps(c *clock.Clock, value []byte) bool {
 	if len(value) < recordHeaderSize || State(value[1]) != Processing {
 		return false
 	}
-	d := decoder{rest: value[recordHeaderSize:]}
-	d.varint() // CreatedAt
-	d.varint() // StartedAt
-	rec := Record{UpdatedAt: clock.FromMicros(d.varint()), LeaseUntil: clock.FromMicros(int64(binary.BigEndian.Uint64(value[24:])))}
+	var rec Record
+	rec.decodeFront(value)
 	return leaseRunsBy(c, &rec)
 }
 

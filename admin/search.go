@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -47,7 +48,11 @@ type Part struct {
 func Search(ctx context.Context, s idem.Store, judge Judge, q idem.Query, f Filter, limit int) (Part, error) {
 	p, size, began := Part{Seen: make(map[string]int), Kinds: make(map[string]int)}, 0, time.Time{}
 	m := f.matcher()
-	for rec, err := range s.Scan(ctx, m.Narrow(q)) {
+	omitted := func(kind, state string, count int) {
+		p.Kinds[kind] += count
+		p.Seen[state] += count
+	}
+	for rec, err := range m.Scan(ctx, s, q, omitted) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return p, err
 		}
@@ -81,6 +86,9 @@ func (p *Part) add(ctx context.Context, s idem.Store, q idem.Query, m *selector.
 	if q.OmitValues {
 		found.Value = nil
 	}
+	if n := len(p.Found); n == cap(p.Found) { // append would copy a full page five times over
+		p.Found = slices.Grow(p.Found, 3*n)
+	}
 	p.Found = append(p.Found, *found)
 	return true, nil
 }
@@ -104,7 +112,7 @@ func (c *Client) Search(ctx context.Context, q idem.Query, f Filter, limit int) 
 	// Form omits what it cannot express, and a service ignores the conditions that it does not know,
 	// so the client applies them all.
 	sent := part.Found
-	part.Found = nil
+	part.Found = sent[:0]
 	for i := 0; i < len(sent) && err == nil; i++ {
 		_, err = part.add(ctx, c, q, m, &sent[i])
 	}

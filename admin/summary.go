@@ -43,7 +43,7 @@ const scanStep = 32
 // scan adds records to sum until they end or more returns false.
 func (j Judge) scan(ctx context.Context, sum *summary.Summary, more func() bool) error {
 	read := 0
-	for rec, err := range j.store.Scan(ctx, sum.Query()) {
+	for rec, err := range sum.Only.Scan(ctx, j.store, sum.Query(), func(string, string, int) {}) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return err
 		}

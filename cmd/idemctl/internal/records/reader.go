@@ -192,7 +192,7 @@ func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size
 	source := cmp.Or[idem.Store](r.Snapshot, s)
 	counter := r.counter(q)
 	only := counter.widen(r.Only)
-	for rec, err := range source.Scan(ctx, only.Narrow(q)) {
+	for rec, err := range only.Scan(ctx, source, q, func(kind, _ string, _ int) { r.kinds[kind] = true }) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return page, "", err
 		}

@@ -1,0 +1,70 @@
+package idem
+
+import (
+	"context"
+	"iter"
+
+	"github.com/idembolt/idem/internal/private/rules"
+)
+
+func init() {
+	rules.RegisterSift(func(ctx context.Context, s Store, q Query, by *rules.Sieve[Record]) iter.Seq2[Record, error] {
+		switch file := s.(type) {
+		case *BoltStore:
+			return file.scan(ctx, q, &sieve{Sieve: by})
+		case *TransientStore:
+			return file.scan(ctx, q, &sieve{Sieve: by})
+		}
+		return s.Scan(ctx, q)
+	})
+}
+
+// sieve applies a rules.Sieve to the stored records of one scan.
+type sieve struct {
+	*rules.Sieve[Record]
+	head Record // of the last one
+}
+
+// rejects reports whether the scan may omit a stored record that has not expired.
+func (s *sieve) rejects(key, value []byte) bool {
+	if knownFormat(key, value) != nil {
+		return false
+	}
+	d := s.head.decodeFront(value)
+	d.retext(&s.head.Kind)
+	d.bytes(d.uvarint()) // Owner
+	d.bytes(d.uvarint()) // TraceID
+	d.retext(&s.head.Error)
+	if s.NeedsKey {
+		s.head.Key = storedKey(key)
+	}
+	return !d.failed && (s.head.State == Completed || s.head.State == Failed) && s.Rejects(&s.head)
+}
+
+// omission is a series of records that a page omits.
+type omission struct {
+	before int // the index of the record that follows them
+	kind   string
+	state  State
+	count  int
+}
+
+// omit counts the record that the page's sieve has just rejected.
+func (p *scannedPage) omit() {
+	head := &p.sieve.head
+	if n := len(p.omitted); n > 0 {
+		if last := &p.omitted[n-1]; last.before == len(p.records) && last.state == head.State && last.kind == head.Kind {
+			last.count++
+			return
+		}
+	}
+	p.omitted = append(p.omitted, omission{len(p.records), head.Kind, head.State, 1})
+}
+
+// report tells the sieve of the omissions before a record, and returns the later ones.
+func (s *sieve) report(omitted []omission, before int) []omission {
+	for ; len(omitted) > 0 && omitted[0].before == before; omitted = omitted[1:] {
+		s.Omitted(omitted[0].kind, omitted[0].state.String(), omitted[0].count)
+	}
+	return omitted
+}
