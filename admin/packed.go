@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -45,7 +46,15 @@ type packedRest struct {
 	DistinctMismatches int       `json:"distinct_mismatches,omitempty"`
 }
 
+// packedBytes is about what a record takes in a packedPage, without its results.
+const packedBytes = 256
+
 func newPackedPage(part Part) (p packedPage, err error) {
+	size := 0
+	for i := range part.Found {
+		size += packedBytes + held(&part.Found[i].Record)
+	}
+	p = make(packedPage, 0, size)
 	if err := p.addJSON(packedHead{len(part.Found), part.Next, part.Seen, part.Kinds}); err != nil {
 		return nil, err
 	}
@@ -70,7 +79,9 @@ func newPackedPage(part Part) (p packedPage, err error) {
 		}
 		p.add([]byte(f.Key.String()))
 		p.add(stored)
-		if err := p.addJSON(rest); err != nil {
+		if rest == (packedRest{}) {
+			p.add(nil)
+		} else if err := p.addJSON(rest); err != nil {
 			return nil, err
 		}
 		p = binary.AppendUvarint(p, uint64(f.Size))
@@ -80,12 +91,7 @@ func newPackedPage(part Part) (p packedPage, err error) {
 
 func (p *packedPage) add(b []byte) { *p = append(binary.AppendUvarint(*p, uint64(len(b))), b...) }
 
-// addJSON adds nothing for an empty rest.
 func (p *packedPage) addJSON(v any) error {
-	if v == (any)(packedRest{}) {
-		p.add(nil)
-		return nil
-	}
 	text, err := json.Marshal(v)
 	p.add(text)
 	return err
@@ -94,7 +100,8 @@ func (p *packedPage) addJSON(v any) error {
 // packedReader reads a packedPage.
 type packedReader struct {
 	*bufio.Reader
-	err error // the first one: what is read after it is empty
+	err  error      // the first one: what is read after it is empty
+	rest packedRest // reused, because decoding moves it to the heap
 }
 
 func (r *packedReader) number() uint64 {
@@ -126,6 +133,7 @@ func (r *packedReader) page() (Part, error) {
 	var head packedHead
 	r.json(&head)
 	part := Part{Seen: head.Seen, Kinds: head.Kinds, Next: head.Next}
+	part.Found = slices.Grow(part.Found, max(0, min(head.Records, pageRecords)))
 	for range head.Records {
 		f, err := r.found()
 		if err != nil {
@@ -137,9 +145,9 @@ func (r *packedReader) page() (Part, error) {
 }
 
 func (r *packedReader) found() (f Found, err error) {
-	var rest packedRest
-	key, stored := r.text(), r.text()
-	r.json(&rest)
+	key, stored, rest := r.text(), r.text(), &r.rest
+	*rest = packedRest{}
+	r.json(rest)
 	size := r.number()
 	if r.err != nil {
 		return f, r.err

@@ -56,14 +56,15 @@ func NewRecord(f *Found) Record {
 	if f.Damage != nil {
 		return r
 	}
-	r.StoredState = optional(f.Record.State.String())
-	r.Version, r.Kind, r.Attempt = f.Version, optional(f.Kind), f.Attempt
-	r.Owner, r.OwnerAlive, r.TraceID = optional(f.Owner), f.OwnerAlive, optional(f.TraceID)
-	r.OnInterrupted = optional(f.OnInterrupted.String())
-	r.CreatedAt, r.StartedAt, r.UpdatedAt = Time(f.CreatedAt), Time(f.StartedAt), Time(f.UpdatedAt)
-	r.LeaseUntil, r.ExpiresAt = Time(f.LeaseUntil), Time(f.ExpiresAt)
+	var texts recordTexts
+	r.StoredState = texts.optional(f.Record.State.String())
+	r.Version, r.Kind, r.Attempt = f.Version, texts.optional(f.Kind), f.Attempt
+	r.Owner, r.OwnerAlive, r.TraceID = texts.optional(f.Owner), f.OwnerAlive, texts.optional(f.TraceID)
+	r.OnInterrupted = texts.optional(f.OnInterrupted.String())
+	r.CreatedAt, r.StartedAt, r.UpdatedAt = texts.time(f.CreatedAt), texts.time(f.StartedAt), texts.time(f.UpdatedAt)
+	r.LeaseUntil, r.ExpiresAt = texts.time(f.LeaseUntil), texts.time(f.ExpiresAt)
 	if !f.Fingerprint.IsZero() {
-		r.Fingerprint, r.FingerprintParts = optional(f.Fingerprint.String()), f.Fingerprint.Names()
+		r.Fingerprint, r.FingerprintParts = texts.optional(f.Fingerprint.String()), f.Fingerprint.Names()
 	}
 	for _, s := range f.Steps {
 		r.Steps = append(r.Steps, s.Name)
@@ -71,24 +72,45 @@ func NewRecord(f *Found) Record {
 	r.Resume = f.Resume
 	if f.Value != nil {
 		size, sum := len(f.Value), sha256.Sum256(f.Value)
-		r.ValueSize, r.ValueSHA256 = &size, optional(hex.EncodeToString(sum[:]))
+		r.ValueSize, r.ValueSHA256 = &size, texts.optional(hex.EncodeToString(sum[:]))
 	}
-	r.ValueOmitted, r.Error, r.Note = f.ValueOmitted, optional(f.Error), optional(f.Note)
+	r.ValueOmitted, r.Error, r.Note = f.ValueOmitted, texts.optional(f.Error), texts.optional(f.Note)
 	if f.Record.State == idem.Failed { // an unfinished record keeps its retention there
 		r.ErrorNames = append(r.ErrorNames, f.ErrorNames...)
 	}
 	r.Failures = newFailureHistory(f.Failures)
-	r.Replays, r.LastReplayAt = f.Replays, Time(f.LastReplayAt)
+	r.Replays, r.LastReplayAt = f.Replays, texts.time(f.LastReplayAt)
 	r.Mismatches, r.DistinctMismatches, r.SizeBytes = f.Mismatches, f.DistinctMismatches, f.Size
 	return r
 }
 
-// Time is RFC 3339 in UTC with the precision of a record, or null.
-func Time(t time.Time) *string {
-	if t.IsZero() {
+// recordTexts holds the optional members of one Record, so that they share an allocation.
+type recordTexts struct {
+	held []string
+}
+
+func (r *recordTexts) optional(s string) *string {
+	const usual = 12
+	if s == "" {
 		return nil
 	}
-	return optional(t.UTC().Truncate(time.Microsecond).Format(time.RFC3339Nano))
+	if len(r.held) == cap(r.held) { // earlier members stay where they are
+		r.held = make([]string, 0, usual)
+	}
+	r.held = append(r.held, s)
+	return &r.held[len(r.held)-1]
+}
+
+func (r *recordTexts) time(t time.Time) *string { return r.optional(timeText(t)) }
+
+// Time is RFC 3339 in UTC with the precision of a record, or null.
+func Time(t time.Time) *string { return optional(timeText(t)) }
+
+func timeText(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Truncate(time.Microsecond).Format(time.RFC3339Nano)
 }
 
 func optional(s string) *string {

@@ -92,6 +92,7 @@ type Writer struct {
 	lost []format.LostRange
 	sum  hash.Hash
 	end  End
+	line line // reused, because encoding moves it to the heap
 }
 
 // NewWriter begins an export with its header.
@@ -123,7 +124,8 @@ func (w *Writer) Write(f *admin.Found) error {
 		return err
 	}
 	w.end.Records++
-	return render.WriteJSON(w.to, render.Terminal{}, line{admin.NewRecord(f), stored})
+	w.line = line{admin.NewRecord(f), stored}
+	return render.WriteJSON(w.to, render.Terminal{}, &w.line)
 }
 
 // isLost reports whether an unreadable key of a scan is in a lost range, or marks the start of one.
