@@ -57,6 +57,24 @@ func TestBatchesInKeyOrderMakeOneRun(t *testing.T) {
 	v.requireItems(items + perBatch)
 }
 
+func TestRemovalsThatContinueARunNeedNoMerge(t *testing.T) {
+	t.Parallel()
+	const perBatch = maxBatchOps + 1 // too many for the tree
+	v := newBulkVisitor(t)
+	ops := creations(0, 3*perBatch, 50)
+	v.commitAll(asRun, ops)
+	for i, tt := range []struct {
+		size  int
+		needs bool
+	}{{0, true}, {0, false}, {50, true}} {
+		b, _ := v.stage(asRun, v.successors(ops[i*perBatch:][:perBatch], tt.size))
+		require.NoError(t, b.Commit())
+		require.Len(t, v.w.Current().Runs, 2)
+		require.Equal(t, tt.needs, b.NeedsMerge(), i)
+	}
+	v.requireItems(perBatch)
+}
+
 // The newest run is then the output of the merge, and the batch replaces items of its inputs.
 func TestBatchContinuesARunThatIsBeingMerged(t *testing.T) {
 	t.Parallel()

@@ -226,7 +226,7 @@ func TestWhichBatchesBecomeRuns(t *testing.T) {
 			b, _ := v.stage(asRun, tt.ops)
 			require.NoError(t, b.Commit())
 			require.Len(t, v.w.Current().Runs, tt.runs)
-			require.Equal(t, tt.runs > 0, b.MadeRun())
+			require.Equal(t, tt.runs > 0, b.NeedsMerge())
 			v.requireItems(3 + tt.added)
 		})
 	}
@@ -288,6 +288,6 @@ func TestBatchSupersedesALeftoverJournal(t *testing.T) {
 			require.Equal(t, item.Version(ops[0].Value), opening.version(key))
 			opening.requireItems(3 + 2*i)
 		}
-		require.Equal(t, !leftover, b.MadeRun())
+		require.Equal(t, !leftover, b.NeedsMerge())
 	}
 }

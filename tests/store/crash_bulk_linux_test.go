@@ -91,7 +91,7 @@ func (w *bulkWork) commit(t *testing.T, shape batchShape, added int) {
 	}
 	issued := w.log.now()
 	require.NoError(t, batch.Commit())
-	require.Equal(t, shape != small, batch.MadeRun())
+	require.Equal(t, shape != small, batch.NeedsMerge())
 	require.Equal(t, shape == large, len(hook.Runs(w.store)) > runs)
 	for id, rec := range changed {
 		key := faultKey(id).String()

@@ -23,6 +23,9 @@ func (m *Merger) WriteRun(items []memtable.Item, census format.Census, state for
 // beginRun starts a new run, unless unlogged items all follow the last key of the newest one. The
 // batches of a change in key order thus make one run, and leave nothing to merge.
 func (s *flushStep) beginRun() (err error) {
+	if s.unlogged {
+		s.m.w.File.Release(s.tx.Root) // what the batch has read would add to the memory of its commit
+	}
 	if runs := s.levels.Runs; s.unlogged && len(runs) > 0 && endsBefore(runs[0], s.left[0].Key) {
 		*s.run = *runs[0]
 		return nil
