@@ -143,3 +143,23 @@ func TestRecipeRedoesOnlyDeletedOutputs(t *testing.T) {
 	j.succeed("rm copies/*deleted && sh job.sh && sh job.sh")
 	require.Equal(t, "copies/deleted\ncopies/hashed\tdeleted\n", j.machine.file(t, "log"))
 }
+
+// An item that never completed has no output either, but nothing of it was deleted.
+func TestRecipeRedoesOnlyCompletedItems(t *testing.T) {
+	needs.Page(t)
+	t.Parallel()
+	j := newCronJob(t, fromGuide(t, "recipes.md", "cat >redo.sh <<'END'\n", "END\n"))
+	j.machine.write(t, "copy.sh", printedScript(t, "copy.sh"))
+	j.machine.write(t, "usr/local/bin/cp", "#!/bin/sh\n"+`echo "$2" >>log
+		case $2 in *permanent|*retryable) exit 1;; *interrupted) exit 137;; esac
+		touch "$2"`)
+	j.succeed("mkdir copies && echo deleted | sh copy.sh")
+	j.succeed("! echo permanent | sh copy.sh --on-failure replay")
+	j.succeed("! echo retryable | sh copy.sh")
+	j.succeed("! echo interrupted | sh copy.sh")
+	j.machine.write(t, "photos.txt", "permanent\nretryable\ninterrupted\nunstarted\ndeleted\n")
+
+	j.succeed("rm log copies/deleted; sh job.sh; true")
+	require.Equal(t, "copies/deleted\n", j.machine.file(t, "log"))
+	require.Equal(t, "copy/permanent\n", j.succeed("idemctl -q ls --state failed -o name"))
+}
