@@ -9,7 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private"
 )
+
+// sameSecret is a store with the secret of another.
+type sameSecret struct {
+	idem.Store
+	idem.SecretKeeper
+}
 
 // TestPredictAgreesWithDo varies the input and the options, which the model test of idemctl's verdicts keeps constant.
 func TestPredictAgreesWithDo(t *testing.T) {
@@ -18,6 +25,8 @@ func TestPredictAgreesWithDo(t *testing.T) {
 	options := []idem.CallOption{idem.WithRerunOnChange(), idem.WithForce(), idem.WithKeepFailure(), idem.WithSlidingRetention(), rerun()}
 	for range 300 {
 		g := memoryGuard(t)
+		elsewhere, err := idem.New(sameSecret{idem.NewMemoryStore(idem.MemoryConfig{}), g.Store().(idem.SecretKeeper)})
+		require.NoError(t, err)
 		if random.IntN(3) == 0 {
 			planted(t, g.Store(), asImported)
 		}
@@ -35,6 +44,11 @@ func TestPredictAgreesWithDo(t *testing.T) {
 			require.Equal(t, before, rec)
 			require.Equal(t, before, after)
 			require.Equal(t, counters, g.Counters())
+			if before.Version != 0 { // a guard whose store lacks the record can only judge the one that it is given
+				given, _, err := elsewhere.Predict(t.Context(), listedKey, input, append(opts, private.With(private.Rules{Read: &before}))...)
+				require.Equal(t, action, given)
+				require.Equal(t, predicted, err)
+			}
 
 			ran := false
 			_, err := idem.Do(t.Context(), g, listedKey, input, func(ctx context.Context, a *idem.Attempt) (struct{}, error) {

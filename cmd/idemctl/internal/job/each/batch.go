@@ -111,8 +111,8 @@ func (b *batch) dispatch(ctx context.Context, next func() (task, bool)) {
 			}
 			j.out = b.newOutput(j.item)
 		}
-		if b.flags.dryRun && o.status == itemPending {
-			o = b.predict(j.item, o)
+		if !o.due.IsZero() { // only now, because a real call also postpones the item first
+			o = itemOutcome{status: itemWaiting, due: o.due}
 		}
 		switch {
 		case o.status != itemPending:

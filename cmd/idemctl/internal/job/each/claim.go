@@ -16,7 +16,33 @@ type itemClaim struct {
 	rerun   bool // if the input has changed
 }
 
-// claimOf returns the claim of an item. An error makes the item fail.
+// claim returns the claim of an item with this content.
+func (c content) claim(f *job.Flags) itemClaim {
+	rules := c.comparison()
+	// checkCommand has accepted the command, so it may continue what another one left unfinished.
+	rules.Supersedes = func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) || c.owesRerun(f, &rec) }
+	rules.SilentReplay = true
+	return itemClaim{content: c, rules: rules, rerun: f.OnChange == job.RerunChange}
+}
+
+// claimAfter returns the claim of an item whose record is known, or zero. An error makes the item
+// fail.
+func (f *finder) claimAfter(it item, known *idem.Record) (itemClaim, error) {
+	c, err := f.contentSince(it, known)
+	if err != nil {
+		return itemClaim{}, err
+	}
+	// Without an input, the item cannot run. But an attempt may have removed the input, and then
+	// its record decides.
+	if c.vanished != nil && (known.Version == 0 || known.Resume) {
+		return itemClaim{}, c.vanished
+	}
+	claim := c.claim(&f.flags.Flags)
+	claim.rerun = claim.rerun && f.hasContent(it)
+	return claim, nil
+}
+
+// claimOf returns the claim for an attempt at an item. An error makes the item fail.
 func (b *batch) claimOf(it item) (itemClaim, error) {
 	var known idem.Record
 	if len(b.flags.Inputs) > 0 {
@@ -24,33 +50,20 @@ func (b *batch) claimOf(it item) (itemClaim, error) {
 			known = rec
 		}
 	}
-	c, err := b.finder.contentSince(it, &known)
-	if err != nil {
-		return itemClaim{}, err
+	claim, err := b.finder.claimAfter(it, &known)
+	claim.rules.Admit = b.admitItem
+	if vanished := claim.content.vanished; vanished != nil {
+		claim.rules.Admit = func(context.Context) error { return vanished }
 	}
-	claim := itemClaim{content: c, rerun: b.flags.OnChange == job.RerunChange && b.finder.hasContent(it), rules: private.Rules{
-		// checkCommand has accepted the command, so it may continue what another one left unfinished.
-		Supersedes:   func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) || c.owesRerun(&b.flags.Flags, &rec) },
-		Uncompared:   c.uncompared,
-		Admit:        b.admitItem,
-		SilentReplay: true,
-	}}
-	if c.vanished != nil {
-		// The item cannot run. But an attempt may have removed the input, and then its record decides.
-		if known.Version == 0 || known.Resume {
-			return itemClaim{}, c.vanished
-		}
-		claim.rules.Admit = func(context.Context) error { return c.vanished }
-	}
-	return claim, nil
+	return claim, err
 }
 
-// optionsOf returns the options of an item's call, apart from its rules.
-func (b *batch) optionsOf(claim *itemClaim) (opts []idem.CallOption) {
-	if b.flags.Sliding {
+// options returns the options of the item's call, apart from its rules.
+func (c *itemClaim) options(f *job.Flags) (opts []idem.CallOption) {
+	if f.Sliding {
 		opts = append(opts, idem.WithSlidingRetention())
 	}
-	if claim.rerun {
+	if c.rerun {
 		opts = append(opts, idem.WithRerunOnChange())
 	}
 	return opts
@@ -59,7 +72,7 @@ func (b *batch) optionsOf(claim *itemClaim) (opts []idem.CallOption) {
 // refused is the outcome of an item whose claim the guard refused with err and the given record.
 func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
 	if w, ok := private.Waiting(err); ok {
-		return b.waiting(&w.Record)
+		return itemOutcome{status: itemWaiting, due: private.RetryAt(&w.Record, b.flags.Backoff)}
 	}
 	var mismatch *idem.MismatchError
 	var missing *missingInputError
@@ -82,13 +95,24 @@ func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
 	case errors.As(err, &mismatch) && job.Finished(rec):
 		return b.finder.changed(rec, mismatch.Parts)
 	}
-	if err := b.finder.retain(rec, false); err != nil {
+	o, err := b.standing(rec)
+	if err != nil {
 		b.stop(err)
-		return itemOutcome{}
-	}
-	o := b.finder.found(rec)
-	if o.status == itemPending { // another process has just released the key
-		o.status = itemElsewhere
 	}
 	return o
+}
+
+// standing is the outcome of an item whose record the guard has left in place.
+func (b *batch) standing(rec *idem.Record) (itemOutcome, error) {
+	if err := b.finder.retain(rec, false); err != nil {
+		return itemOutcome{}, err
+	}
+	o, err := b.finder.found(rec)
+	switch {
+	case err != nil || o.status != itemPending:
+		return o, err
+	case rec.Version == 0 || rec.Resume: // another process has just released the key
+		return itemOutcome{status: itemElsewhere}, nil
+	}
+	return interruptedOutcome(rec), nil // its command has survived, or the period has ended
 }

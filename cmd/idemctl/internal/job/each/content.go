@@ -10,6 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
+	"github.com/idembolt/idem/internal/private"
 )
 
 // quickInputBytes is the size up to which the inputs of a finished item are compared without taking one of the --jobs.
@@ -148,49 +149,19 @@ func (f *finder) slowToCompare(it item, rec *idem.Record) bool {
 	return size >= quickInputBytes
 }
 
+// comparison returns the rules by which the guard compares the content with a record.
+func (c content) comparison() private.Rules {
+	return private.Rules{
+		Uncompared: c.uncompared,
+		Matches:    func(rec idem.Record, _ func(idem.Parts) bool) bool { return rec.Fingerprint.IsZero() },
+	}
+}
+
 // uncompared reports whether a part may differ between the content and a record. The arguments are a matter of the scope's command.
 // A part that only one side has is not a change: the command uses other columns or inputs now, or an input was moved away.
 func (c content) uncompared(rec idem.Record, part string) bool {
 	return part == job.ArgvPart || !slices.Contains(rec.Fingerprint.Names(), part) ||
 		!slices.ContainsFunc(c.parts, func(p idem.Part) bool { return p.Name == part })
-}
-
-// changes returns the parts in which the content, whose fingerprint is fp, differs from a record.
-func (c content) changes(rec idem.Record, fp idem.Fingerprint) []string {
-	return slices.DeleteFunc(rec.Fingerprint.Diff(fp), func(part string) bool { return c.uncompared(rec, part) })
-}
-
-// contentAction is what an item's content means for its finished record.
-type contentAction int
-
-const (
-	keepContent   contentAction = iota // the record stands as it is
-	adoptContent                       // the record stands, and gets the fingerprint of the content
-	rerunContent                       // the record is replaced
-	rejectContent                      // the item fails
-)
-
-// against applies --on-change to a finished record and the content, whose fingerprint is fp.
-func (c content) against(f *job.Flags, fp idem.Fingerprint, rec *idem.Record) (_ contentAction, changes []string) {
-	if matchesAnything(f, rec) {
-		return keepContent, nil
-	}
-	changes = c.changes(*rec, fp)
-	switch {
-	case c.owesRerun(f, rec):
-		return rerunContent, changes
-	case len(changes) == 0 && c.unknownTo(rec): // from now on, a change is noticed
-		return adoptContent, nil
-	case len(changes) == 0:
-		return keepContent, nil
-	case f.OnChange == job.RerunChange:
-		return rerunContent, changes
-	case f.OnChange != acceptChange:
-		return rejectContent, changes
-	case job.Failed(rec): // it stays a failure of the old content, so that rerun still runs the new one
-		return keepContent, nil
-	}
-	return adoptContent, changes
 }
 
 // owesRerun reports whether an input changed during the run that rec has completed, and the item

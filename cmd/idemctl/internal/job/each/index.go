@@ -112,7 +112,7 @@ func (x *scopeIndex) addDone(rec idem.Record) (byID bool) {
 	if !replays || x.Extend(&rec) || len(x.entries) == maxIndexed {
 		return false
 	}
-	if !x.rows || matchesAnything(&x.Flags, &rec) {
+	if !x.rows || !comparesContent(&x.Flags, &rec) {
 		rec.Fingerprint = idem.Fingerprint{}
 	} else if rec.Fingerprint.IsZero() { // it has yet to get its row's
 		return false

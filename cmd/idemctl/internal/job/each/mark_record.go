@@ -24,10 +24,11 @@ import (
 // marker changes the record of one item for --mark-done or --mark-pending. It claims no key, so a
 // kill interrupts nothing. It is safe for concurrent use.
 type marker struct {
-	ctx    context.Context
-	flags  *eachFlags
-	secret []byte
-	model  idem.Record // what all marks of the call have in common
+	ctx       context.Context
+	flags     *eachFlags
+	secret    []byte
+	predictor predictor
+	model     idem.Record // what all marks of the call have in common
 }
 
 // markResult is what a marker has done about an item.
@@ -45,8 +46,8 @@ type markResult struct {
 }
 
 // newMarker takes a nil store in a dry run before the store exists.
-func newMarker(ctx context.Context, f *eachFlags, store *app.Handle) (*marker, error) {
-	m := &marker{ctx: ctx, flags: f, model: idem.Record{Kind: runlog.Kind, Attempt: 1, OnInterrupted: idem.RecoveryFailClosed}}
+func newMarker(ctx context.Context, f *eachFlags, store *app.Handle, p predictor) (*marker, error) {
+	m := &marker{ctx: ctx, flags: f, predictor: p, model: idem.Record{Kind: runlog.Kind, Attempt: 1, OnInterrupted: idem.RecoveryFailClosed}}
 	if store != nil {
 		m.secret = store.Secret()
 		m.model.Owner = fmt.Sprintf("%s#%016x", store.Owner(), rand.Uint64()) // like that of a run, which has no grace period
@@ -112,7 +113,10 @@ func (m *marker) change(s idem.Store, it *markedItem, rec *idem.Record) (markRes
 		return markResult{}, err
 	}
 	if finished && !job.Failed(rec) {
-		action, changes := it.content.against(&m.flags.Flags, fp, rec)
+		action, changes, err := m.predictor.onContent(m.ctx, it.content, rec)
+		if err != nil {
+			return markResult{}, err
+		}
 		switch action {
 		case rejectContent:
 			return markResult{status: itemFailed, reason: strings.Join(changes, ", ") + " changed since it ran: pass --on-change accept to keep it done"}, nil

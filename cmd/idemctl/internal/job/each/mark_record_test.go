@@ -76,7 +76,9 @@ func TestMarkJudgesARecordThatChangesMeanwhile(t *testing.T) {
 			Flags:     job.Flags{Scope: key.Scope, Retention: 48 * time.Hour, RetentionSet: true}, // so a completed record is written too
 			markFlags: markFlags{markDone: !c.pending, markPending: c.pending},
 		}
-		m, err := newMarker(t.Context(), flags, nil)
+		guard, err := idem.New(store, idem.WithKind(runlog.Kind))
+		require.NoError(t, err)
+		m, err := newMarker(t.Context(), flags, nil, predictor{guard, &flags.Flags})
 		require.NoError(t, err)
 		res, err := m.apply(overtakenStore{store, sync.OnceFunc(func() { set(c.becomes) })}, &markedItem{item: item{id: key.ID}})
 		require.NoError(t, err, c)
@@ -99,7 +101,7 @@ func (s unreadableStore) Get(context.Context, idem.Key) (idem.Record, error) {
 
 func TestMarkWritesNothingOverAnUnreadableRecord(t *testing.T) {
 	t.Parallel()
-	m, err := newMarker(t.Context(), &eachFlags{Flags: job.Flags{Scope: "s", Retention: time.Hour}, markFlags: markFlags{markDone: true}}, nil)
+	m, err := newMarker(t.Context(), &eachFlags{Flags: job.Flags{Scope: "s", Retention: time.Hour}, markFlags: markFlags{markDone: true}}, nil, predictor{})
 	require.NoError(t, err)
 	store, it := idem.NewMemoryStore(idem.MemoryConfig{}), &markedItem{item: item{id: "item"}}
 

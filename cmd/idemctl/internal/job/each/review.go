@@ -163,9 +163,8 @@ func (j *judge) reruns(it item) (bool, error) {
 	if !job.Finished(rec) {
 		return onInterrupted, nil
 	}
-	row := content{parts: rowInput(it)}
-	fp, err := idem.NewFingerprint(j.store.Secret(), row.parts)
-	return onChange && len(row.changes(*rec, fp)) > 0, err
+	changed, err := j.predictor().differs(j.starting, rowInput(it), rec)
+	return onChange && changed, err
 }
 
 // isDone reports whether an id has a record that keeps its item from running. An interrupted one
