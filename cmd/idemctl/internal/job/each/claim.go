@@ -7,6 +7,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // itemClaim is what the guard needs to know about an item.
@@ -18,11 +19,11 @@ type itemClaim struct {
 
 // claim returns the claim of an item with this content.
 func (c content) claim(f *job.Flags) itemClaim {
-	rules := c.comparison()
+	r := c.comparison()
 	// checkCommand has accepted the command, so it may continue what another one left unfinished.
-	rules.Supersedes = func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) || c.owesRerun(f, &rec) }
-	rules.SilentReplay = true
-	return itemClaim{content: c, rules: rules, rerun: f.OnChange == job.RerunChange}
+	r.Supersedes = func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) || c.owesRerun(f, &rec) }
+	r.SilentReplay = true
+	return itemClaim{content: c, rules: r, rerun: f.OnChange == job.RerunChange}
 }
 
 // claimAfter returns the claim of an item whose record is known, or zero. An error makes the item
@@ -43,15 +44,15 @@ func (f *finder) claimAfter(it item, known *idem.Record) (itemClaim, error) {
 }
 
 // claimOf returns the claim for an attempt at an item. An error makes the item fail.
-func (b *batch) claimOf(it item) (itemClaim, error) {
+func (w *worker) claimOf(it item) (itemClaim, error) {
 	var known idem.Record
-	if len(b.flags.Inputs) > 0 {
-		if rec, err := b.store.Get(b.starting, b.key(it)); err == nil { // the guard reports an error
+	if len(w.flags.Inputs) > 0 {
+		if rec, err := w.store.Get(w.starting, w.key(it)); err == nil { // the guard reports an error
 			known = rec
 		}
 	}
-	claim, err := b.finder.claimAfter(it, &known)
-	claim.rules.Admit = b.admitItem
+	claim, err := w.finder.claimAfter(it, &known)
+	claim.rules.Admit = w.admitItem
 	if vanished := claim.content.vanished; vanished != nil {
 		claim.rules.Admit = func(context.Context) error { return vanished }
 	}
@@ -70,9 +71,9 @@ func (c *itemClaim) options(f *job.Flags) (opts []idem.CallOption) {
 }
 
 // refused is the outcome of an item whose claim the guard refused with err and the given record.
-func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
-	if w, ok := private.Waiting(err); ok {
-		return itemOutcome{status: itemWaiting, due: private.RetryAt(&w.Record, b.flags.Backoff)}
+func (w *worker) refused(it item, rec *idem.Record, err error) itemOutcome {
+	if waiting, ok := private.Waiting(err); ok {
+		return itemOutcome{status: itemWaiting, due: private.RetryAt(&waiting.Record, w.flags.Backoff)}
 	}
 	var mismatch *idem.MismatchError
 	var missing *missingInputError
@@ -84,30 +85,30 @@ func (b *batch) refused(it item, rec *idem.Record, err error) itemOutcome {
 	case errors.As(err, &missing):
 		return itemOutcome{status: itemFailed, reason: missing.Error()}
 	case !job.AnswersCommands(rec) || rec.Resume:
-		b.stop(err)
+		w.stop(err)
 		return itemOutcome{}
-	case errors.As(err, &mismatch) && job.Finished(rec) && b.flags.OnChange == acceptChange:
-		o, err := b.finder.compareContent(it, *rec)
+	case errors.As(err, &mismatch) && job.Finished(rec) && w.flags.OnChange == acceptChange:
+		o, err := w.finder.compareContent(it, *rec)
 		if err != nil {
-			b.stop(err)
+			w.stop(err)
 		}
 		return o
 	case errors.As(err, &mismatch) && job.Finished(rec):
-		return b.finder.changed(rec, mismatch.Parts)
+		return w.finder.changed(rec, mismatch.Parts)
 	}
-	o, err := b.standing(rec)
+	o, err := w.standing(rec)
 	if err != nil {
-		b.stop(err)
+		w.stop(err)
 	}
 	return o
 }
 
 // standing is the outcome of an item whose record the guard has left in place.
-func (b *batch) standing(rec *idem.Record) (itemOutcome, error) {
-	if err := b.finder.retain(rec, false); err != nil {
+func (w *worker) standing(rec *idem.Record) (itemOutcome, error) {
+	if err := w.finder.retain(rec, false); err != nil {
 		return itemOutcome{}, err
 	}
-	o, err := b.finder.found(rec)
+	o, err := w.finder.found(rec)
 	switch {
 	case err != nil || o.status != itemPending:
 		return o, err
@@ -115,4 +116,16 @@ func (b *batch) standing(rec *idem.Record) (itemOutcome, error) {
 		return itemOutcome{status: itemElsewhere}, nil
 	}
 	return interruptedOutcome(rec), nil // its command has survived, or the period has ended
+}
+
+// admitItem returns why no item may be claimed now, or nil.
+func (w *worker) admitItem(context.Context) error {
+	if err := w.starting.Err(); err != nil {
+		return &rules.Refusal{Err: err}
+	}
+	if err := w.period.admit(w.starting); err != nil {
+		w.stop(err)
+		return &rules.Refusal{Err: err}
+	}
+	return job.OpenFiles(w.files)
 }

@@ -18,8 +18,8 @@ import (
 // another part for a changed command.
 const commandDigestPrefix = "command lines "
 
-func (b *batch) commandDigestNote(t template) string {
-	mac := hmac.New(sha256.New, b.store.Secret())
+func (s *scopeCommand) commandDigestNote(t template) string {
+	mac := hmac.New(sha256.New, s.store.Secret())
 	mac.Write([]byte(commandDigestPrefix + t.meaning()))
 	return commandDigestPrefix + hex.EncodeToString(mac.Sum(nil)[:16])
 }
@@ -45,19 +45,19 @@ func (t template) releasedReadings() (readings []template) {
 
 // recordedReadings returns the readings of the arguments that the scope may have used, given the record of its command: none if it
 // had other arguments, and several if its records cannot tell. No two of them have the same meaning.
-func (b *batch) recordedReadings(ctx context.Context, old *idem.Record) (meant []template, err error) {
-	current := b.list.command
-	if old.Note == b.commandDigestNote(current) {
+func (s *scopeCommand) recordedReadings(ctx context.Context, old *idem.Record) (meant []template, err error) {
+	current := s.list.command
+	if old.Note == s.commandDigestNote(current) {
 		return []template{current}, nil
 	}
 	for _, reading := range current.releasedReadings() {
-		fp, err := b.commandFingerprint(reading)
+		fp, err := s.commandFingerprint(reading)
 		if err != nil {
 			return nil, err
 		}
 		matches := old.Fingerprint.Equal(fp)
 		if strings.HasPrefix(old.Note, commandDigestPrefix) {
-			matches = old.Note == b.commandDigestNote(reading)
+			matches = old.Note == s.commandDigestNote(reading)
 		}
 		if matches && !slices.ContainsFunc(meant, reading.sameLines) {
 			meant = append(meant, reading)
@@ -66,20 +66,20 @@ func (b *batch) recordedReadings(ctx context.Context, old *idem.Record) (meant [
 	if len(meant) < 2 {
 		return meant, nil
 	}
-	return b.usedByItems(ctx, meant)
+	return s.usedByItems(ctx, meant)
 }
 
 // usedByItems returns the only reading whose command lines the scope's items ran, or else all readings.
-func (b *batch) usedByItems(ctx context.Context, readings []template) ([]template, error) {
+func (s *scopeCommand) usedByItems(ctx context.Context, readings []template) ([]template, error) {
 	var used []template
-	for rec, err := range scanScope(ctx, b.store, b.flags.Scope) {
+	for rec, err := range scanScope(ctx, s.store, s.flags.Scope) {
 		if err != nil {
 			return nil, err
 		}
 		var fitting []template
 		for _, reading := range readings {
 			// The id of an unusual item differs from its text. Such an item fits no reading.
-			fp, err := idem.NewFingerprint(b.store.Secret(), job.ArgvInput(reading.expand(item{text: rec.Key.ID}, 0)))
+			fp, err := idem.NewFingerprint(s.store.Secret(), job.ArgvInput(reading.expand(item{text: rec.Key.ID}, 0)))
 			if err != nil {
 				return nil, err
 			}

@@ -18,28 +18,28 @@ type relisting struct {
 
 // keepsItem notes that the call keeps an item without changing its record. A short call stores the
 // mark with the size of its list, and a long one also on its way.
-func (b *batch) keepsItem() {
-	if b.flags.renewal() == renewNever {
+func (l *listRecord) keepsItem() {
+	if l.flags.renewal() == renewNever {
 		return
 	}
-	since, wait := b.relisting.since.Load(), sizeAfter
-	if b.relisting.marks.Load() {
+	since, wait := l.relisting.since.Load(), sizeAfter
+	if l.relisting.marks.Load() {
 		wait = listed.Span
 	}
 	if since != nil && time.Since(*since) < wait {
 		return
 	}
 	now := time.Now().Round(0) // the wall clock also counts the time in which the machine sleeps
-	if b.relisting.since.CompareAndSwap(since, &now) && since != nil {
-		b.relisting.marks.Store(true)
-		_ = markListed(b.store, &b.flags) // the write at the end reports a failure
+	if l.relisting.since.CompareAndSwap(since, &now) && since != nil {
+		l.relisting.marks.Store(true)
+		_ = markListed(l.store, &l.flags) // the write at the end reports a failure
 	}
 }
 
 // markFirstItems stores the mark if the call has kept items without doing so, as when a pipe pauses.
-func (b *batch) markFirstItems() {
-	if b.relisting.since.Load() != nil && !b.relisting.marks.Swap(true) {
-		_ = markListed(b.store, &b.flags) // the write at the end reports a failure
+func (l *listRecord) markFirstItems() {
+	if l.relisting.since.Load() != nil && !l.relisting.marks.Swap(true) {
+		_ = markListed(l.store, &l.flags) // the write at the end reports a failure
 	}
 }
 

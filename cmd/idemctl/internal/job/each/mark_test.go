@@ -23,8 +23,8 @@ func markingOfNoStore(t *testing.T) (*marking, *bytes.Buffer) {
 	require.NoError(t, err)
 	require.NoError(t, os.Remove(path))
 	require.NoError(t, os.Mkdir(path, 0o700))
-	b := &batch{app: a, store: store, starting: t.Context(), report: newEachReport(a, "s", false)}
-	return &marking{batch: b, marker: &marker{}}, said
+	v := &invocation{app: a, store: store, starting: t.Context(), report: newEachReport(a, "s", false)}
+	return &marking{invocation: v, marker: &marker{}}, said
 }
 
 func TestMarkReportsAFailedSweep(t *testing.T) {

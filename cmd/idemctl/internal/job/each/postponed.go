@@ -54,25 +54,25 @@ func (p *postponedItems) close() {
 
 // postpone sets a taken item aside if it has failed and the call starts untried items first. It
 // reports whether it did.
-func (b *batch) postpone(it item, o itemOutcome) bool {
-	if o.status != itemPending || o.failedAt.IsZero() || !b.flags.putsUntriedFirst() {
+func (d *dispatcher) postpone(it item, o itemOutcome) bool {
+	if o.status != itemPending || o.failedAt.IsZero() || !d.flags.putsUntriedFirst() {
 		return false
 	}
-	if place := b.newOutput(it).place; place != nil {
-		b.postponed.places[it.number] = place
+	if place := d.output.newOutput(it).place; place != nil {
+		d.postponed.places[it.number] = place
 	}
 	it.failedAt = o.failedAt.UnixMicro()
-	if err := b.postponed.list.add(it); err != nil {
-		b.stop(err)
+	if err := d.postponed.list.add(it); err != nil {
+		d.stop(err)
 	}
 	return true
 }
 
 // nextPostponed returns the next task after the end of the list.
-func (b *batch) nextPostponed() (task, bool) {
-	it, ok, err := b.postponed.next()
+func (d *dispatcher) nextPostponed() (task, bool) {
+	it, ok, err := d.postponed.next()
 	if err != nil {
-		b.stop(err)
+		d.stop(err)
 	}
-	return task{item: it, out: &itemOutput{batch: b, item: it, place: b.postponed.places[it.number]}}, ok
+	return task{item: it, out: &itemOutput{batch: d.output, item: it, place: d.postponed.places[it.number]}}, ok
 }

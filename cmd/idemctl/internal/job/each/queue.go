@@ -19,17 +19,17 @@ type itemQueue struct {
 
 // readAhead starts to read a list. signalled ends with a signal. A read of standard input cannot be cancelled, so after close the
 // goroutine ends with that read or with the process.
-func (b *batch) readAhead(signalled context.Context) *itemQueue {
-	l := b.list
+func readAhead(signalled context.Context, v *invocation) *itemQueue {
+	l := v.list
 	q, ahead := &itemQueue{sized: make(chan struct{}), isFile: l.file != nil}, 1024
 	var kept int64 // by keepFile
 	switch {
 	case q.isFile:
 		kept = l.count()
 		q.size.Store(&kept)
-	case wantsProgress(b.app):
+	case wantsProgress(v.app):
 		ahead = 1 << 17 // to find the end of a pipe early
-	case b.flags.keepsListed():
+	case v.flags.keepsListed():
 		ahead = keepAhead
 	}
 	open, cancel := context.WithCancel(context.Background())
@@ -37,14 +37,14 @@ func (b *batch) readAhead(signalled context.Context) *itemQueue {
 	go func() {
 		defer close(q.items)
 		var n int64
-		for it, err := range b.judged() {
+		for it, err := range judged(v) {
 			if err != nil {
-				q.err = b.reject(signalled, err)
+				q.err = v.reject(signalled, err)
 				q.size.Store(nil)
 				return
 			}
 			if it.number > kept { // all of a pipe, and what was appended to a file
-				b.ledger.keep(it)
+				v.ledger.keep(it)
 			}
 			select {
 			case q.items <- it:

@@ -8,14 +8,14 @@ import "context"
 //
 // It works before and after the store is opened, and creates none. A call that would not have
 // renewed its items, such as a dry run, renews nothing.
-func (b *batch) reject(ctx context.Context, err error) error {
+func (v *invocation) reject(ctx context.Context, err error) error {
 	switch {
-	case !b.flags.keepsListed():
-	case b.ledger == nil:
-		b.report.warnNotRenewed(keepUnlisted(ctx, b.app, &b.flags))
+	case !v.flags.keepsListed():
+	case v.ledger == nil:
+		v.report.warnNotRenewed(keepUnlisted(ctx, v.app, &v.flags))
 	default:
-		b.ledger.keepScope()
-		b.report.warnNotRenewed(markListed(b.store, &b.flags))
+		v.ledger.keepScope()
+		v.report.warnNotRenewed(markListed(v.store, &v.flags))
 	}
 	return err
 }

@@ -31,26 +31,26 @@ type remainingCounter struct {
 
 // countRemaining puts what remains of the list into the summary, as far as that can be known in
 // time. signalled ends with a signal.
-func (b *batch) countRemaining(signalled context.Context) {
-	q, sum := b.queue, &b.report.sum
+func (d *dispatcher) countRemaining(signalled context.Context) {
+	q, sum := d.queue, &d.report.sum
 	defer func() { sum.ListItems = q.size.Load() }()
 	if q.size.Load() == nil {
-		b.ledger.hurry()
+		d.ledger.hurry()
 	}
 	ctx, cancel := context.WithCancel(signalled)
-	if cause := context.Cause(b.starting); signalled.Err() != nil || !q.isFile || cause != nil && !isPlanned(cause) {
+	if cause := context.Cause(d.starting); signalled.Err() != nil || !q.isFile || cause != nil && !isPlanned(cause) {
 		cancel()
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(signalled), windDownTime)
 	}
 	defer cancel()
-	r := remainingCounter{probe: newFinder(ctx, b), open: &sum.open}
+	r := remainingCounter{probe: newFinder(ctx, d.invocation), open: &sum.open}
 	r.probe.flags.dryRun = true
 	defer func() {
 		if sum.NotStarted == nil {
 			sum.notStartedSoFar = int64(len(distinct(r.notStarted)))
 		}
 	}()
-	setAside, err := r.addSetAside(ctx, &b.dispatcher)
+	setAside, err := r.addSetAside(ctx, d)
 	if err != nil {
 		return
 	}
@@ -67,7 +67,7 @@ func (b *batch) countRemaining(signalled context.Context) {
 		if !ok {
 			return
 		}
-		if _, duplicate := b.taken[digestOf(it)]; !duplicate && r.add(ctx, it) != nil {
+		if _, duplicate := d.taken[digestOf(it)]; !duplicate && r.add(ctx, it) != nil {
 			return
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // replays reports whether the batch prints the stored output of items that do not run.
-func (b *batch) replays() bool { return b.flags.replayOutput && !b.flags.dryRun }
+func (f *eachFlags) replays() bool { return f.replayOutput && !f.dryRun }
 
 // replay prints the stored output of an item that was skipped, or whose failure is recorded as permanent.
 func (o *itemOutput) replay(ctx context.Context, status itemStatus) {
@@ -50,8 +50,8 @@ func (o *itemOutput) printStored(ctx context.Context, rec *idem.Record) error {
 	err = res.ReadOutput(ctx, b.store, rec.Key, to.Print)
 	o.endCapture()
 	b.checkWritten(to.Err())
-	if res.Merged && res.OutputBytes() > 0 && !b.output.merge && !b.report.json {
-		b.output.warnMerged.Do(func() {
+	if res.Merged && res.OutputBytes() > 0 && !b.merge && !b.report.json {
+		b.warnMerged.Do(func() {
 			b.report.print(func(a *app.App) {
 				a.Warn("%s wrote both streams to one terminal or file, as with 2>&1; such items replay both on standard output", render.Printable(rec.Key.String()))
 			})

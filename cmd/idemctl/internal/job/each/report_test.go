@@ -49,7 +49,7 @@ func TestEachAdvisesOnUnrecordedItems(t *testing.T) {
 			store, err := a.Open(t.Context(), app.Read)
 			require.NoError(t, err)
 			defer a.Close()
-			b := &batch{app: a, report: newEachReport(a, "s", false), stop: func(error) {}}
+			b := &worker{invocation: &invocation{app: a, report: newEachReport(a, "s", false), stop: func(error) {}}}
 			for id, err := range tt.items {
 				call := &job.Call{App: a, Store: store, Key: idem.Key{Scope: "s", ID: id}, Ran: &runner.Result{}}
 				b.report.count(call.Key, b.ended(call, &idem.Record{}, err))

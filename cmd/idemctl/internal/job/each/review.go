@@ -44,8 +44,8 @@ func (r *review) err(ended error) error {
 }
 
 // judgeHeld rejects the call if a doubt about a held item stands.
-func (b *batch) judgeHeld(ctx context.Context) error {
-	r, j := &b.list.review, judge{batch: b}
+func judgeHeld(ctx context.Context, v *invocation) error {
+	r, j := &v.list.review, judge{invocation: v}
 	seen := 0
 	for it, err := range r.held.all() {
 		if seen++; err == nil && seen == indexAfter {
@@ -59,17 +59,17 @@ func (b *batch) judgeHeld(ctx context.Context) error {
 		}
 	}
 	if err := r.err(nil); err != nil {
-		return b.reject(ctx, err)
+		return v.reject(ctx, err)
 	}
 	return nil
 }
 
 // judged yields the items of the batch, and ends with an error at the first that shows a doubt. That
 // concerns a pipe and what was appended to a file, because the rest has been judged before.
-func (b *batch) judged() iter.Seq2[item, error] {
-	r, j := &b.list.review, judge{batch: b, unread: true}
+func judged(v *invocation) iter.Seq2[item, error] {
+	r, j := &v.list.review, judge{invocation: v, unread: true}
 	return func(yield func(item, error) bool) {
-		for it, err := range b.list.itemsOf(b.list.from) {
+		for it, err := range v.list.itemsOf(v.list.from) {
 			if err == nil && it.suspicion != nil {
 				err = j.decide(it)
 			}
@@ -85,7 +85,7 @@ func (b *batch) judged() iter.Seq2[item, error] {
 
 // judge compares suspect items with the records of the scope.
 type judge struct {
-	*batch
+	*invocation
 	unread  bool         // the rest of the list is unknown
 	holders *items.IDSet // the ids that isDone finds; nil until a scan is cheaper than reads
 }

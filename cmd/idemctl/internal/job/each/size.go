@@ -6,11 +6,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/platform/procid"
@@ -23,27 +25,34 @@ const (
 	sizeTime = 2 * time.Second
 )
 
+// listRecord keeps what the scope's record holds about the list: its size, and when its items were
+// last listed.
+type listRecord struct {
+	*invocation
+	relisting relisting
+}
+
 // publishSize stores the size of the list while items run, for stats and in case of a kill, until the returned function is called.
-func (b *batch) publishSize() (stop func()) {
+func (l *listRecord) publishSize(queue *itemQueue, limits *callLimits) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var done sync.WaitGroup
 	done.Go(func() {
-		for started := false; !started; started = b.limits.taken.Load() > 0 {
-			if b.flags.dryRun || !app.Sleep(ctx, sizeAfter) {
+		for started := false; !started; started = limits.taken.Load() > 0 {
+			if l.flags.dryRun || !app.Sleep(ctx, sizeAfter) {
 				return
 			}
-			b.markFirstItems()
+			l.markFirstItems()
 		}
 		running := summary.StoredList{Process: procid.Self().String()}
-		running.Items = b.queue.size.Load()
-		_ = b.storeSize(running) // the write at the end reports a failure
+		running.Items = queue.size.Load()
+		_ = l.storeSize(running) // the write at the end reports a failure
 		if running.Items != nil {
 			return
 		}
 		select {
-		case <-b.queue.sized:
-			running.Items = b.queue.size.Load()
-			_ = b.storeSize(running)
+		case <-queue.sized:
+			running.Items = queue.size.Load()
+			_ = l.storeSize(running)
 		case <-ctx.Done():
 		}
 	})
@@ -54,47 +63,47 @@ func (b *batch) publishSize() (stop func()) {
 }
 
 // rememberSize stores what the call has found out about its list.
-func (b *batch) rememberSize() {
-	if b.flags.dryRun {
+func (l *listRecord) rememberSize() {
+	if l.flags.dryRun {
 		return
 	}
-	sum, cause := &b.report.sum, context.Cause(b.starting)
+	sum, cause := &l.report.sum, context.Cause(l.starting)
 	list := summary.StoredList{List: summary.List{Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(cause, errLimit)}}
 	list.Open = sum.open
 	if sum.Items == 0 {
-		last := cmp.Or(summary.ReadList(context.Background(), b.store, b.flags.Scope), &summary.StoredList{})
+		last := cmp.Or(summary.ReadList(context.Background(), l.store, l.flags.Scope), &summary.StoredList{})
 		// --limit 0 only counts, so a batch that was stopped in another way stays unfinished.
 		list.AtLimit = list.AtLimit && (last.AtLimit || last.Remaining() == 0 && last.Process == "")
 		list.WarnedEmpty = last.WarnedEmpty
 	}
-	if sum.listIsEmpty() && b.flags.keepListed && b.flags.keepsListed() && !list.WarnedEmpty {
-		list.WarnedEmpty = b.warnForgetting()
+	if sum.listIsEmpty() && l.flags.keepListed && l.flags.keepsListed() && !list.WarnedEmpty {
+		list.WarnedEmpty = l.warnForgetting()
 	}
 	if sum.NotStarted != nil {
 		withoutRecord := *sum.NotStarted + sum.unstarted
 		list.NotStarted = &withoutRecord
 	}
 	if !sum.reachedAll { // the items that it has not reached are kept too
-		b.keepsItem()
+		l.keepsItem()
 	}
-	err := b.storeSize(list)
+	err := l.storeSize(list)
 	if err != nil && (cause == nil || isPlanned(cause)) {
-		b.report.note("the size of the list was not stored, so stats may show an earlier one, " +
+		l.report.note("the size of the list was not stored, so stats may show an earlier one, " +
 			"and --older-than may select listed items: " + err.Error())
 	}
 }
 
 // openItems returns those of the job's last call.
-func (b *batch) openItems() summary.OpenItems {
-	if b.flags.dryRun {
+func (l *listRecord) openItems() summary.OpenItems {
+	if l.flags.dryRun {
 		return summary.OpenItems{}
 	}
-	return cmp.Or(summary.ReadList(b.starting, b.store, b.flags.Scope), &summary.StoredList{}).Open
+	return cmp.Or(summary.ReadList(l.starting, l.store, l.flags.Scope), &summary.StoredList{}).Open
 }
 
 // discountStarted keeps the stored size of the job's list, of which n more items have a record now.
-func (b *batch) discountStarted(n int64) {
-	list := summary.ReadList(context.Background(), b.store, b.flags.Scope)
+func (l *listRecord) discountStarted(n int64) {
+	list := summary.ReadList(context.Background(), l.store, l.flags.Scope)
 	if list == nil || list.Remaining() == 0 {
 		return
 	}
@@ -102,15 +111,15 @@ func (b *batch) discountStarted(n int64) {
 	if list.NotStarted != nil {
 		*list.NotStarted = max(0, *list.NotStarted-n)
 	}
-	_ = b.storeSize(*list) // the job's next call counts again
+	_ = l.storeSize(*list) // the job's next call counts again
 }
 
 // storeSize replaces the list in the scope's record, and updates its mark if the call keeps items.
-func (b *batch) storeSize(list summary.StoredList) error {
-	return updateList(b.store, b.flags.Scope, func(stored *summary.StoredList) {
+func (l *listRecord) storeSize(list summary.StoredList) error {
+	return updateList(l.store, l.flags.Scope, func(stored *summary.StoredList) {
 		list.Listed = stored.Listed
-		if b.relisting.since.Load() != nil {
-			list.Listed = list.Listed.With(b.store.Now(), b.flags.Retention)
+		if l.relisting.since.Load() != nil {
+			list.Listed = list.Listed.With(l.store.Now(), l.flags.Retention)
 		}
 		*stored = list
 	})
@@ -138,4 +147,14 @@ func updateList(store idem.Store, scope string, change func(*summary.StoredList)
 		return nil
 	}
 	return err
+}
+
+// warnForgetting warns if empty lists have let the whole scope come near its expiry, and reports whether it did.
+func (l *listRecord) warnForgetting() bool {
+	left, expiresSoon := l.ledger.expiresSoon()
+	if expiresSoon {
+		l.report.warn(fmt.Sprintf("the list is empty, and the last record of scope %s expires in %s, so items that are listed after that run again: "+
+			"if the list should have items, repair the command that makes it", l.flags.Scope, render.Age(left)))
+	}
+	return expiresSoon
 }
