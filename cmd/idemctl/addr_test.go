@@ -75,6 +75,7 @@ func TestAddr(t *testing.T) {
 		{[]string{"ls", "--addr", addr, "--db", "idem.db"}, 2, "mutually exclusive"},
 		{[]string{"ls", "--addr", addr, "--token-file", "none"}, 1, "no such file"},
 		{[]string{"run", "--key", "a", "--addr", addr, "--token-file", token, "--", "true"}, 125, "does not reveal the secret"},
+		{[]string{"each", "--scope", "a", "--dry-run", "--addr", addr, "--token-file", token, "--", "true"}, 125, "does not reveal the secret"},
 		{[]string{"reset-journal", "--yes", "--addr", addr, "--token-file", token}, 2, "needs the store's file"},
 		{[]string{"snapshot", "copy.db", "--addr", addr, "--token-file", token}, 1, "through the admin socket"},
 	} {

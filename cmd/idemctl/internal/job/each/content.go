@@ -149,7 +149,8 @@ func (f *finder) slowToCompare(it item, rec *idem.Record) bool {
 	return size >= quickInputBytes
 }
 
-// comparison returns the rules by which the guard compares the content with a record.
+// comparison returns the rules by which the guard compares the content with a record. One without a
+// fingerprint has no part that could differ.
 func (c content) comparison() private.Rules {
 	return private.Rules{
 		Uncompared: c.uncompared,
