@@ -69,8 +69,9 @@ type BoltConfig struct {
 	// a random one. A file that is there keeps its own.
 	Secret []byte
 
-	// hooks are for tests.
-	hooks engine.Hooks
+	// Internal is for idemctl and idem's own tests. Applications must leave it alone: its fields may
+	// change in any release.
+	Internal engine.Opening
 }
 
 const (
@@ -111,6 +112,7 @@ func (c BoltConfig) engine() engine.Config {
 	return engine.Config{
 		Grace:       format.Grace{Period: c.Grace, Default: defaultGrace, Probation: serviceUptime, Observe: c.ObserveGrace},
 		LockTimeout: c.LockTimeout, ReadOnly: c.ReadOnly, Visitor: c.Visitor, RequirePrivate: c.RequirePrivate,
-		GiveUpLog: c.GiveUpJournal, Secret: c.Secret, MaxItems: c.MaxRecords, MaxBytes: c.MaxBytes, SegmentBytes: c.SegmentBytes, Hooks: c.hooks,
+		GiveUpLog: c.GiveUpJournal, Secret: c.Secret, MaxItems: c.MaxRecords, MaxBytes: c.MaxBytes, SegmentBytes: c.SegmentBytes,
+		MustExist: c.Internal.MustExist, Patience: c.Internal.Patience, Hooks: c.Internal.Hooks,
 	}
 }

@@ -36,7 +36,7 @@ func TestExpiryAfterSharedWritesIsHousekeeping(t *testing.T) {
 						require.NoError(t, err)
 					}
 				}
-				service, err := OpenBoltStore(ctx, path, BoltConfig{SegmentBytes: minSegmentBytes, hooks: engine.Hooks{LogAfter: -1}})
+				service, err := OpenBoltStore(ctx, path, BoltConfig{SegmentBytes: minSegmentBytes, Internal: engine.Opening{Hooks: engine.Hooks{LogAfter: -1}}})
 				require.NoError(t, err)
 				create(service, "brief", 1, time.Hour)
 				create(service, "lasting", lasting, month)

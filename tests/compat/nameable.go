@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// notForUsers lists the exported names that only idem's own packages call. Their comments say so.
+// notForUsers lists the exported names that only idem's own packages use. Their comments say so.
 var notForUsers = []string{
+	"github.com/idembolt/idem.BoltConfig.Internal",
 	"github.com/idembolt/idem.BoltStore.Transfer",
 	"github.com/idembolt/idem/admin.Client.Transfer",
 	"github.com/idembolt/idem/admin.Filter.Matcher",

@@ -96,7 +96,9 @@ func (r *replayedStore) openTransient(c idem.BoltConfig) *idem.TransientStore {
 // openHeld reads the file as idemctl does while a service holds it.
 func (r *replayedStore) openHeld() *idem.BoltStore {
 	r.open(idem.BoltConfig{})
-	s, err := idem.OpenBoltStore(live.Allow(r.Context(), new(live.Session)), r.path, idem.BoltConfig{ReadOnly: true, LockTimeout: -1})
+	c := idem.BoltConfig{ReadOnly: true, LockTimeout: -1}
+	c.Internal.Session = new(live.Session)
+	s, err := idem.OpenBoltStore(r.Context(), r.path, c)
 	require.NoError(r, err)
 	r.Cleanup(func() { require.NoError(r, s.Close()) })
 	return s

@@ -1,9 +1,6 @@
 package boltfile
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 const (
 	// longHold is how long one holder must keep the file before an Open consults its Patience.
@@ -14,20 +11,13 @@ const (
 )
 
 // Patience reports whether an Open continues to wait beyond Config.LockTimeout. It is called at
-// every look while one holder keeps the file for long.
-type Patience func() bool
-
-type patienceKey struct{}
-
-// WithPatience returns the context for an Open that consults p.
-func WithPatience(ctx context.Context, p Patience) context.Context {
-	return context.WithValue(ctx, patienceKey{}, p)
-}
+// every look while one holder keeps the file for long, with the time since the Open began.
+type Patience func(waited time.Duration) bool
 
 // consultPatience decides whether the timeout is suspended until the next look.
-func (o *opening) consultPatience(ctx context.Context, now time.Time) {
-	p, given := ctx.Value(patienceKey{}).(Patience)
-	o.patient = given && now.Sub(o.change) >= min(longHold, o.config.LockTimeout) && p()
+func (o *opening) consultPatience(now time.Time) {
+	p := o.config.Patience
+	o.patient = p != nil && now.Sub(o.change) >= min(longHold, o.config.LockTimeout) && p(now.Sub(o.began))
 }
 
 // sleep returns the time until the next look.

@@ -33,7 +33,7 @@ func field[F, S any](of *S, path ...string) *F {
 }
 
 // Of returns the engine hooks of a configuration.
-func Of(c *idem.BoltConfig) *engine.Hooks { return field[engine.Hooks](c, "hooks") }
+func Of(c *idem.BoltConfig) *engine.Hooks { return &c.Internal.Hooks }
 
 // Engine returns the engine of a store.
 func Engine(s *idem.BoltStore) *engine.DB { return *field[*engine.DB](s, "db") }

@@ -1,14 +1,12 @@
 package app
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/engine/boltfile"
 )
 
 const (
@@ -40,29 +38,24 @@ func (h *Handle) Patience() time.Duration {
 	return longestHold
 }
 
-// patiently returns the context for one call of the store.
-func (h *Handle) patiently(ctx context.Context) context.Context {
-	if h.Patience() == 0 {
-		return ctx
+// keepsWaiting reports whether an opening that has waited so long outlasts the file's holder.
+func (h *Handle) keepsWaiting(waited time.Duration) bool {
+	p := h.app.patience
+	if waited >= longestHold {
+		p.spent.Store(true)
 	}
-	p, began := h.app.patience, time.Now()
-	return boltfile.WithPatience(ctx, func() bool {
-		now := time.Now()
-		if now.Sub(began) >= longestHold {
-			p.spent.Store(true)
-		}
-		if p.spent.Load() || p.readOnly.Load() || isHeldByService(h.Path) {
-			p.seen.Store(nil)
-			return false
-		}
-		p.seen.Store(&now)
-		if now.Sub(began) >= h.Config.LockTimeout {
-			p.note.Do(func() {
-				h.app.Note("idemctl: waiting up to %s for %s", render.Age(longestHold), h.describeHeld())
-			})
-		}
-		return true
-	})
+	if p.spent.Load() || p.readOnly.Load() || isHeldByService(h.Path) {
+		p.seen.Store(nil)
+		return false
+	}
+	now := time.Now()
+	p.seen.Store(&now)
+	if waited >= h.Config.LockTimeout {
+		p.note.Do(func() {
+			h.app.Note("idemctl: waiting up to %s for %s", render.Age(longestHold), h.describeHeld())
+		})
+	}
+	return true
 }
 
 // outlastsHold reports whether the job is waiting for a long hold, or has just done so.

@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -19,7 +18,6 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
-	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/verdict"
 )
@@ -112,11 +110,8 @@ func (m *machine) pullPlug() {
 	m.path = filepath.Join(dir, "idem.db")
 }
 
-// setClocks is hook.Of, which only the packages under tests may import.
 func (m *machine) setClocks(c *idem.BoltConfig) {
-	hooks := reflect.ValueOf(c).Elem().FieldByName("hooks")
-	h := reflect.NewAt(hooks.Type(), hooks.Addr().UnsafePointer()).Interface().(*engine.Hooks)
-	h.Machine, h.Commit = m.read, m.commit
+	c.Internal.Hooks.Machine, c.Internal.Hooks.Commit = m.read, m.commit
 }
 
 // open calls idem.Open or idem.OpenShared. A second Close of the guard does no harm.

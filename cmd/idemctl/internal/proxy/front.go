@@ -12,7 +12,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
@@ -63,13 +62,12 @@ func Open(c *Config, log *slog.Logger, open func(...idem.Option) (*idem.Guard, e
 
 // OnFile returns the function with which Open opens a file. Only its first call creates a store.
 func OnFile(path string, c idem.BoltConfig, opts ...idem.Option) func(...idem.Option) (*idem.Guard, error) {
-	opening := context.Background()
 	return func(more ...idem.Option) (*idem.Guard, error) {
-		file, err := idem.OpenBoltStore(opening, path, c)
+		file, err := idem.OpenBoltStore(context.Background(), path, c)
 		if err != nil {
 			return nil, err
 		}
-		opening = engine.Existing(context.Background())
+		c.Internal.MustExist = true
 		guard, err := idem.Start(file, append(more, opts...)...)
 		if err != nil {
 			return nil, errors.Join(err, file.Close())

@@ -40,7 +40,9 @@ func serve(t *testing.T, path string) *idem.BoltStore {
 }
 
 func tryInspect(ctx context.Context, path string, session *live.Session) (*idem.BoltStore, error) {
-	return idem.OpenBoltStore(live.Allow(ctx, session), path, idem.BoltConfig{ReadOnly: true, CacheBytes: -1})
+	c := idem.BoltConfig{ReadOnly: true, CacheBytes: -1}
+	c.Internal.Session = session
+	return idem.OpenBoltStore(ctx, path, c)
 }
 
 func inspect(t *testing.T, path string) *idem.BoltStore {

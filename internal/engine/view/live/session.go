@@ -1,7 +1,6 @@
 package live
 
 import (
-	"context"
 	"os"
 	"runtime"
 	"sync"
@@ -12,6 +11,9 @@ import (
 	"github.com/idembolt/idem/internal/platform/waitline"
 )
 
+// Supported is false on Windows, where a reader would keep the holder from removing its log.
+const Supported = runtime.GOOS != "windows"
+
 // briefHolder is how long a job may hold the file for one call.
 const briefHolder = 250 * time.Millisecond
 
@@ -21,23 +23,6 @@ type Session struct {
 	held    atomic.Bool             // the last opening did not get the lock
 	journal atomic.Pointer[journal] // nil while an opening uses it
 	gone    sync.Map                // owners that are known to be earlier holders
-}
-
-type marker struct{}
-
-// Allow returns a context with which a read-only opening reads a file that another process holds, instead of failing. On Windows
-// it has no effect, because a reader would keep the holder from removing its log.
-func Allow(ctx context.Context, s *Session) context.Context {
-	if runtime.GOOS == "windows" {
-		return ctx
-	}
-	return context.WithValue(ctx, marker{}, s)
-}
-
-// Allowed returns the session of a context from Allow, or nil.
-func Allowed(ctx context.Context) *Session {
-	s, _ := ctx.Value(marker{}).(*Session)
-	return s
 }
 
 // LockTimeout shortens the wait for the lock. A service is not waited for. Jobs are, because each holds the file only briefly.
