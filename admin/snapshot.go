@@ -12,7 +12,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/platform/scratch"
 )
 
 var errSnapshotRead = fmt.Errorf("%w: another client reads a snapshot now, which takes as much space as the store: try again later", idem.ErrBusy)
@@ -43,7 +42,7 @@ func (h *Handler) snapshot(w http.ResponseWriter, r *http.Request) {
 	defer h.snapshots.Unlock()
 	control := http.NewResponseController(w)
 	_ = errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})) // the client says how long it waits
-	made, err := s.Snapshot(scratch.WithDir(r.Context(), r.URL.Query().Get("scratch")))
+	made, err := takeSnapshot(r.Context(), s, r.URL.Query().Get("scratch"))
 	if err != nil {
 		_ = control.SetWriteDeadline(time.Now().Add(callTime))
 		answer(w, nil, err)
@@ -53,6 +52,15 @@ func (h *Handler) snapshot(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.FormatInt(made.Size, 10)) // by which the client notices that something is missing
 	_, _ = io.Copy(&patientWriter{w, control}, made)
+}
+
+// takeSnapshot offers the spare directory only to the file itself. A store that embeds it may have
+// a Snapshot of its own.
+func takeSnapshot(ctx context.Context, s capability.Snapshotter, spare string) (*idem.Snapshot, error) {
+	if file, ok := s.(*idem.BoltStore); ok {
+		return file.SnapshotWithSpare(ctx, spare)
+	}
+	return s.Snapshot(ctx)
 }
 
 // patientWriter gives each write its own time.
@@ -82,7 +90,13 @@ func (h *Handler) skipVersions(r *http.Request) (any, error) {
 // Snapshot returns a copy of the store at one moment. See idem.BoltStore.Snapshot. The service keeps it until it is read
 // or closed. Meanwhile another Snapshot returns idem.ErrBusy.
 func (c *Client) Snapshot(ctx context.Context) (*idem.Snapshot, error) {
-	resp, err := c.send(ctx, http.MethodGet, "v1/snapshot", url.Values{"scratch": {scratch.Dir(ctx)}}, nil)
+	return c.SnapshotWithSpare(ctx, "")
+}
+
+// SnapshotWithSpare is Snapshot with a directory of the service's machine. See
+// idem.BoltStore.SnapshotWithSpare.
+func (c *Client) SnapshotWithSpare(ctx context.Context, dir string) (*idem.Snapshot, error) {
+	resp, err := c.send(ctx, http.MethodGet, "v1/snapshot", url.Values{"scratch": {dir}}, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/scratch"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
@@ -35,11 +34,11 @@ func TestSnapshotOfUnwritableDisk(t *testing.T) {
 	t.Setenv("TMPDIR", dir)
 	_, err := s.Snapshot(t.Context())
 	require.ErrorIs(t, err, idem.ErrFull)
-	complete(s.Snapshot(scratch.WithDir(t.Context(), spare)))
+	complete(s.SnapshotWithSpare(t.Context(), spare))
 
 	_ = s.Close() // it may have to leave the journal
 	require.NoError(t, unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
-	complete(openFault(t, path, idem.BoltConfig{ReadOnly: true}).Snapshot(scratch.WithDir(t.Context(), spare)))
+	complete(openFault(t, path, idem.BoltConfig{ReadOnly: true}).SnapshotWithSpare(t.Context(), spare))
 }
 
 func TestCompactErasesOnFullDisk(t *testing.T) {

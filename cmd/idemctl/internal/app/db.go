@@ -105,7 +105,7 @@ type Store interface {
 	History(ctx context.Context) ([]idem.HourCounts, error)
 	Check(ctx context.Context) (idem.CheckReport, error)
 	Discard(ctx context.Context, key idem.Key) error
-	Snapshot(ctx context.Context) (*idem.Snapshot, error)
+	SnapshotWithSpare(ctx context.Context, dir string) (*idem.Snapshot, error)
 	SkipVersions(ctx context.Context, above uint64) error
 	Compact(ctx context.Context, progress func(done, all int64)) (idem.Compacted, error)
 	Close() error

@@ -50,8 +50,10 @@ func (*serverStore) Check(context.Context) (idem.CheckReport, error) {
 // Discard is unsupported.
 func (*serverStore) Discard(context.Context, idem.Key) error { return needsFile() }
 
-// Snapshot is unsupported.
-func (*serverStore) Snapshot(context.Context) (*idem.Snapshot, error) { return nil, needsFile() }
+// SnapshotWithSpare is unsupported.
+func (*serverStore) SnapshotWithSpare(context.Context, string) (*idem.Snapshot, error) {
+	return nil, needsFile()
+}
 
 // Compact is unsupported.
 func (*serverStore) Compact(context.Context, func(done, all int64)) (idem.Compacted, error) {
