@@ -47,6 +47,9 @@ type Config struct {
 	// RequirePrimary makes Open fail on a replica, with an error that matches idem.ErrUnavailable, unless the client reaches a primary
 	// within Timeout. Without it Open warns, and Get and Scan return the replica's records, which may be stale.
 	RequirePrimary bool
+	// ReadIfUnfit is for tools that inspect a store. Open then accepts a server whose settings are
+	// unsafe, or that lacks the Replicas, and every write to such a server returns idem.ErrReadOnly.
+	ReadIfUnfit bool
 	// Secret keys the fingerprints of a new store, for records that come from another one: it is that one's, of 32 bytes. Nil makes
 	// a random one. Open refuses it for a store that has another.
 	Secret []byte

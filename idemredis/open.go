@@ -10,7 +10,6 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/remote/inspecting"
 	"github.com/idembolt/idem/internal/remote/orphans"
 	"github.com/idembolt/idem/internal/remote/servertime"
 	"github.com/idembolt/idem/internal/retry"
@@ -39,7 +38,7 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 	if client.Mode() == rueidis.ClientModeCluster {
 		s.publish = "SPUBLISH" // the other one tells every node
 	}
-	if err := s.checkSettings(ctx); err != nil && !s.readsDespite(ctx, err) {
+	if err := s.checkSettings(ctx); err != nil && !s.readsDespite(err) {
 		return nil, openError(c, err)
 	}
 	readOnly, err := s.checkRole(ctx)
@@ -51,7 +50,7 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 		secret = string(c.Secret)
 	}
 	member, err := s.join(ctx, secret)
-	if c.Replicas > 0 && (errors.Is(err, errNotReplicated) || readOnly && err != nil) && s.readsDespite(ctx, err) {
+	if c.Replicas > 0 && (errors.Is(err, errNotReplicated) || readOnly && err != nil) && s.readsDespite(err) {
 		s.config.Replicas = 0
 		member, err = s.join(ctx, secret)
 	}
@@ -69,8 +68,8 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 }
 
 // readsDespite reports whether the store is opened for inspection. If so, it answers writes with the reason why it is unfit for work.
-func (s *Store) readsDespite(ctx context.Context, reason error) bool {
-	if !inspecting.Marked(ctx) {
+func (s *Store) readsDespite(reason error) bool {
+	if !s.config.ReadIfUnfit {
 		return false
 	}
 	s.unfit = retry.Never(fmt.Errorf("%w: %s", idem.ErrReadOnly, reason.Error()))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/idembolt/idem/internal/remote/inspecting"
+	"github.com/idembolt/idem/internal/capability"
 )
 
 // Warnings returns what a person should know of the servers as they are now: settings that lose records, a disk that takes
@@ -36,7 +36,7 @@ func (s *Store) Warnings(ctx context.Context) []string {
 	}
 	slices.Sort(found) // the nodes come in any order
 	if s.unfit != nil {
-		found = append(found, inspecting.Unfit)
+		found = append(found, capability.Unfit)
 	}
 	return found
 }

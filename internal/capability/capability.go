@@ -42,6 +42,10 @@ type (
 	wrapper interface{ Unwrap() []idem.Store }
 )
 
+// Unfit is the warning of a Warner that was opened only for reading, because its server is unfit
+// for work. Its other warnings give the reason.
+const Unfit = "The records can be read, but no work can run on this server"
+
 // Migrating reports whether the records of s may be spread over two stores.
 func Migrating(s idem.Store) bool { return len(All[idem.Store](s)) > 1 }
 

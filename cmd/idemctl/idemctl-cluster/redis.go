@@ -18,7 +18,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/idemredis"
 	"github.com/idembolt/idem/internal/platform/sleep"
-	"github.com/idembolt/idem/internal/remote/inspecting"
 )
 
 // redisParameters are checked because rueidis ignores others: a misspelt prefix would select another store.
@@ -110,7 +109,7 @@ func explainRedis(err error) error {
 // openRedis checks for the store first: Open would create one, with a secret that makes a later import fail.
 func openRedis(ctx context.Context, client rueidis.Client, config idemredis.Config, create bool) (*idemredis.Store, error) {
 	if !create {
-		ctx = inspecting.Mark(ctx)
+		config.ReadIfUnfit = true
 		ctx, cancel := context.WithTimeout(ctx, config.Timeout) // the client retries while the server loads its data
 		defer cancel()
 		exists, err := client.Do(ctx, client.B().Exists().Key("{"+config.Prefix+"}about").Build()).AsBool()

@@ -2,7 +2,6 @@ package records
 
 import (
 	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/remote/inspecting"
 )
 
 // Remark is the subject of a note or a warning in idem.BoltInfo.
@@ -21,7 +20,7 @@ func Classify(sentence string) Remark {
 	switch sentence {
 	case capability.Copying, capability.MovedAway:
 		return RemarkMigration
-	case inspecting.Unfit:
+	case capability.Unfit:
 		return RemarkUnfit
 	}
 	return RemarkOther
