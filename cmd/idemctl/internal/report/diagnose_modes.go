@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"runtime"
 
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/platform/access"
 )
 
@@ -33,7 +33,7 @@ func diagnoseModes(f *findings, s *statistics) {
 
 func diagnoseFileMode(f *findings, s *statistics, dirMode fs.FileMode) {
 	mode := s.info.Mode
-	journal, _ := wal.Find(s.path)
+	journal := app.JournalPath(s.path)
 	journalMode, files := modeOf(journal), render.ShellQuote(s.path)
 	if (mode|journalMode)&0o077 == 0 {
 		return

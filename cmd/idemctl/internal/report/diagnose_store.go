@@ -6,7 +6,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/engine/storage"
 )
 
 // diagnoseStoreErrors reports the errors that the store has returned. It suspects corruption only
@@ -44,7 +43,7 @@ const shrinkStore = "Move the store to a 64-bit system, or purge records and com
 	"or shorten the retention; a key that is purged or has expired runs again."
 
 func (s *statistics) isNearSizeLimit() bool {
-	return slices.Contains(s.info.Warnings, storage.NearSizeLimit)
+	return slices.Contains(s.info.Warnings, app.NearSizeLimit)
 }
 
 // diagnoseSizeLimit reports a file that a 32-bit process can hardly grow any further.

@@ -13,7 +13,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/inspect/chart"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/traffic"
@@ -157,8 +156,8 @@ func (v view) created() section {
 	hourly := v.CreatedPerHour[:]
 	t.sparks = []string{"created per hour, 24h  " + render.Spark(hourly) + "  peak " + render.Count(slices.Max(hourly))}
 	t.addNote("replays %s, by %s of %s", render.Count(int64(v.Replays)), render.Count(v.Replayed.Count), v.recordCount())
-	if v.Replayed.Count >= format.CountedKeys && v.calls().Sum.Events[idem.EventReplayed] > v.Replays {
-		t.addNote("That may be too low: a process counts at most %s keys between two saves.", render.Count(format.CountedKeys))
+	if v.Replayed.Count >= app.CountedKeys && v.calls().Sum.Events[idem.EventReplayed] > v.Replays {
+		t.addNote("That may be too low: a process counts at most %s keys between two saves.", render.Count(app.CountedKeys))
 	}
 	if v.Hold.Count() > 0 {
 		t.addNote("run time of each record's last attempt  %s", records.Percentiles(v.Hold))
