@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/clock"
-	"github.com/idembolt/idem/internal/totals"
 )
 
 // Open opens the bbolt file at path, creating it if there is none, and returns a
@@ -204,7 +203,7 @@ func (w *fileWatch) look(ctx context.Context) error {
 	err := w.read(ctx, func(s *BoltStore) (err error) {
 		now = fileState{s.path, s.db.Reader().LossWarning(), s.db.Clock().Observe()}
 		if first {
-			info, err = s.Info(totals.Optional(ctx))
+			info, err = s.BriefInfo(ctx)
 		}
 		return err
 	})

@@ -14,6 +14,9 @@ type (
 	Informer interface {
 		Info(context.Context) (idem.BoltInfo, error)
 	}
+	briefInformer interface {
+		BriefInfo(context.Context) (idem.BoltInfo, error)
+	}
 	// Warner is a store that reports problems of its server.
 	Warner interface {
 		Warnings(context.Context) []string
@@ -45,6 +48,14 @@ type (
 // Unfit is the warning of a Warner that was opened only for reading, because its server is unfit
 // for work. Its other warnings give the reason.
 const Unfit = "The records can be read, but no work can run on this server"
+
+// BriefInfo describes s, and lets a file omit its totals. See idem.BoltStore.BriefInfo.
+func BriefInfo(ctx context.Context, s Informer) (idem.BoltInfo, error) {
+	if brief, ok := s.(briefInformer); ok {
+		return brief.BriefInfo(ctx)
+	}
+	return s.Info(ctx)
+}
 
 // Migrating reports whether the records of s may be spread over two stores.
 func Migrating(s idem.Store) bool { return len(All[idem.Store](s)) > 1 }

@@ -16,7 +16,6 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view/live"
-	"github.com/idembolt/idem/internal/totals"
 )
 
 const (
@@ -89,9 +88,9 @@ func requireTotal(t *testing.T, db *DB, items int) Info {
 
 func requireCensusLeft(t *testing.T, db *DB) {
 	t.Helper()
-	info, err := db.Info(totals.Optional(t.Context()))
+	info, err := db.BriefInfo(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, int64(totals.Unknown), info.Items)
+	require.Equal(t, int64(unknownTotal), info.Items)
 	require.NoError(t, info.Tolerated)
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/view"
-	"github.com/idembolt/idem/internal/totals"
 )
 
 // Reader returns the read path of the store, which also has its clock, identity, health, counts and lost ranges.
@@ -72,14 +71,23 @@ type Info struct {
 // LacksSpaceForLog reports whether NoLog is due to a full disk.
 func (i *Info) LacksSpaceForLog() bool { return boltfile.NamesNoSpace(i.NoLog) }
 
-// Info describes the store. It honours totals.Optional.
-func (db *DB) Info(ctx context.Context) (Info, error) {
+// unknownTotal replaces each total that was not summed. It exceeds every bound on a small store.
+const unknownTotal = math.MaxInt64
+
+// Info describes the store.
+func (db *DB) Info(ctx context.Context) (Info, error) { return db.info(ctx, true) }
+
+// BriefInfo is Info, except that Used, Items and Bytes are math.MaxInt64 unless they are in memory.
+// Summing them reads an entry for every minute in which an item expires.
+func (db *DB) BriefInfo(ctx context.Context) (Info, error) { return db.info(ctx, false) }
+
+func (db *DB) info(ctx context.Context, needsTotals bool) (Info, error) {
 	if err := db.reader.Health.Enter(ctx); err != nil {
 		return Info{}, err
 	}
 	defer db.reader.Health.Leave()
-	info := Info{Used: totals.Unknown, Items: totals.Unknown, Bytes: totals.Unknown}
-	if db.reader.HasCensus() || !totals.AreOptional(ctx) {
+	info := Info{Used: unknownTotal, Items: unknownTotal, Bytes: unknownTotal}
+	if db.reader.HasCensus() || needsTotals {
 		total, tolerated, err := db.reader.ReadTotals()
 		if err != nil {
 			return Info{}, db.reader.Health.ReadError(err)

@@ -12,7 +12,6 @@ import (
 	"github.com/idembolt/idem/internal/convention/forever"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/spelling"
-	"github.com/idembolt/idem/internal/totals"
 )
 
 // lastYear is the last one that RFC 3339 can express.
@@ -34,7 +33,7 @@ func OfStore(ctx context.Context, s idem.Store) Offset {
 		return Measure(s)
 	}
 	if informer, ok := capability.As[capability.Informer](s); ok {
-		if info, err := informer.Info(totals.Optional(ctx)); err == nil {
+		if info, err := capability.BriefInfo(ctx, informer); err == nil {
 			return Of(&info)
 		}
 		return Measure(s)

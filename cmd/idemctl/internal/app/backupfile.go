@@ -10,7 +10,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/totals"
 )
 
 // Coverage is what a backup can bring back.
@@ -81,7 +80,7 @@ func findBackup(ctx context.Context, name string, t outfile.Target) (backupFile,
 			"%q may be a store: name another file, or remove it if its finished work may run again: %w", name, AboutFile(t.Path, err))
 	}
 	snapshot := backupFile{found: true, covers: Coverage{Keys: true, Buckets: true}, secretSHA256: archive.SecretSHA256(s.Secret())}
-	info, err := s.Info(totals.Optional(ctx))
+	info, err := s.BriefInfo(ctx)
 	if err = errors.Join(err, s.Close()); err == nil && info.SnapshotOf == "" {
 		return backupFile{}, Usage("%q is a store, not a snapshot: name another file, or remove it if its finished work may run again", name)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -67,6 +68,11 @@ func look[T any](ctx context.Context, s pageStore, read func(app.Store) (T, erro
 // Info describes the file.
 func (s pageStore) Info(ctx context.Context) (idem.BoltInfo, error) {
 	return look(ctx, s, func(now app.Store) (idem.BoltInfo, error) { return now.Info(ctx) })
+}
+
+// BriefInfo is Info for capability.BriefInfo.
+func (s pageStore) BriefInfo(ctx context.Context) (idem.BoltInfo, error) {
+	return look(ctx, s, func(now app.Store) (idem.BoltInfo, error) { return capability.BriefInfo(ctx, now) })
 }
 
 // History returns what happened in the last days.

@@ -12,8 +12,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/charset"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/totals"
 	"github.com/idembolt/idem/token"
 )
 
@@ -141,7 +141,7 @@ func (c *tokenCommand) status(ctx context.Context, value string) (status token.S
 		if err != nil {
 			return err
 		}
-		if info, err = s.Info(totals.Optional(ctx)); err == nil {
+		if info, err = capability.BriefInfo(ctx, s); err == nil {
 			status, err = tokens.Inspect(ctx, value)
 		}
 		return err

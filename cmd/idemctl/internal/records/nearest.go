@@ -18,7 +18,6 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/totals"
 )
 
 // nearestCandidates bounds how many keys are compared with one that was not
@@ -69,7 +68,7 @@ func Find(ctx context.Context, a *app.App, key idem.Key) (e Entry, now time.Time
 }
 
 func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, now time.Time, err error) {
-	info, err := readInfo(totals.Optional(ctx), a, s)
+	info, err := readInfo(ctx, a, s, true)
 	if err != nil {
 		return e, now, err
 	}

@@ -62,17 +62,25 @@ type Reader struct {
 // Records is how many there are in the file, without the parts met so far.
 func (r *Reader) Records() int64 { return r.Info.Records - r.parts }
 
+// Opening says how a Reader first opens its store.
+type Opening struct {
+	// Locked is for a command that goes on to write. It fails early if another process holds the file.
+	Locked bool
+	// Brief lets a file omit the totals from Reader.Info. See idem.BoltStore.BriefInfo.
+	Brief bool
+}
+
 // NewReader opens the file once, to learn what it is.
 func NewReader(ctx context.Context, a *app.App) (*Reader, error) {
-	return newReader(ctx, a, app.Read)
+	return OpenReader(ctx, a, Opening{})
 }
 
-// NewLockedReader is NewReader for a command that goes on to write. It fails early if another process holds the file.
-func NewLockedReader(ctx context.Context, a *app.App) (*Reader, error) {
-	return newReader(ctx, a, app.Read|app.Locked)
-}
-
-func newReader(ctx context.Context, a *app.App, access app.Access) (*Reader, error) {
+// OpenReader is NewReader with a choice of how to open the store.
+func OpenReader(ctx context.Context, a *app.App, how Opening) (*Reader, error) {
+	access := app.Read
+	if how.Locked {
+		access |= app.Locked
+	}
 	store, err := a.Open(ctx, access)
 	if err != nil {
 		return nil, err
@@ -81,15 +89,19 @@ func newReader(ctx context.Context, a *app.App, access app.Access) (*Reader, err
 	err = r.With(ctx, func(s app.Store) (err error) {
 		r.Held = app.IsHeld(s)
 		_, r.Served = s.(*admin.Client)
-		r.Info, err = readInfo(ctx, a, s)
+		r.Info, err = readInfo(ctx, a, s, how.Brief)
 		return err
 	})
 	return r, err
 }
 
 // readInfo describes the store, and tells the user if a migration makes its records incomplete.
-func readInfo(ctx context.Context, a *app.App, s app.Store) (idem.BoltInfo, error) {
-	info, err := s.Info(ctx)
+func readInfo(ctx context.Context, a *app.App, s app.Store, brief bool) (info idem.BoltInfo, err error) {
+	if brief {
+		info, err = capability.BriefInfo(ctx, s)
+	} else {
+		info, err = s.Info(ctx)
+	}
 	if _, isService := s.(*admin.Client); !isService && capability.HasMoved(ctx, s) {
 		info.Notes = append(info.Notes, capability.MovedAway)
 	}

@@ -49,7 +49,7 @@ func (l *loader) planLost(ctx context.Context) ([]byte, error) {
 
 // spare exempts the keys that have a record in the store, so that they continue to replay.
 func (l *loader) spare(ctx context.Context, lost []format.LostRange) error {
-	r, err := records.NewLockedReader(ctx, l.App)
+	r, err := records.OpenReader(ctx, l.App, records.Opening{Locked: true})
 	if err != nil {
 		return err
 	}
