@@ -7,16 +7,15 @@ import (
 	"github.com/idembolt/idem/internal/private/rules"
 )
 
-func init() {
-	rules.RegisterSift(func(ctx context.Context, s Store, q Query, by *rules.Sieve[Record]) iter.Seq2[Record, error] {
-		switch file := s.(type) {
-		case *BoltStore:
-			return file.scan(ctx, q, &sieve{Sieve: by})
-		case *TransientStore:
-			return file.scan(ctx, q, &sieve{Sieve: by})
-		}
-		return s.Scan(ctx, q)
-	})
+// Sift is Scan, except that it may omit the records that the sieve rejects. It serves the filters
+// of idemctl and package admin, and is not for applications.
+func (s *BoltStore) Sift(ctx context.Context, q Query, by *rules.Sieve[Record]) iter.Seq2[Record, error] {
+	return s.scan(ctx, q, &sieve{Sieve: by})
+}
+
+// Sift is like BoltStore.Sift, and is not for applications either.
+func (t *TransientStore) Sift(ctx context.Context, q Query, by *rules.Sieve[Record]) iter.Seq2[Record, error] {
+	return t.scan(ctx, q, &sieve{Sieve: by})
 }
 
 // sieve applies a rules.Sieve to the stored records of one scan.

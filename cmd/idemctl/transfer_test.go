@@ -391,7 +391,7 @@ func TestTransferLostRanges(t *testing.T) {
 		to.record(idem.Key{Scope: "b", ID: "own"}, "")
 		from.use(func(ctx context.Context, store *idem.BoltStore) error {
 			until := store.Now().Add(time.Hour)
-			_, err := store.Transfer().Merge(ctx, transfer.Batch{Lost: format.Losses.Encode([]format.LostRange{
+			_, err := store.Engine().Merge(ctx, transfer.Batch{Lost: format.Losses.Encode([]format.LostRange{
 				{To: "a/5", Until: until}, {From: "b/1", To: "c/", Until: until}, {Keys: []string{"d/1"}, Until: until},
 			})})
 			return err

@@ -17,13 +17,6 @@ type Store interface {
 	Merge(context.Context, Batch) ([]Found, error)
 }
 
-// File is a Store in this process.
-type File interface {
-	Store
-	// Entries visits a bucket in key order.
-	Entries(ctx context.Context, bucket []byte, each func(Entry) error) error
-}
-
 // Service is a Store in another process.
 type Service interface {
 	Store

@@ -10,7 +10,10 @@ import (
 // notForUsers lists the exported names that only idem's own packages use. Their comments say so.
 var notForUsers = []string{
 	"github.com/idembolt/idem.BoltConfig.Internal",
-	"github.com/idembolt/idem.BoltStore.Transfer",
+	"github.com/idembolt/idem.BoltStore.Batched",
+	"github.com/idembolt/idem.BoltStore.Engine",
+	"github.com/idembolt/idem.BoltStore.Sift",
+	"github.com/idembolt/idem.TransientStore.Sift",
 	"github.com/idembolt/idem/admin.Client.Transfer",
 	"github.com/idembolt/idem/admin.Filter.Matcher",
 	"github.com/idembolt/idem/admin.Judge.Summarize",

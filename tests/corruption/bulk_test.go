@@ -11,7 +11,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine/format"
-	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/tests/internal/hook"
@@ -34,9 +33,9 @@ func (ch change) keys(yield func([]byte) bool) {
 // afterBatch makes the changes that corruption does not prevent in one batch, and returns the contents that the store must then have.
 func (c *contents) afterBatch(t *testing.T, s *idem.BoltStore, changes ...change) *contents {
 	t.Helper()
-	ctx, batch, next := t.Context(), hook.Engine(s).NewBatch(0), *c
+	ctx, batch, next := t.Context(), s.Engine().NewBatch(0), *c
 	next.keys, next.records = slices.Clone(c.keys), maps.Clone(c.records)
-	to := private.Batched(s, batch, new(rules.ChunkProgress))
+	to := s.Batched(batch, new(rules.ChunkProgress))
 	for _, ch := range changes {
 		batch.Load(ctx, ch.keys)
 		for i := ch.from; i < ch.from+ch.n; i++ {

@@ -27,8 +27,8 @@ import (
 )
 
 func beginBatch(s *idem.BoltStore) (*engine.Batch, idem.Store) {
-	batch := hook.Engine(s).NewBatch(0)
-	return batch, private.Batched(s, batch, new(rules.ChunkProgress))
+	batch := s.Engine().NewBatch(0)
+	return batch, s.Batched(batch, new(rules.ChunkProgress))
 }
 
 // crashesAroundCommits calls fn for every write of a header, for the end, and for about as many other moments as asked.
@@ -103,7 +103,7 @@ func (w *bulkWork) commit(t *testing.T, shape batchShape, added int) {
 }
 
 func (w *bulkWork) mergeStep(t *testing.T) (more bool) {
-	more, err := hook.Engine(w.store).MergeRuns(t.Context())
+	more, err := w.store.Engine().MergeRuns(t.Context())
 	require.NoError(t, err)
 	return more
 }
@@ -191,8 +191,8 @@ func TestTortureChunksOutliveTheirRecord(t *testing.T) {
 		var progress rules.ChunkProgress
 		for turn, want := range []error{engine.ErrBatchFull, engine.ErrBatchFull, nil} {
 			s := openFault(t, path, config)
-			batch := hook.Engine(s).NewBatch(1)
-			_, err := private.Amend(t.Context(), private.Batched(s, batch, &progress), job, func(next *idem.Record) bool {
+			batch := s.Engine().NewBatch(1)
+			_, err := private.Amend(t.Context(), s.Batched(batch, &progress), job, func(next *idem.Record) bool {
 				next.ExpiresAt = job.ExpiresAt.AddDate(0, 0, 1+turn)
 				return true
 			})

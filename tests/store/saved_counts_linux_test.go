@@ -17,7 +17,7 @@ func TestCompactionKeepsAppendedCounts(t *testing.T) {
 	for range 2 { // the second time, the appendix makes the file longer
 		r.replay()
 		s := r.open(idem.BoltConfig{Visitor: true})
-		require.NoError(t, hook.Engine(s).Shrink(t.Context(), func(_, _ int64) {}))
+		require.NoError(t, s.Engine().Shrink(t.Context(), func(_, _ int64) {}))
 		r.requireCounts(s)
 		require.NoError(t, s.Close())
 	}

@@ -105,7 +105,7 @@ func (r *replayedStore) openHeld() *idem.BoltStore {
 }
 
 func (r *replayedStore) openSnapshot(of *idem.BoltStore) *idem.BoltStore {
-	snapshot, err := hook.Engine(of).Snapshot(r.Context())
+	snapshot, err := of.Engine().Snapshot(r.Context())
 	require.NoError(r, err)
 	data, err := io.ReadAll(snapshot)
 	require.NoError(r, err)

@@ -13,7 +13,6 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/tests/internal/hook"
 )
 
 // edgeStore is a store that the test closes.
@@ -247,7 +246,7 @@ func TestTxAndClose(t *testing.T) {
 			require.ErrorIs(t, err, idem.ErrNotFound)
 			ctx.at, ctx.do = ctx.calls+calls, func() {
 				go func() { closed <- s.Close() }()
-				for hook.Engine(s).Reader().Health.Ready() == nil { // until Close waits, or has ended
+				for s.Engine().Reader().Health.Ready() == nil { // until Close waits, or has ended
 					runtime.Gosched()
 				}
 			}

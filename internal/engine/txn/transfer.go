@@ -63,7 +63,7 @@ func (m *Manager) Import(ctx context.Context, entries transfer.Batch, lose func(
 	return in.found, err
 }
 
-// Entries implements transfer.File. Unlike Range, it rejects a nested bucket instead of omitting it.
+// Entries visits a bucket in key order. Unlike Range, it rejects a nested bucket instead of omitting it.
 func (m *Manager) Entries(ctx context.Context, bucket []byte, each func(transfer.Entry) error) error {
 	err := m.look(ctx, func(root pagewalk.Bucket) error {
 		b, err := root.Bucket(bucket)

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/token"
 )
 
@@ -89,7 +88,7 @@ func (m *machine) serveDay(g *idem.Guard, day int, retention time.Duration) {
 	_, err = forms.Issue(m.t.Context(), "visitor")
 	require.NoError(m.t, err)
 	// Among the orders in a run, the token is not worth a prompt removal.
-	require.NoError(m.t, g.Store().(*idem.BoltStore).Transfer().(*engine.DB).Flush(m.t.Context()))
+	require.NoError(m.t, g.Store().(*idem.BoltStore).Engine().Flush(m.t.Context()))
 	m.sleep(6 * time.Hour)
 }
 
