@@ -76,7 +76,7 @@ func (g *Guard) outlastCall(ctx context.Context, c *call, rec *Record) {
 	if probe := *rec; c.isLock() || !kind.IsKey(rec.BuiltinKind()) || !raise(&probe) {
 		return
 	}
-	current, err := amend(ctx, g.store, *rec, raise)
+	current, err := amend(ctx, g.store, *rec, c.rules.RecordOnly, raise)
 	if err != nil {
 		_ = g.storeError(ctx, c, "update", fmt.Errorf("keep the unresolved record: %w", err))
 	}

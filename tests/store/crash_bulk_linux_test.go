@@ -18,7 +18,6 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/merge"
-	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/stored"
@@ -192,7 +191,7 @@ func TestTortureChunksOutliveTheirRecord(t *testing.T) {
 		for turn, want := range []error{engine.ErrBatchFull, engine.ErrBatchFull, nil} {
 			s := openFault(t, path, config)
 			batch := s.Engine().NewBatch(1)
-			_, err := private.Amend(t.Context(), s.Batched(batch, &progress), job, func(next *idem.Record) bool {
+			_, err := idem.Amend(t.Context(), s.Batched(batch, &progress), job, func(next *idem.Record) bool {
 				next.ExpiresAt = job.ExpiresAt.AddDate(0, 0, 1+turn)
 				return true
 			})

@@ -69,7 +69,7 @@ func leaveToOperator(ctx context.Context, s idem.Store, key idem.Key, owner stri
 	if err != nil {
 		return rec, err
 	}
-	return private.Amend(ctx, s, rec, func(next *idem.Record) bool {
+	return idem.Amend(ctx, s, rec, func(next *idem.Record) bool {
 		next.OnInterrupted = idem.RecoveryFailClosed
 		private.MakeDue(next) // no time ends its wait now
 		return next.Owner == owner && ActionOn(s, next) == verdict.Reject

@@ -15,7 +15,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/runvalue"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // stamp identifies a state of a file by its size, times, inode and path. The zero stamp means that
@@ -111,13 +110,16 @@ func memoKeys(secret []byte, s stamp) (tag, mask []byte) {
 	return keys[:memoTagBytes], keys[memoTagBytes : memoTagBytes+sha256.Size]
 }
 
+// AmendFunc is idem.Amend or Flags.Amend.
+type AmendFunc func(context.Context, idem.Store, idem.Record, func(*idem.Record) bool) (idem.Record, error)
+
 // RememberInputs adds what a call has learned about its inputs to the finished record that has
 // answered it. A failure costs only that the next call reads them again, so it is not reported.
-func RememberInputs(ctx context.Context, store *app.Handle, rec idem.Record, inputs []Input) {
+func RememberInputs(ctx context.Context, store *app.Handle, rec idem.Record, inputs []Input, amend AmendFunc) {
 	if !slices.ContainsFunc(inputs, func(in Input) bool { return in.Learned }) {
 		return
 	}
-	_, _ = private.Amend(ctx, store, rec, func(next *idem.Record) bool {
+	_, _ = amend(ctx, store, rec, func(next *idem.Record) bool {
 		res, ok := runvalue.Of(next)
 		if !ok || !Finished(next) {
 			return false

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/private/rules"
 )
 
@@ -17,10 +18,10 @@ func (f *Flags) RetainByDefault(output time.Duration) {
 // RetainsByDefault reports whether RetainByDefault was called.
 func (f *Flags) RetainsByDefault() bool { return f.outputRetention > 0 }
 
-// Renewing returns the context under which the call must renew its records.
-func (f *Flags) Renewing(ctx context.Context) context.Context {
+// Amend is idem.Amend for the records of the call. Without --retention, it renews no output.
+func (f *Flags) Amend(ctx context.Context, s idem.Store, rec idem.Record, change func(*idem.Record) bool) (idem.Record, error) {
 	if f.RetainsByDefault() {
-		return rules.RecordOnly(ctx)
+		return idem.AmendRecordOnly(ctx, s, rec, change)
 	}
-	return ctx
+	return idem.Amend(ctx, s, rec, change)
 }

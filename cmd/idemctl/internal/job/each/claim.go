@@ -22,7 +22,7 @@ func (c content) claim(f *job.Flags) itemClaim {
 	r := c.comparison()
 	// checkCommand has accepted the command, so it may continue what another one left unfinished.
 	r.Supersedes = func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) || c.owesRerun(f, &rec) }
-	r.SilentReplay = true
+	r.SilentReplay, r.RecordOnly = true, f.RetainsByDefault()
 	return itemClaim{content: c, rules: r, rerun: f.OnChange == job.RerunChange}
 }
 

@@ -125,7 +125,7 @@ func (f *finder) recall(rec *idem.Record) job.InputMemory {
 // remember spares later calls the reading of the content's files, if rec is finished.
 func (f *finder) remember(rec idem.Record, c content) {
 	if !f.flags.dryRun {
-		job.RememberInputs(f.ctx, f.store, rec, c.inputs)
+		job.RememberInputs(f.ctx, f.store, rec, c.inputs, f.flags.Amend)
 	}
 }
 

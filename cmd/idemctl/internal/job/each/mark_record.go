@@ -180,7 +180,7 @@ func (m *marker) keep(s idem.Store, rec *idem.Record, fp *idem.Fingerprint) (mar
 		return markResult{status: itemSkipped, expires: rec.ExpiresAt}, nil
 	}
 	overtaken := false
-	kept, err := private.Amend(m.ctx, s, *rec, func(next *idem.Record) bool {
+	kept, err := m.flags.Amend(m.ctx, s, *rec, func(next *idem.Record) bool {
 		overtaken = next.Version != rec.Version
 		due := m.flags.Extend(next)
 		if m.flags.Sliding {

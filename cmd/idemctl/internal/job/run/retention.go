@@ -45,7 +45,7 @@ func (r *onceRun) retain(rec *idem.Record) *idem.Record {
 	if probe := *rec; !r.moveExpiry(&probe) && !r.isTooLate(rec) {
 		return rec
 	}
-	kept, err := r.updateExpiry(r.flags.Renewing(r.signals.Context()), rec)
+	kept, err := r.updateExpiry(r.signals.Context(), rec)
 	if err != nil && !errors.Is(err, idem.ErrNotFound) {
 		r.App.Warn("%s", render.Printable(fmt.Sprintf("the expiry of %s was not updated: %v", r.Key, err)))
 	}
@@ -90,7 +90,7 @@ func (r *onceRun) moveExpiry(rec *idem.Record) bool {
 }
 
 func (r *onceRun) lengthen(ctx context.Context, rec idem.Record) (idem.Record, error) {
-	return private.Amend(ctx, r.Store, rec, func(next *idem.Record) bool {
+	return r.flags.Amend(ctx, r.Store, rec, func(next *idem.Record) bool {
 		least := leastExpiry(next)
 		if !r.moveExpiry(next) {
 			return false
