@@ -89,7 +89,7 @@ func (h *Handler) dump(w http.ResponseWriter, r *http.Request) {
 	_ = lines.Encode(last)
 }
 
-// Transfer is idem.BoltStore.Transfer for the store of a service. It is not for applications.
+// Transfer gives idemctl the buckets and lost ranges of a service. It is not for applications.
 func (c *Client) Transfer() transfer.Service { return transferClient{c} }
 
 type transferClient struct{ client *Client }
