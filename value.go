@@ -27,20 +27,16 @@ func lossyInput(lost error) error {
 
 // lossyResult is the error for a result of which JSON leaves something out.
 func lossyResult(lost error) error {
-	advice := ". Stored results may not fit a changed type. Until they have expired, or to keep only what JSON has, pass WithLossyJSON instead"
-	if errors.Is(lost, jsontype.ErrGarbled) {
-		advice = ""
-	}
-	return rules.Misuse(fmt.Errorf("%w: JSON cannot store the whole result: %w%s", ErrInvalidInput, lost, advice))
+	const advice = "Stored results may not fit a changed type. Until they have expired, or to keep only what JSON has, pass WithLossyJSON instead"
+	return rules.Misuse(fmt.Errorf("%w: JSON cannot store the whole result: %w", ErrInvalidInput, jsontype.Advise(lost, advice)))
 }
 
 // checkResult returns an error if results of type T would not be stored whole.
 func checkResult[T any](lossy bool) error {
-	lost := jsontype.Stored(reflect.TypeFor[T]()).Lost
-	if lost == nil || lossy && !errors.Is(lost, jsontype.ErrGarbled) {
-		return nil
+	if lost := jsontype.CheckStored(reflect.TypeFor[T](), lossy); lost != nil {
+		return lossyResult(lost)
 	}
-	return lossyResult(lost)
+	return nil
 }
 
 // rejects returns an error if the call's types keep it from claiming a key that has rec, which is

@@ -1,7 +1,6 @@
 package table
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 
@@ -19,18 +18,14 @@ func checkType(t reflect.Type, lossy bool) error {
 	if err := jsontype.Check(t); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalidValue, err)
 	}
-	lost := jsontype.Stored(t).Lost
-	if lost == nil || lossy && !errors.Is(lost, jsontype.ErrGarbled) {
-		return nil
+	if lost := jsontype.CheckStored(t, lossy); lost != nil {
+		return lossyRow(lost)
 	}
-	return lossyRow(lost)
+	return nil
 }
 
 // lossyRow is the error for a row of which JSON leaves something out.
 func lossyRow(lost error) error {
-	advice := ". Stored rows may not fit a changed type. To keep only what JSON has, pass table.WithLossyJSON instead"
-	if errors.Is(lost, jsontype.ErrGarbled) {
-		advice = ""
-	}
-	return rules.Misuse(fmt.Errorf("%w: %w: JSON cannot store the whole row: %w%s", idem.ErrInvalidInput, ErrInvalidValue, lost, advice))
+	const advice = "Stored rows may not fit a changed type. To keep only what JSON has, pass table.WithLossyJSON instead"
+	return rules.Misuse(fmt.Errorf("%w: %w: JSON cannot store the whole row: %w", idem.ErrInvalidInput, ErrInvalidValue, jsontype.Advise(lost, advice)))
 }
