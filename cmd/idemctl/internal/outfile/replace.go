@@ -22,26 +22,14 @@ func (t Target) Replace(write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	made := f.Name()
-	if t.Info != nil {
-		err = access.Copy(f, t.Path, t.Info, access.Replacement)
-	}
-	if err != nil {
-		err = fmt.Errorf("%w: name another file", err)
-	} else {
-		err = write(f)
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(made, t.Path)
-	}
-	if err != nil {
-		_ = os.Remove(made) // the first error is the one to tell
-		return withoutName(made, err)
-	}
-	return durable.SyncDir(filepath.Dir(t.Path))
+	return withoutName(f.Name(), durable.Replace(t.Path, f, func(w io.Writer) error {
+		if t.Info != nil {
+			if err := access.Copy(f, t.Path, t.Info, access.Replacement); err != nil {
+				return fmt.Errorf("%w: name another file", err)
+			}
+		}
+		return write(w)
+	}))
 }
 
 // Probe returns why the target cannot be replaced, as far as that shows before there is anything to write.
@@ -58,7 +46,7 @@ func (t Target) create() (*os.File, error) {
 		return nil, errors.New("it is mounted as a single file, which cannot be replaced: mount its directory instead")
 	}
 	made := durable.TemporaryName(t.Path)
-	f, err := os.OpenFile(made, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	f, err := durable.Create(made)
 	if err != nil {
 		return nil, fmt.Errorf("cannot write into %s: %w", filepath.Dir(t.Path), withoutName(made, err))
 	}
