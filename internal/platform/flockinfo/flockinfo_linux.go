@@ -7,6 +7,8 @@ import (
 	"unicode"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/idembolt/idem/internal/platform/procid"
 )
 
 // fileID is what /proc/locks knows of a file.
@@ -116,11 +118,7 @@ func command(pid int) string {
 	if pid < 1 {
 		return ""
 	}
-	b, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/comm")
-	if err != nil {
-		return ""
-	}
-	return printable(string(b))
+	return printable(procid.Command(pid))
 }
 
 // printable also drops what is not valid UTF-8 and the invisible characters

@@ -2,7 +2,13 @@
 
 package procid
 
-import "time"
+import (
+	"errors"
+	"time"
+)
+
+// BootID is not supported on this system.
+func BootID() (string, error) { return "", errors.New("only Linux and macOS provide one") }
 
 func clock() string { return "" }
 

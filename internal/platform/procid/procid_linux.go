@@ -12,7 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const procRoot = procfs("/proc")
+const (
+	procRoot   = procfs("/proc")
+	bootIDFile = "sys/kernel/random/boot_id"
+)
 
 // Of returns the identity of the process that pid names in the caller's pid
 // namespace. A process inside a container therefore has one ID seen from the
@@ -54,10 +57,7 @@ func (p procfs) identify(pid int) (ID, error) {
 // namespaces have in common. Its errors never wrap fs.ErrNotExist, which is
 // kept for a missing process.
 func (p procfs) here() (ID, error) {
-	// After unshare --pid without a new mount, /proc still numbers processes as
-	// the outer namespace does, and /proc/<our pid> is somebody else.
-	self, err := os.Readlink(p.path("self"))
-	if err != nil || self != strconv.Itoa(os.Getpid()) {
+	if !p.showsOwnPIDs() {
 		return ID{}, fmt.Errorf("%s does not show this pid namespace", p)
 	}
 	bootID, err := p.bootID()
@@ -75,26 +75,41 @@ func (p procfs) here() (ID, error) {
 	return ID{bootID: bootID, pidNS: pidNS, timeNS: timeNS}, nil
 }
 
+// showsOwnPIDs reports whether the pids are those of the caller's namespace. After unshare --pid
+// without a new mount, /proc still numbers processes as the outer namespace does, and
+// /proc/<our pid> is somebody else.
+func (p procfs) showsOwnPIDs() bool {
+	self, err := os.Readlink(p.path("self"))
+	return err == nil && self == strconv.Itoa(os.Getpid())
+}
+
+// BootID identifies the current boot. System containers such as LXC supply their own, which changes
+// when they restart.
+func BootID() (string, error) { return procRoot.shownBootID() }
+
+func (p procfs) shownBootID() (string, error) {
+	id, err := os.ReadFile(p.path(bootIDFile))
+	return strings.TrimSpace(string(id)), err
+}
+
 // bootID refuses a boot id that is not the kernel's own: systemd-nspawn and LXC
 // mount a random one over it in each container. It would make every process
 // outside, on the same boot, look dead, and this one look dead from outside.
 func (p procfs) bootID() (string, error) {
-	const name = "sys/kernel/random/boot_id"
 	var root, file unix.Stat_t
 	if err := unix.Stat(string(p), &root); err != nil {
 		return "", fmt.Errorf("stat %s: %v", p, err)
 	}
-	if err := unix.Stat(p.path(name), &file); err != nil {
+	if err := unix.Stat(p.path(bootIDFile), &file); err != nil {
 		return "", fmt.Errorf("stat boot id: %v", err)
 	}
 	if root.Dev != file.Dev {
 		return "", errors.New("boot id is replaced by a mount")
 	}
-	b, err := os.ReadFile(p.path(name))
+	s, err := p.shownBootID()
 	if err != nil {
 		return "", fmt.Errorf("read boot id: %v", err)
 	}
-	s := strings.TrimSpace(string(b))
 	if !validBootID(s) {
 		return "", fmt.Errorf("malformed boot id %.40q", s)
 	}
@@ -145,6 +160,8 @@ func signalProbe(pid int) Liveness {
 // stat holds the fields of /proc/<pid>/stat that matter here.
 type stat struct {
 	state   byte
+	parent  int
+	group   int
 	threads int
 	start   uint64 // clock ticks since boot
 }
@@ -186,7 +203,7 @@ func (p procfs) stat(pid int) (stat, error) {
 // parseStat starts behind the last ')': the name before it is chosen by the
 // process and may hold spaces, parentheses and line breaks.
 func parseStat(s string) (stat, bool) {
-	const state, threads, start = 3, 20, 22 // numbered as in proc_pid_stat(5)
+	const state, parent, group, threads, start = 3, 4, 5, 20, 22 // numbered as in proc_pid_stat(5)
 	end := strings.LastIndexByte(s, ')')
 	if end < 0 {
 		return stat{}, false
@@ -203,5 +220,8 @@ func parseStat(s string) (stat, bool) {
 	if err != nil {
 		return stat{}, false
 	}
-	return stat{state: f[0][0], threads: n, start: ticks}, true
+	st := stat{state: f[0][0], threads: n, start: ticks}
+	st.parent, _ = strconv.Atoi(f[parent-state]) // an identity needs neither
+	st.group, _ = strconv.Atoi(f[group-state])
+	return st, true
 }

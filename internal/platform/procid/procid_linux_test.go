@@ -203,7 +203,7 @@ func TestProbeHiddenProcess(t *testing.T) {
 
 func TestParseStat(t *testing.T) {
 	t.Parallel()
-	good := stat{state: 'S', threads: 3, start: 60410}
+	good := stat{state: 'S', parent: 1, group: 7, threads: 3, start: 60410}
 	tests := []struct {
 		name string
 		in   string
@@ -240,6 +240,6 @@ func FuzzParseStat(f *testing.F) {
 		parseStat(comm + ")" + garbage)
 		got, ok := parseStat(statLine(comm, "S", "3", "60410"))
 		require.True(t, ok)
-		require.Equal(t, stat{state: 'S', threads: 3, start: 60410}, got)
+		require.Equal(t, stat{state: 'S', parent: 1, group: 7, threads: 3, start: 60410}, got)
 	})
 }

@@ -1,14 +1,14 @@
 package runner
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/idembolt/idem/internal/platform/procid"
 )
 
 // dieWithParent ties the command to the thread that starts it. Go ends a thread only when
@@ -32,27 +32,11 @@ func (p *process) hasEnded() bool {
 	return unix.Waitid(unix.P_PID, p.cmd.Process.Pid, &info, unix.WEXITED|unix.WNOWAIT|unix.WNOHANG, nil) == nil && info.Signo != 0
 }
 
-// processTable lists the processes that we can see.
+// processTable lists the processes that we can see. Without any, only the process group is reached.
 func processTable(mark string) (table []relative) {
-	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
-		return nil // /proc is missing or shows another pid namespace, so only the process group is reached
-	}
-	entries, _ := os.ReadDir("/proc")
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
-		}
-		stat, _ := os.ReadFile("/proc/" + entry.Name() + "/stat")
-		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-		if len(fields) < 20 { // it has ended
-			continue
-		}
-		env, _ := os.ReadFile("/proc/" + entry.Name() + "/environ")
-		r := relative{identity: identity{pid, fields[19]}, marked: bytes.Contains(env, []byte(mark)), zombie: fields[0] == "Z"}
-		r.parent, _ = strconv.Atoi(fields[1])
-		r.group, _ = strconv.Atoi(fields[2])
-		table = append(table, r)
+	for _, p := range procid.Processes(mark) {
+		id := identity{p.PID, strconv.FormatUint(p.Start, 10)}
+		table = append(table, relative{identity: id, parent: p.Parent, group: p.Group, marked: p.Marked, zombie: p.Zombie})
 	}
 	return table
 }
