@@ -1,9 +1,10 @@
-// Package quantity formats counts and sizes for idemctl, the HTML report and the web UI.
+// Package quantity formats counts, sizes and ages for idemctl, the HTML report and the web UI.
 package quantity
 
 import (
 	"math"
 	"strconv"
+	"strings"
 )
 
 // Bytes is n in binary units: "182 B", "4.1 MiB".
@@ -25,4 +26,19 @@ func Count[N int | int64 | uint64 | float64](n N) string {
 		text = text[:i] + "," + text[i:]
 	}
 	return text
+}
+
+// Plural is "1 record", "2,000 records", "2 mismatches" or "2 entries".
+func Plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	ending := "s"
+	switch {
+	case strings.HasSuffix(noun, "ch"):
+		ending = "es"
+	case strings.HasSuffix(noun, "ry"):
+		noun, ending = strings.TrimSuffix(noun, "y"), "ies"
+	}
+	return Count(n) + " " + noun + ending
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
 // Compact compacts a store, and shows its progress.
 func (a *App) Compact(ctx context.Context, s Store) (idem.Compacted, error) {
-	shown := NewProgress(a, "compacted", 0, render.Bytes)
+	shown := NewProgress(a, "compacted", 0, quantity.Bytes)
 	defer shown.End()
 	return s.Compact(ctx, func(done, all int64) {
 		shown.Total = all

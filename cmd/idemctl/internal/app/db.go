@@ -186,7 +186,7 @@ func turns(ctx context.Context, use func(context.Context, func(Store) error) err
 		if err != nil || !more {
 			return err
 		}
-		if !Sleep(ctx, YieldTime) {
+		if !sleep.For(ctx, YieldTime) {
 			return context.Cause(ctx)
 		}
 	}
@@ -202,6 +202,3 @@ const (
 	// shortest lease: a command that runs meanwhile must be able to renew its own.
 	HoldTime = 250 * time.Millisecond
 )
-
-// Sleep waits for d. It returns false if ctx ended first.
-func Sleep(ctx context.Context, d time.Duration) bool { return sleep.For(ctx, d) }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/platform/sleep"
 	"github.com/idembolt/idem/internal/retry"
 )
 
@@ -180,7 +181,7 @@ func TestSignalledJobExplainsItsWaitOnce(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), tt.wait)
 				defer cancel()
-				for Sleep(ctx, 100*time.Millisecond) {
+				for sleep.For(ctx, 100*time.Millisecond) {
 					require.Error(t, h.Delete(ctx, key, 0))
 				}
 				require.NoError(t, holder.Close())

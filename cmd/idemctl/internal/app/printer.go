@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -107,7 +108,7 @@ func (pr Printer) Moment(t, now time.Time) string {
 	case t.IsZero():
 		return ""
 	case pr.Times == render.TimeRelative && pr.Term.IsTTY && !forever.Is(t):
-		return pr.Offset.Format(t) + " (" + render.Relative(t, now) + ")"
+		return pr.Offset.Format(t) + " (" + quantity.Relative(t, now) + ")"
 	}
 	return pr.Time(t, now)
 }

@@ -2,9 +2,9 @@ package app
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
 // WereAre is "1 attempt was" or "2 attempts were".
@@ -17,7 +17,7 @@ func verb(n int64, noun, one, many string) string {
 	if n == 1 {
 		many = one
 	}
-	return Plural(int(n), noun) + " " + many
+	return quantity.Plural(int(n), noun) + " " + many
 }
 
 // OrNone is an empty cell for an empty text.
@@ -51,19 +51,4 @@ func QuoteAll(texts []string) []string {
 		quoted[i] = fmt.Sprintf("%q", text)
 	}
 	return quoted
-}
-
-// Plural is "1 record", "2,000 records", "2 mismatches" or "2 entries".
-func Plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	ending := "s"
-	switch {
-	case strings.HasSuffix(noun, "ch"):
-		ending = "es"
-	case strings.HasSuffix(noun, "ry"):
-		noun, ending = strings.TrimSuffix(noun, "y"), "ies"
-	}
-	return render.Count(int64(n)) + " " + noun + ending
 }

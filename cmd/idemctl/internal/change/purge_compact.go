@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/resolve"
 )
 
@@ -73,9 +74,9 @@ func (c *purgeCommand) compactIntact(ctx context.Context, s app.Store) error {
 // done counts the records that the purge has erased or deleted.
 func (p *purgePlan) done() string {
 	if p.erasure != nil {
-		return "erased " + app.Plural(p.Erased, "record")
+		return "erased " + quantity.Plural(p.Erased, "record")
 	}
-	return "deleted " + app.Plural(p.Deleted, "record")
+	return "deleted " + quantity.Plural(p.Deleted, "record")
 }
 
 // noteCompaction ends the summary of a purge that has compacted the file.

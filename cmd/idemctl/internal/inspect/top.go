@@ -12,7 +12,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
 const (
@@ -107,7 +109,7 @@ func top(ctx context.Context, a *app.App, once bool) (err error) {
 		var text bytes.Buffer
 		p := page{app.NewPage(a, pr)}
 		p.Out = &text
-		p.Line("%s", pr.Term.Paint(render.Dim, "Every "+render.Age(topInterval)+". Press Ctrl-C to stop."))
+		p.Line("%s", pr.Term.Paint(render.Dim, "Every "+quantity.Age(topInterval)+". Press Ctrl-C to stop."))
 		p.top(seen)
 		if err := screen.Draw(text.String(), pr.Term.Height); err != nil {
 			return err
@@ -135,7 +137,7 @@ type watched []sample
 
 // next waits for the next sample.
 func (w watched) next(ctx context.Context, service *admin.Client) (watched, error) {
-	if !app.Sleep(ctx, topInterval) {
+	if !sleep.For(ctx, topInterval) {
 		return w, app.ServiceError(ctx, context.Cause(ctx))
 	}
 	s, err := takeSample(ctx, service)

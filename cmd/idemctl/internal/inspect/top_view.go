@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
 
@@ -19,7 +20,7 @@ func (p *page) top(w watched) {
 	now := w.last()
 	size := ""
 	if records.HasFile(&now.info) {
-		size = render.Bytes(now.info.FileBytes) + ", " + app.Plural(int(now.info.Records), "stored entry") + ", "
+		size = quantity.Bytes(now.info.FileBytes) + ", " + quantity.Plural(int(now.info.Records), "stored entry") + ", "
 	}
 	p.Line("%s   open in pid %d (%s), %s%s", render.Escape(records.StoreName(&now.info)), now.service.PID,
 		render.Escape(cmp.Or(now.service.Command, "-")), size, now.at.Format(time.TimeOnly))
@@ -27,7 +28,7 @@ func (p *page) top(w watched) {
 	p.running(now)
 	if i := now.attempts.Interrupted; i != nil && i.Count > 0 {
 		p.Line("\n%s interrupted, the first record expires %s: %s", app.WereAre(int64(i.Count), "attempt"),
-			render.Relative(i.SettleBy, now.now), p.App.Hint("ls --state interrupted"))
+			quantity.Relative(i.SettleBy, now.now), p.App.Hint("ls --state interrupted"))
 	}
 	for _, warning := range now.info.Warnings {
 		p.Line("%s", p.Printer.Term.Paint(render.Yellow, render.Escape(p.App.WithStore(warning))))
@@ -67,7 +68,7 @@ func (p *page) rates(w watched) {
 }
 
 func (p *page) running(now *sample) {
-	p.Heading(app.Plural(now.attempts.InProgress, "attempt") + " in progress")
+	p.Heading(quantity.Plural(now.attempts.InProgress, "attempt") + " in progress")
 	if len(now.attempts.List) == 0 {
 		return
 	}
@@ -78,7 +79,7 @@ func (p *page) running(now *sample) {
 	}
 	p.Table(&t)
 	if more := now.attempts.InProgress - len(now.attempts.List); more > 0 {
-		p.Line("…and %s newer", render.Count(int64(more)))
+		p.Line("…and %s newer", quantity.Count(int64(more)))
 	}
 }
 

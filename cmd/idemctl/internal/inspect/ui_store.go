@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
 // pageStore is an app.Handle with what the page of ui shows beside records.
@@ -92,7 +93,7 @@ func (s pageStore) Summarize(ctx context.Context, sum *summary.Summary) error {
 
 // Turn keeps the file open for several calls, and then lets other processes have it.
 func (s pageStore) Turn(ctx context.Context, calls func(idem.Store) error) error {
-	defer app.Sleep(ctx, app.YieldTime)
+	defer sleep.For(ctx, app.YieldTime)
 	return s.Use(ctx, func(now app.Store) error { return calls(now) })
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/platform/sleep"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -52,7 +53,7 @@ func holdFor(t *testing.T, holders *sync.WaitGroup, path string, service bool, l
 }
 
 func workFor(ctx context.Context, length time.Duration) error {
-	app.Sleep(ctx, length)
+	sleep.For(ctx, length)
 	return context.Cause(ctx)
 }
 

@@ -13,7 +13,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/platform/sleep"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -99,7 +101,7 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 		c.noteBacklog(out.Count(), parked)
 	}
 	if found.Damaged > 0 {
-		return app.Fail(app.ExitFailure, "", "%s cannot be read", app.Plural(found.Damaged, "event"))
+		return app.Fail(app.ExitFailure, "", "%s cannot be read", quantity.Plural(found.Damaged, "event"))
 	}
 	return nil
 }
@@ -139,9 +141,9 @@ func (c *outboxLsCommand) footer(count int, found records.Listed) {
 	case count == 0 && found.Damaged == 0:
 		c.Note("No events are %s in %s.", what, render.Escape(c.bucket))
 	case found.Cut && c.parked:
-		c.Note("first %s parked in %s; --limit 0 lists all", app.Plural(count, "event"), render.Escape(c.bucket))
+		c.Note("first %s parked in %s; --limit 0 lists all", quantity.Plural(count, "event"), render.Escape(c.bucket))
 	case found.Cut:
-		c.Note("first %s waiting in %s; continue with --after %s", app.Plural(count, "event"), render.Escape(c.bucket), found.Last)
+		c.Note("first %s waiting in %s; continue with --after %s", quantity.Plural(count, "event"), render.Escape(c.bucket), found.Last)
 	}
 }
 
@@ -152,7 +154,7 @@ func (c *outboxLsCommand) noteBacklog(listed int, parked uint64) {
 		c.noteOldest()
 	}
 	if parked > 0 {
-		c.Note("%s has %s, which --parked lists.", render.Escape(c.bucket), app.Plural(int(parked), "parked event"))
+		c.Note("%s has %s, which --parked lists.", render.Escape(c.bucket), quantity.Plural(int(parked), "parked event"))
 	}
 }
 
@@ -194,7 +196,7 @@ func (c *outboxLsCommand) events(ctx context.Context) iter.Seq2[admin.OutboxEven
 					return
 				}
 			}
-			if err == nil && q.After != "" && !app.Sleep(ctx, app.YieldTime) {
+			if err == nil && q.After != "" && !sleep.For(ctx, app.YieldTime) {
 				err = context.Cause(ctx)
 			}
 			if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/requeue"
 	"github.com/idembolt/idem/outbox"
 )
@@ -149,7 +150,7 @@ func (c *outboxRetryCommand) retry(ctx context.Context, args []string) error {
 	case len(ids) == 0:
 		c.Note("No events are parked in %s.", render.Escape(c.bucket))
 	case len(r.Retried) > 0:
-		c.Note("Requeued %s at the end of %s.", app.Plural(len(r.Retried), "event"), render.Escape(c.bucket))
+		c.Note("Requeued %s at the end of %s.", quantity.Plural(len(r.Retried), "event"), render.Escape(c.bucket))
 	}
 	if errors.Is(err, idem.ErrFull) {
 		c.Note("The remaining events stay parked. Let the relay publish the waiting ones, then repeat this command.")

@@ -6,6 +6,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
@@ -30,7 +31,7 @@ func failuresText(e *Entry, pr app.Printer, now time.Time) string {
 	if h == nil {
 		return ""
 	}
-	text := render.Count(int64(h.Count))
+	text := quantity.Count(int64(h.Count))
 	if shown.Healed(&e.Record) {
 		text += " before it completed"
 	} else if h.Count > 1 {
@@ -52,7 +53,7 @@ func failuresCell(pr app.Printer, e *Entry, now time.Time, asked bool) render.Ce
 	case e.Failures == nil:
 		return render.NoCell()
 	}
-	count := render.Count(int64(e.Failures.Count))
+	count := quantity.Count(int64(e.Failures.Count))
 	switch {
 	case shown.Healed(&e.Record):
 		return render.Text(count + ", healed")

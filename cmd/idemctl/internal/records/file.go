@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -51,8 +52,8 @@ func FileBlock(info *idem.BoltInfo, heldBy string) *render.KeyValue {
 		line("Grace until", "%s", walltime.Of(info).Format(info.GraceUntil))
 	}
 	if info.CacheMisses > 0 { // the first read always misses, so the cache is unused otherwise
-		counts := ", hits: " + render.Count(info.CacheHits) + ", misses: " + render.Count(info.CacheMisses)
-		line("Cache", "%s", render.Bytes(info.CacheUsedBytes)+counts)
+		counts := ", hits: " + quantity.Count(info.CacheHits) + ", misses: " + quantity.Count(info.CacheMisses)
+		line("Cache", "%s", quantity.Bytes(info.CacheUsedBytes)+counts)
 	}
 	for _, warning := range info.Warnings {
 		kv.Add("Warning", render.Yellow.Text(warning))

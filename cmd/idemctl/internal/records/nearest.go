@@ -14,8 +14,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/released"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
@@ -103,7 +103,7 @@ func expiryOf(ctx context.Context, s idem.Store, key idem.Key) (time.Time, bool)
 func NotFound(ctx context.Context, s idem.Store, key idem.Key) error {
 	message := fmt.Sprintf("no record for %q", key.String())
 	if expired, ok := expiryOf(ctx, s, key); ok {
-		message += fmt.Sprintf("; it expired %s ago, so the key is new", render.Age(max(0, idem.StoreNow(s).Sub(expired))))
+		message += fmt.Sprintf("; it expired %s ago, so the key is new", quantity.Age(max(0, idem.StoreNow(s).Sub(expired))))
 	} else if reason := released.Reason(ctx, s, key); reason != "" {
 		message += fmt.Sprintf("; last released by an operator: %q", reason)
 	} else if near := nearestKeys(ctx, s, key.String(), 3); len(near) > 0 {

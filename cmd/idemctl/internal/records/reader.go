@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/platform/fspath"
+	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
 const (
@@ -185,7 +186,7 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 				return
 			}
 			q.After, taken = next, taken+len(page)
-			if service == nil && !app.Sleep(ctx, app.YieldTime) {
+			if service == nil && !sleep.For(ctx, app.YieldTime) {
 				yield(Entry{}, context.Cause(ctx))
 				return
 			}

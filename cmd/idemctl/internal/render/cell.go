@@ -3,6 +3,8 @@ package render
 import (
 	"strconv"
 	"time"
+
+	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
 // Cell is one value on its way to a [Table] or a [KeyValue] block. Both escape
@@ -27,17 +29,17 @@ func Text(s string) Cell { return Cell{Text: s} }
 
 // CountCell shows n with separators on a terminal, as digits elsewhere.
 func CountCell(n int64) Cell {
-	return Cell{Text: Count(n), Piped: strconv.FormatInt(n, 10)}
+	return Cell{Text: quantity.Count(n), Piped: strconv.FormatInt(n, 10)}
 }
 
 // BytesCell shows n as [Bytes] on a terminal, as a number of bytes elsewhere.
 func BytesCell(n int64) Cell {
-	return Cell{Text: Bytes(n), Piped: strconv.FormatInt(n, 10)}
+	return Cell{Text: quantity.Bytes(n), Piped: strconv.FormatInt(n, 10)}
 }
 
 // AgeCell shows d as [Age] on a terminal, in full Go syntax elsewhere.
 func AgeCell(d time.Duration) Cell {
-	return Cell{Text: Age(d), Piped: d.String()}
+	return Cell{Text: quantity.Age(d), Piped: d.String()}
 }
 
 func (c Cell) display() string { return Escape(c.Text) }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -42,7 +43,7 @@ func (f TimeFormat) Format(t, now time.Time) string {
 	case t.IsZero():
 		return "-"
 	case f == TimeRelative:
-		return Relative(t, now)
+		return quantity.Relative(t, now)
 	case f == TimeUnix:
 		return strconv.FormatInt(t.Unix(), 10)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/platform/fileid"
+	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
 // This file has what the commands that replace the store's file share.
@@ -29,7 +30,7 @@ func whenFree(ctx context.Context, a *app.App, path string, attempt func() error
 		switch {
 		case !isLocked(err):
 			return err
-		case !app.Sleep(ctx, app.YieldTime):
+		case !sleep.For(ctx, app.YieldTime):
 			return context.Cause(ctx)
 		case time.Since(began) >= a.Flags.LockTimeout:
 			return app.Fail(app.ExitLocked, app.HolderHint(path, "stop the service"), "%s is in use: nothing was changed", path)

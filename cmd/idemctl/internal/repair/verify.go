@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -115,7 +116,7 @@ func verifyPiped(ctx context.Context, a *app.App, from io.Reader) (verifyJSON, e
 
 func verifyExport(ctx context.Context, a *app.App, f io.Reader) (verifyJSON, error) {
 	v := verifyJSON{Kind: "export", Problems: []string{}}
-	shown := app.NewProgress(a, "read", 0, render.Count)
+	shown := app.NewProgress(a, "read", 0, quantity.Count)
 	defer shown.Clear()
 	contents, err := archive.Read(f, func(idem.Record) error {
 		v.Records++
@@ -167,12 +168,12 @@ func (p *page) verified(v *verifyJSON) {
 		text += ", made " + *v.At
 	}
 	p.Line("%s", text)
-	p.Line("%s   %s", app.Plural(v.Records, "record"), p.status(len(v.Problems)))
+	p.Line("%s   %s", quantity.Plural(v.Records, "record"), p.status(len(v.Problems)))
 	if v.Entries > 0 {
-		p.Line("%s", app.Plural(v.Entries, "bucket key"))
+		p.Line("%s", quantity.Plural(v.Entries, "bucket key"))
 	}
 	if v.Missing > 0 {
-		p.Line("%s %s missing: they could not be read when it was made", p.Printer.Term.Paint(render.Yellow, "warning:"), app.Plural(v.Missing, "record"))
+		p.Line("%s %s missing: they could not be read when it was made", p.Printer.Term.Paint(render.Yellow, "warning:"), quantity.Plural(v.Missing, "record"))
 	}
 	for _, problem := range v.Problems[:min(20, len(v.Problems))] {
 		p.Line("%s", render.Printable(problem))

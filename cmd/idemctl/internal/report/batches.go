@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
@@ -78,7 +79,7 @@ func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 	}
 	p.Line("")
 	if retried := b.Retryable - b.Lapsed; retried > 0 {
-		p.Line("Later calls retry %s.", app.Plural(int(retried), "key"))
+		p.Line("Later calls retry %s.", quantity.Plural(int(retried), "key"))
 	}
 	if b.Lapsed > 0 {
 		p.Line("%s", periodRule)

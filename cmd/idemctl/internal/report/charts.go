@@ -6,7 +6,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/chart"
 	"github.com/idembolt/idem/internal/inspect/quantity"
 )
@@ -30,12 +29,12 @@ func expiryChart(s *statistics) *chart.Chart {
 		for _, n := range hours[from : from+every] {
 			records += n
 		}
-		add(render.Age(time.Duration(from+every)*time.Hour), records)
+		add(quantity.Age(time.Duration(from+every)*time.Hour), records)
 	}
 	if s.ExpireLater > 0 {
 		add("later", s.ExpireLater)
 	}
-	series.Total = render.Count(sum)
+	series.Total = quantity.Count(sum)
 	return &chart.Chart{
 		Title: "When records expire", Period: "Within", Periods: periods, Summary: series.Total + " expiring.",
 		Series: []chart.Series{series}, Format: quantity.Count[float64],
@@ -57,7 +56,7 @@ func stateBar(s *statistics) chart.Bar {
 
 func fileBar(info idem.BoltInfo) chart.Bar {
 	part := func(name string, tone chart.Tone, bytes int64) chart.Part {
-		return chart.Part{Name: name, Tone: tone, Value: float64(bytes), Text: render.Bytes(bytes)}
+		return chart.Part{Name: name, Tone: tone, Value: float64(bytes), Text: quantity.Bytes(bytes)}
 	}
 	return chart.Bar{Title: "Space in the file", Parts: []chart.Part{
 		part("in use", chart.ToneMain, info.UsedBytes), part("free", chart.ToneQuiet, max(0, info.FileBytes-info.UsedBytes)),

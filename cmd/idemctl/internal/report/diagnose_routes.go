@@ -6,6 +6,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/traffic"
 )
 
@@ -46,14 +47,14 @@ func reportKeyless(f *findings, r traffic.Route) {
 	}
 	f.add(level, "keyless-route",
 		fmt.Sprintf("%s never found its key in 14 days: %s passed without %s",
-			routeTitle(r), app.Plural(int(r.Keyless), "request"), render.Printable(r.KeySource)),
+			routeTitle(r), quantity.Plural(int(r.Keyless), "request"), render.Printable(r.KeySource)),
 		advice{why: "The key is optional, so these requests ran unprotected, and every duplicate ran again.", fix: fix})
 }
 
 func reportMismatches(a *app.App, f *findings, r traffic.Route) {
 	f.add(severityOfCount(r.Mismatches), "webhook-mismatches",
 		fmt.Sprintf("%s rejected %s in 14 days: an earlier, different request had the same key",
-			routeTitle(r), app.Plural(int(r.Mismatches), "webhook request")),
+			routeTitle(r), quantity.Plural(int(r.Mismatches), "webhook request")),
 		advice{
 			why: "If the sender uses one id for different events, the later ones were not handled. If it changes redeliveries, it keeps retrying.",
 			fix: "The log names the differing parts. Add fields that distinguish events to key-fields, and those that change in redeliveries " +
@@ -67,7 +68,7 @@ func reportMismatches(a *app.App, f *findings, r traffic.Route) {
 
 func reportBadSignatures(f *findings, r traffic.Route) {
 	f.add(severityOfCount(r.BadSignatures), "bad-signatures",
-		fmt.Sprintf("%s rejected the signature of its last %s", routeTitle(r), app.Plural(int(r.BadSignatures), "signed request")),
+		fmt.Sprintf("%s rejected the signature of its last %s", routeTitle(r), quantity.Plural(int(r.BadSignatures), "signed request")),
 		advice{
 			why: "Unless these requests were forged, the sender's events are not reaching the service.",
 			fix: "The proxy's log has the reason. Compare secret-file and signature with the sender's settings, and check the clock. " +
@@ -81,7 +82,7 @@ func reportOtherHosts(f *findings, r traffic.Route) {
 		level = severityNote
 	}
 	f.add(level, "other-hosts",
-		fmt.Sprintf("%s missed %s in 14 days only because of the host", routeTitle(r), app.Plural(int(r.OtherHosts), "request")),
+		fmt.Sprintf("%s missed %s in 14 days only because of the host", routeTitle(r), quantity.Plural(int(r.OtherHosts), "request")),
 		advice{
 			why: "These requests ran unprotected, so every duplicate ran again. A route that verifies signatures rejected them instead.",
 			fix: "The proxy's log names the host that arrived. Have the gateway pass the original one (nginx: proxy_set_header Host $http_host), " +

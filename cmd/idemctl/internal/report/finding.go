@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
 // severity says how urgent a finding is.
@@ -89,7 +90,7 @@ func verdict(list []finding) string {
 	text := ""
 	for s := severityProblem; s >= severityNote; s-- {
 		if n := countFindings(list, s); n > 0 {
-			text += fmt.Sprintf(", %s", app.Plural(n, s.String()))
+			text += fmt.Sprintf(", %s", quantity.Plural(n, s.String()))
 		}
 	}
 	if text == "" {

@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/chart"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/inspect/traffic"
 )
@@ -83,7 +84,7 @@ func (p *page) stats(s *statistics, top int) {
 		if info.UsedBytes > info.FileBytes {
 			share = "including the journal"
 		}
-		file = fmt.Sprintf("%s on disk, %s in use (%s), format %d, ", render.Bytes(info.FileBytes), render.Bytes(info.UsedBytes), share, info.Format)
+		file = fmt.Sprintf("%s on disk, %s in use (%s), format %d, ", quantity.Bytes(info.FileBytes), quantity.Bytes(info.UsedBytes), share, info.Format)
 	}
 	count := s.recordCount()
 	if s.narrowed() {
@@ -126,10 +127,10 @@ func (v view) states() section {
 		t.addRow(row(admin.StateDamaged, &summary.State{Count: v.Damaged})...)
 	}
 	if n := v.Attempts.Count; n > 0 {
-		t.addNote("%s interrupted (%s): %s", render.Count(int64(n)), v.whyInterrupted(), v.listHint(v.app, "", "interrupted"))
+		t.addNote("%s interrupted (%s): %s", quantity.Count(int64(n)), v.whyInterrupted(), v.listHint(v.app, "", "interrupted"))
 	}
 	if v.Passive > 0 && v.printer.Term.IsTTY {
-		t.addNote("processing: includes %s without an attempt, such as unused tokens", app.Plural(int(v.Passive), "record"))
+		t.addNote("processing: includes %s without an attempt, such as unused tokens", quantity.Plural(int(v.Passive), "record"))
 	}
 	if v.Retryable.Count > 0 && v.printer.Term.IsTTY {
 		t.addNote("retryable: %s", v.retryableText())
@@ -145,7 +146,7 @@ func (s *statistics) whyInterrupted() string {
 		count int64
 	}{{"owner gone", s.OwnerGone}, {"lease expired", s.LeaseOver}, {"outcome unknown", int64(s.Attempts.Count) - s.OwnerGone - s.LeaseOver}} {
 		if reason.count > 0 {
-			reasons = append(reasons, reason.name+" "+render.Count(reason.count))
+			reasons = append(reasons, reason.name+" "+quantity.Count(reason.count))
 		}
 	}
 	return strings.Join(reasons, ", ")
@@ -154,10 +155,10 @@ func (s *statistics) whyInterrupted() string {
 func (v view) created() section {
 	t := section{caption: "Lifetimes", charts: []*chart.Chart{expiryChart(v.statistics)}}
 	hourly := v.CreatedPerHour[:]
-	t.sparks = []string{"created per hour, 24h  " + render.Spark(hourly) + "  peak " + render.Count(slices.Max(hourly))}
-	t.addNote("replays %s, by %s of %s", render.Count(int64(v.Replays)), render.Count(v.Replayed.Count), v.recordCount())
+	t.sparks = []string{"created per hour, 24h  " + render.Spark(hourly) + "  peak " + quantity.Count(slices.Max(hourly))}
+	t.addNote("replays %s, by %s of %s", quantity.Count(int64(v.Replays)), quantity.Count(v.Replayed.Count), v.recordCount())
 	if v.Replayed.Count >= app.CountedKeys && v.calls().Sum.Events[idem.EventReplayed] > v.Replays {
-		t.addNote("That may be too low: a process counts at most %s keys between two saves.", render.Count(app.CountedKeys))
+		t.addNote("That may be too low: a process counts at most %s keys between two saves.", quantity.Count(app.CountedKeys))
 	}
 	if v.Hold.Count() > 0 {
 		t.addNote("run time of each record's last attempt  %s", records.Percentiles(v.Hold))
@@ -215,7 +216,7 @@ func rejectedText(kind idem.EventKind, sum idem.CallCounts) string {
 	}
 	var reasons []string
 	for reason, n := range sum.Rejected {
-		reasons = append(reasons, fmt.Sprintf("%s %s", reason, render.Count(int64(n))))
+		reasons = append(reasons, fmt.Sprintf("%s %s", reason, quantity.Count(int64(n))))
 	}
 	slices.Sort(reasons)
 	return " (" + strings.Join(reasons, ", ") + ")"
@@ -238,9 +239,9 @@ func (v view) rankedKeys() []section {
 
 // mismatchCell describes the calls that reused a key with different input. The number of their inputs is an estimate.
 func mismatchCell(e *summary.Entry) render.Cell {
-	text := app.Plural(int(e.Mismatches), "call") + " rejected"
+	text := quantity.Plural(int(e.Mismatches), "call") + " rejected"
 	if e.DistinctMismatches > 1 {
 		text += fmt.Sprintf(", with about %d inputs", e.DistinctMismatches)
 	}
-	return render.Cell{Text: text, Piped: fmt.Sprintf("about %d in %s", e.DistinctMismatches, app.Plural(int(e.Mismatches), "mismatch"))}
+	return render.Cell{Text: text, Piped: fmt.Sprintf("about %d in %s", e.DistinctMismatches, quantity.Plural(int(e.Mismatches), "mismatch"))}
 }

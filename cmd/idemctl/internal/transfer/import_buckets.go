@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
+	"github.com/idembolt/idem/internal/platform/sleep"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -187,7 +188,7 @@ func (b *bucketImport) merge(ctx context.Context, last transfer.Batch, selects f
 				return err
 			}
 			next.Entries, size = nil, 0
-			app.Sleep(ctx, app.YieldTime)
+			sleep.For(ctx, app.YieldTime)
 		}
 		next.Entries, size = append(next.Entries, e), size+n
 		return nil

@@ -20,6 +20,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/keylist"
 	"github.com/idembolt/idem/internal/convention/note"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/spelling"
 )
@@ -134,7 +135,7 @@ func (c *importCommand) readKeys(ctx context.Context, name string) (*importSourc
 	var keys *keylist.File
 	c.keys.Stored = func(keys []idem.Key) ([]idem.State, error) { return c.storedStates(ctx, keys) }
 	f, err := c.openRereadable(ctx, name, func(r io.Reader, again io.ReaderAt) (err error) {
-		shown := app.NewProgress(c.App, "checked", 0, render.Count)
+		shown := app.NewProgress(c.App, "checked", 0, quantity.Count)
 		sniffer := &sheet.Sniffer{From: r}
 		keys, err = keylist.Check(sniffer, again, c.keys.Options, func(rows int) error {
 			shown.Step(int64(rows))

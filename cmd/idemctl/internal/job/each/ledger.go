@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/platform/sleep"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -66,7 +67,7 @@ func newLedger(urged context.Context, store ledgerStore, s ledgerSettings) *ledg
 	l.watcher.Go(func() {
 		select {
 		case <-urged.Done():
-			app.Sleep(l.ctx, windDownTime)
+			sleep.For(l.ctx, windDownTime)
 			l.cancel()
 		case <-l.ctx.Done():
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
 // replays reports whether the batch prints the stored output of items that do not run.
@@ -63,7 +64,7 @@ func (o *itemOutput) printStored(ctx context.Context, rec *idem.Record) error {
 	case res.Cut:
 		return incompleteError{fmt.Errorf("%w: omit --replay-output, or purge the key to run the item again", runner.ErrCut)}
 	case res.NotKept > 0:
-		return incompleteError{fmt.Errorf("the last %s were not stored", render.Bytes(res.NotKept))}
+		return incompleteError{fmt.Errorf("the last %s were not stored", quantity.Bytes(res.NotKept))}
 	case res.Duration == 0 && res.OutputBytes() == 0:
 		return incompleteError{errors.New("it was resolved, marked as done or imported without output")}
 	}

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
 const (
@@ -38,7 +38,7 @@ func (l *listRecord) publishSize(queue *itemQueue, limits *callLimits) (stop fun
 	var done sync.WaitGroup
 	done.Go(func() {
 		for started := false; !started; started = limits.taken.Load() > 0 {
-			if l.flags.dryRun || !app.Sleep(ctx, sizeAfter) {
+			if l.flags.dryRun || !sleep.For(ctx, sizeAfter) {
 				return
 			}
 			l.markFirstItems()
@@ -154,7 +154,7 @@ func (l *listRecord) warnForgetting() bool {
 	left, expiresSoon := l.ledger.expiresSoon()
 	if expiresSoon {
 		l.report.warn(fmt.Sprintf("the list is empty, and the last record of scope %s expires in %s, so items that are listed after that run again: "+
-			"if the list should have items, repair the command that makes it", l.flags.Scope, render.Age(left)))
+			"if the list should have items, repair the command that makes it", l.flags.Scope, quantity.Age(left)))
 	}
 	return expiresSoon
 }

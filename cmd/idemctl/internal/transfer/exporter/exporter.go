@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/transfer"
 	"github.com/idembolt/idem/internal/transfer/dump"
 )
@@ -70,7 +71,7 @@ func (c *Exporter) write(ctx context.Context, w io.Writer) (end archive.End, err
 	if err != nil {
 		return end, err
 	}
-	shown, done := app.NewProgress(c.App, "exported", r.Info.Records, render.Count), int64(0)
+	shown, done := app.NewProgress(c.App, "exported", r.Info.Records, quantity.Count), int64(0)
 	defer shown.End()
 	var newest uint64 // only a file store reports its version
 	record := func(f *admin.Found) error {
