@@ -5,6 +5,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
@@ -26,12 +27,12 @@ func (f frame) History(now time.Time, found *admin.Found) string {
 	if h == nil {
 		return ""
 	}
-	failures := plural(int64(h.Count), "failure")
+	failures := quantity.Plural(h.Count, "failure")
 	if found.Record.State == idem.Completed {
 		return failures + " before it completed"
 	}
 	first := f.When(now, h.Since)
-	return failures + ", first " + ago(first.Now, first.At)
+	return failures + ", first " + quantity.RelativeInWords(first.At, first.Now)
 }
 
 // RetryAt is the end of the key's back-off, or zero if it is due.

@@ -18,9 +18,9 @@ import (
 // functions are what templates can call beside those of package template.
 func functions() template.FuncMap {
 	return template.FuncMap{
-		"visible": visible, "count": quantity.Count[int], "total": quantity.Count[uint64], "size": quantity.Bytes[int], "bytes": quantity.Bytes[int64], "age": age, "ago": ago, "exact": exact, "machine": machine,
+		"visible": visible, "count": quantity.Count[int], "total": quantity.Count[uint64], "size": quantity.Bytes[int], "bytes": quantity.Bytes[int64], "ago": quantity.RelativeInWords, "exact": exact, "machine": machine,
 		"recordLink": recordLink, "known": summary.Why, "batchLink": batchLink, "itemsLink": itemsLink, "shownState": shownState, "cause": causeAndLine, "pick": pick,
-		"progress": progress, "briefly": briefly, "nextCall": nextCall, "number": quantity.Count[int64], "plural": plural, "int64": func(n int) int64 { return int64(n) },
+		"progress": progress, "briefly": briefly, "nextCall": nextCall, "number": quantity.Count[int64], "plural": quantity.Plural[int64], "int64": func(n int) int64 { return int64(n) },
 		"failure": failure, "ifNotKept": ifNotKept, "withoutResult": func() string { return shown.WithoutResult },
 		"outboxLink": func(bucket string, parked bool) string { return eventLink{Bucket: bucket}.List(parked) },
 	}
@@ -56,41 +56,6 @@ func visible(s string) string {
 		}
 	}
 	return out.String()
-}
-
-func plural(n int64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return quantity.Count(n) + " " + noun
-}
-
-// age writes a duration in its largest unit, as people say it.
-func age(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch d = d.Abs(); {
-	case d < time.Second:
-		return fmt.Sprintf("%d ms", d.Milliseconds())
-	case d < time.Minute:
-		return fmt.Sprintf("%d s", d/time.Second)
-	case d < time.Hour:
-		return fmt.Sprintf("%d min", d/time.Minute)
-	case d < 2*day:
-		return fmt.Sprintf("%d h", d/time.Hour)
-	}
-	return fmt.Sprintf("%d days", d/day)
-}
-
-// ago says when something was or will be.
-func ago(now, t time.Time) string {
-	switch d := now.Sub(t); {
-	case d.Abs() < time.Second:
-		return "now"
-	case d < 0:
-		return "in " + age(d)
-	default:
-		return age(d) + " ago"
-	}
 }
 
 func exact(t time.Time) string   { return t.UTC().Format("2006-01-02 15:04:05 UTC") }

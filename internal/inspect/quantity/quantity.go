@@ -29,7 +29,7 @@ func Count[N int | int64 | uint64 | float64](n N) string {
 }
 
 // Plural is "1 record", "2,000 records", "2 mismatches" or "2 entries".
-func Plural(n int, noun string) string {
+func Plural[N int | int64 | uint64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}

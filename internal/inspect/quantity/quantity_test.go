@@ -99,3 +99,26 @@ func TestCount(t *testing.T) {
 		require.Equal(t, tt.want, Count(tt.in), "Count(%d)", tt.in)
 	}
 }
+
+func TestInWords(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	for d, want := range map[time.Duration][2]string{
+		0:                       {"0 ms", "now"},
+		-999 * time.Millisecond: {"999 ms", "now"},
+		2100 * time.Millisecond: {"2 s", "2 s ago"},
+		-14 * time.Minute:       {"14 min", "in 14 min"},
+		2*day - 1:               {"47 h", "47 h ago"},
+		3 * year:                {"1095 days", "1095 days ago"},
+	} {
+		require.Equal(t, want, [2]string{AgeInWords(d), RelativeInWords(now.Add(-d), now)}, d)
+	}
+}
+
+func TestPlural(t *testing.T) {
+	t.Parallel()
+	require.Equal(t, "1 entry", Plural(1, "entry"))
+	require.Equal(t, "2 entries", Plural(2, "entry"))
+	require.Equal(t, "0 keys", Plural(0, "key"))
+	require.Equal(t, "2,000 mismatches", Plural(uint64(2000), "mismatch"))
+}

@@ -34,10 +34,7 @@ func (r Reason) Legend() string {
 }
 
 func (r Reason) sentence() string {
-	calls := quantity.Count(r.Calls) + " calls "
-	if r.Calls == 1 {
-		calls = "1 call "
-	}
+	calls := quantity.Plural(r.Calls, "call") + " "
 	if happened[r.Name] == "" { // a name given to idem.WithError
 		return calls + "failed with " + visible(r.Name)
 	}

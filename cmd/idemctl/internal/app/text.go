@@ -13,11 +13,14 @@ func WereAre(n int64, noun string) string { return verb(n, noun, "was", "were") 
 // IsAre is "1 attempt is" or "2 attempts are".
 func IsAre(n int64, noun string) string { return verb(n, noun, "is", "are") }
 
+// HaveHas is "1 key has" or "2 keys have".
+func HaveHas(n int64, noun string) string { return verb(n, noun, "has", "have") }
+
 func verb(n int64, noun, one, many string) string {
 	if n == 1 {
 		many = one
 	}
-	return quantity.Plural(int(n), noun) + " " + many
+	return quantity.Plural(n, noun) + " " + many
 }
 
 // OrNone is an empty cell for an empty text.
