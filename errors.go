@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/mask"
 )
@@ -204,7 +205,7 @@ type MismatchError struct {
 
 // Error says it in one line.
 func (e *MismatchError) Error() string {
-	if !StandsForWork(e.Record.BuiltinKind()) {
+	if !kind.StandsForWork(e.Record.BuiltinKind()) {
 		return fmt.Sprintf("%q holds a record of kind %q, which is no idempotency key: use another scope", e.Record.Key.String(), e.Record.Kind)
 	}
 	return fmt.Sprintf("%q was used with different input: %q", e.Record.Key.String(), e.Parts)

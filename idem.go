@@ -324,13 +324,3 @@ func (s State) String() string {
 	}
 	return fmt.Sprintf("state(%d)", uint8(s))
 }
-
-// ParseState reads the lower-case name of a state.
-func ParseState(name string) (State, error) {
-	for _, s := range States() {
-		if s.String() == name {
-			return s, nil
-		}
-	}
-	return 0, fmt.Errorf("unknown state %q: one of processing, completed, failed, interrupted", name)
-}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/platform/procid"
 )
@@ -95,7 +96,7 @@ func (f *Found) NextCall() string {
 	switch action := f.Action(); {
 	case !action.Interrupted():
 		return ""
-	case !idem.StandsForWork(f.BuiltinKind()): // a lock
+	case !kind.StandsForWork(f.BuiltinKind()): // a lock
 		return "takes it"
 	default:
 		return action.Words()
@@ -104,5 +105,5 @@ func (f *Found) NextCall() string {
 
 // LeftOpen reports whether the record is that of work which was interrupted, also if the next call deals with that.
 func (f *Found) LeftOpen() bool {
-	return f.Action().Interrupted() && idem.StandsForWork(f.BuiltinKind())
+	return f.Action().Interrupted() && kind.StandsForWork(f.BuiltinKind())
 }

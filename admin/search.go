@@ -103,7 +103,7 @@ func held(rec *idem.Record) int {
 }
 
 // IsPart reports whether the record holds a part of the value of another one, which it comes and goes with.
-func (f *Found) IsPart() bool { return idem.IsPart(f.BuiltinKind()) }
+func (f *Found) IsPart() bool { return kind.IsPart(f.BuiltinKind()) }
 
 // Search is the function Search in the service: only what it has found is sent. Limit is at most 1000.
 func (c *Client) Search(ctx context.Context, q idem.Query, f Filter, limit int) (Part, error) {

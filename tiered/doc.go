@@ -25,8 +25,8 @@
 //   - When each process has a front store of its own, such as an [idem.MemoryStore], it sees at once what it has changed itself,
 //     and what others have purged or corrected after at most MaxAge.
 //
-// Only results of work are copied: see [idem.StandsForWork]. Locks, tokens, rows and states change all the time, and are always
-// read from the back store.
+// Only results of work are copied. Locks, tokens, rows and states change all the time, and are
+// always read from the back store.
 //
 // # Why it holds
 //

@@ -23,7 +23,7 @@ const (
 
 // model runs operations on a Store over two small ones.
 type model struct {
-	kinds  []kind
+	kinds  []purpose
 	broken rule
 	frozen bool // the clock of the front store stands still: nothing expires there
 	store  *Store
@@ -37,7 +37,7 @@ type model struct {
 	wrong error
 }
 
-func newModel(t *testing.T, broken rule, kinds ...kind) *model {
+func newModel(t *testing.T, broken rule, kinds ...purpose) *model {
 	m := &model{kinds: kinds, broken: broken}
 	var err error
 	m.store, err = New(small{m, true}, small{m, false}, Config{MaxAge: maxAge, Timeout: time.Hour, Secret: make([]byte, 16)})
@@ -62,7 +62,7 @@ type scenario struct {
 	name   string
 	left   budget
 	frozen bool
-	kinds  []kind
+	kinds  []purpose
 }
 
 // TestModel goes through every state that each scenario can lead to. It is the proof of what the package documentation promises.
@@ -70,11 +70,11 @@ func TestModel(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	scenarios := []scenario{
-		{"nothing goes wrong", budget{ticks: 1}, false, []kind{work, purge, correct}},
-		{"the front store forgets", budget{losses: 1}, false, []kind{work, purge}},
-		{"the front store is restored from a dump", budget{reverts: 1}, false, []kind{work, purge}},
-		{"a call of a store fails", budget{faults: 1}, false, []kind{work, purge}},
-		{"a process crashes and starts again", budget{crashes: 1}, false, []kind{work, purge}},
+		{"nothing goes wrong", budget{ticks: 1}, false, []purpose{work, purge, correct}},
+		{"the front store forgets", budget{losses: 1}, false, []purpose{work, purge}},
+		{"the front store is restored from a dump", budget{reverts: 1}, false, []purpose{work, purge}},
+		{"a call of a store fails", budget{faults: 1}, false, []purpose{work, purge}},
+		{"a process crashes and starts again", budget{crashes: 1}, false, []purpose{work, purge}},
 	}
 	if testing.Short() {
 		search(t, scenarios[3:4])
@@ -89,12 +89,12 @@ func TestTortureModel(t *testing.T) {
 		t.Skip("set IDEM_TORTURE: it takes minutes and some GiB of memory")
 	}
 	states := search(t, []scenario{
-		{"calls of stores fail", budget{faults: 2}, false, []kind{work, purge, correct}},
-		{"a call fails, and time passes", budget{ticks: 2, faults: 1}, false, []kind{work, purge}},
-		{"a call fails, and the front store is restored from a dump", budget{faults: 1, reverts: 1}, false, []kind{work, purge}},
-		{"a dump comes back late, and the clock of the front store stands still", budget{ticks: 2, reverts: 1}, true, []kind{work, purge}},
-		{"a call fails, a process crashes, and the front store forgets", budget{faults: 1, crashes: 1, losses: 1}, false, []kind{work, purge}},
-		{"copies and blocks run out", budget{ticks: 5}, false, []kind{work, purge}},
+		{"calls of stores fail", budget{faults: 2}, false, []purpose{work, purge, correct}},
+		{"a call fails, and time passes", budget{ticks: 2, faults: 1}, false, []purpose{work, purge}},
+		{"a call fails, and the front store is restored from a dump", budget{faults: 1, reverts: 1}, false, []purpose{work, purge}},
+		{"a dump comes back late, and the clock of the front store stands still", budget{ticks: 2, reverts: 1}, true, []purpose{work, purge}},
+		{"a call fails, a process crashes, and the front store forgets", budget{faults: 1, crashes: 1, losses: 1}, false, []purpose{work, purge}},
+		{"copies and blocks run out", budget{ticks: 5}, false, []purpose{work, purge}},
 	})
 	require.Equal(t, 6_010_704, states, "the search reaches other states than before")
 }
@@ -140,7 +140,7 @@ func TestModelFindsBrokenRules(t *testing.T) {
 	}
 }
 
-func newWorld(t *testing.T, broken rule, left budget, kinds ...kind) world {
+func newWorld(t *testing.T, broken rule, left budget, kinds ...purpose) world {
 	w := world{m: newModel(t, broken, kinds...), left: left}
 	for i := range w.procs {
 		w.procs[i].left = 2

@@ -11,19 +11,19 @@ import (
 // operation is what a process does to a key, as a guard or a person would: it reads it first, and then goes on by what it
 // has found. The zero value is none.
 type operation struct {
-	kind kind
+	kind purpose
 	slot int
 	next call
 	rec  idem.Record // as it was read, or as it was claimed
 }
 
-// kind is the purpose of an operation.
-type kind byte
+// purpose is what an operation is for.
+type purpose byte
 
 const (
-	work    kind = iota + 1 // run a function under the key, again if an attempt was interrupted
-	purge                   // remove a result
-	correct                 // change a result
+	work    purpose = iota + 1 // run a function under the key, again if an attempt was interrupted
+	purge                      // remove a result
+	correct                    // change a result
 )
 
 // call is one call of the Store.
@@ -38,7 +38,7 @@ const (
 	change
 )
 
-func (k kind) String() string { return [...]string{"", "work", "purge", "correct"}[k] }
+func (k purpose) String() string { return [...]string{"", "work", "purge", "correct"}[k] }
 
 func (c call) String() string {
 	return [...]string{"Get", "Create", "Swap an interrupted attempt", "Swap its own attempt", "Delete", "Swap a result"}[c]

@@ -59,7 +59,7 @@ func (s *shop) chunkOwners() (owners []string) {
 	require.NoError(s.t, err)
 	for rec, err := range store.Scan(s.t.Context(), idem.Query{OmitValues: true}) {
 		require.NoError(s.t, err)
-		if idem.IsPart(rec.Kind) {
+		if kind.IsPart(rec.Kind) {
 			owners = append(owners, rec.Note)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // chunkFault is what goes wrong when the chunks of a response are extended.
@@ -28,7 +29,7 @@ type chunkFaultStore struct {
 }
 
 func (s *chunkFaultStore) Swap(ctx context.Context, version uint64, rec idem.Record) (idem.Record, error) {
-	if s.fault.swap != nil && idem.IsPart(rec.Kind) {
+	if s.fault.swap != nil && kind.IsPart(rec.Kind) {
 		return idem.Record{}, s.fault.swap
 	}
 	return s.MemoryStore.Swap(ctx, version, rec)

@@ -15,13 +15,6 @@ func TestStateNames(t *testing.T) {
 	require.Len(t, idem.States(), len(names))
 	for i, s := range idem.States() {
 		require.Equal(t, names[i], s.String())
-		back, err := idem.ParseState(names[i])
-		require.NoError(t, err)
-		require.Equal(t, s, back)
-	}
-	for _, name := range []string{"", "Completed", "done", "state(0)"} {
-		_, err := idem.ParseState(name)
-		require.ErrorContains(t, err, "unknown state", name)
 	}
 	require.Equal(t, "state(0)", idem.State(0).String())
 	require.Equal(t, "state(5)", idem.State(5).String())

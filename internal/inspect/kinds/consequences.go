@@ -56,7 +56,7 @@ func afterDeletion(builtinKind string) string {
 	case kind.Intent:
 		return "Without its intent, a request gets a new key and may take effect twice."
 	}
-	if idem.IsPart(builtinKind) {
+	if kind.IsPart(builtinKind) {
 		return "Without one of its chunks, a stored result cannot be replayed."
 	}
 	return "The store's own records are data: no retry brings them back."

@@ -39,7 +39,7 @@ func (s *Sample) add(count int64, oldest *Entry) {
 // add counts a record if it is a failure. placed reports that its key has a calendar period.
 func (f *Failures) add(r *idem.Record, e *Entry, placed bool) {
 	switch state := shown.State(e.State); {
-	case state == shown.Retryable && idem.StandsForWork(r.BuiltinKind()):
+	case state == shown.Retryable && kind.StandsForWork(r.BuiltinKind()):
 		f.Retryable.add(1, e)
 		if keepsFailing(r) {
 			f.Persistent.add(1, e)

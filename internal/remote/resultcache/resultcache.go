@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/readcache"
 )
 
@@ -127,7 +128,7 @@ func (c *Cache[K]) find(signal K, key idem.Key) (idem.Record, bool) {
 
 func (c *Cache[K]) keep(mark uint32, signal K, rec *idem.Record, asked time.Time) {
 	finished := rec.State == idem.Completed || rec.State == idem.Failed
-	if c.results == nil || !finished || !idem.StandsForWork(rec.BuiltinKind()) || len(rec.Value) > largest {
+	if c.results == nil || !finished || !kind.StandsForWork(rec.BuiltinKind()) || len(rec.Value) > largest {
 		return
 	}
 	if data, err := idem.MarshalRecord(*rec); err == nil {

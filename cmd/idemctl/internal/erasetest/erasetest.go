@@ -146,7 +146,7 @@ func checkErased(t *testing.T, before, after map[idem.Key]idem.Record) {
 			gone[old.Kind] = true
 			continue
 		}
-		assert.False(t, idem.IsPart(rec.Kind) && strings.HasPrefix(key.ID, kind.PartMark) || holdsSecret(rec), "%s remains", key)
+		assert.False(t, kind.IsPart(rec.Kind) && strings.HasPrefix(key.ID, kind.PartMark) || holdsSecret(rec), "%s remains", key)
 		assert.Empty(t, rec.Steps, key)
 		assert.True(t, old.Fingerprint.Equal(rec.Fingerprint), key)
 		assert.Equal(t, decisive(&old), decisive(&rec), key)

@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/shown"
@@ -121,7 +122,7 @@ func endLabel(e *Entry) string {
 		return "Renewed"
 	case settled:
 		return "Settled"
-	case !idem.StandsForWork(e.BuiltinKind()):
+	case !kind.StandsForWork(e.BuiltinKind()):
 		return "Updated"
 	}
 	return "Finished"

@@ -20,7 +20,7 @@ func hiddenScopes() []string { return append(kind.PerScope(), kind.HTTPChunk, ki
 func (r *Reader) HiddenScopes() []string {
 	scopes := hiddenScopes()
 	for name := range r.kinds {
-		if idem.IsPart(name) && !slices.Contains(scopes, name) {
+		if kind.IsPart(name) && !slices.Contains(scopes, name) {
 			scopes = append(scopes, name)
 		}
 	}

@@ -20,7 +20,7 @@ const (
 
 // PartOf returns the role of a record and, unless it is an owner, the name of its unit.
 func PartOf(rec *idem.Record) (Role, string) {
-	if idem.IsPart(rec.BuiltinKind()) {
+	if kind.IsPart(rec.BuiltinKind()) {
 		if tag, _, ok := chunks.Owner(rec.Key); ok {
 			return RoleChunk, tag
 		}
