@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -50,7 +51,7 @@ func TestBatchesOfAService(t *testing.T) {
 		require.NoError(t, err)
 		sum := summary.New(now, 3, nil)
 		for !sum.Done {
-			require.NoError(t, admin.NewJudge(client).Summarize(t.Context(), sum))
+			require.NoError(t, client.Summarize(t.Context(), sum))
 		}
 		require.Len(t, sum.Batches.First, 1)
 		require.Len(t, sum.Attention.Scopes.First, 1)
@@ -60,10 +61,10 @@ func TestBatchesOfAService(t *testing.T) {
 		require.Equal(t, []*summary.ErrorGroup{{State: "failed", Error: "exit 1", Count: 1, Retryable: 1, Example: "job/2"}}, sum.Batches.First[0].Errors)
 		sum = summary.New(now, 3, nil)
 		for sum.LastLines = true; !sum.Done; {
-			require.NoError(t, admin.NewJudge(client).Summarize(t.Context(), sum))
+			require.NoError(t, client.Summarize(t.Context(), sum))
 		}
 		require.Equal(t, "exit 1: private", sum.Errors[0].Text())
-		part, err := client.Search(t.Context(), idem.Query{}, admin.Filter{State: "failed,retryable"}, 10)
+		part, err := client.Search(t.Context(), idem.Query{}, selector.InStates("failed", "retryable"), 10)
 		require.NoError(t, err)
 		require.Len(t, part.Found, 1)
 	}

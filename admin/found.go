@@ -32,21 +32,16 @@ type Found struct {
 	Damage error
 }
 
-// Judge tells what records mean at one moment of a store.
+// Judge tells what records mean at one moment of a store. It must be given only records that were
+// just read from that store, because only then does a changed or missing record prove that its
+// attempt has ended.
 type Judge struct {
-	store    idem.Store
-	now      time.Time
-	isSource bool // see shown.Source
+	store idem.Store
+	now   time.Time
 }
 
 // NewJudge returns a judge of the records of a store, as it is now.
-func NewJudge(s idem.Store) Judge {
-	source, isSource := s.(shown.Source)
-	if isSource {
-		s = source.Store
-	}
-	return Judge{store: s, now: idem.StoreNow(s), isSource: isSource}
-}
+func NewJudge(s idem.Store) Judge { return Judge{store: s, now: idem.StoreNow(s)} }
 
 // Now is the time of the store that is judged by.
 func (j Judge) Now() time.Time { return j.now }
@@ -67,7 +62,7 @@ func (j Judge) state(ctx context.Context, rec *idem.Record, damage error) (state
 	l, ok := j.store.(idem.Liveness)
 	alive := !ok || l.Alive(procid.OfOwner(rec.Owner))
 	action := rec.Predict(j.now, idem.Running(j.store, *rec), 0)
-	if j.isSource && action.Interrupted() && j.isOutdated(ctx, rec, action) {
+	if action.Interrupted() && j.isOutdated(ctx, rec, action) {
 		alive = true // when rec was read
 		return string(shown.Processing), &alive
 	}

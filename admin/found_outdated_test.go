@@ -11,7 +11,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -80,20 +79,9 @@ func TestOwnerExitsWhileItsRecordIsJudged(t *testing.T) {
 			t.Run(name+"/"+reader, func(t *testing.T) {
 				store, rec := storeWithAttempt(t)
 				lastWrite := sync.OnceFunc(func() { require.NoError(t, tt.last(t.Context(), store, rec)) })
-				require.Equal(t, tt.interrupted, read(t, admin.NewJudge(shown.Source{Store: exitingOwner{store, lastWrite}}), rec))
+				require.Equal(t, tt.interrupted, read(t, admin.NewJudge(exitingOwner{store, lastWrite}), rec))
 			})
 		}
-	}
-}
-
-func TestLookJudgesTheRecordThatAProgramPasses(t *testing.T) {
-	t.Parallel()
-	_, rec := storeWithAttempt(t)
-	judge := admin.NewJudge(exitingOwner{idem.NewMemoryStore(idem.MemoryConfig{}), func() {}})
-	for name, ctx := range map[string]context.Context{"from another store": t.Context(), "without a context": nil} {
-		t.Run(name, func(t *testing.T) {
-			require.Equal(t, idem.Interrupted.String(), judge.Look(ctx, rec, nil).State)
-		})
 	}
 }
 
@@ -102,7 +90,7 @@ func TestAttemptStaysInterruptedIfTheSecondReadFails(t *testing.T) {
 	store, rec := storeWithAttempt(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	judge := admin.NewJudge(shown.Source{Store: exitingOwner{store, cancel}})
+	judge := admin.NewJudge(exitingOwner{store, cancel})
 	require.Equal(t, idem.Interrupted.String(), judge.Look(ctx, rec, nil).State)
 }
 
@@ -110,7 +98,7 @@ func TestAttemptThatExpiresWhileItIsJudgedWasNotReleased(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store, rec := storeWithAttempt(t)
-		judge := admin.NewJudge(shown.Source{Store: exitingOwner{store, func() { time.Sleep(2 * time.Hour) }}})
+		judge := admin.NewJudge(exitingOwner{store, func() { time.Sleep(2 * time.Hour) }})
 		require.Equal(t, idem.Interrupted.String(), judge.Look(t.Context(), rec, nil).State)
 	})
 }

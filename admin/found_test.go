@@ -53,18 +53,3 @@ func TestWhoDealsWithAnInterruption(t *testing.T) {
 		})
 	}
 }
-
-// TestCountOfInterrupted tells what needs a person from what does not.
-func TestCountOfInterrupted(t *testing.T) {
-	t.Parallel()
-	now := time.Now()
-	var counted admin.Interrupted
-	add := func(state string, started, expires time.Duration) {
-		counted.Add(&admin.Found{State: state, Record: idem.Record{StartedAt: now.Add(started), ExpiresAt: now.Add(expires)}})
-	}
-	add("completed", -9*time.Hour, time.Minute)
-	add("interrupted", -time.Hour, 3*time.Hour)
-	add("interrupted", -2*time.Hour, 5*time.Hour)
-	add("retryable", -9*time.Hour, time.Minute)
-	require.Equal(t, admin.Interrupted{Count: 2, Oldest: now.Add(-2 * time.Hour), SettleBy: now.Add(3 * time.Hour), Retryable: 1}, counted)
-}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
 // TestLists compares what a client lists with what is in the store, and cuts the answer off at every byte: no record is ever missing
@@ -70,7 +71,7 @@ func TestLists(t *testing.T) {
 		require.NotEmpty(t, got)
 		require.Equal(t, want, got)
 	}
-	part, err := c.Search(t.Context(), idem.Query{}, admin.Filter{State: "interrupted"}, 10)
+	part, err := c.Search(t.Context(), idem.Query{}, selector.InStates("interrupted"), 10)
 	require.NoError(t, err)
 	require.Len(t, part.Found, 2)
 	require.False(t, *part.Found[1].OwnerAlive)

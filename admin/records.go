@@ -17,7 +17,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
-	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/spelling"
@@ -67,7 +66,7 @@ func (h *Handler) list(r *http.Request) (any, error) {
 		offset = walltime.OfStore(ctx, h.guard.Store())
 	}
 	q := idem.Query{After: form.Get("after"), Expired: isSet(form, "expired"), OmitValues: !isSet(form, "values")}
-	part, err := Search(ctx, h.guard.Store(), judge, q, Filter{Matcher: s.At(judge.Now(), offset)}, limit)
+	part, err := Search(ctx, judge, q, s.At(judge.Now(), offset), limit)
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +145,7 @@ func newItem(f Found, stored bool) (item, error) {
 	return i, err
 }
 
-func (h *Handler) judge() Judge { return NewJudge(shown.Source{Store: h.guard.Store()}) }
+func (h *Handler) judge() Judge { return NewJudge(h.guard.Store()) }
 
 func (h *Handler) get(r *http.Request) (any, error) {
 	ctx, form := r.Context(), r.URL.Query()

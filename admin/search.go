@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"net/url"
 	"slices"
 	"time"
 
@@ -13,24 +12,6 @@ import (
 
 // searchTime is how long one part of a search reads: a file that no service holds is kept from others meanwhile.
 const searchTime = 200 * time.Millisecond
-
-// Filter selects records by what they are. The zero value selects all.
-type Filter struct {
-	State string // see Found; in any case, or several separated by commas
-	Kind  string // see idem.WithKind; or several separated by commas
-	ID    string // the id of a key in any scope, or its id_hash from a log line
-	// Matcher is not for applications: its type is internal. Unless nil, it replaces the other fields for idemctl and package ui.
-	// Other programs find all of its conditions in GET /v1/records.
-	Matcher *selector.Matcher
-}
-
-func (f *Filter) matcher() *selector.Matcher {
-	if f.Matcher != nil {
-		return f.Matcher
-	}
-	s, _ := selector.Parse(url.Values{"state": {f.State}, "kind": {f.Kind}, "id": {f.ID}}) // an unknown state selects nothing
-	return s.At(time.Time{}, 0)
-}
 
 // Part is what a search has met in a moment.
 type Part struct {
@@ -45,9 +26,9 @@ type Part struct {
 }
 
 // Search looks for up to limit records. It may return before it has found one: go on from Next.
-func Search(ctx context.Context, s idem.Store, judge Judge, q idem.Query, f Filter, limit int) (Part, error) {
+func Search(ctx context.Context, judge Judge, q idem.Query, m *selector.Matcher, limit int) (Part, error) {
+	s := judge.store
 	p, size, began := Part{Seen: make(map[string]int), Kinds: make(map[string]int)}, 0, time.Time{}
-	m := f.matcher()
 	omitted := func(kind, state string, count int) {
 		p.Kinds[kind] += count
 		p.Seen[state] += count
@@ -106,8 +87,7 @@ func held(rec *idem.Record) int {
 func (f *Found) IsPart() bool { return kind.IsPart(f.BuiltinKind()) }
 
 // Search is the function Search in the service: only what it has found is sent. Limit is at most 1000.
-func (c *Client) Search(ctx context.Context, q idem.Query, f Filter, limit int) (Part, error) {
-	m := f.matcher()
+func (c *Client) Search(ctx context.Context, q idem.Query, m *selector.Matcher, limit int) (Part, error) {
 	part, err := c.page(ctx, m.Narrow(q), m.Form(), limit)
 	// Form omits what it cannot express, and a service ignores the conditions that it does not know,
 	// so the client applies them all.

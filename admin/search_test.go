@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
 // TestSearch finds the same in the service and from afar: one record of three, and what was passed over.
@@ -15,9 +16,9 @@ func TestSearch(t *testing.T) {
 	a := newAPI(t, admin.Config{})
 	c, err := admin.Connect(t.Context(), a.Client(), a.URL+"/admin")
 	require.NoError(t, err)
-	near, err := admin.Search(t.Context(), a.guard.Store(), admin.NewJudge(a.guard.Store()), idem.Query{}, admin.Filter{State: "interrupted"}, 10)
+	near, err := admin.Search(t.Context(), admin.NewJudge(a.guard.Store()), idem.Query{}, selector.InStates("interrupted"), 10)
 	require.NoError(t, err)
-	far, err := c.Search(t.Context(), idem.Query{}, admin.Filter{State: "interrupted"}, 10)
+	far, err := c.Search(t.Context(), idem.Query{}, selector.InStates("interrupted"), 10)
 	require.NoError(t, err)
 	for _, part := range []admin.Part{near, far} {
 		require.Len(t, part.Found, 1)
@@ -27,13 +28,13 @@ func TestSearch(t *testing.T) {
 		require.Equal(t, map[string]int{"func": 3}, part.Kinds)
 		require.Empty(t, part.Next)
 	}
-	first, err := c.Search(t.Context(), idem.Query{}, admin.Filter{State: "completed"}, 1)
+	first, err := c.Search(t.Context(), idem.Query{}, selector.InStates("completed"), 1)
 	require.NoError(t, err)
 	require.Equal(t, "order/1", first.Next)
-	rest, err := c.Search(t.Context(), idem.Query{After: first.Next}, admin.Filter{State: "completed"}, 10)
+	rest, err := c.Search(t.Context(), idem.Query{After: first.Next}, selector.InStates("completed"), 10)
 	require.NoError(t, err)
 	require.Equal(t, "order/3", rest.Found[0].Key.String())
-	none, err := c.Search(t.Context(), idem.Query{}, admin.Filter{State: "completed", Kind: "http"}, 10)
+	none, err := c.Search(t.Context(), idem.Query{}, selector.OfKind("http"), 10)
 	require.NoError(t, err)
 	require.Empty(t, none.Found)
 }

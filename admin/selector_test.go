@@ -47,7 +47,7 @@ func TestOlderServiceCannotWiden(t *testing.T) {
 		require.NoError(t, err)
 		s, err := selector.Parse(form)
 		require.NoError(t, err)
-		filter := admin.Filter{Matcher: s.At(client.Now(), 0)}
+		filter := s.At(client.Now(), 0)
 		var keys []string
 		for q := (idem.Query{OmitValues: true}); ; {
 			part, err := client.Search(t.Context(), q, filter, 1)

@@ -16,11 +16,7 @@ import (
 )
 
 // Summarize adds the next records of the store to sum, and is called until sum.Done. A file may be released between calls.
-// It serves idemctl and package ui; other programs use GET /v1/summary.
 func (j Judge) Summarize(ctx context.Context, sum *summary.Summary) error {
-	if c, ok := j.store.(*Client); ok {
-		return c.summarize(ctx, sum)
-	}
 	if ready, err := prepareSummary(ctx, j.store, sum); !ready {
 		return err
 	}
@@ -90,9 +86,12 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 	return sum, h.judge().scan(ctx, sum, func() bool { return !sum.Overdue() })
 }
 
-// summarize has the service count. With a selector, for the LastLines of failed commands, or if that fails, as with an older
-// service or a gateway timeout, it fetches the records instead.
-func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
+// Summarize is not for applications, which use GET /v1/summary: its types are internal. idemctl and
+// package ui call it until sum.Done.
+//
+// It has the service count. With a selector, for the LastLines of failed commands, or if that fails,
+// as with an older service or a gateway timeout, it fetches the records instead.
+func (c *Client) Summarize(ctx context.Context, sum *summary.Summary) error {
 	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords && sum.Only == nil {
 		query, told := url.Values{"limit": {strconv.Itoa(limit)}}, summary.Summary{Done: true}
 		if !sum.Deadline.IsZero() {
@@ -109,7 +108,7 @@ func (c *Client) summarize(ctx context.Context, sum *summary.Summary) error {
 		return err
 	}
 	for began := time.Now(); !sum.Done && time.Since(began) < searchTime; {
-		part, err := c.Search(ctx, sum.Query(), Filter{Matcher: sum.Only}, pageRecords)
+		part, err := c.Search(ctx, sum.Query(), sum.Only, pageRecords)
 		if err != nil {
 			return err
 		}

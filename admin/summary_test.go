@@ -40,7 +40,11 @@ func TestSummary(t *testing.T) {
 	count := func(s idem.Store, deadline time.Time) *summary.Summary {
 		sum := summary.New(now, 3, nil)
 		for sum.Deadline = deadline; !sum.Done; {
-			require.NoError(t, admin.NewJudge(s).Summarize(t.Context(), sum))
+			if client, ok := s.(*admin.Client); ok {
+				require.NoError(t, client.Summarize(t.Context(), sum))
+			} else {
+				require.NoError(t, admin.NewJudge(s).Summarize(t.Context(), sum))
+			}
 		}
 		return sum
 	}

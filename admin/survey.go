@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -20,9 +19,6 @@ type Interrupted struct {
 	Retryable int       `json:"retryable"`
 	At        time.Time `json:"at"` // when the records were read
 }
-
-// Add counts a record.
-func (i *Interrupted) Add(f *Found) { (*summary.Attempts)(i).Add(&f.Record, shown.State(f.State)) }
 
 const (
 	// surveyTime is for how long the result of a survey is good enough, at least: for as long as the survey took, too.

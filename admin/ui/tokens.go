@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/token"
 )
 
@@ -37,7 +38,7 @@ func (t tokenRow) Short() string {
 
 func (h *Handler) tokens(r *http.Request) (answer, error) {
 	l, after := tokenList{Now: idem.StoreNow(h.guard.Store())}, r.URL.Query().Get("after")
-	next, err := h.search(r.Context(), idem.Query{After: after}, admin.Filter{Kind: kind.Token}, pageRecords, func(part *admin.Part) bool {
+	next, err := h.search(r.Context(), idem.Query{After: after}, selector.OfKind(kind.Token), pageRecords, func(part *admin.Part) bool {
 		for _, found := range part.Found {
 			if !kinds.Describable(&found) {
 				continue

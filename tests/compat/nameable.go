@@ -15,7 +15,9 @@ var notForUsers = []string{
 	"github.com/idembolt/idem.BoltStore.Sift",
 	"github.com/idembolt/idem.TransientStore.Sift",
 	"github.com/idembolt/idem/admin.Client.Transfer",
-	"github.com/idembolt/idem/admin.Filter.Matcher",
+	"github.com/idembolt/idem/admin.Client.Search",
+	"github.com/idembolt/idem/admin.Client.Summarize",
+	"github.com/idembolt/idem/admin.Search",
 	"github.com/idembolt/idem/admin.Judge.Summarize",
 }
 
@@ -38,7 +40,9 @@ func (a api) unnameable() []string {
 		}
 	}
 	for _, o := range exported {
-		w.visit(qualified(o), o.Type())
+		if !slices.Contains(notForUsers, qualified(o)) {
+			w.visit(qualified(o), o.Type())
+		}
 	}
 	slices.Sort(w.problems)
 	return slices.Compact(w.problems)

@@ -85,7 +85,7 @@ func searchAll(t *testing.T, s idem.Store, judge admin.Judge, q idem.Query, m *s
 	t.Helper()
 	all := searched{seen: map[string]int{}, kinds: map[string]int{}}
 	for {
-		part, err := admin.Search(t.Context(), s, judge, q, admin.Filter{Matcher: m}, 20)
+		part, err := admin.Search(t.Context(), judge, q, m, 20)
 		require.NoError(t, err)
 		for _, f := range part.Found {
 			all.found = append(all.found, f.Key.String()+" "+f.State)

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/convention/kind"
@@ -81,7 +82,7 @@ func (p *extendPlan) extend(ctx context.Context, s idem.Store, key idem.Key) (bo
 		return false, err
 	}
 	idle := func(rec idem.Record) bool {
-		found := records.NewJudge(s).Look(ctx, rec, nil)
+		found := admin.NewJudge(s).Look(ctx, rec, nil)
 		return !mayFinish(&found)
 	}
 	rec, err = idem.Amend(ctx, s, rec, func(next *idem.Record) bool {

@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/platform/sleep"
 )
@@ -82,13 +83,13 @@ func (s pageStore) History(ctx context.Context) ([]idem.HourCounts, error) {
 }
 
 // Search has the service search, or reads the file.
-func (s pageStore) Search(ctx context.Context, q idem.Query, f admin.Filter, limit int) (admin.Part, error) {
-	return look(ctx, s, func(now app.Store) (admin.Part, error) { return records.Search(ctx, now, q, f, limit) })
+func (s pageStore) Search(ctx context.Context, q idem.Query, m *selector.Matcher, limit int) (admin.Part, error) {
+	return look(ctx, s, func(now app.Store) (admin.Part, error) { return records.Search(ctx, now, q, m, limit) })
 }
 
 // Summarize has the service count, or reads the file.
 func (s pageStore) Summarize(ctx context.Context, sum *summary.Summary) error {
-	return s.Read(ctx, func(now app.Store) error { return records.NewJudge(now).Summarize(ctx, sum) })
+	return s.Read(ctx, func(now app.Store) error { return records.Summarize(ctx, now, sum) })
 }
 
 // Turn keeps the file open for several calls, and then lets other processes have it.

@@ -50,7 +50,7 @@ func CompleteKind(a *app.App, kind string) cobra.CompletionFunc {
 // CompleteInterrupted offers the keys that wait for a person.
 func CompleteInterrupted(a *app.App) cobra.CompletionFunc {
 	return completeArgs(a, func(ctx context.Context, s app.Store, prefix string) []string {
-		judge := NewJudge(s)
+		judge := admin.NewJudge(s)
 		return searchKeys(ctx, s, prefix, func(rec *idem.Record) bool {
 			return (rec.State == idem.Processing || rec.State == idem.Interrupted) && judge.Look(ctx, *rec, nil).State == idem.Interrupted.String()
 		})
@@ -117,7 +117,7 @@ func Complete(a *app.App, cmd *cobra.Command, find func(context.Context, app.Sto
 // firstScopes returns the first scopes with the prefix, each with the slash that follows it in a key. It reads one record of each.
 func firstScopes(ctx context.Context, s app.Store, prefix string) (scopes []string) {
 	for q := (idem.Query{Prefix: prefix, OmitValues: true}); len(scopes) < CompletionNames; {
-		p, err := Search(ctx, s, q, admin.Filter{}, 1)
+		p, err := Search(ctx, s, q, nil, 1)
 		if err != nil || len(p.Found) == 0 {
 			break
 		}
@@ -128,12 +128,4 @@ func firstScopes(ctx context.Context, s app.Store, prefix string) (scopes []stri
 		q.After = scope + "\xff" // no id has this byte
 	}
 	return scopes
-}
-
-// Search looks for records as admin.Search does. A service searches by itself.
-func Search(ctx context.Context, s app.Store, q idem.Query, f admin.Filter, limit int) (admin.Part, error) {
-	if service, ok := s.(*admin.Client); ok {
-		return service.Search(ctx, q, f, limit)
-	}
-	return admin.Search(ctx, s, NewJudge(s), q, f, limit)
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/shown"
@@ -31,9 +30,6 @@ type Entry struct {
 	// Offset converts its times to dates.
 	Offset walltime.Offset
 }
-
-// NewJudge returns what judges the records of a store.
-func NewJudge(s idem.Store) admin.Judge { return admin.NewJudge(shown.Source{Store: s}) }
 
 // Overdue is how long the lease of a Processing record has been over, or 0.
 func (e *Entry) Overdue(now time.Time) time.Duration {

@@ -200,7 +200,7 @@ func (r *Reader) omits(builtinKind string) bool {
 
 // pageOfFile appends records to page until one of the bounds is reached. Then it returns the last key that it has read.
 func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size int, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
-	judge, began, held := NewJudge(s), time.Now(), 0
+	judge, began, held := admin.NewJudge(s), time.Now(), 0
 	var e Entry // one for all: keep takes its address
 	source := cmp.Or[idem.Store](r.Snapshot, s)
 	counter := r.counter(q)
@@ -244,7 +244,7 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, want
 	if r.Page > 0 && counter == nil { // else the records that are only counted would fill the page
 		most = min(r.Page, largePage)
 	}
-	part, err := s.Search(ctx, q, admin.Filter{Matcher: counter.widen(r.Only)}, most)
+	part, err := s.Search(ctx, q, counter.widen(r.Only), most)
 	if err != nil {
 		return page, "", err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
 // A file up to this size is counted for a preview, whose total shows whether a change affects nearly everything.
@@ -29,15 +30,11 @@ func (r *Reader) Total(ctx context.Context) (n int64) {
 	if !HasFile(&r.Info) || !r.IsSmall() && (r.Info.Records > countedEntries || r.Info.RecordBytes > countedBytes) {
 		return 0
 	}
-	nothing := admin.Filter{State: "none"}
+	nothing := selector.InStates("none")
 	for q := (idem.Query{OmitValues: true}); ; {
 		var part admin.Part
 		err := r.With(ctx, func(s app.Store) (err error) {
-			if service, ok := s.(*admin.Client); ok {
-				part, err = service.Search(ctx, q, nothing, 1)
-			} else {
-				part, err = admin.Search(ctx, s, NewJudge(s), q, nothing, 1)
-			}
+			part, err = Search(ctx, s, q, nothing, 1)
 			return err
 		})
 		if err != nil {

@@ -22,7 +22,7 @@ func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive
 	}
 	release := sync.OnceFunc(func() { _ = s.Close() })
 	defer release()
-	judge := records.NewJudge(s)
+	judge := admin.NewJudge(s)
 	each := func(f transfer.Frame) error {
 		switch {
 		case f.Entry != nil:
