@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
 const (
@@ -32,7 +33,7 @@ const (
 	maxBody = (idem.MaxValueBytes + idem.MaxStepBytes + 64<<10) / 3 * 4
 	// pageRecords and pageBytes bound what one answer lists.
 	pageRecords = 1000
-	pageBytes   = 4 << 20
+	pageBytes   = selector.PartBytes
 )
 
 // Config configures a Handler. The zero value serves everything but the store's secret and buckets, and logs nothing.

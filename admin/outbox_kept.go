@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -117,7 +118,7 @@ func (k keptOutboxes) OutboxEvents(ctx context.Context, q OutboxQuery) (OutboxPa
 			return p, nil
 		}
 		after = entries[few-1]
-		if len(p.Events) == q.Limit || size >= pageBytes || time.Since(began) > searchTime {
+		if len(p.Events) == q.Limit || size >= pageBytes || time.Since(began) > selector.PartTime {
 			p.Next = position(&after, q.Parked)
 			return p, nil
 		}

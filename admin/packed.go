@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // packedPage is a page for a Client, which asks for it by the parameter packed: with all of each record in its stored form, and not in
@@ -49,10 +51,10 @@ type packedRest struct {
 // packedBytes is about what a record takes in a packedPage, without its results.
 const packedBytes = 256
 
-func newPackedPage(part Part) (p packedPage, err error) {
+func newPackedPage(part selector.Part) (p packedPage, err error) {
 	size := 0
 	for i := range part.Found {
-		size += packedBytes + held(&part.Found[i].Record)
+		size += packedBytes + selector.ResultBytes(&part.Found[i].Record)
 	}
 	p = make(packedPage, 0, size)
 	if err := p.addJSON(packedHead{len(part.Found), part.Next, part.Seen, part.Kinds}); err != nil {
@@ -129,22 +131,22 @@ func (r *packedReader) json(v any) {
 	}
 }
 
-func (r *packedReader) page() (Part, error) {
+func (r *packedReader) page() (selector.Part, error) {
 	var head packedHead
 	r.json(&head)
-	part := Part{Seen: head.Seen, Kinds: head.Kinds, Next: head.Next}
+	part := selector.Part{Seen: head.Seen, Kinds: head.Kinds, Next: head.Next}
 	part.Found = slices.Grow(part.Found, max(0, min(head.Records, pageRecords)))
 	for range head.Records {
 		f, err := r.found()
 		if err != nil {
-			return Part{}, err
+			return selector.Part{}, err
 		}
 		part.Found = append(part.Found, f)
 	}
 	return part, r.err
 }
 
-func (r *packedReader) found() (f Found, err error) {
+func (r *packedReader) found() (f shown.Found, err error) {
 	key, stored, rest := r.text(), r.text(), &r.rest
 	*rest = packedRest{}
 	r.json(rest)
@@ -175,7 +177,7 @@ func (p packedPage) write(w http.ResponseWriter) {
 }
 
 // page asks for a part of a list. conditions may be nil.
-func (c *Client) page(ctx context.Context, q idem.Query, conditions url.Values, limit int) (Part, error) {
+func (c *Client) page(ctx context.Context, q idem.Query, conditions url.Values, limit int) (selector.Part, error) {
 	query := url.Values{}
 	maps.Copy(query, conditions)
 	maps.Copy(query, url.Values{
@@ -184,12 +186,12 @@ func (c *Client) page(ctx context.Context, q idem.Query, conditions url.Values, 
 	})
 	resp, err := c.send(ctx, http.MethodGet, "v1/records", query, nil)
 	if err != nil {
-		return Part{}, err
+		return selector.Part{}, err
 	}
 	defer resp.Body.Close()
 	part, err := (&packedReader{Reader: bufio.NewReader(resp.Body)}).page()
 	if err != nil {
-		return Part{}, unreachable(ctx, err)
+		return selector.Part{}, unreachable(ctx, err)
 	}
 	for i := range part.Found {
 		c.noteEnded(&part.Found[i].Record, part.Found[i].State)

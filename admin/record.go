@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // Record is a record in JSON. What is absent is null or empty, so that every record has the same members. Times are RFC
@@ -14,7 +15,7 @@ type Record struct {
 	Key                string   `json:"key"`
 	Scope              string   `json:"scope"`
 	ID                 string   `json:"id"`
-	State              string   `json:"state"` // see Found
+	State              string   `json:"state"` // the effective one: a record whose owner is gone is interrupted
 	StoredState        *string  `json:"stored_state"`
 	Version            uint64   `json:"version"`
 	Kind               *string  `json:"kind"`
@@ -48,8 +49,9 @@ type Record struct {
 	Failures *FailureHistory `json:"failures"`
 }
 
-// NewRecord returns the JSON form of what was found.
-func NewRecord(f *Found) Record {
+// NewRecord is not for applications: the type of its argument is internal. It returns the JSON form
+// of what idemctl has found.
+func NewRecord(f *shown.Found) Record {
 	r := Record{
 		Key: f.Key.String(), Scope: f.Key.Scope, ID: f.Key.ID, State: f.State, FingerprintParts: []string{}, Steps: []string{}, ErrorNames: []string{},
 	}

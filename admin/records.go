@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/resolve"
 	"github.com/idembolt/idem/internal/spelling"
@@ -66,12 +67,12 @@ func (h *Handler) list(r *http.Request) (any, error) {
 		offset = walltime.OfStore(ctx, h.guard.Store())
 	}
 	q := idem.Query{After: form.Get("after"), Expired: isSet(form, "expired"), OmitValues: !isSet(form, "values")}
-	part, err := Search(ctx, judge, q, s.At(judge.Now(), offset), limit)
+	part, err := selector.Search(ctx, judge, q, s.At(judge.Now(), offset), limit)
 	if err != nil {
 		return nil, err
 	}
 	if isSet(form, "listed") && !s.ListsParts() {
-		part.Found = slices.DeleteFunc(part.Found, func(f Found) bool { return kind.Unlisted(f.BuiltinKind()) })
+		part.Found = slices.DeleteFunc(part.Found, func(f shown.Found) bool { return kind.Unlisted(f.BuiltinKind()) })
 	}
 	if isSet(form, "packed") {
 		return newPackedPage(part)
@@ -131,7 +132,7 @@ func isSet(form url.Values, name string) bool {
 	return on
 }
 
-func newItem(f Found, stored bool) (item, error) {
+func newItem(f shown.Found, stored bool) (item, error) {
 	i := item{Record: NewRecord(&f), GraceUntil: Time(f.GraceUntil), NextCall: optional(string(f.Action()))}
 	if f.Damage != nil {
 		problem, _ := problemOf(f.Damage)
@@ -145,7 +146,7 @@ func newItem(f Found, stored bool) (item, error) {
 	return i, err
 }
 
-func (h *Handler) judge() Judge { return NewJudge(h.guard.Store()) }
+func (h *Handler) judge() shown.Judge { return shown.NewJudge(h.guard.Store()) }
 
 func (h *Handler) get(r *http.Request) (any, error) {
 	ctx, form := r.Context(), r.URL.Query()

@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // TestSearch finds the same in the service and from afar: one record of three, and what was passed over.
@@ -16,11 +17,11 @@ func TestSearch(t *testing.T) {
 	a := newAPI(t, admin.Config{})
 	c, err := admin.Connect(t.Context(), a.Client(), a.URL+"/admin")
 	require.NoError(t, err)
-	near, err := admin.Search(t.Context(), admin.NewJudge(a.guard.Store()), idem.Query{}, selector.InStates("interrupted"), 10)
+	near, err := selector.Search(t.Context(), shown.NewJudge(a.guard.Store()), idem.Query{}, selector.InStates("interrupted"), 10)
 	require.NoError(t, err)
 	far, err := c.Search(t.Context(), idem.Query{}, selector.InStates("interrupted"), 10)
 	require.NoError(t, err)
-	for _, part := range []admin.Part{near, far} {
+	for _, part := range []selector.Part{near, far} {
 		require.Len(t, part.Found, 1)
 		require.Equal(t, "order/2", part.Found[0].Key.String())
 		require.Equal(t, "interrupted", part.Found[0].State)

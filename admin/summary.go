@@ -11,52 +11,10 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/spelling"
 )
-
-// Summarize adds the next records of the store to sum, and is called until sum.Done. A file may be released between calls.
-func (j Judge) Summarize(ctx context.Context, sum *summary.Summary) error {
-	if ready, err := prepareSummary(ctx, j.store, sum); !ready {
-		return err
-	}
-	began := time.Now()
-	return j.scan(ctx, sum, func() bool { return time.Since(began) < searchTime })
-}
-
-// prepareSummary reads the next lists of batches and sizes of large outputs, and reports whether the records can follow. With a deadline, they follow in any case.
-func prepareSummary(ctx context.Context, s idem.Store, sum *summary.Summary) (ready bool, err error) {
-	done, err := sum.Lists.Read(ctx, s, searchTime)
-	if done {
-		done, err = sum.Outputs.Read(ctx, s, searchTime)
-	}
-	return err == nil && (done || !sum.Deadline.IsZero()), err
-}
-
-// scanStep is how many records a scan reads between checks: reading the clock costs as much as counting a record.
-const scanStep = 32
-
-// scan adds records to sum until they end or more returns false.
-func (j Judge) scan(ctx context.Context, sum *summary.Summary, more func() bool) error {
-	read := 0
-	for rec, err := range sum.Only.Scan(ctx, j.store, sum.Query(), func(string, string, int) {}) {
-		if err != nil && rec.Key == (idem.Key{}) {
-			return err
-		}
-		state, ownerAlive := j.state(ctx, &rec, err)
-		if selected, err := sum.Only.Selects(ctx, j.store, &rec, state); err != nil {
-			return err
-		} else if selected {
-			sum.Add(&rec, state, ownerAlive)
-		}
-		if read++; read%scanStep == 0 && err == nil && !more() { // a scan cannot resume after a damaged key
-			sum.Reached(rec.Key.String())
-			return nil
-		}
-	}
-	sum.Reached("")
-	return nil
-}
 
 func (h *Handler) summary(r *http.Request) (any, error) {
 	ctx, form := r.Context(), r.URL.Query()
@@ -79,11 +37,11 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 		sum.Deadline = time.Now().Add(within)
 	}
 	for ready := false; !ready; {
-		if ready, err = prepareSummary(ctx, h.guard.Store(), sum); err != nil {
+		if ready, err = sum.Prepare(ctx, h.guard.Store()); err != nil {
 			return nil, err
 		}
 	}
-	return sum, h.judge().scan(ctx, sum, func() bool { return !sum.Overdue() })
+	return sum, sum.Scan(ctx, h.judge(), func() bool { return !sum.Overdue() })
 }
 
 // Summarize is not for applications, which use GET /v1/summary: its types are internal. idemctl and
@@ -104,10 +62,10 @@ func (c *Client) Summarize(ctx context.Context, sum *summary.Summary) error {
 			return nil
 		}
 	}
-	if ready, err := prepareSummary(ctx, c, sum); !ready {
+	if ready, err := sum.Prepare(ctx, c); !ready {
 		return err
 	}
-	for began := time.Now(); !sum.Done && time.Since(began) < searchTime; {
+	for began := time.Now(); !sum.Done && time.Since(began) < selector.PartTime; {
 		part, err := c.Search(ctx, sum.Query(), sum.Only, pageRecords)
 		if err != nil {
 			return err

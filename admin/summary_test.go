@@ -12,6 +12,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -43,7 +44,7 @@ func TestSummary(t *testing.T) {
 			if client, ok := s.(*admin.Client); ok {
 				require.NoError(t, client.Summarize(t.Context(), sum))
 			} else {
-				require.NoError(t, admin.NewJudge(s).Summarize(t.Context(), sum))
+				require.NoError(t, sum.Read(t.Context(), shown.NewJudge(s)))
 			}
 		}
 		return sum

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -35,7 +36,7 @@ const (
 // survey finds interrupted attempts, for which all records have to be read. It does so in the background, and only if
 // somebody asks.
 type survey struct {
-	judge   func() Judge
+	judge   func() shown.Judge
 	closing <-chan struct{}
 	first   chan struct{} // closed when the first survey has ended
 	work    sync.WaitGroup
@@ -94,9 +95,9 @@ func (s *survey) end() {
 // read returns nil unless it has read every record.
 func (s *survey) read() *Interrupted {
 	judge := s.judge()
-	sum, began, read := summary.New(judge.now, 1, nil), time.Now(), 0
-	err := judge.scan(context.Background(), sum, func() bool {
-		if read += scanStep; read%surveyPart == 0 {
+	sum, began, read := summary.New(judge.Now(), 1, nil), time.Now(), 0
+	err := sum.Scan(context.Background(), judge, func() bool {
+		if read += summary.ScanStep; read%surveyPart == 0 {
 			select {
 			case <-time.After(min(surveyRest*time.Since(began), maxRest)):
 				began = time.Now()

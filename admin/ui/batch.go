@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
@@ -34,7 +33,7 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 	called := hasCaller(summary.ReadList(r.Context(), h.guard.Store(), b.Scope)) // first: it may end during the count
 	scope := h.selection(r.Context(), &filter{Selector: selector.Selector{Scope: b.Scope}}, (*selector.Selector).At)
 	b.Watch(summary.ReadList(r.Context(), h.guard.Store(), b.Scope))
-	next, err := h.walk(r.Context(), scope, countTime, func(f *admin.Found) bool {
+	next, err := h.walk(r.Context(), scope, countTime, func(f *shown.Found) bool {
 		b.Add(&f.Record, f.State, f.OwnerAlive)
 		return true
 	})
@@ -65,7 +64,7 @@ func itemsLink(scope, state, cause string) string {
 }
 
 // shownState is the state under which the web UI counts a record: a failed command is failed although the next call retries it.
-func shownState(f *admin.Found) string {
+func shownState(f *shown.Found) string {
 	if summary.RetryableFailure(&f.Record, f.State) {
 		return idem.Failed.String()
 	}
@@ -76,10 +75,10 @@ func shownState(f *admin.Found) string {
 func briefly(cause string) string { return strings.TrimPrefix(cause, "the command ") }
 
 // cause is the error by which a batch groups a record, or "".
-func cause(f *admin.Found) string { return summary.Cause(&f.Record, f.State, f.OwnerAlive) }
+func cause(f *shown.Found) string { return summary.Cause(&f.Record, f.State, f.OwnerAlive) }
 
 // causeAndLine adds the last line of a command's standard error to its cause, unless conceal has removed it.
-func causeAndLine(f *admin.Found) string {
+func causeAndLine(f *shown.Found) string {
 	text := cause(f)
 	if text != "" && f.Error != summary.PublicError(&f.Record) {
 		return summary.FullError(&f.Record)

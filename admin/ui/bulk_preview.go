@@ -28,7 +28,7 @@ const (
 type preview struct {
 	*bulk
 	Targets []resolve.Target
-	First   []admin.Found  // of the targets
+	First   []shown.Found  // of the targets
 	States  map[string]int // of the targets
 	Unknown int            // targets whose outcome is unknown
 	Skipped map[string]int // the other records, by reason
@@ -79,7 +79,7 @@ func (b *bulk) from(key string) [][2]string {
 func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
 	p.States, p.Skipped = make(map[string]int), make(map[string]int)
 	if len(p.Picked) == 0 {
-		p.Next, err = h.walk(ctx, h.selection(ctx, &p.Filter, (*selector.Selector).SparingAt), previewTime, func(found *admin.Found) bool {
+		p.Next, err = h.walk(ctx, h.selection(ctx, &p.Filter, (*selector.Selector).SparingAt), previewTime, func(found *shown.Found) bool {
 			p.add(ctx, h.guard.Store(), found)
 			return p.size < previewBytes
 		})
@@ -104,7 +104,7 @@ func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
 
 const skipChanged = "changed since the list was loaded, or running"
 
-func (p *preview) add(ctx context.Context, s idem.Store, f *admin.Found) {
+func (p *preview) add(ctx context.Context, s idem.Store, f *shown.Found) {
 	t := resolve.Target{Key: f.Key, Version: f.Version}
 	why := p.exclusion(f)
 	if why == "" && !p.Remove {
@@ -129,7 +129,7 @@ func (p *preview) add(ctx context.Context, s idem.Store, f *admin.Found) {
 }
 
 // exclusion returns why the request leaves a record alone, or "". The rules for a filter are those of idemctl purge and resolve.
-func (p *preview) exclusion(f *admin.Found) string {
+func (p *preview) exclusion(f *shown.Found) string {
 	filtered := len(p.Picked) == 0
 	switch {
 	case f.State == idem.Processing.String() && kind.Passive(f.BuiltinKind()):

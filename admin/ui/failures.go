@@ -4,14 +4,13 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 // failure returns the error that a list shows: the present one, or else the last of the history.
-func failure(f *admin.Found) string {
+func failure(f *shown.Found) string {
 	if text := cause(f); text != "" {
 		return briefly(text)
 	}
@@ -22,7 +21,7 @@ func failure(f *admin.Found) string {
 }
 
 // History summarizes the failures of a listed record, or is "" if it has no history.
-func (f frame) History(now time.Time, found *admin.Found) string {
+func (f frame) History(now time.Time, found *shown.Found) string {
 	h := found.Failures
 	if h == nil {
 		return ""

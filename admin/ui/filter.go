@@ -77,7 +77,7 @@ func parameters() (names []string) {
 func pageParameters() []string { return []string{paramSearch, paramItems, paramShown, paramCause} }
 
 // lists reports whether a list includes a record that the selector has selected.
-func (f *filter) lists(found *admin.Found) bool {
+func (f *filter) lists(found *shown.Found) bool {
 	figures, group, items := f.Get(paramShown), asSubmitted(f.Get(paramCause)), f.Get(paramItems) != ""
 	isGroup := func(text string) bool { return asSubmitted(text) == group }
 	figure := shownState(found)
@@ -100,7 +100,7 @@ func asSubmitted(text string) string {
 }
 
 // isItem reports whether a batch counts the record.
-func isItem(found *admin.Found) bool {
+func isItem(found *shown.Found) bool {
 	var b summary.Batch
 	b.Add(&found.Record, found.State, found.OwnerAlive)
 	return b.Total() > 0

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/keyid"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // keySearch is the condition of the main search field. It selects the keys that contain a text,
@@ -32,7 +32,7 @@ func (k keySearch) pattern() string {
 	return "*" + strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(k.text) + "*"
 }
 
-func (k keySearch) selects(ctx context.Context, s idem.Store, found *admin.Found) (bool, error) {
+func (k keySearch) selects(ctx context.Context, s idem.Store, found *shown.Found) (bool, error) {
 	if strings.Contains(found.Key.String(), k.text) {
 		return true, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/period"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -60,7 +61,7 @@ func (h *Handler) count(ctx context.Context) (*tally, error) {
 		Summarize(context.Context, *summary.Summary) error
 	})
 	if !ok {
-		s = h.judge()
+		s = ownStore{h.judge()}
 	}
 	began, sum := time.Now(), summary.New(idem.StoreNow(h.guard.Store()), urgentShown, nil)
 	for sum.Deadline = began.Add(countTime); !sum.Done; {
@@ -78,10 +79,10 @@ func (h *Handler) count(ctx context.Context) (*tally, error) {
 // concealSummary applies conceal to the errors that the overview shows, because a summary does not
 // mask their URLs. It does not name their kinds either, so concealSummary reads the records.
 func (h *Handler) concealSummary(ctx context.Context, sum *summary.Summary) {
-	read := func(key idem.Key) *admin.Found {
+	read := func(key idem.Key) *shown.Found {
 		rec, err := h.guard.Store().Get(ctx, key)
 		if err != nil {
-			return &admin.Found{} // its error stays blank
+			return &shown.Found{} // its error stays blank
 		}
 		found := h.judge().Look(ctx, rec, nil)
 		h.conceal(&found)

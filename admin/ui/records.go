@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/spelling"
 )
 
@@ -20,7 +21,7 @@ const pageRecords = 50
 type list struct {
 	Filter  filter
 	Now     time.Time
-	Records []admin.Found
+	Records []shown.Found
 	Next    string         // address of the next page, or ""
 	Partly  bool           // the time was over before the page was full
 	Kinds   map[string]int // has an entry for each kind that was read
@@ -45,12 +46,12 @@ func (l list) MissingKinds() []string {
 
 // HasErrors reports whether a listed record has an error, or had one before.
 func (l list) HasErrors() bool {
-	return slices.ContainsFunc(l.Records, func(f admin.Found) bool { return cause(&f) != "" || f.Failures != nil })
+	return slices.ContainsFunc(l.Records, func(f shown.Found) bool { return cause(&f) != "" || f.Failures != nil })
 }
 
 // CanResolve reports whether a listed record can be resolved.
 func (l list) CanResolve() bool {
-	return slices.ContainsFunc(l.Records, func(f admin.Found) bool { return canSettle(&f) })
+	return slices.ContainsFunc(l.Records, func(f shown.Found) bool { return canSettle(&f) })
 }
 
 func (h *Handler) records(r *http.Request) (answer, error) {
@@ -71,7 +72,7 @@ func (h *Handler) retryableFailures(ctx context.Context, failed *filter) (retrya
 		return retryableFailures{}, err
 	}
 	failures := retryableFailures{Link: f.With()}
-	next, err := h.walk(ctx, h.selection(ctx, &f, (*selector.Selector).At), searchTime, func(*admin.Found) bool {
+	next, err := h.walk(ctx, h.selection(ctx, &f, (*selector.Selector).At), searchTime, func(*shown.Found) bool {
 		failures.Count++
 		return true
 	})
@@ -81,7 +82,7 @@ func (h *Handler) retryableFailures(ctx context.Context, failed *filter) (retrya
 
 func (h *Handler) list(ctx context.Context, f filter) (list, error) {
 	l := list{Filter: f, Kinds: make(map[string]int), Now: idem.StoreNow(h.guard.Store())}
-	next, err := h.selected(ctx, h.selection(ctx, &f, (*selector.Selector).At), pageRecords+1, func(part *admin.Part) bool {
+	next, err := h.selected(ctx, h.selection(ctx, &f, (*selector.Selector).At), pageRecords+1, func(part *selector.Part) bool {
 		maps.Copy(l.Kinds, part.Kinds)
 		l.Records = append(l.Records, part.Found...)
 		return len(l.Records) <= pageRecords // one more, to know whether there is a next page

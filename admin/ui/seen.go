@@ -6,12 +6,12 @@ import (
 	"strconv"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/resolve"
 )
 
 // unchanged returns an error if the record is not the one that the person has looked at.
-func unchanged(r *http.Request, found *admin.Found) error {
+func unchanged(r *http.Request, found *shown.Found) error {
 	if r.PostFormValue("version") == strconv.FormatUint(found.Version, 10) {
 		return nil
 	}

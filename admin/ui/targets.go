@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/resolve"
 )
 
@@ -25,7 +25,7 @@ func encodeTargets(targets ...resolve.Target) string {
 }
 
 // pick is the value of a record's checkbox.
-func pick(f *admin.Found) string {
+func pick(f *shown.Found) string {
 	return encodeTargets(resolve.Target{Key: f.Key, Version: f.Version})
 }
 

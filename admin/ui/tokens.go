@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/selector"
@@ -38,7 +37,7 @@ func (t tokenRow) Short() string {
 
 func (h *Handler) tokens(r *http.Request) (answer, error) {
 	l, after := tokenList{Now: idem.StoreNow(h.guard.Store())}, r.URL.Query().Get("after")
-	next, err := h.search(r.Context(), idem.Query{After: after}, selector.OfKind(kind.Token), pageRecords, func(part *admin.Part) bool {
+	next, err := h.search(r.Context(), idem.Query{After: after}, selector.OfKind(kind.Token), pageRecords, func(part *selector.Part) bool {
 		for _, found := range part.Found {
 			if !kinds.Describable(&found) {
 				continue

@@ -17,8 +17,7 @@ var notForUsers = []string{
 	"github.com/idembolt/idem/admin.Client.Transfer",
 	"github.com/idembolt/idem/admin.Client.Search",
 	"github.com/idembolt/idem/admin.Client.Summarize",
-	"github.com/idembolt/idem/admin.Search",
-	"github.com/idembolt/idem/admin.Judge.Summarize",
+	"github.com/idembolt/idem/admin.NewRecord",
 }
 
 // unnameable returns the places where the API exposes a type of an internal package that has no public alias.

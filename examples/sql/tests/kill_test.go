@@ -21,6 +21,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/idemsql"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
 
@@ -129,8 +130,8 @@ func TestTortureKillAtEveryStep(t *testing.T) {
 					rec, err := g.Store().Get(t.Context(), keyOf(id))
 					require.NoError(t, err)
 					require.False(t, rec.Unresolved(), step)
-					shown := admin.NewJudge(g.Store()).Look(t.Context(), rec, nil).State
-					require.Contains(t, []string{admin.StateRetryable, idem.Completed.String()}, shown, step)
+					state := shown.NewJudge(g.Store()).Look(t.Context(), rec, nil).State
+					require.Contains(t, []string{admin.StateRetryable, idem.Completed.String()}, state, step)
 					duplicates(g, g)
 					calls.Wait()
 					duplicates(g, others[0], others[1])

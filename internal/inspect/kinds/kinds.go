@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/fsm"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/lock"
 	"github.com/idembolt/idem/table"
@@ -21,13 +21,13 @@ import (
 type describer struct {
 	name     string
 	what     string // that has such a value
-	describe func(f *admin.Found, now time.Time, d *Detail) error
+	describe func(f *shown.Found, now time.Time, d *Detail) error
 }
 
 var all = []describer{
 	{name: kind.Func},
 	{kind.HTTP, "a stored response", describeResponse},
-	{kind.HTTPChunk, "a response", func(f *admin.Found, _ time.Time, d *Detail) error {
+	{kind.HTTPChunk, "a response", func(f *shown.Found, _ time.Time, d *Detail) error {
 		d.AddPart(f, "Body", "a response body")
 		return nil
 	}},
@@ -40,7 +40,7 @@ var all = []describer{
 	{kind.TableUnique, "a unique column", describeRow},
 	{kind.Inbox, "a message", describeMessage},
 	{name: kind.Imported},
-	{kind.EachCommand, "a batch", func(f *admin.Found, _ time.Time, d *Detail) error {
+	{kind.EachCommand, "a batch", func(f *shown.Found, _ time.Time, d *Detail) error {
 		d.Brief, d.Members["scope"] = "command of a batch", f.Key.ID
 		d.Add("Purpose", "not an item: idemctl each uses it to detect a changed command in scope %s", f.Key.ID)
 		return nil
@@ -58,7 +58,7 @@ func Names() []string {
 
 // Describe returns the detail of a record at a time of its store, or nil if there is nothing to tell beside what every record
 // has. A value that cannot be read is no error: the rest of the record still helps.
-func Describe(f *admin.Found, now time.Time, offset walltime.Offset) *Detail {
+func Describe(f *shown.Found, now time.Time, offset walltime.Offset) *Detail {
 	for _, k := range all {
 		if k.name != f.Kind || k.describe == nil || !Describable(f) {
 			continue
@@ -76,7 +76,7 @@ func Describe(f *admin.Found, now time.Time, offset walltime.Offset) *Detail {
 
 // Describable reports whether a record is readable and not known to be an application's key. For a record that stores no
 // recovery, its value decides; a lock has none.
-func Describable(f *admin.Found) bool {
+func Describable(f *shown.Found) bool {
 	return f.Damage == nil && (f.BuiltinKind() == f.Kind || f.OnInterrupted == 0 && f.Kind != kind.Lock)
 }
 
@@ -97,7 +97,7 @@ func optional(text string) *string {
 }
 
 // describeResponse leaves the headers out but for one: they may hold cookies.
-func describeResponse(f *admin.Found, _ time.Time, d *Detail) error {
+func describeResponse(f *shown.Found, _ time.Time, d *Detail) error {
 	if f.Value == nil {
 		return nil
 	}
@@ -137,7 +137,7 @@ func describeResponse(f *admin.Found, _ time.Time, d *Detail) error {
 }
 
 // AddPart describes a part of something that is too large for one record. label is for the part's size.
-func (d *Detail) AddPart(f *admin.Found, label, of string) {
+func (d *Detail) AddPart(f *shown.Found, label, of string) {
 	size := Bytes(len(f.Value))
 	d.Members = map[string]any{"part": nil, "set": nil, "body_bytes": size}
 	if version, n, ok := chunks.Parse(f.Key); ok {
@@ -151,7 +151,7 @@ func (d *Detail) AddPart(f *admin.Found, label, of string) {
 }
 
 // describeIntent keeps the key that an intent sends to itself: who has it can ask the server for the answer.
-func describeIntent(f *admin.Found, _ time.Time, d *Detail) error {
+func describeIntent(f *shown.Found, _ time.Time, d *Detail) error {
 	if len(f.Value) == 0 {
 		return errors.New("it has no key")
 	}
@@ -161,7 +161,7 @@ func describeIntent(f *admin.Found, _ time.Time, d *Detail) error {
 	return nil
 }
 
-func describeToken(f *admin.Found, now time.Time, d *Detail) error {
+func describeToken(f *shown.Found, now time.Time, d *Detail) error {
 	s, err := token.Describe(f.Record, now)
 	d.Brief = s.State.String()
 	d.Members = map[string]any{"state": d.Brief, "expires_at": d.date(s.ExpiresAt), "used_at": d.date(s.UsedAt), "bound": s.Bound}
@@ -177,7 +177,7 @@ func describeToken(f *admin.Found, now time.Time, d *Detail) error {
 	return err
 }
 
-func describeLock(f *admin.Found, _ time.Time, d *Detail) error {
+func describeLock(f *shown.Found, _ time.Time, d *Detail) error {
 	s, err := lock.Describe(f.Record)
 	held := f.State == idem.Processing.String()
 	d.Brief = choose(held, "held", "free")
@@ -190,7 +190,7 @@ func describeLock(f *admin.Found, _ time.Time, d *Detail) error {
 	return err
 }
 
-func describeDebounce(f *admin.Found, now time.Time, d *Detail) error {
+func describeDebounce(f *shown.Found, now time.Time, d *Detail) error {
 	active := now.Before(f.ExpiresAt)
 	d.Brief = choose(active, "refused", "let through")
 	d.Members = map[string]any{"active": active, "until": d.date(f.ExpiresAt)}
@@ -198,7 +198,7 @@ func describeDebounce(f *admin.Found, now time.Time, d *Detail) error {
 	return nil
 }
 
-func describeMessage(f *admin.Found, _ time.Time, d *Detail) error {
+func describeMessage(f *shown.Found, _ time.Time, d *Detail) error {
 	d.Brief, d.Members["handled_at"] = "not handled", nil
 	if f.Record.State != idem.Completed && f.Record.State != idem.Failed {
 		d.Add("Message", "not known to be handled")
@@ -209,7 +209,7 @@ func describeMessage(f *admin.Found, _ time.Time, d *Detail) error {
 	return nil
 }
 
-func describeRow(f *admin.Found, _ time.Time, d *Detail) error {
+func describeRow(f *shown.Found, _ time.Time, d *Detail) error {
 	s, err := table.Describe(f.Record)
 	switch {
 	case err != nil:
@@ -241,7 +241,7 @@ type transition struct {
 	PayloadBytes int     `json:"payload_bytes"`
 }
 
-func describeInstance(f *admin.Found, _ time.Time, d *Detail) error {
+func describeInstance(f *shown.Found, _ time.Time, d *Detail) error {
 	in, err := fsm.Describe(f.Record)
 	history := make([]transition, len(in.History))
 	d.Brief = in.State

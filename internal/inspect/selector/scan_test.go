@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 const (
@@ -81,11 +82,11 @@ type searched struct {
 	seen, kinds map[string]int
 }
 
-func searchAll(t *testing.T, s idem.Store, judge admin.Judge, q idem.Query, m *selector.Matcher) searched {
+func searchAll(t *testing.T, s idem.Store, judge shown.Judge, q idem.Query, m *selector.Matcher) searched {
 	t.Helper()
 	all := searched{seen: map[string]int{}, kinds: map[string]int{}}
 	for {
-		part, err := admin.Search(t.Context(), judge, q, m, 20)
+		part, err := selector.Search(t.Context(), judge, q, m, 20)
 		require.NoError(t, err)
 		for _, f := range part.Found {
 			all.found = append(all.found, f.Key.String()+" "+f.State)
@@ -111,7 +112,7 @@ func TestScanOfAFileOmitsOnlyWhatIsNotSelected(t *testing.T) {
 	shared, err := idem.OpenTransient(t.Context(), path, idem.BoltConfig{ReadOnly: true})
 	require.NoError(t, err)
 	defer shared.Close()
-	judge := admin.NewJudge(file)
+	judge := shown.NewJudge(file)
 	for _, query := range []string{
 		"state=failed", "state=interrupted,retryable", "state=expired", "state=damaged", "kind=own", "kind=run.chunk",
 		"older_than=2900h", "since=100h", "expires_within=100h", "id=1500", "match=*/00?1", "scope=*1&since=99h",

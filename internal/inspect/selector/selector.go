@@ -30,7 +30,7 @@ type Selector struct {
 	Error, Contains string
 }
 
-// States are the states that a record can be in, as admin.Found names them.
+// States are the states that a record can be in, as shown.Found names them.
 func States() []string { return shown.Names(shown.All()...) }
 
 // Condition is one condition of a Selector as text.

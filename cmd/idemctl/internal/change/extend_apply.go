@@ -5,11 +5,11 @@ import (
 	"errors"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -82,7 +82,7 @@ func (p *extendPlan) extend(ctx context.Context, s idem.Store, key idem.Key) (bo
 		return false, err
 	}
 	idle := func(rec idem.Record) bool {
-		found := admin.NewJudge(s).Look(ctx, rec, nil)
+		found := shown.NewJudge(s).Look(ctx, rec, nil)
 		return !mayFinish(&found)
 	}
 	rec, err = idem.Amend(ctx, s, rec, func(next *idem.Record) bool {

@@ -92,7 +92,7 @@ func (c *extendCommand) count(plan *extendPlan, e *records.Entry) bool {
 }
 
 // mayFinish reports whether an attempt is running or only stalled. Any write to its record would take the key away from it.
-func mayFinish(f *admin.Found) bool {
+func mayFinish(f *shown.Found) bool {
 	return f.Action() == verdict.Wait || f.OwnerAlive != nil && *f.OwnerAlive
 }
 

@@ -8,12 +8,12 @@ import (
 	"os"
 	"strings"
 
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/outfile"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // validateBackup rejects a --backup that could not be written or restored, before the prompt.
@@ -49,7 +49,7 @@ func (c *purgeCommand) writeBackup(ctx context.Context, plan *purgePlan) error {
 			r.ShowParts = c.filter.ListsParts()
 			return c.selected(ctx, r, plan, func(e *records.Entry) bool { return c.previewed(e, plan) })
 		},
-		Written: func(f *admin.Found) { saved.Add(versionName(&f.Record)) },
+		Written: func(f *shown.Found) { saved.Add(versionName(&f.Record)) },
 	}}
 	err := outfile.Create(c.backup, func(w io.Writer) error {
 		_, err := export.WriteBuffered(ctx, w)

@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // scopeRecords finds the records that belong to whole scopes, such as each.command/SCOPE, for the items that a command changes.
@@ -42,7 +42,7 @@ func (s *scopeRecords) loadNamed(ctx context.Context, store app.Store, keys []id
 	for _, key := range keys {
 		s.unmet[key.Scope] = nil
 	}
-	judge := admin.NewJudge(store)
+	judge := shown.NewJudge(store)
 	for scope := range s.unmet {
 		for _, name := range kind.PerScope() {
 			rec, err := store.Get(ctx, idem.Key{Scope: name, ID: scope})

@@ -83,8 +83,8 @@ func (s pageStore) History(ctx context.Context) ([]idem.HourCounts, error) {
 }
 
 // Search has the service search, or reads the file.
-func (s pageStore) Search(ctx context.Context, q idem.Query, m *selector.Matcher, limit int) (admin.Part, error) {
-	return look(ctx, s, func(now app.Store) (admin.Part, error) { return records.Search(ctx, now, q, m, limit) })
+func (s pageStore) Search(ctx context.Context, q idem.Query, m *selector.Matcher, limit int) (selector.Part, error) {
+	return look(ctx, s, func(now app.Store) (selector.Part, error) { return records.Search(ctx, now, q, m, limit) })
 }
 
 // Summarize has the service count, or reads the file.

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 const (
@@ -50,7 +50,7 @@ func CompleteKind(a *app.App, kind string) cobra.CompletionFunc {
 // CompleteInterrupted offers the keys that wait for a person.
 func CompleteInterrupted(a *app.App) cobra.CompletionFunc {
 	return completeArgs(a, func(ctx context.Context, s app.Store, prefix string) []string {
-		judge := admin.NewJudge(s)
+		judge := shown.NewJudge(s)
 		return searchKeys(ctx, s, prefix, func(rec *idem.Record) bool {
 			return (rec.State == idem.Processing || rec.State == idem.Interrupted) && judge.Look(ctx, *rec, nil).State == idem.Interrupted.String()
 		})

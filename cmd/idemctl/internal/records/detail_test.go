@@ -11,10 +11,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 func TestKindsAreUnique(t *testing.T) {
@@ -59,7 +59,7 @@ func TestDetailsTakeAnyValue(t *testing.T) {
 	now := time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC)
 	pr := app.Printer{Term: render.Terminal{IsTTY: true, Width: 80}, Format: render.FormatTable, Times: render.TimeRelative}
 	rapid.Check(t, func(t *rapid.T) {
-		e := Entry{Found: admin.Found{Record: idem.Record{
+		e := Entry{Found: shown.Found{Record: idem.Record{
 			Key:   idem.Key{Scope: rapid.String().Draw(t, "scope"), ID: rapid.OneOf(rapid.String(), rapid.StringMatching(`·[0-9a-f]{32}·\d{1,25}·\d{1,12}`)).Draw(t, "id")},
 			Kind:  rapid.SampledFrom(KindNames()).Draw(t, "kind"),
 			State: rapid.SampledFrom(idem.States()).Draw(t, "stored state"), StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(time.Hour),
@@ -84,7 +84,7 @@ func blockOf(t *testing.T, rec idem.Record, format string) string {
 	t.Helper()
 	now := time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC)
 	pr := app.Printer{Format: render.FormatTable, Times: render.TimeISO}
-	e := Entry{Found: admin.Found{Record: rec, State: rec.State.String()}}
+	e := Entry{Found: shown.Found{Record: rec, State: rec.State.String()}}
 	e.Detail = describe(&e, now)
 	var out bytes.Buffer
 	require.NoError(t, Block(&e, pr, now, format).Render(&out, pr.Term))
@@ -162,7 +162,7 @@ func TestKindsWithoutDetail(t *testing.T) {
 		{Kind: "http", State: idem.Processing},
 		{Kind: "run", State: idem.Failed},
 	} {
-		e := Entry{Found: admin.Found{Record: rec, State: rec.State.String()}}
+		e := Entry{Found: shown.Found{Record: rec, State: rec.State.String()}}
 		require.Nil(t, describe(&e, time.Now()), rec.Kind)
 	}
 }

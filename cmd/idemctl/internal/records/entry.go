@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
@@ -20,7 +19,7 @@ func StateNames() []string {
 
 // Entry is a record as a person should see it.
 type Entry struct {
-	admin.Found
+	shown.Found
 	// Detail is what its value says, where that was asked for; else nil. In a list there is no more of it than Brief.
 	Detail *kinds.Detail
 	// Released is why an operator last released the key. Only Find sets it.

@@ -13,11 +13,11 @@ import (
 	"github.com/agnivade/levenshtein"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
@@ -82,7 +82,7 @@ func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, 
 	if err != nil {
 		return e, now, err
 	}
-	e = Entry{Found: admin.NewJudge(s).Look(ctx, rec, nil), Offset: walltime.Of(&info)}
+	e = Entry{Found: shown.NewJudge(s).Look(ctx, rec, nil), Offset: walltime.Of(&info)}
 	_, atRest := s.(*idem.BoltStore)
 	if atRest && !app.IsHeld(s) {
 		e.PendingGrace = info.GraceUntil

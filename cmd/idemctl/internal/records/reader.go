@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/walltime"
 	"github.com/idembolt/idem/internal/platform/fspath"
 	"github.com/idembolt/idem/internal/platform/sleep"
@@ -200,7 +201,7 @@ func (r *Reader) omits(builtinKind string) bool {
 
 // pageOfFile appends records to page until one of the bounds is reached. Then it returns the last key that it has read.
 func (r *Reader) pageOfFile(ctx context.Context, s app.Store, q idem.Query, size int, keep func(*Entry) bool, page []Entry) (_ []Entry, last string, err error) {
-	judge, began, held := admin.NewJudge(s), time.Now(), 0
+	judge, began, held := shown.NewJudge(s), time.Now(), 0
 	var e Entry // one for all: keep takes its address
 	source := cmp.Or[idem.Store](r.Snapshot, s)
 	counter := r.counter(q)

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/selector"
 )
@@ -32,7 +31,7 @@ func (r *Reader) Total(ctx context.Context) (n int64) {
 	}
 	nothing := selector.InStates("none")
 	for q := (idem.Query{OmitValues: true}); ; {
-		var part admin.Part
+		var part selector.Part
 		err := r.With(ctx, func(s app.Store) (err error) {
 			part, err = Search(ctx, s, q, nothing, 1)
 			return err

@@ -4,14 +4,14 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // Describe returns what the record of a run, or of a part of its output, says. It returns nil for others, and for a run that
 // has not ended.
-func Describe(f *admin.Found) *kinds.Detail {
+func Describe(f *shown.Found) *kinds.Detail {
 	var d kinds.Detail
 	switch {
 	case !kinds.Describable(f):

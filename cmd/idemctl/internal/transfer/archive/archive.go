@@ -18,6 +18,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/transfer"
 )
 
@@ -110,7 +111,7 @@ func NewWriter(w io.Writer, h Header) (*Writer, error) {
 }
 
 // Write adds a record. They come in the order of their keys.
-func (w *Writer) Write(f *admin.Found) error {
+func (w *Writer) Write(f *shown.Found) error {
 	if f.Damage != nil {
 		w.end.Damaged++
 		if !w.isLost(f.Key) {

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // records are of all kinds that a store can hold, in the order of their keys.
@@ -55,9 +55,9 @@ func export(t testing.TB, all []idem.Record) string {
 	w, err := archive.NewWriter(&out, archive.Header{Store: "id", At: all[0].CreatedAt, SecretSHA256: "s"})
 	require.NoError(t, err)
 	for _, rec := range all {
-		require.NoError(t, w.Write(&admin.Found{Record: rec, State: rec.State.String()}))
+		require.NoError(t, w.Write(&shown.Found{Record: rec, State: rec.State.String()}))
 	}
-	require.NoError(t, w.Write(&admin.Found{Damage: errors.New("damaged")}))
+	require.NoError(t, w.Write(&shown.Found{Damage: errors.New("damaged")}))
 	_, err = w.Close(12)
 	require.NoError(t, err)
 	return out.String()

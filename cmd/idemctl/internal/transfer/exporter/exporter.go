@@ -16,6 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/transfer"
 	"github.com/idembolt/idem/internal/transfer/dump"
 )
@@ -33,7 +34,7 @@ type Exporter struct {
 type Backup struct {
 	Keys    []idem.Key // that the user has named instead of conditions
 	Entries func(*records.Reader) records.EntrySeq
-	Written func(*admin.Found)
+	Written func(*shown.Found)
 }
 
 // partial reports whether the export has only selected records.
@@ -71,13 +72,13 @@ func (c *Exporter) write(ctx context.Context, w io.Writer) (end archive.End, err
 	if err != nil {
 		return end, err
 	}
-	shown, done := app.NewProgress(c.App, "exported", r.Info.Records, quantity.Count), int64(0)
-	defer shown.End()
+	progress, done := app.NewProgress(c.App, "exported", r.Info.Records, quantity.Count), int64(0)
+	defer progress.End()
 	var newest uint64 // only a file store reports its version
-	record := func(f *admin.Found) error {
+	record := func(f *shown.Found) error {
 		newest = max(newest, f.Version)
 		done++
-		shown.Step(done)
+		progress.Step(done)
 		if c.Backup != nil {
 			c.Backup.Written(f)
 		}

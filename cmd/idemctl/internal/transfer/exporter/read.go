@@ -10,19 +10,20 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/transfer"
 	"github.com/idembolt/idem/internal/transfer/dump"
 )
 
 // readAll exports records and buckets of one moment.
-func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive.Writer, record func(*admin.Found) error) error {
+func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive.Writer, record func(*shown.Found) error) error {
 	s, err := c.Hold(ctx, app.Read)
 	if err != nil {
 		return err
 	}
 	release := sync.OnceFunc(func() { _ = s.Close() })
 	defer release()
-	judge := admin.NewJudge(s)
+	judge := shown.NewJudge(s)
 	each := func(f transfer.Frame) error {
 		switch {
 		case f.Entry != nil:
@@ -43,7 +44,7 @@ func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive
 }
 
 // readRecords exports the records that match the filter, with their parts. It reads a held file from a snapshot.
-func (c *Exporter) readRecords(ctx context.Context, r *records.Reader, record func(*admin.Found) error) error {
+func (c *Exporter) readRecords(ctx context.Context, r *records.Reader, record func(*shown.Found) error) error {
 	if r.Held {
 		var frozen *idem.BoltStore
 		if err := r.With(ctx, func(s app.Store) (err error) { frozen, err = dump.Freeze(ctx, s); return err }); err != nil {

@@ -1,4 +1,4 @@
-package admin
+package shown
 
 import (
 	"context"
@@ -7,17 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/platform/procid"
-)
-
-// States that no store has, beside those of idem.State.
-const (
-	StateExpired = "expired" // its time is over, it answers nothing any more
-	StateDamaged = "damaged" // it cannot be read
-	// StateRetryable is that of an interrupted attempt, and of a lost lock, that the next call deals with by itself.
-	// What is interrupted needs a person.
-	StateRetryable = "retryable"
 )
 
 // Found is a record as a call would find it.
@@ -46,27 +36,31 @@ func NewJudge(s idem.Store) Judge { return Judge{store: s, now: idem.StoreNow(s)
 // Now is the time of the store that is judged by.
 func (j Judge) Now() time.Time { return j.now }
 
+// Store is the store whose records are judged.
+func (j Judge) Store() idem.Store { return j.store }
+
 // Look judges what a Scan has yielded: a record, or its key and what keeps it from being read.
 func (j Judge) Look(ctx context.Context, rec idem.Record, damage error) Found {
-	state, ownerAlive := j.state(ctx, &rec, damage)
+	state, ownerAlive := j.State(ctx, &rec, damage)
 	return Found{Record: rec, State: state, OwnerAlive: ownerAlive, Damage: damage}
 }
 
-func (j Judge) state(ctx context.Context, rec *idem.Record, damage error) (state string, ownerAlive *bool) {
+// State returns the State and OwnerAlive of Look, without copying the record.
+func (j Judge) State(ctx context.Context, rec *idem.Record, damage error) (state string, ownerAlive *bool) {
 	if damage != nil {
-		return StateDamaged, nil
+		return string(Damaged), nil
 	}
 	if rec.State != idem.Processing {
-		return string(shown.Of(rec, rec.Predict(j.now, false, 0))), nil
+		return string(Of(rec, rec.Predict(j.now, false, 0))), nil
 	}
 	l, ok := j.store.(idem.Liveness)
 	alive := !ok || l.Alive(procid.OfOwner(rec.Owner))
 	action := rec.Predict(j.now, idem.Running(j.store, *rec), 0)
 	if action.Interrupted() && j.isOutdated(ctx, rec, action) {
 		alive = true // when rec was read
-		return string(shown.Processing), &alive
+		return string(Processing), &alive
 	}
-	return string(shown.Of(rec, action)), &alive
+	return string(Of(rec, action)), &alive
 }
 
 // isOutdated reports whether a write since rec was read has changed the verdict on its key. An owner that is gone may have finished.
@@ -83,7 +77,7 @@ func (j Judge) isOutdated(ctx context.Context, rec *idem.Record, action idem.Act
 }
 
 // Action is idem.Record.Predict at the moment when the record was judged. It is "" for a damaged record.
-func (f *Found) Action() idem.Action { return shown.State(f.State).Action(&f.Record) }
+func (f *Found) Action() idem.Action { return State(f.State).Action(&f.Record) }
 
 // NextCall says what the next call does about an interrupted attempt, as words that follow "The next call". It is "" for
 // every other record.
@@ -102,3 +96,6 @@ func (f *Found) NextCall() string {
 func (f *Found) LeftOpen() bool {
 	return f.Action().Interrupted() && kind.StandsForWork(f.BuiltinKind())
 }
+
+// IsPart reports whether the record holds a part of the value of another one, which it comes and goes with.
+func (f *Found) IsPart() bool { return kind.IsPart(f.BuiltinKind()) }

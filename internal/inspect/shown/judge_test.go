@@ -1,4 +1,4 @@
-package admin_test
+package shown_test
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // TestWhoDealsWithAnInterruption is the table of what needs a person, and of what the next call does.
@@ -35,7 +35,7 @@ func TestWhoDealsWithAnInterruption(t *testing.T) {
 			t.Parallel()
 			rec, now := tt.rec, store.Now()
 			rec.Key, rec.State, rec.ExpiresAt = idem.Key{Scope: "order", ID: "7"}, idem.Interrupted, now.Add(time.Hour)
-			found := admin.NewJudge(store).Look(t.Context(), rec, nil)
+			found := shown.NewJudge(store).Look(t.Context(), rec, nil)
 			require.Equal(t, tt.state, found.State)
 			require.Equal(t, tt.nextCall, found.NextCall())
 			require.Equal(t, rec.Kind != "lock", found.LeftOpen())
@@ -44,9 +44,9 @@ func TestWhoDealsWithAnInterruption(t *testing.T) {
 				return // which only an attempt that has ended can say
 			}
 			rec.State, rec.LeaseUntil = idem.Processing, now.Add(-time.Second)
-			require.Equal(t, tt.state, admin.NewJudge(store).Look(t.Context(), rec, nil).State)
+			require.Equal(t, tt.state, shown.NewJudge(store).Look(t.Context(), rec, nil).State)
 			rec.LeaseUntil = now.Add(time.Minute)
-			running := admin.NewJudge(store).Look(t.Context(), rec, nil)
+			running := shown.NewJudge(store).Look(t.Context(), rec, nil)
 			require.Equal(t, "processing", running.State)
 			require.Empty(t, running.NextCall())
 			require.False(t, running.LeftOpen())

@@ -1,4 +1,4 @@
-package admin_test
+package shown_test
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -47,17 +47,17 @@ func TestOwnerExitsWhileItsRecordIsJudged(t *testing.T) {
 			return err
 		}
 	}
-	readers := map[string]func(*testing.T, admin.Judge, idem.Record) (interrupted bool){
-		"Look": func(t *testing.T, j admin.Judge, rec idem.Record) bool {
+	readers := map[string]func(*testing.T, shown.Judge, idem.Record) (interrupted bool){
+		"Look": func(t *testing.T, j shown.Judge, rec idem.Record) bool {
 			found := j.Look(t.Context(), rec, nil)
 			require.Equal(t, found.State == idem.Processing.String(), *found.OwnerAlive)
 			require.NotEqual(t, found.LeftOpen(), *found.OwnerAlive)
 			return found.State == idem.Interrupted.String()
 		},
-		"Summarize": func(t *testing.T, j admin.Judge, _ idem.Record) bool {
+		"Summarize": func(t *testing.T, j shown.Judge, _ idem.Record) bool {
 			sum := summary.New(j.Now(), 1, nil)
 			for !sum.Done {
-				require.NoError(t, j.Summarize(t.Context(), sum))
+				require.NoError(t, sum.Read(t.Context(), j))
 			}
 			return sum.Attempts.Count > 0
 		},
@@ -79,7 +79,7 @@ func TestOwnerExitsWhileItsRecordIsJudged(t *testing.T) {
 			t.Run(name+"/"+reader, func(t *testing.T) {
 				store, rec := storeWithAttempt(t)
 				lastWrite := sync.OnceFunc(func() { require.NoError(t, tt.last(t.Context(), store, rec)) })
-				require.Equal(t, tt.interrupted, read(t, admin.NewJudge(exitingOwner{store, lastWrite}), rec))
+				require.Equal(t, tt.interrupted, read(t, shown.NewJudge(exitingOwner{store, lastWrite}), rec))
 			})
 		}
 	}
@@ -90,7 +90,7 @@ func TestAttemptStaysInterruptedIfTheSecondReadFails(t *testing.T) {
 	store, rec := storeWithAttempt(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	judge := admin.NewJudge(exitingOwner{store, cancel})
+	judge := shown.NewJudge(exitingOwner{store, cancel})
 	require.Equal(t, idem.Interrupted.String(), judge.Look(ctx, rec, nil).State)
 }
 
@@ -98,7 +98,7 @@ func TestAttemptThatExpiresWhileItIsJudgedWasNotReleased(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store, rec := storeWithAttempt(t)
-		judge := admin.NewJudge(exitingOwner{store, func() { time.Sleep(2 * time.Hour) }})
+		judge := shown.NewJudge(exitingOwner{store, func() { time.Sleep(2 * time.Hour) }})
 		require.Equal(t, idem.Interrupted.String(), judge.Look(t.Context(), rec, nil).State)
 	})
 }
