@@ -6,7 +6,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// The limits of a configuration file, which docs/proxy.md states.
+// The limits of a configuration file. docs/proxy.md states the main ones.
 const (
 	maxFile          = 1 << 20 // bytes
 	maxName          = 1024    // bytes
