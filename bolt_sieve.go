@@ -25,6 +25,11 @@ type sieve struct {
 }
 
 // rejects reports whether the scan may omit a stored record that has not expired.
+//
+// It verifies the checksum, the format and the flags, but reads no field after Error and does not
+// validate the key. So it may omit, as healthy, a record that was stored with an invalid key, invalid
+// fields or an unknown fingerprint version. Check, a scan without conditions and a search for damaged
+// records decode everything, and report it.
 func (s *sieve) rejects(key, value []byte) bool {
 	if knownFormat(key, value) != nil {
 		return false

@@ -13,7 +13,8 @@ import (
 
 // Scan yields the records of the narrowed query, to which the caller applies Selects. A file leaves
 // out most of those that their key, state, kind, error or times rule out, without decoding them.
-// It tells omitted their number by kind and effective state. None is corrupt or unlisted.
+// It tells omitted their number by kind and effective state. None is unlisted or has a wrong
+// checksum, but one that was stored with invalid fields counts as healthy.
 func (m *Matcher) Scan(ctx context.Context, s idem.Store, q idem.Query, omitted func(kind, state string, count int)) iter.Seq2[idem.Record, error] {
 	if m == nil {
 		return s.Scan(ctx, q)

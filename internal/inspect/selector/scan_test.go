@@ -12,10 +12,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
@@ -108,10 +110,10 @@ func TestScanOfAFileOmitsOnlyWhatIsNotSelected(t *testing.T) {
 	path := storeFile(t, mixedRecords, mixedRecord)
 	file, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{ReadOnly: true})
 	require.NoError(t, err)
-	defer file.Close()
+	defer func() { require.NoError(t, file.Close()) }()
 	shared, err := idem.OpenTransient(t.Context(), path, idem.BoltConfig{ReadOnly: true})
 	require.NoError(t, err)
-	defer shared.Close()
+	defer func() { require.NoError(t, shared.Close()) }()
 	judge := shown.NewJudge(file)
 	for _, query := range []string{
 		"state=failed", "state=interrupted,retryable", "state=expired", "state=damaged", "kind=own", "kind=run.chunk",
@@ -151,10 +153,37 @@ func TestScanThatSelectsNothingLetsItsCallerPause(t *testing.T) {
 	})
 	s, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{ReadOnly: true})
 	require.NoError(t, err)
-	defer s.Close()
+	defer func() { require.NoError(t, s.Close()) }()
 	conditions, rejected := selector.Selector{States: []string{"failed"}}, 0
 	for range conditions.At(s.Now(), 0).Scan(t.Context(), s, idem.Query{}, func(string, string, int) {}) {
 		rejected++
 	}
 	require.Positive(t, rejected)
+}
+
+// Only decoding a whole record shows that it was stored with invalid fields and the right checksum.
+func TestInvalidRecordIsFoundWithoutTheSieve(t *testing.T) {
+	t.Parallel()
+	path := storeFile(t, 1, mixedRecord)
+	raw, err := bolt.Open(path, 0o600, nil)
+	require.NoError(t, err)
+	require.NoError(t, raw.Update(func(tx *bolt.Tx) error {
+		records := tx.Bucket([]byte("idem.records"))
+		key, value := records.Cursor().First()
+		key, value = bytes.Clone(key), bytes.Clone(value)
+		value[len(value)-1]++ // the length of its result
+		item.Stamp(key, value, item.Version(value), item.Expires(value))
+		return records.Put(key, value)
+	}))
+	require.NoError(t, raw.Close())
+	s, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{ReadOnly: true})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Close()) }()
+	for _, conditions := range []selector.Selector{{}, {States: []string{"damaged"}}, {States: []string{"failed", "damaged"}}} {
+		all := searchAll(t, s, shown.NewJudge(s), idem.Query{}, conditions.At(s.Now(), 0))
+		require.Equal(t, []string{"s0/0000 damaged"}, all.found)
+	}
+	report, err := s.Check(t.Context())
+	require.NoError(t, err)
+	require.NotEmpty(t, report.Problems)
 }
