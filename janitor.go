@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/idembolt/idem/internal/housekeeping"
@@ -89,8 +90,12 @@ func (j *Janitor) Close() error {
 }
 
 func (j *Janitor) run(ctx context.Context) {
-	for sleep.For(ctx, j.config.Interval) {
-		removed, err := j.round(ctx)
+	// While a file shrinks, the next round takes the place of the wait, so rounds end as often as ever.
+	for wait, extra := j.config.Interval, time.Duration(0); sleep.For(ctx, wait); {
+		removed, shrinking, err := j.round(ctx, time.Now().Add(extra))
+		if wait, extra = j.config.Interval, 0; shrinking {
+			wait, extra = min(j.config.Pause, j.config.Interval), j.config.Interval
+		}
 		j.after(ctx)
 		j.swept = j.swept || ctx.Err() == nil
 		if ctx.Err() == nil && j.config.OnRound != nil {
@@ -99,14 +104,17 @@ func (j *Janitor) run(ctx context.Context) {
 	}
 }
 
-// round removes all that is due by now, in batches.
-func (j *Janitor) round(ctx context.Context) (removed int, err error) {
+// round removes all that is due by now, in batches. Until end, it also continues while the store
+// shrinks its file. shrinking reports that the store has not finished that.
+func (j *Janitor) round(ctx context.Context, end time.Time) (removed int, shrinking bool, err error) {
 	for {
+		var unfinished atomic.Bool
 		began := time.Now()
-		n, err := j.store.Expire(housekeeping.Mark(ctx), j.config.Batch)
-		removed += n
-		if err != nil || n < j.config.Batch || !sleep.For(ctx, max(j.config.Pause, time.Since(began))) {
-			return removed, err
+		n, err := j.store.Expire(housekeeping.MarkResumable(ctx, &unfinished), j.config.Batch)
+		removed, shrinking = removed+n, err == nil && unfinished.Load()
+		more := n >= j.config.Batch || shrinking && time.Now().Before(end)
+		if err != nil || !more || !sleep.For(ctx, max(j.config.Pause, time.Since(began))) {
+			return removed, shrinking, err
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package idem
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 // Like a janitor, a burst of writes does not rewrite a run for one record that has just expired.
@@ -59,4 +61,32 @@ func TestExpiryAfterSharedWritesIsHousekeeping(t *testing.T) {
 			})
 		})
 	}
+}
+
+// shrinkingStore needs that many turns of a second to shrink its file.
+type shrinkingStore struct {
+	Store
+	turns int
+}
+
+func (s *shrinkingStore) Expire(ctx context.Context, _ int) (int, error) {
+	if s.turns > 0 {
+		time.Sleep(time.Second)
+		s.turns--
+		housekeeping.Unfinished(ctx).Store(s.turns > 0)
+	}
+	return 0, nil
+}
+
+func TestJanitorEndsRoundsWhileAFileShrinks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		store, rounds := &shrinkingStore{turns: 100}, 0
+		j, err := StartJanitor(store, JanitorConfig{OnRound: func(int, error) { rounds++ }})
+		require.NoError(t, err)
+		time.Sleep(5 * time.Minute)
+		require.NoError(t, j.Close())
+		require.Zero(t, store.turns)
+		require.Equal(t, 5, rounds, "one a minute, and the one that finishes")
+	})
 }

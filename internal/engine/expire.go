@@ -17,7 +17,7 @@ import (
 // What is in the tree or the log goes one by one, the oldest first. What is in runs goes when they are merged, and what is on its way
 // there when it arrives: the background does both for a service, and this call merges for others. The next call counts them. Items that
 // cannot be read are passed over while others are due, and then become lost ranges. A call that is marked as housekeeping
-// leaves a few expired items in a run for up to a day: see merge.Patient. Once nothing is due, it also calls Trim.
+// leaves a few expired items in a run for up to a day: see merge.Patient. Once nothing is due, it also takes a turn of Trim.
 //
 // It also checks that the file at the path is still the one that is open, and poisons the store if it is not.
 func (db *DB) Expire(ctx context.Context, limit int) (removed int, err error) {
@@ -44,7 +44,7 @@ func (t *thisProcess) expire(ctx context.Context, limit int) (removed int, err e
 	}
 	err = cmp.Or(err, db.w.RepairNoticed(ctx), db.w.ExpireLost())
 	if err == nil && removed < limit && housekeeping.Marked(ctx) {
-		_, _, err = db.trim(ctx, trimTime)
+		err = db.trimAsHousekeeping(ctx)
 	}
 	return removed, err
 }

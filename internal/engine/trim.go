@@ -6,17 +6,21 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
+	"github.com/idembolt/idem/internal/housekeeping"
 )
 
-// trimTime is the turn of Trim within a visitor's housekeeping.
-const trimTime = 50 * time.Millisecond
+const (
+	// trimTime is the turn of Trim within housekeeping that a caller or another process waits for.
+	trimTime = 50 * time.Millisecond
+	// janitorTrimTime is that of a service's janitor. Each turn reads and writes the freelist.
+	janitorTrimTime = time.Second
+)
 
 // Trim shrinks a file that is mostly free, because every short-lived holder reads and rewrites the
 // list of its free pages. It returns how many bytes it has moved, and whether to call it again.
 //
-// A service continues until ctx ends. A visitor stops after turn, because others wait for its lock.
-// Only a failure of the store is an error: what a reader, a full disk or corruption prevents is left
-// to a later call.
+// It stops after turn. Only a failure of the store is an error: what a reader, a full disk or
+// corruption prevents is left to a later call.
 func (db *DB) Trim(ctx context.Context, turn time.Duration) (moved int64, more bool, err error) {
 	if db.readOnly {
 		return 0, false, nil
@@ -31,6 +35,19 @@ func (db *DB) Trim(ctx context.Context, turn time.Duration) (moved int64, more b
 	return db.trim(ctx, turn)
 }
 
+// trimAsHousekeeping takes one turn, and tells a janitor if work is left.
+func (db *DB) trimAsHousekeeping(ctx context.Context) error {
+	turn, unfinished := trimTime, housekeeping.Unfinished(ctx)
+	if unfinished != nil && db.serves {
+		turn = janitorTrimTime
+	}
+	_, more, err := db.trim(ctx, turn)
+	if more && unfinished != nil {
+		unfinished.Store(true)
+	}
+	return err
+}
+
 func (db *DB) trim(ctx context.Context, turn time.Duration) (moved int64, more bool, err error) {
 	if db.readOnly || ctx.Err() != nil || !db.moving.TryLock() {
 		return 0, false, nil
@@ -38,7 +55,7 @@ func (db *DB) trim(ctx context.Context, turn time.Duration) (moved int64, more b
 	defer db.moving.Unlock()
 	w, began := db.w, time.Now()
 	moved, more, err = w.File.Trim(ctx, boltfile.Trimming{Prepare: db.commitMemo, Enough: func() bool {
-		return !db.serves && time.Since(began) >= turn || db.shrinking.Load() || w.Health.IsClosed()
+		return time.Since(began) >= turn || db.shrinking.Load() || w.Health.IsClosed()
 	}})
 	if errors.Is(err, boltfile.ErrUnknown) || boltfile.IsFault(err) {
 		return moved, false, w.Health.ReadError(err)

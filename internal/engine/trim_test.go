@@ -4,12 +4,15 @@ package engine
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -26,7 +29,19 @@ type hollowStore struct {
 	path    string
 	counter counter
 	commits int
-	onDone  func() // is called after each commit
+	onDone  func()       // is called after each commit
+	read    atomic.Int64 // bytes, by walks of the pages
+}
+
+// countedPages counts the bytes that are read.
+type countedPages struct {
+	pagewalk.File
+	read *atomic.Int64
+}
+
+func (p countedPages) ReadAt(b []byte, offset int64) (int, error) {
+	p.read.Add(int64(len(b)))
+	return p.File.ReadAt(b, offset)
 }
 
 const hollowItems = 2000
@@ -61,6 +76,7 @@ func newHollowStore(t *testing.T, lastBytes int) *hollowStore {
 func (s *hollowStore) open(visitor bool) *DB {
 	hooks := inRun.hooks()
 	hooks.Tap = withoutSyncs
+	hooks.Pages = func(f pagewalk.File) pagewalk.File { return countedPages{f, &s.read} }
 	hooks.Commit = func(next func() error) error {
 		defer s.onDone()
 		s.commits++
@@ -100,8 +116,11 @@ func TestJanitorTrims(t *testing.T) {
 	require.NoError(t, db.Close())
 
 	db = s.open(false)
-	_, err := db.Expire(housekeeping.Mark(t.Context()), 100)
-	require.NoError(t, err)
+	var unfinished atomic.Bool
+	for more := true; more; more = unfinished.Swap(false) {
+		_, err := db.Expire(housekeeping.MarkResumable(t.Context(), &unfinished), 100)
+		require.NoError(t, err)
+	}
 	require.Less(t, s.size(), int64(4<<20))
 	require.NoError(t, db.Get(t.Context(), []byte("k00000"), func(_, counts []byte) error {
 		require.Len(t, counts, 5000)
@@ -109,6 +128,27 @@ func TestJanitorTrims(t *testing.T) {
 	}))
 	require.NoError(t, db.Close())
 	s.requireWhole()
+}
+
+// TestServiceTrimsInTurns: neither a brief program's Close nor a janitor waits for all of the work.
+func TestServiceTrimsInTurns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newHollowStore(t, 100<<10)
+		db, before := s.open(false), s.size()
+		var unfinished atomic.Bool
+		for turn, ctx := range map[time.Duration]context.Context{
+			trimTime:        housekeeping.Mark(t.Context()),
+			janitorTrimTime: housekeeping.MarkResumable(t.Context(), &unfinished),
+		} {
+			s.onDone = func() { time.Sleep(turn) }
+			_, err := db.Expire(ctx, 100)
+			require.NoError(t, err)
+			require.GreaterOrEqual(t, s.size(), before-(4<<20))
+		}
+		require.True(t, unfinished.Load())
+		require.NoError(t, db.Close())
+	})
 }
 
 // TestTrimInTurns: each process continues the work, and leaves the freelist for the next.
@@ -136,8 +176,15 @@ func TestTrimInTurns(t *testing.T) {
 // TestTrimSurvivesKill copies the file after each commit.
 func TestTrimSurvivesKill(t *testing.T) {
 	t.Parallel()
+	require.Zero(t, killedTrims(t, true), "a job leaves the next one a freelist")
+	require.Greater(t, killedTrims(t, false), 1, "a service's moves do not write the long list")
+}
+
+// killedTrims verifies what each commit of a Trim leaves, and returns how many have no freelist.
+func killedTrims(t *testing.T, visitor bool) (withoutList int) {
+	t.Helper()
 	s := newHollowStore(t, 100<<10)
-	db, withoutList := s.open(true), 0
+	db := s.open(visitor)
 	s.onDone = func() {
 		content, err := os.ReadFile(s.path)
 		require.NoError(t, err)
@@ -153,8 +200,9 @@ func TestTrimSurvivesKill(t *testing.T) {
 	_, more, err := db.Trim(t.Context(), time.Hour)
 	require.NoError(t, err)
 	require.False(t, more)
-	require.Greater(t, withoutList, 1, "moves do not write the long list")
+	s.onDone = func() {}
 	require.NoError(t, db.Close())
+	return withoutList
 }
 
 // TestTrimLeavesWhatFitsNowhere: moving the last value would only make the file grow.
@@ -168,10 +216,53 @@ func TestTrimLeavesWhatFitsNowhere(t *testing.T) {
 		require.False(t, more)
 	}
 	trim()
+	require.NoError(t, db.Close())
+	db = s.open(true)
 	s.commits = 0
+	s.read.Store(0)
 	trim()
+	require.Less(t, s.read.Swap(0), int64(512<<10), "another process reads only the freelist and page headers")
+	trim()
+	require.Zero(t, s.read.Load(), "nothing was committed since")
 	require.Zero(t, s.commits)
 	require.LessOrEqual(t, s.size(), before)
 	require.NoError(t, db.Close())
 	s.requireWhole()
+}
+
+// cancelingPages ends a context at the first read of a whole leaf.
+type cancelingPages struct {
+	pagewalk.File
+	cancel func()
+}
+
+func (p cancelingPages) ReadAt(b []byte, offset int64) (int, error) {
+	const leafFlag = 2
+	n, err := p.File.ReadAt(b, offset)
+	if n > 1024 && b[8] == leafFlag {
+		p.cancel()
+	}
+	return n, err
+}
+
+func TestTrimStopsSearchingWithItsContext(t *testing.T) {
+	t.Parallel()
+	s := newHollowStore(t, 100<<10)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	leaves, opened := 0, false
+	db, err := Open(t.Context(), s.path, Config{Visitor: true, Hooks: Hooks{Pages: func(f pagewalk.File) pagewalk.File {
+		return cancelingPages{f, func() {
+			if opened {
+				leaves++
+				cancel()
+			}
+		}}
+	}}})
+	require.NoError(t, err)
+	opened = true
+	_, _, err = db.Trim(ctx, time.Hour)
+	require.NoError(t, err)
+	require.Equal(t, 1, leaves)
+	require.NoError(t, db.Close())
 }

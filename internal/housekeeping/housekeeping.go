@@ -3,7 +3,10 @@
 // marked transaction may use part of the reserve.
 package housekeeping
 
-import "context"
+import (
+	"context"
+	"sync/atomic"
+)
 
 type marker struct{}
 
@@ -12,3 +15,16 @@ func Mark(ctx context.Context) context.Context { return context.WithValue(ctx, m
 
 // Marked reports whether ctx derives from a result of Mark.
 func Marked(ctx context.Context) bool { return ctx.Value(marker{}) != nil }
+
+type resumer struct{}
+
+// MarkResumable is Mark for a janitor, which calls again soon if the store sets unfinished.
+func MarkResumable(ctx context.Context, unfinished *atomic.Bool) context.Context {
+	return context.WithValue(Mark(ctx), resumer{}, unfinished)
+}
+
+// Unfinished returns the flag that was given to MarkResumable, or nil.
+func Unfinished(ctx context.Context) *atomic.Bool {
+	unfinished, _ := ctx.Value(resumer{}).(*atomic.Bool)
+	return unfinished
+}

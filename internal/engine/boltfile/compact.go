@@ -46,7 +46,7 @@ func (f *File) Compact(ctx context.Context, moved func(bytes int64)) error {
 	if err := f.thenStoreFreelist(c.moveAll); err != nil {
 		return err
 	}
-	if err := c.patiently(f.cutEnd); err != nil {
+	if err := c.patiently(c.cutEnd); err != nil {
 		return err
 	}
 	return c.truncate()
@@ -94,6 +94,8 @@ type compaction struct {
 	pageSize int64
 	patience time.Duration // with readers
 	enough   func() bool   // see Trimming; nil means never
+
+	keepsList bool // every commit stores the freelist
 }
 
 // errEnough ends a compaction that a later call continues.
@@ -140,13 +142,17 @@ func isSparse(l *pagewalk.Leaf, pageSize int64) bool { return !l.Nested && 2*int
 // move writes the leaves anew. They get the first free pages that there are.
 func (c *compaction) move() error {
 	for len(c.leaves) > 0 {
-		if err := c.patiently(c.file.checkPinned); err != nil {
+		if err := c.patiently(func() error { return c.file.checkPinned(c.keepsList) }); err != nil {
 			return err
 		}
 		began, n, pages := time.Now(), 0, 0
-		err := c.file.updateInSeries(func(tx *bolt.Tx) error {
+		most := pagesAtOnce
+		if c.keepsList { // which should not outweigh the leaves
+			most = max(most, int(c.file.freeBytes()/c.pageSize*8/c.pageSize))
+		}
+		err := c.file.updateInSeries(c.keepsList, func(tx *bolt.Tx) error {
 			var load checked.Load
-			for n < len(c.leaves) && pages < pagesAtOnce && !load.IsFull() {
+			for n < len(c.leaves) && pages < most && !load.IsFull() {
 				leaf := &c.leaves[n]
 				n, pages = n+1, pages+leaf.Pages
 				if err := rewrite(tx, leaf, c.pageSize, &load); err != nil {

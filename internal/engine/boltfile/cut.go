@@ -54,10 +54,11 @@ func (f *File) truncate() (more bool, err error) {
 var errCopied = fmt.Errorf("%w: it is being copied or checked", storage.ErrBusy)
 
 // releaseFreePages stores the freelist and waits until no reader needs a page on it, or returns ErrBusy. The caller holds writing.
-func (f *File) releaseFreePages() error {
+// keepList stores the list with every commit, at the price that new readers are in the way too.
+func (f *File) releaseFreePages(keepList bool) error {
 	// The first commit gives up the list of free pages, so that the second frees nothing: whoever begins to read from then on is not in
 	// the way, however many there are.
-	for _, withList := range []bool{false, true} {
+	for _, withList := range []bool{keepList, true} {
 		if err := f.commitNothing(withList); err != nil {
 			return err
 		}
@@ -77,13 +78,13 @@ func (f *File) releaseFreePages() error {
 }
 
 // cutEnd has the file do without the free pages at its end. It returns ErrBusy if readers are in the way.
-func (f *File) cutEnd() error { return f.replaceFreelist(pagewalk.Cut) }
+func (c *compaction) cutEnd() error { return c.file.replaceFreelist(c.keepsList, pagewalk.Cut) }
 
 // replaceFreelist lets change store another freelist while no reader needs a page outside the last commit.
-func (f *File) replaceFreelist(change func(pagewalk.File, pagewalk.Meta, func(newest uint64)) error) error {
+func (f *File) replaceFreelist(keepList bool, change func(pagewalk.File, pagewalk.Meta, func(newest uint64)) error) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	if err := f.releaseFreePages(); err != nil {
+	if err := f.releaseFreePages(keepList); err != nil {
 		return err
 	}
 	if !f.cutting.TryLock() {
@@ -121,11 +122,11 @@ func (f *File) commitNothing(withList bool) error {
 }
 
 // updateInSeries is a bulk Update that omits a long freelist, which would be most of what it writes.
-// Call it within thenStoreFreelist.
-func (f *File) updateInSeries(fn func(*bolt.Tx) error) error {
+// Call it within thenStoreFreelist. With keepList it is an ordinary one.
+func (f *File) updateInSeries(keepList bool, fn func(*bolt.Tx) error) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	return f.update(true, !f.exhausted && f.db.Stats().FreePageN <= longFreelist, fn, func() {})
+	return f.update(true, !f.exhausted && (keepList || f.db.Stats().FreePageN <= longFreelist), fn, func() {})
 }
 
 // thenStoreFreelist calls series, and stores the freelist however that ends: without it, the next
@@ -164,7 +165,8 @@ func (f *File) pinned() (pages int, err error) {
 }
 
 // checkPinned returns ErrBusy while too many pages are pinned. Those who begin to read after it pin none of them.
-func (f *File) checkPinned() error {
+// For keepList, see releaseFreePages.
+func (f *File) checkPinned(keepList bool) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if f.failed != nil {
@@ -173,7 +175,7 @@ func (f *File) checkPinned() error {
 	if n, err := f.pinned(); err != nil || n <= pinnedPages {
 		return err
 	}
-	return cmp.Or(f.commitNothing(false), errPinned)
+	return cmp.Or(f.commitNothing(keepList), errPinned)
 }
 
 var errReread = errors.New("read the list of free pages again")

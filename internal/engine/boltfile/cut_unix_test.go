@@ -31,7 +31,7 @@ func TestStaleFreelistIsDetected(t *testing.T) {
 		}, func() {}),
 		f.Update(true, func(tx *bolt.Tx) error { return tx.DeleteBucket(name) }, func() {}),
 		f.Update(true, func(tx *bolt.Tx) error { _, err := tx.CreateBucket(name); return err }, func() {}),
-		f.releaseFreePages(),
+		f.releaseFreePages(false),
 	))
 	meta, err := pagewalk.ReadMeta(f.handle, math.MaxUint64)
 	require.NoError(t, err)

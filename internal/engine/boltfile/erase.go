@@ -22,7 +22,7 @@ func (f *File) Erase(ctx context.Context) error {
 		err = c.patiently(func() error {
 			f.writing.Lock()
 			defer f.writing.Unlock()
-			if err := f.releaseFreePages(); err != nil {
+			if err := f.releaseFreePages(false); err != nil {
 				return err
 			}
 			meta, err := pagewalk.ReadMeta(f.handle, math.MaxUint64)

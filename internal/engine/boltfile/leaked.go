@@ -15,7 +15,7 @@ func (f *File) FreeLeaked() error {
 	if !f.mayLeak() {
 		return nil
 	}
-	return f.replaceFreelist(pagewalk.Reclaim)
+	return f.replaceFreelist(false, pagewalk.Reclaim)
 }
 
 // mayLeak reports whether FreeLeaked is worth holding up writers for.

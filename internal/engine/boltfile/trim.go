@@ -17,10 +17,8 @@ const (
 	muchFree = 64 << 20
 	// worthCutting exceeds what bbolt and the memo leave unused behind the last page.
 	worthCutting = 2 * largestStep
-	// trimmedAtOnce is how many pages Trim lists before it moves them, and mostMisfits how many leaves
-	// that fit into no gap it reads in the search for those.
+	// trimmedAtOnce is how many pages Trim lists before it moves them.
 	trimmedAtOnce = 2048
-	mostMisfits   = 8
 )
 
 // Trimming configures a call of Trim.
@@ -32,8 +30,12 @@ type Trimming struct {
 }
 
 // Trim is Compact for housekeeping. It does nothing unless most of the file is free, reads little but
-// what it moves, and does not wait for readers. It keeps no state, so any process can continue its
-// work. moved is in bytes, and more reports that Enough has ended the call.
+// what it moves, and does not wait for readers. It derives the remaining work from the file, so any
+// process can continue it. moved is in bytes, and more reports that Enough has ended the call.
+//
+// Only the end of ctx stops the search for the first leaves to move, because the next call would have
+// to repeat it. A visitor stores the freelist with every commit: after a job is killed, the next one
+// would otherwise read the whole file.
 //
 // Its errors are those of Compact.
 func (f *File) Trim(ctx context.Context, t Trimming) (moved int64, more bool, err error) {
@@ -42,7 +44,8 @@ func (f *File) Trim(ctx context.Context, t Trimming) (moved int64, more bool, er
 		return 0, false, nil
 	}
 	c := &trim{compaction: compaction{file: f, ctx: ctx, moved: func(int64) {}, enough: t.Enough}, before: t.Prepare}
-	if mostlyFree {
+	c.keepsList = f.config.Visitor
+	if mostlyFree && f.trimmed.Load() != f.durable.Load() {
 		err = c.pack()
 	}
 	if _, hasTail = f.excess(); err == nil && hasTail {
@@ -76,8 +79,9 @@ type trim struct {
 	compaction
 	before func() error // nil once it was called
 
+	commit   int64         // the id of the one that was surveyed
 	end      uint64        // the first page that should not be in use
-	gaps     pagewalk.Gaps // before end
+	room     pagewalk.Room // before end
 	cuttable int64         // bytes
 }
 
@@ -95,8 +99,10 @@ func (c *trim) pack() error {
 	if err := c.survey(); err != nil {
 		return err
 	}
-	if err := c.file.thenStoreFreelist(c.fillGaps); err != nil {
-		return err
+	if !c.room.Blocked {
+		if err := c.file.thenStoreFreelist(c.fillGaps); err != nil {
+			return err
+		}
 	}
 	if c.bytes > 0 {
 		if err := c.survey(); err != nil {
@@ -104,12 +110,13 @@ func (c *trim) pack() error {
 		}
 	}
 	if c.cuttable <= worthCutting {
+		c.file.trimmed.Store(c.commit)
 		return nil
 	}
 	if err := c.prepare(); err != nil {
 		return err
 	}
-	return c.file.cutEnd()
+	return c.cutEnd()
 }
 
 // survey reads the freelist.
@@ -124,14 +131,14 @@ func (c *trim) survey() error {
 	if err != nil {
 		return err
 	}
-	var shortest uint64
+	c.commit = int64(meta.TxID)
 	c.pageSize, c.end = meta.PageSize, packedEnd(meta.Size()-f.freeBytes(), meta.PageSize)
-	c.gaps, shortest, err = pagewalk.ReadGaps(f.pages(), meta, c.end)
-	c.cuttable = meta.Size() - int64(shortest)*meta.PageSize
+	c.room, err = pagewalk.ReadRoom(f.pages(), meta, c.end)
+	c.cuttable = meta.Size() - int64(c.room.Shortest)*meta.PageSize
 	return asCorrupt(err)
 }
 
-// fillGaps moves leaves until none is left that fits. It ends, because each takes a part of gaps.
+// fillGaps moves leaves until none is left that fits. It ends, because each takes a part of a gap.
 func (c *trim) fillGaps() error {
 	for {
 		if err := c.lookBehind(); err != nil || len(c.leaves) == 0 {
@@ -150,18 +157,26 @@ func (c *trim) fillGaps() error {
 // so it stays, and what lies before it need not move.
 func (c *trim) lookBehind() error {
 	return c.file.View(func(tx *bolt.Tx) error {
-		pages, misfits := 0, 0
+		pages := 0
+		var stop error
 		_, err := pagewalk.Leaves(c.file.pages(), checked.Meta(tx), c.end, func(l pagewalk.Leaf) bool {
 			switch {
 			case l.Last < c.end:
-			case c.gaps.Take(l.Pages):
+			case c.room.Gaps.Take(l.Pages):
 				c.leaves, pages = append(c.leaves, l), pages+l.Pages
 			default:
-				c.end, misfits = l.Last+1, misfits+1
+				c.end = max(c.end, l.First+uint64(l.Pages))
 				c.leaves = slices.DeleteFunc(c.leaves, func(l pagewalk.Leaf) bool { return l.Last < c.end })
 			}
-			return pages < trimmedAtOnce && misfits < mostMisfits
+			hasWork := c.bytes > 0 || len(c.leaves) > 0 && pages >= pagesAtOnce
+			if stop = c.ctx.Err(); stop == nil && hasWork && c.enough() {
+				stop = errEnough
+			}
+			return pages < trimmedAtOnce && stop == nil
 		})
+		if err == nil && len(c.leaves) == 0 {
+			return stop
+		}
 		return asCorrupt(err)
 	})
 }

@@ -11,6 +11,7 @@ type Leaf struct {
 	Bucket [][]byte // names of the buckets that lead to it; none for the root bucket
 	Key    []byte   // the first in it
 	Nested bool     // Key names a bucket
+	First  uint64   // its own first page
 	Pages  int      // with its overflow
 	Used   int      // bytes of them
 	// Last is the highest page that is written anew with the leaf: its own last one, or a branch whose first leaf this is.
@@ -51,7 +52,7 @@ func Leaves(r io.ReaderAt, m Meta, from uint64, visit func(Leaf) bool) (pages ui
 		length := uint64(len(page)) / uint64(m.PageSize)
 		pages += length
 		n.above = max(n.above, n.id+length-1)
-		leaf := Leaf{Bucket: n.bucket, Pages: int(length), Used: pageHeaderSize, Last: n.above}
+		leaf := Leaf{Bucket: n.bucket, First: n.id, Pages: int(length), Used: pageHeaderSize, Last: n.above}
 		isBranch, older := u16(page[8:]) == flagBranch, len(todo)
 		for i := range int(u16(page[10:])) {
 			element := page[pageHeaderSize+i*elementSize:]
