@@ -108,26 +108,31 @@ func (m *marker) change(s idem.Store, it *markedItem, rec *idem.Record) (markRes
 	case it.unreadable != nil:
 		return markResult{status: itemFailed, reason: it.unreadable.Error()}, nil
 	}
+	return m.markDone(s, it, rec, finished && !job.Failed(rec))
+}
+
+// markDone is change for --mark-done, an item whose content is known, and no unresolved attempt.
+func (m *marker) markDone(s idem.Store, it *markedItem, rec *idem.Record, completed bool) (_ markResult, err error) {
+	action, changes := rerunContent, []string(nil) // the mark stands for that run
+	if completed {
+		action, changes, err = m.predictor.onContent(m.ctx, it.content, rec)
+	}
+	switch {
+	case err != nil:
+		return markResult{}, err
+	case action == rejectContent:
+		return markResult{status: itemFailed, reason: strings.Join(changes, ", ") + " changed since it ran: pass --on-change accept to keep it done"}, nil
+	case action == keepContent:
+		return m.keep(s, rec, nil)
+	}
 	fp, err := idem.NewFingerprint(m.secret, it.content.parts)
 	if err != nil {
 		return markResult{}, err
 	}
-	if finished && !job.Failed(rec) {
-		action, changes, err := m.predictor.onContent(m.ctx, it.content, rec)
-		if err != nil {
-			return markResult{}, err
-		}
-		switch action {
-		case rejectContent:
-			return markResult{status: itemFailed, reason: strings.Join(changes, ", ") + " changed since it ran: pass --on-change accept to keep it done"}, nil
-		case keepContent:
-			return m.keep(s, rec, nil)
-		case adoptContent:
-			res, err := m.keep(s, rec, &fp)
-			res.accepted = changes
-			return res, err
-		case rerunContent: // the mark stands for that rerun
-		}
+	if action == adoptContent {
+		res, err := m.keep(s, rec, &fp)
+		res.accepted = changes
+		return res, err
 	}
 	if it.content.vanished != nil {
 		return markResult{status: itemFailed, reason: it.content.vanished.Error()}, nil
