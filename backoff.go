@@ -3,8 +3,7 @@ package idem
 import (
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/backoff"
-	"github.com/idembolt/idem/internal/verdict"
+	"github.com/idembolt/idem/internal/core/verdict"
 )
 
 // WithBackoff makes a key wait after a failure, so that a program which calls it often does not
@@ -36,7 +35,7 @@ func (c *call) imposeWait(end *Record) {
 		return
 	}
 	h := end.Failures
-	h.RetryAt = h.LastAt.Add(backoff.Wait(end.Key.String(), h.Count, c.backoff))
+	h.RetryAt = h.LastAt.Add(verdict.BackoffWait(end.Key.String(), h.Count, c.backoff))
 	end.retain(h.RetryAt.Add(c.retention()))
 }
 
@@ -47,7 +46,7 @@ func (g *Guard) remainingWait(c *call, rec *Record, action Action) time.Duration
 	if h == nil || c.force || c.rules.Retry || !action.Retries() && action != verdict.Reconcile {
 		return 0
 	}
-	until, now := backoff.Until(rec.Key.String(), h.Count, h.LastAt, h.RetryAt, c.backoff), g.now()
+	until, now := verdict.BackoffUntil(rec.Key.String(), h.Count, h.LastAt, h.RetryAt, c.backoff), g.now()
 	if !now.Before(until) || !rec.Fingerprint.Equal(c.fingerprintFor(g.secret, rec)) {
 		return 0
 	}

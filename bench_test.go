@@ -17,7 +17,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // The benchmarks compare ways of doing the same work, so read them as ratios

@@ -3,8 +3,8 @@ package idem
 import (
 	"context"
 
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine"
-	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // applier makes the writes of a BoltStore: its engine, or one batch of it.

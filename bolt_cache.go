@@ -1,12 +1,12 @@
 package idem
 
 import (
+	"github.com/idembolt/idem/internal/core/readcache"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
-	"github.com/idembolt/idem/internal/readcache"
 )
 
-// This file connects a BoltStore to its cache, whose policy is in internal/readcache/policy.go.
+// This file connects a BoltStore to its cache, whose policy is in internal/core/readcache/policy.go.
 // A cached record has the counts that were saved; eventCounts.addTo adds the others to each answer.
 
 // cacheCost is roughly what a record takes in memory.

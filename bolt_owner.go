@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem/internal/engine/clock"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // residentOwner begins the owner of records claimed by a process that keeps the
@@ -41,14 +41,14 @@ func ownerAlive(owner, self string) bool {
 	if strings.HasPrefix(owner, residentOwner) {
 		return false // its holder had to let go of the file before anybody else could read the record
 	}
-	id, err := procid.Parse(owner)
-	return err != nil || id.Liveness() != procid.Dead
+	id, err := proc.ParseID(owner)
+	return err != nil || id.Liveness() != proc.Dead
 }
 
 // noteOwner collects evidence of which openings have preceded the one that holds the file.
 func (s *BoltStore) noteOwner(rec *Record) {
 	if s.unlocked != nil && rec.State == Processing && strings.HasPrefix(rec.Owner, residentOwner) {
-		s.unlocked.Wrote(procid.OfOwner(rec.Owner), rec.UpdatedAt)
+		s.unlocked.Wrote(proc.OfOwner(rec.Owner), rec.UpdatedAt)
 	}
 }
 

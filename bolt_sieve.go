@@ -4,7 +4,7 @@ import (
 	"context"
 	"iter"
 
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // Sift is Scan, except that it may omit the records that the sieve rejects. It serves the filters

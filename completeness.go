@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/moving"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // checkAgain is how long callers wait for the newest check before they send another, because its connection may be dead.
@@ -45,22 +45,22 @@ type sharedCheck struct {
 func (c *completeness) age() time.Duration {
 	seen := c.seen.Load()
 	if seen == nil {
-		return moving.Notice
+		return naming.MigrationNotice
 	}
 	now := time.Now()
 	return max(now.Sub(*seen), now.Round(0).Sub(seen.Round(0))) // only the wall clock goes on while the machine sleeps
 }
 
-// check returns ErrElsewhere for a store of which records are elsewhere. Its answer is never older than moving.Notice.
+// check returns ErrElsewhere for a store of which records are elsewhere. Its answer is never older than naming.MigrationNotice.
 func (c *completeness) check(ctx context.Context, store Store) error {
 	age := c.age()
-	if age < moving.Notice/2 {
+	if age < naming.MigrationNotice/2 {
 		return nil
 	}
 	switch {
 	case c.asking.TryLock():
 		defer c.asking.Unlock()
-	case age < moving.Notice:
+	case age < naming.MigrationNotice:
 		return nil // somebody asks
 	case retry.OnServer(store): // if every caller asked, a slow server would never catch up
 		if err := c.askTogether(ctx, store); !errors.Is(err, errCheckStopped) {
@@ -100,7 +100,7 @@ func (c *completeness) askTogether(ctx context.Context, store Store) error {
 		switch {
 		case c.answered > arrived:
 			return c.answer
-		case c.age() < moving.Notice:
+		case c.age() < naming.MigrationNotice:
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -208,13 +208,13 @@ func (c *completeness) first(store Store) error {
 
 func askComplete(ctx context.Context, store Store) error {
 	for _, note := range [...]struct{ id, complete, why string }{
-		{moving.Arriving, moving.Moved, "a migration is in progress, pass both stores to migrate.Move until its Copy has returned nil"},
-		{moving.Leaving, moving.Before, "use the destination store"},
+		{naming.ArrivingID, naming.PhaseMoved, "a migration is in progress, pass both stores to migrate.Move until its Copy has returned nil"},
+		{naming.LeavingID, naming.PhaseBefore, "use the destination store"},
 	} {
-		rec, err := store.Get(ctx, Key{Scope: moving.Scope, ID: note.id})
+		rec, err := store.Get(ctx, Key{Scope: naming.MigrationScope, ID: note.id})
 		phase, _, _ := strings.Cut(string(rec.Value), " ")
-		if phase == moving.Switching && StoreNow(store).Sub(rec.UpdatedAt) > moving.NoticeEnds {
-			phase = moving.Before
+		if phase == naming.PhaseSwitching && StoreNow(store).Sub(rec.UpdatedAt) > naming.MigrationNoticeEnds {
+			phase = naming.PhaseBefore
 		}
 		switch {
 		case errors.Is(err, ErrNotFound):

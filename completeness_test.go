@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/convention/moving"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // checkedServer is a remote store that delays the answer to the first read of each migration check.
@@ -28,7 +28,7 @@ type checkedServer struct {
 func (*checkedServer) Remote() bool { return true }
 
 func (s *checkedServer) Get(ctx context.Context, key Key) (Record, error) {
-	if key.ID != moving.Arriving {
+	if key.ID != naming.ArrivingID {
 		return Record{}, ErrNotFound
 	}
 	s.checks.Add(1)
@@ -57,7 +57,7 @@ func staleGuard(t *testing.T, delay time.Duration) (*Guard, *checkedServer) {
 	g, err := New(server, WithSecret([]byte("0123456789abcdef")))
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, g.Close()) })
-	time.Sleep(moving.Notice)
+	time.Sleep(naming.MigrationNotice)
 	server.delay = delay
 	server.dead.Store(1)
 	startCheck(t.Context(), g)
@@ -107,11 +107,11 @@ func TestCrowdSharesMigrationCheck(t *testing.T) {
 
 func TestStaleMigrationCheckServesNoLaterCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, server := staleGuard(t, 2*moving.Notice)
+		g, server := staleGuard(t, 2*naming.MigrationNotice)
 		early := startCheck(t.Context(), g)
 		time.Sleep(time.Second)
 		server.moving.Store(true)
-		time.Sleep(moving.Notice)
+		time.Sleep(naming.MigrationNotice)
 		late := startCheck(t.Context(), g)
 		require.NoError(t, <-early)
 		require.ErrorIs(t, <-late, ErrElsewhere)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/engine/storage"
-	"github.com/idembolt/idem/internal/mask"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // Errors of Do and of everything built on it.
@@ -411,7 +411,7 @@ func (g *Guard) failed(rec Record, cause error) error {
 
 // storedError returns the text that a record keeps of an error. It masks before it cuts, because
 // the beginning of a URL does not always show which part is the password.
-func storedError(err error) string { return cutText(mask.URLs(err.Error()), maxErrorBytes) }
+func storedError(err error) string { return cutText(human.MaskURLs(err.Error()), maxErrorBytes) }
 
 // rememberedError is an error that was read back.
 type rememberedError struct {

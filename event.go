@@ -9,9 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/keyid"
-	"github.com/idembolt/idem/internal/convention/routecount"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // EventKind says what happened to a call. The zero value is not valid.
@@ -129,7 +128,7 @@ type Observer func(Event)
 // RecordEvent counts, logs and hands on what happened to a guard that works on the same store from elsewhere, as if it had
 // happened to this one. See package admin.
 func (g *Guard) RecordEvent(e Event) {
-	if e.Key.Scope == routecount.Scope {
+	if e.Key.Scope == naming.RouteScope {
 		g.countRoute(e)
 		return
 	}
@@ -315,7 +314,7 @@ func (k Key) LogValue() slog.Value {
 		attrs = append(attrs, slog.String("scope", k.Scope))
 	}
 	if k.ID != "" {
-		attrs = append(attrs, slog.String("id_hash", keyid.Hash(k.ID)))
+		attrs = append(attrs, slog.String("id_hash", naming.HashID(k.ID)))
 	}
 	return slog.GroupValue(attrs...)
 }

@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/idembolt/idem/internal/canonjson"
-	"github.com/idembolt/idem/internal/fields"
+	"github.com/idembolt/idem/internal/input/canonjson"
+	"github.com/idembolt/idem/internal/input/fields"
 )
 
 // This file compares an input that has none of its compared fields. Their names may be misspelled,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/internal/fields"
+	"github.com/idembolt/idem/internal/input/fields"
 )
 
 // omittedPart holds the strings of an input that are not UTF-8, whose bytes JSON replaces. It also

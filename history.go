@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/routecount"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 // OtherScopes is the name under which the history sums up the scopes that are not kept apart in an hour, and what belongs to
@@ -269,7 +269,7 @@ const (
 
 func isRoute(name string) bool { return strings.HasPrefix(name, routePrefix) }
 
-// countRoute passes an event of package routecount to the store. The event has an error if a warning is due.
+// countRoute passes an event of naming.RouteScope to the store. The event has an error if a warning is due.
 func (g *Guard) countRoute(e Event) {
 	if g.recorder != nil {
 		g.recorder.RecordEvent(e)
@@ -328,7 +328,7 @@ func (h hourCounts) takeRoutes() (routes []RouteCounts) {
 		}
 		events := h[name].Events
 		delete(h, name)
-		if route, source, ok := routecount.Split(id); ok && len(events) > 0 {
+		if route, source, ok := naming.SplitRouteID(id); ok && len(events) > 0 {
 			routes = append(routes, RouteCounts{
 				Route: route, KeySource: source,
 				KeyFound: events[EventExecuted] > 0, Keyless: events[EventUnprotected], Mismatches: events[EventMismatch],

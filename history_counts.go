@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/routecount"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 )
@@ -47,7 +47,7 @@ type keyCounts struct {
 func (c *eventCounts) record(e Event, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e.Key.Scope == routecount.Scope {
+	if e.Key.Scope == naming.RouteScope {
 		c.hourOf(now).recordRoute(&e)
 		return
 	}

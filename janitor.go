@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/idembolt/idem/internal/housekeeping"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // JanitorConfig configures a Janitor.
@@ -91,7 +91,7 @@ func (j *Janitor) Close() error {
 
 func (j *Janitor) run(ctx context.Context) {
 	// While a file shrinks, the next round takes the place of the wait, so rounds end as often as ever.
-	for wait, extra := j.config.Interval, time.Duration(0); sleep.For(ctx, wait); {
+	for wait, extra := j.config.Interval, time.Duration(0); retry.Sleep(ctx, wait); {
 		removed, shrinking, err := j.round(ctx, time.Now().Add(extra))
 		if wait, extra = j.config.Interval, 0; shrinking {
 			wait, extra = min(j.config.Pause, j.config.Interval), j.config.Interval
@@ -110,10 +110,10 @@ func (j *Janitor) round(ctx context.Context, end time.Time) (removed int, shrink
 	for {
 		var unfinished atomic.Bool
 		began := time.Now()
-		n, err := j.store.Expire(housekeeping.MarkResumable(ctx, &unfinished), j.config.Batch)
+		n, err := j.store.Expire(rules.ResumableHousekeeping(ctx, &unfinished), j.config.Batch)
 		removed, shrinking = removed+n, err == nil && unfinished.Load()
 		more := n >= j.config.Batch || shrinking && time.Now().Before(end)
-		if err != nil || !more || !sleep.For(ctx, max(j.config.Pause, time.Since(began))) {
+		if err != nil || !more || !retry.Sleep(ctx, max(j.config.Pause, time.Since(began))) {
 			return removed, shrinking, err
 		}
 	}
@@ -152,7 +152,7 @@ func (g *Guard) expireFor(ctx context.Context, budget time.Duration) {
 	j := g.janitor
 	for end, more := time.Now().Add(budget), true; more; {
 		batch, cancel := context.WithTimeout(ctx, closingWait)
-		removed, err := g.store.Expire(housekeeping.Mark(batch), j.config.Batch)
+		removed, err := g.store.Expire(rules.Housekeeping(batch), j.config.Batch)
 		more = err == nil && removed == j.config.Batch && time.Now().Before(end)
 		if batch.Err() != nil || errors.Is(err, ErrLocked) || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrClosed) {
 			err = nil // left to the next process
@@ -172,7 +172,7 @@ func withExpiry(ctx context.Context, fn func(*BoltStore) error) func(*BoltStore)
 		if turns := min(file.db.Version()/every-before/every, mostTurns); turns > 0 || errors.Is(err, ErrFull) {
 			ctx, cancel := context.WithTimeout(ctx, closingTime)
 			defer cancel()
-			_, _ = file.Expire(housekeeping.Mark(ctx), 2*every*max(1, int(turns))) // must not change fn's outcome; a later write tries again
+			_, _ = file.Expire(rules.Housekeeping(ctx), 2*every*max(1, int(turns))) // must not change fn's outcome; a later write tries again
 		}
 		return err
 	}

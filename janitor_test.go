@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine"
-	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 // Like a janitor, a burst of writes does not rewrite a run for one record that has just expired.
@@ -73,7 +73,7 @@ func (s *shrinkingStore) Expire(ctx context.Context, _ int) (int, error) {
 	if s.turns > 0 {
 		time.Sleep(time.Second)
 		s.turns--
-		housekeeping.Unfinished(ctx).Store(s.turns > 0)
+		rules.UnfinishedHousekeeping(ctx).Store(s.turns > 0)
 	}
 	return 0, nil
 }

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/floor"
-	"github.com/idembolt/idem/internal/platform/procid"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/convention/expiry"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // lease keeps a claimed record alive while its function runs. It renews at a
@@ -70,7 +70,7 @@ func (l *lease) start(ctx context.Context, a *Attempt) (due time.Time) {
 	l.due = due
 	l.awake()
 	if o, ok := l.guard.store.(OwnerContext); ok {
-		owner := o.OwnerContext(procid.OfOwner(l.rec.Owner))
+		owner := o.OwnerContext(proc.OfOwner(l.rec.Owner))
 		l.forgetOwner = context.AfterFunc(owner, func() { l.loseOwner(context.Cause(owner)) })
 	}
 	return due
@@ -139,7 +139,7 @@ func confirmTime(lease time.Duration) time.Duration { return min(lease/3, 5*time
 // awaitConfirmation returns immediately, except after a stall: it then waits until the lease is renewed or lost, or ctx ends.
 func (l *lease) awaitConfirmation(ctx context.Context) {
 	for time.Since(l.began) >= time.Duration(l.trusted.Load()) {
-		if !sleep.For(ctx, firstPoll) {
+		if !retry.Sleep(ctx, firstPoll) {
 			return
 		}
 	}
@@ -152,7 +152,7 @@ func (g *Guard) renewLateClaim(ctx context.Context, terms leaseTerms, rec *Recor
 		return sent
 	}
 	again := time.Now()
-	if o, ok := g.store.(OwnerContext); ok && o.OwnerContext(procid.OfOwner(rec.Owner)).Err() != nil {
+	if o, ok := g.store.(OwnerContext); ok && o.OwnerContext(proc.OfOwner(rec.Owner)).Err() != nil {
 		return sent
 	}
 	renewing, cancel := g.writes.Renewal(ctx, again.Add(confirmTime(terms.length)))
@@ -175,7 +175,7 @@ func (g *Guard) renewLateClaim(ctx context.Context, terms leaseTerms, rec *Recor
 func (g *Guard) leased(rec Record, terms leaseTerms) Record {
 	now := g.now()
 	rec.UpdatedAt, rec.LeaseUntil = now, now.Add(terms.length)
-	rec.setExpiry(floor.Plain(rec.LeaseUntil.Add(terms.lifetime)))
+	rec.setExpiry(expiry.Plain(rec.LeaseUntil.Add(terms.lifetime)))
 	rec.applyFloor(rec.LeaseUntil, terms.retention)
 	return rec
 }

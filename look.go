@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/idembolt/idem/internal/position"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 // look returns the record of the call's key, which is zero if there is none. On a server it assumes
@@ -45,7 +45,7 @@ func orZero(rec Record, err error) (Record, error) {
 // adoptFormerKey redirects a call for a broker message to the record under that message's former,
 // shorter ID, if there is one.
 func (g *Guard) adoptFormerKey(ctx context.Context, c *call) error {
-	message, ok := position.Handling(ctx, c.key.ID)
+	message, ok := naming.HandledMessage(ctx, c.key.ID)
 	if !ok {
 		return nil
 	}

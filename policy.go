@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // Store keeps one record per key and changes it by compare-and-swap. It never
@@ -151,7 +151,7 @@ func Running(s Store, rec Record) bool {
 	if !ok {
 		return true
 	}
-	return l.Alive(procid.OfOwner(rec.Owner))
+	return l.Alive(proc.OfOwner(rec.Owner))
 }
 
 func leaseRuns(s Store, rec Record) bool {

@@ -6,21 +6,21 @@ import (
 	"strings"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/floor"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/period"
 )
 
 // expiry returns how long the record is kept, with and without the floor for unresolved records.
-func (r *Record) expiry() floor.Expiry {
+func (r *Record) expiry() expiry.Term {
 	if !r.unfinished() {
-		return floor.Plain(r.ExpiresAt)
+		return expiry.Plain(r.ExpiresAt)
 	}
-	return floor.Read(r.ErrorNames, r.UpdatedAt, r.ExpiresAt)
+	return expiry.Read(r.ErrorNames, r.UpdatedAt, r.ExpiresAt)
 }
 
 // setExpiry is the inverse of expiry. It must follow any change of UpdatedAt or State.
-func (r *Record) setExpiry(e floor.Expiry) {
+func (r *Record) setExpiry(e expiry.Term) {
 	r.ExpiresAt = e.At
 	if r.unfinished() {
 		r.ErrorNames = e.Names(r.UpdatedAt)

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/jsontype"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/input/jsontype"
 )
 
 // WithLossyJSON accepts inputs and results of which encoding/json leaves something out, such as an

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // progressTime is how long a client of a compaction waits for a line at most, unless readers are in the way.

@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // A request with timesHeader set to storeTimes gets store times instead of dates. Client sends it, because it is a store.
@@ -19,7 +19,7 @@ func (h *Handler) withDates(r *http.Request, answer any) any {
 	if r.Header.Get(timesHeader) == storeTimes {
 		return answer
 	}
-	offset := func() walltime.Offset { return walltime.OfStore(r.Context(), h.guard.Store()) }
+	offset := func() shown.ClockOffset { return shown.OffsetOfStore(r.Context(), h.guard.Store()) }
 	switch v := answer.(type) {
 	case item:
 		v.convert(offset())
@@ -45,25 +45,25 @@ func (h *Handler) withDates(r *http.Request, answer any) any {
 	case []idem.HourCounts:
 		return offset().History(v)
 	case about:
-		v.BoltInfo = walltime.Of(&v.BoltInfo).Info(v.BoltInfo)
+		v.BoltInfo = shown.OffsetOf(&v.BoltInfo).Info(v.BoltInfo)
 		return v
 	}
 	return answer
 }
 
-func (i *item) convert(o walltime.Offset) {
+func (i *item) convert(o shown.ClockOffset) {
 	i.Record.convert(o)
 	o.ConvertText(i.GraceUntil)
 }
 
-func (r *Record) convert(o walltime.Offset) {
+func (r *Record) convert(o shown.ClockOffset) {
 	o.ConvertText(r.CreatedAt, r.StartedAt, r.UpdatedAt, r.LeaseUntil, r.ExpiresAt, r.LastReplayAt)
 	if h := r.Failures; h != nil {
 		o.ConvertText(h.Since, h.LastAt, h.RetryAt)
 	}
 }
 
-func (a Attempts) converted(o walltime.Offset) Attempts {
+func (a Attempts) converted(o shown.ClockOffset) Attempts {
 	for i := range a.List {
 		a.List[i].convert(o)
 	}

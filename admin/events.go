@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
-	"github.com/idembolt/idem/internal/spelling"
 )
 
 const (
@@ -41,7 +41,7 @@ func newEventFilter(form url.Values) (f eventFilter, err error) {
 		names = append(names, kind.String())
 	}
 	for _, list := range form["event"] {
-		for _, name := range spelling.Words(list, names...) {
+		for _, name := range human.MatchWords(list, names...) {
 			var kind idem.EventKind
 			if kind.UnmarshalText([]byte(name)) != nil {
 				return f, refuse(http.StatusBadRequest, "invalid_parameter", "unknown event "+strconv.Quote(name))

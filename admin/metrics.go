@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // Metrics is what there is to tell a monitoring system of a store. What is nil is not known, and left out.
@@ -149,7 +149,7 @@ func surveyed(f func(*Interrupted) []Sample) func(*Metrics) []Sample {
 		if m.Info == nil {
 			return f(m.Interrupted)
 		}
-		return f(Attempts{Interrupted: m.Interrupted}.converted(walltime.Of(m.Info)).Interrupted)
+		return f(Attempts{Interrupted: m.Interrupted}.converted(shown.OffsetOf(m.Info)).Interrupted)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/idembolt/idem/internal/platform/fspath"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // callerAt returns who is at the other end of a unix socket.
@@ -37,7 +37,7 @@ func shortPath(path string) (short string, release func(), err error) {
 	if len(path) <= maxSocketPath {
 		return path, func() {}, nil
 	}
-	dir, err := os.Open(fspath.Beside(path, "."))
+	dir, err := os.Open(disk.PathBeside(path, "."))
 	if err != nil {
 		return "", nil, err
 	}

@@ -16,11 +16,10 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/resolve"
-	"github.com/idembolt/idem/internal/spelling"
 )
 
 // item is a record in an answer.
@@ -62,9 +61,9 @@ func (h *Handler) list(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "invalid_parameter", err.Error())
 	}
-	judge, offset := h.judge(), walltime.Offset(0)
+	judge, offset := h.judge(), shown.ClockOffset(0)
 	if hasDate := s.OlderThan.IsDate() || s.Since.IsDate() || s.ExpiresWithin.IsDate() || s.FailingFor.IsDate(); hasDate && r.Header.Get(timesHeader) != storeTimes {
-		offset = walltime.OfStore(ctx, h.guard.Store())
+		offset = shown.OffsetOfStore(ctx, h.guard.Store())
 	}
 	q := idem.Query{After: form.Get("after"), Expired: isSet(form, "expired"), OmitValues: !isSet(form, "values")}
 	part, err := selector.Search(ctx, judge, q, s.At(judge.Now(), offset), limit)
@@ -254,7 +253,7 @@ func (h *Handler) settle(r *http.Request) (any, error) {
 	if err := bodyOf(r, &s); err != nil {
 		return nil, err
 	}
-	s.Verdict, _ = spelling.Word(s.Verdict, "completed", "failed", "released")
+	s.Verdict, _ = human.MatchWord(s.Verdict, "completed", "failed", "released")
 	if s.Verdict != "completed" && s.Verdict != "released" && (s.Verdict != "failed" || s.Error == "") {
 		return nil, refuse(http.StatusBadRequest, "invalid_input", `verdict must be "completed", "failed" with an error, or "released"`)
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 var errSnapshotRead = fmt.Errorf("%w: another client reads a snapshot now, which takes as much space as the store: try again later", idem.ErrBusy)

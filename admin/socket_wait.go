@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/diskspace"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 const (
@@ -21,16 +21,16 @@ const (
 // lastAttempt is when the socket was last tried, and the state of its volume just before.
 type lastAttempt struct {
 	at     time.Time
-	volume diskspace.State
+	volume disk.Space
 }
 
 func attemptNow(socket string) lastAttempt {
-	return lastAttempt{time.Now(), diskspace.StateOf(filepath.Dir(socket))}
+	return lastAttempt{time.Now(), disk.SpaceOf(filepath.Dir(socket))}
 }
 
 // allowsAnother reports whether an attempt is due. Any change counts, because root can use a volume
 // that is full for others.
-func (a lastAttempt) allowsAnother(volume diskspace.State) bool {
+func (a lastAttempt) allowsAnother(volume disk.Space) bool {
 	return !volume.Full || volume != a.volume || time.Since(a.at) >= hopelessRetry
 }
 
@@ -52,7 +52,7 @@ func (s *socketServer) awaitSpace(g *idem.Guard, last lastAttempt) net.Listener 
 		if err == nil {
 			return l
 		}
-		if !diskspace.IsExhausted(err) {
+		if !disk.IsExhausted(err) {
 			g.RecordEvent(idem.Event{Kind: idem.EventStoreError, Err: fmt.Errorf("the service has no admin socket until it restarts: %w", err)})
 			return nil
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 )
 
 func TestSpellings(t *testing.T) {
@@ -20,5 +20,5 @@ func TestSpellings(t *testing.T) {
 	}
 	status, _ := a.call(t, http.MethodPost, "/v1/settle?key=order/2", `{"verdict":"Released","reason":"not charged"}`, "Content-Type", "application/json")
 	require.Equal(t, http.StatusOK, status)
-	require.Contains(t, released.Reason(t.Context(), a.guard.Store(), idem.Key{Scope: "order", ID: "2"}), "not charged")
+	require.Contains(t, resolve.ReleaseReason(t.Context(), a.guard.Store(), idem.Key{Scope: "order", ID: "2"}), "not charged")
 }

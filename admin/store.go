@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/convention/moving"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 var errUnsupported = refuse(http.StatusNotImplemented, "unsupported", "the store of this service is not a file that it holds: use the database server's tools, or idemctl on a shared file")
@@ -39,7 +39,7 @@ func (h *Handler) info(r *http.Request) (_ any, err error) {
 		// No file is described: clients such as purge would take its version and count for those of all records.
 		for _, s := range capability.All[idem.Store](h.guard.Store()) {
 			info, err := infoOf(r.Context(), s)
-			if a.Notes = append(a.Notes, info.Notes...); capability.LeavingPhase(r.Context(), s) == moving.Moving {
+			if a.Notes = append(a.Notes, info.Notes...); capability.LeavingPhase(r.Context(), s) == naming.PhaseMoving {
 				a.Notes = append(a.Notes, capability.Copying)
 			}
 			if a.Warnings = append(a.Warnings, info.Warnings...); err != nil {
@@ -50,7 +50,7 @@ func (h *Handler) info(r *http.Request) (_ any, err error) {
 		return nil, err
 	}
 	if a.ID == "" { // only a file reports its offset
-		if o := walltime.OfStore(r.Context(), h.guard.Store()); o.Matters() {
+		if o := shown.OffsetOfStore(r.Context(), h.guard.Store()); o.Matters() {
 			a.Behind, a.Ahead = max(0, time.Duration(o)), max(0, -time.Duration(o))
 		}
 	}

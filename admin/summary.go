@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 func (h *Handler) summary(r *http.Request) (any, error) {
@@ -30,7 +30,7 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 	}
 	sum := summary.New(idem.StoreNow(h.guard.Store()), limit, hours)
 	if form.Has("within") {
-		within, err := spelling.Duration(form.Get("within"))
+		within, err := human.ParseDuration(form.Get("within"))
 		if err != nil {
 			return nil, refuse(http.StatusBadRequest, "invalid_parameter", "within must be a duration such as 5s")
 		}

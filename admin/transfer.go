@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/idembolt/idem/internal/transfer"
-	"github.com/idembolt/idem/internal/transfer/dump"
+	"github.com/idembolt/idem/internal/convention/transfer"
+	"github.com/idembolt/idem/internal/inspect/dump"
 )
 
 const bucketsWithheld = "this admin API does not serve buckets: use the admin socket on the service's host, or set admin.Config.ServeBuckets"

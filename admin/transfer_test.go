@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/transfer"
-	"github.com/idembolt/idem/internal/transfer/dump"
+	"github.com/idembolt/idem/internal/convention/transfer"
+	"github.com/idembolt/idem/internal/inspect/dump"
 )
 
 func TestTransferWhileAppending(t *testing.T) {

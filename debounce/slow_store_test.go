@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 const stormInterval = 10 * time.Second
@@ -34,7 +34,7 @@ func (s *distantStore) Swap(ctx context.Context, version uint64, rec idem.Record
 }
 
 func (s *distantStore) send(ctx context.Context, write func() (idem.Record, error)) (idem.Record, error) {
-	sleep.For(ctx, s.there)
+	retry.Sleep(ctx, s.there)
 	rec, err := write()
 	if err == nil {
 		s.writes.Add(1)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 )
 
 // MaxHistory is how many transitions of an instance are kept.
@@ -157,7 +157,7 @@ func (m *Machine) write(ctx context.Context, rec idem.Record, v *value, now time
 		return idem.Record{}, fmt.Errorf("encode the state: %w", err)
 	}
 	rec.Value, rec.TraceID = data, m.trace(ctx)
-	rec.UpdatedAt, rec.ExpiresAt = now, forever.Time
+	rec.UpdatedAt, rec.ExpiresAt = now, expiry.Forever
 	if m.retention != nil {
 		rec.ExpiresAt = now.Add(*m.retention)
 	}

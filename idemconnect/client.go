@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/idemrpc"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // ClientConfig says which calls get a key and how they are tried again.
@@ -43,7 +43,7 @@ func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 			return next(ctx, request)
 		}
 		outermost := ctx.Value(sending{}) != request
-		_, given := reqheader.KeyOf(ctx)
+		_, given := protocol.KeyOf(ctx)
 		if key := addedKeyOf(request.Header()); outermost && key != nil && (given || !key.isRetry(request)) {
 			delete(request.Header(), idemhttp.HeaderKey) // of an earlier call
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemgrpc"
 	"github.com/idembolt/idem/idemrpc"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/imported"
 )
 
 func TestImportedErrorStatusIsAFailure(t *testing.T) {
@@ -21,7 +21,7 @@ func TestImportedErrorStatusIsAFailure(t *testing.T) {
 	client := guarded(t, p, guard, idemgrpc.Config{Scope: func(context.Context, *idemrpc.Call) (string, error) { return "shop", nil }})
 	for id, body := range map[string][]byte{"bare": nil, "declined": []byte(`{"error":"declined"}`)} {
 		_, err := guard.Store().Create(t.Context(), idem.Record{
-			Key: idem.Key{Scope: "shop", ID: id}, State: idem.Completed, Kind: imported.Kind, Attempt: 1, Note: note.Imported(402), Value: body,
+			Key: idem.Key{Scope: "shop", ID: id}, State: idem.Completed, Kind: kind.Imported, Attempt: 1, Note: note.Imported(402), Value: body,
 			CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(time.Hour),
 		})
 		require.NoError(t, err)

@@ -15,8 +15,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/idembolt/idem/internal/platform/tempfile"
-	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/platform/disk"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // Why a body could not be taken in. Anything else is a failure of the client or
@@ -38,7 +38,7 @@ type spooled struct {
 	consumed bool
 	// unreadable stands in for a body whose first read has panicked, or is nil. Such a body is fingerprinted as empty.
 	unreadable io.Reader
-	// lenient means that the key was read with payload.ParseLenient, so the compared fields are too.
+	// lenient means that the key was read with protocol.ParseBodyLeniently, so the compared fields are too.
 	lenient bool
 }
 
@@ -102,7 +102,7 @@ func readStart(body io.Reader, promised, most int64) ([]byte, error) {
 }
 
 func spoolFile(body io.Reader, limit int64, dir string) (*spooled, error) {
-	file, err := tempfile.Unlinked(dir, "idemhttp-body-")
+	file, err := disk.CreateUnlinked(dir, "idemhttp-body-")
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errSpool, err)
 	}
@@ -210,7 +210,7 @@ func bodyProblem(err error) *Problem {
 				"This request was not executed. Retry with the same key when the service is fixed.",
 		}
 	case errors.Is(err, errSpool):
-		return problemOf(refusal.OfStore())
+		return problemOf(protocol.RefuseStore())
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded),
 		errors.As(err, &network) && network.Timeout():
 		return &Problem{

@@ -14,7 +14,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 var errBodyConsumed = errors.New("outer middleware or the scope function consumed the request body: " +

@@ -8,8 +8,8 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/payload"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // loadedBody is a request body in memory.
@@ -24,9 +24,9 @@ type loadedBody struct {
 // parse returns the fields of the body.
 func (b loadedBody) parse(boundary string) (*fields.Field, error) {
 	if b.lenient {
-		return payload.ParseLenient(b.plain, boundary)
+		return protocol.ParseBodyLeniently(b.plain, boundary)
 	}
-	return payload.Parse(b.plain, boundary)
+	return protocol.ParseBody(b.plain, boundary)
 }
 
 // withDocument calls f with the fields of the body.

@@ -11,8 +11,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/refusal"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // config is all that Options can set.
@@ -57,8 +56,8 @@ type config struct {
 func newConfig(opts []Option) (config, error) {
 	c := config{
 		methods: []string{http.MethodPost, http.MethodPatch}, keyHeader: HeaderKey,
-		route: func(r *http.Request) string { return r.Pattern }, compareRoute: true, compareHost: true, traceID: func(r *http.Request) string { return reqheader.TraceID(r.Header) },
-		freeOn: refusal.FreeingStatuses(), writeProblem: func(w http.ResponseWriter, _ *http.Request, p *Problem) { p.WriteTo(w) },
+		route: func(r *http.Request) string { return r.Pattern }, compareRoute: true, compareHost: true, traceID: func(r *http.Request) string { return protocol.TraceID(r.Header) },
+		freeOn: protocol.FreeingStatuses(), writeProblem: func(w http.ResponseWriter, _ *http.Request, p *Problem) { p.WriteTo(w) },
 		maxWait: 30 * time.Second, bodyMemory: 64 << 10, loading: make(chan struct{}, maxLoading), maxBody: 10 << 20, bodyTimeout: 2 * time.Minute,
 		maxResponse: 1 << 20, maxStored: 16 << 20, handlerTimeout: 5 * time.Minute, onAnswer: func(*http.Request, Status) {},
 	}
@@ -81,7 +80,7 @@ func (c *config) validate() error {
 	switch {
 	case len(c.methods) == 0:
 		return errors.New("Methods: at least one is needed")
-	case !reqheader.IsToken(c.keyHeader):
+	case !protocol.IsToken(c.keyHeader):
 		return fmt.Errorf("KeyHeader: %q is not the name of a header", c.keyHeader)
 	case c.missing != Require && c.missing != Allow:
 		return fmt.Errorf("MissingKey: must be Require or Allow, it is %d", c.missing)
@@ -115,7 +114,7 @@ func (c *config) validateLists() error {
 		if m == "ALL" || m == "ANY" || strings.ContainsAny(m, "*|") {
 			return fmt.Errorf(`Methods: %q matches no request: list each method, as in Methods("POST", "PUT")`, m)
 		}
-		if !reqheader.IsToken(m) || isSafe(m) && (m != http.MethodGet || len(c.keyFields) == 0) {
+		if !protocol.IsToken(m) || isSafe(m) && (m != http.MethodGet || len(c.keyFields) == 0) {
 			return fmt.Errorf("Methods: %q cannot be protected", m)
 		}
 	}
@@ -125,7 +124,7 @@ func (c *config) validateLists() error {
 		}
 	}
 	var err error
-	if c.credentials, err = reqheader.CredentialNames(c.credentials); err != nil {
+	if c.credentials, err = protocol.CredentialNames(c.credentials); err != nil {
 		return fmt.Errorf("Credentials: %w", err)
 	}
 	return nil

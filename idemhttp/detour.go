@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/private/rules"
-	"github.com/idembolt/idem/internal/protocol/proxied"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // A detour is a request that matches a route of idemctl's proxy but that the service may send to another handler, because
@@ -20,7 +20,7 @@ import (
 // A record in that scope answers any later request with the same method, path and overrides, even if the route has
 // changed so that the request is direct or verified: the service sent both to the same handler.
 
-// overridesPart holds proxied.Request.Overrides in the record of a detour. The records of 2157fa0 lack this part.
+// overridesPart holds protocol.Proxied.Overrides in the record of a detour. The records of 2157fa0 lack this part.
 const overridesPart = "overrides"
 
 // errDetour releases the key in the route's own scope.
@@ -58,7 +58,7 @@ func (x *exchange) tryDetour(ctx context.Context, opts []idem.CallOption) *detou
 	if !x.proxied.TakesEvents {
 		return nil
 	}
-	d := detourAnswer{key: idem.Key{Scope: proxied.DetourScope(x.key.Scope), ID: x.key.ID}}
+	d := detourAnswer{key: idem.Key{Scope: protocol.DetourScope(x.key.Scope), ID: x.key.ID}}
 	trusted := !x.proxied.Detour || x.proxied.Verified
 	if trusted {
 		switch rec, err := x.m.guard.Store().Get(ctx, d.key); {

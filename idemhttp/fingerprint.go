@@ -7,8 +7,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/refusal"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // requestParts splits a request into what must not change between repeats. The
@@ -32,7 +31,7 @@ func (m *middleware) requestParts(ctx context.Context, r *http.Request, route st
 		add("host", hostName(r.Host))
 	}
 	if len(m.credentials) > 0 {
-		parts = append(parts, idem.Part{Name: refusal.Credentials, Data: reqheader.Credentials(r.Header, m.credentials)})
+		parts = append(parts, idem.Part{Name: protocol.CredentialsPart, Data: protocol.Credentials(r.Header, m.credentials)})
 	}
 	add("path", r.URL.EscapedPath())
 	add("query", chosenQuery(r.URL.RawQuery, c.queryChoice))

@@ -11,8 +11,8 @@ import (
 	"unicode"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/canonjson"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/input/canonjson"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 const (
@@ -106,7 +106,7 @@ func appendFields(parts idem.Parts, data []byte) idem.Parts {
 	}
 	packed := make(map[string][]byte, len(fields))
 	for name, values := range fields {
-		packed[name] = reqheader.Pack(values)
+		packed[name] = protocol.Pack(values)
 	}
 	return appendNamed(parts, "field ", packed)
 }
@@ -146,7 +146,7 @@ func appendNamed(parts idem.Parts, prefix string, held map[string][]byte) idem.P
 			size += 1 + 2*binary.MaxVarintLen32 + len(name) + len(held[name])
 		}
 		b := make([]byte, 0, size)
-		for _, name := range rest { // as reqheader.Pack encodes the pair, without copying it first
+		for _, name := range rest { // as protocol.Pack encodes the pair, without copying it first
 			b = appendText(append(b, 2), name)
 			b = append(binary.AppendUvarint(b, uint64(len(held[name]))), held[name]...)
 		}

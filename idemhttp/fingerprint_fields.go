@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/canonjson"
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/payload"
+	"github.com/idembolt/idem/internal/input/canonjson"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // choice is what CompareFields and IgnoreFields select. The zero value selects the whole request.
@@ -53,7 +53,7 @@ func isFieldPart(p idem.Part) bool { return strings.HasPrefix(p.Name, "field ") 
 func (m *middleware) lacksFields(ctx context.Context, r *http.Request, body *spooled) (lacks bool, _ error) {
 	inBody, inQuery := m.compared.bodyChoice, m.compared.queryChoice
 	if len(inQuery.Only) > 0 {
-		query, err := payload.Form(r.URL.RawQuery)
+		query, err := protocol.ParseForm(r.URL.RawQuery)
 		lacks = err == nil && inQuery.Misses(query)
 		if !lacks {
 			return false, nil
@@ -90,7 +90,7 @@ func (x *exchange) partsFor(ctx context.Context, r *http.Request, rec idem.Recor
 // chosenQuery encodes the selected parameters, or all of a query that cannot be parsed.
 func chosenQuery(raw string, c fields.Choice) string {
 	if !c.All() {
-		if query, err := payload.Form(raw); err == nil {
+		if query, err := protocol.ParseForm(raw); err == nil {
 			if members, err := c.Select(query); err == nil {
 				return string(canonjson.Pack(members))
 			}

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/fields"
+	"github.com/idembolt/idem/internal/convention/expiry"
+	"github.com/idembolt/idem/internal/input/fields"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/private/rules"
-	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // These parts have no data. They record how a fingerprint was made.
@@ -65,7 +65,7 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 		in.Admit = rejectConsumed
 	}
 	if x.m.webhook {
-		in.DefaultRetention = rules.WebhookRetention
+		in.DefaultRetention = expiry.WebhookRetention
 		in.Supersedes = func(rec idem.Record, _ bool) bool { return rec.Imported() && x.m.importedFailure(rec) }
 	}
 	return append(parts, extra...), in, nil
@@ -160,7 +160,7 @@ func (x *exchange) asWritten(ctx context.Context, rec idem.Record) idem.Parts {
 // uncompared reports whether a part is left out of the comparison with rec. Bodies are, if either was consumed.
 func (x *exchange) uncompared(rec idem.Record, part string, c choice) bool {
 	switch part {
-	case "method", "route", "host", refusal.Credentials, "path", "query":
+	case "method", "route", "host", protocol.CredentialsPart, "path", "query":
 		return x.m.excludes(part) || x.m.webhook && x.mayChange(&rec, part, c)
 	case overridesPart:
 		return !hasPart(rec, part)

@@ -12,8 +12,7 @@ import (
 	"net/http"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/payload"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 const (
@@ -37,7 +36,7 @@ func appendMultipart(parts idem.Parts, body *spooled, boundary string) (idem.Par
 		return nil, nil
 	}
 	if len(held) > 1 {
-		parts = append(parts, idem.Part{Name: "order of parts", Data: reqheader.Pack(order)})
+		parts = append(parts, idem.Part{Name: "order of parts", Data: protocol.Pack(order)})
 	}
 	return appendNamed(parts, "part ", held), nil
 }
@@ -56,7 +55,7 @@ func readMultipart(body *spooled, boundary string) (held map[string][]byte, orde
 		case source.err != nil:
 			return nil, nil, fmt.Errorf("%w: %w", errSpool, source.err)
 		case err != nil, len(order) == maxMultiparts,
-			payload.TooManyParameters(p, "Content-Disposition"), payload.TooManyParameters(p, "Content-Type"):
+			protocol.TooManyParameters(p, "Content-Disposition"), protocol.TooManyParameters(p, "Content-Type"):
 			return nil, nil, errNotMultipart
 		}
 		name := p.FormName()
@@ -85,7 +84,7 @@ func packPart(packed []byte, p *multipart.Part) ([]byte, error) {
 				boundary, values = c.boundary, []string{c.media}
 			}
 		}
-		packed = append(appendText(packed, name), reqheader.Pack(values)...)
+		packed = append(appendText(packed, name), protocol.Pack(values)...)
 		size += len(name)
 		for _, value := range values {
 			size += len(value)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // Headers this package reads and writes.
@@ -75,7 +75,7 @@ func (m *middleware) isKept(name string) bool { return m.kept[name] }
 // replayed. A handler can write any spelling of a name into the map.
 func (rec *recorder) isReplayed(name string) bool {
 	name = textproto.CanonicalMIMEHeaderKey(name)
-	return rec.m.isKept(name) || reqheader.IsToken(name) && whyRefused(name) == "" && !suggestsSecret(name) &&
+	return rec.m.isKept(name) || protocol.IsToken(name) && whyRefused(name) == "" && !suggestsSecret(name) &&
 		!listsName(rec.written["Connection"], name) && !listsName(rec.written["Trailer"], name)
 }
 
@@ -109,7 +109,7 @@ func headerSet(more []string) (map[string]bool, error) {
 
 // checkStored returns an error for what is no header, or none that may be repeated.
 func checkStored(name string) error {
-	if !reqheader.IsToken(name) {
+	if !protocol.IsToken(name) {
 		return fmt.Errorf("%q is not the name of a header", name)
 	}
 	if why := whyRefused(name); why != "" {

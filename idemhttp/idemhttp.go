@@ -120,9 +120,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/proxied"
-	"github.com/idembolt/idem/internal/protocol/refusal"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // ScopeFunc names who is asking and for which operation: see idem.Key.Scope for
@@ -146,7 +144,7 @@ func New(g *idem.Guard, scope ScopeFunc, opts ...Option) (func(http.Handler) htt
 	if err != nil {
 		return nil, fmt.Errorf("idemhttp: %w", err)
 	}
-	m := &middleware{config: c, guard: g, scope: scope, pace: refusal.NewPace()}
+	m := &middleware{config: c, guard: g, scope: scope, pace: protocol.NewPace()}
 	if m.kept, err = headerSet(c.storeHeaders); err != nil {
 		return nil, fmt.Errorf("idemhttp: %w", err)
 	}
@@ -172,7 +170,7 @@ type middleware struct {
 	scope ScopeFunc
 	kept  map[string]bool
 	call  []idem.CallOption
-	pace  *refusal.Pace
+	pace  *protocol.Pace
 	// failsClosed: a 5xx of the handler is stored like any other response.
 	failsClosed bool
 	tallies     routeTallies
@@ -186,7 +184,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		return
 	}
 	if !m.protects(r) {
-		if reqheader.CountUnrouted(m.guard, r, m.keyHeader) {
+		if protocol.CountUnrouted(m.guard, r, m.keyHeader) {
 			w.Header().Set(HeaderStatus, string(StatusIgnored)) // the client relies on what it does not get
 		}
 		next.ServeHTTP(w, r)
@@ -211,10 +209,10 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	scope, err := m.scope(r)
 	if err != nil {
 		m.guard.Reject(kind, &idem.KeyError{Reason: idem.RejectNoScope, Detail: err.Error()})
-		m.refuse(w, r, idem.Key{}, problemOf(refusal.OfScope()), err)
+		m.refuse(w, r, idem.Key{}, problemOf(protocol.RefuseScope()), err)
 		return
 	}
-	scope = strings.Clone(scope) // as reqheader.Key does
+	scope = strings.Clone(scope) // as protocol.ReadKey does
 	body, err := m.readBody(r)
 	if err != nil {
 		if r.ProtoMajor == 1 {
@@ -244,7 +242,7 @@ func (m *middleware) protects(r *http.Request) bool {
 		return false
 	}
 	return (r.Method == http.MethodPut || r.Method == http.MethodDelete) &&
-		len(r.Header.Values(reqheader.SentAs(r.Header, m.keyHeader))) > 0
+		len(r.Header.Values(protocol.SentAs(r.Header, m.keyHeader))) > 0
 }
 
 // unprotected passes a request that lacks its optional key.
@@ -267,7 +265,7 @@ func (m *middleware) refuseKey(w http.ResponseWriter, r *http.Request, err error
 	if m.webhook {
 		m.countRejectedKey(r)
 	}
-	m.refuse(w, r, idem.Key{}, problemOf(refusal.OfKey(m.keySource(), bad)), nil)
+	m.refuse(w, r, idem.Key{}, problemOf(protocol.RefuseKey(m.keySource(), bad)), nil)
 }
 
 // refuse answers a request of whose key nothing was asked.
@@ -277,12 +275,12 @@ func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, key idem.Key
 
 // protect runs the request under its key and answers it.
 func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.Handler, key idem.Key, body *spooled) {
-	x := &exchange{m: m, w: w, r: r, key: key, next: next, body: body, route: m.route(r), proxied: proxied.From(r.Context())}
+	x := &exchange{m: m, w: w, r: r, key: key, next: next, body: body, route: m.route(r), proxied: protocol.ProxiedFrom(r.Context())}
 	if m.missing == Allow || m.webhook {
 		m.countKeyed(x.route)
 	}
 	opts := append(make([]idem.CallOption, 0, 8), m.call...) // with room for those of this request
-	if wait := reqheader.Wait(r.Header, m.maxWait); wait > 0 {
+	if wait := protocol.PreferredWait(r.Header, m.maxWait); wait > 0 {
 		opts = append(opts, idem.WithWait(wait))
 	}
 	if id := m.traceID(r); id != "" {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // DefaultIntentRetention is the retention of an intent unless WithIntentRetention
@@ -127,5 +127,5 @@ func (in Intent) ChildKey(name string) string {
 	if in.Key == "" {
 		return "" // not one that all intents without a key share: RoundTrip refuses it
 	}
-	return reqheader.DerivedKey(in.Key, name)
+	return protocol.DerivedKey(in.Key, name)
 }

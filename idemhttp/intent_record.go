@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 const intentKind = "intent"
@@ -36,7 +36,7 @@ func (s *Intents) open(ctx context.Context, key idem.Key) (idem.Record, error) {
 
 // openIntent returns an error unless the record holds the key of an open intent.
 func openIntent(rec *idem.Record) error {
-	if rec.Kind != intentKind || rec.State != idem.Processing || reqheader.ValidateKey(string(rec.Value)) != nil {
+	if rec.Kind != intentKind || rec.State != idem.Processing || protocol.ValidateKey(string(rec.Value)) != nil {
 		return fmt.Errorf("%q is not an open intent but a record of kind %q that is %s", rec.Key.String(), rec.Kind, rec.State)
 	}
 	return nil
@@ -46,7 +46,7 @@ func (s *Intents) fresh(key idem.Key) idem.Record {
 	now := idem.StoreNow(s.store)
 	return s.kept(idem.Record{
 		Key: key, State: idem.Processing, Kind: intentKind, Attempt: 1,
-		CreatedAt: now, StartedAt: now, Value: []byte(reqheader.RandomKey()),
+		CreatedAt: now, StartedAt: now, Value: []byte(protocol.RandomKey()),
 	}, now)
 }
 

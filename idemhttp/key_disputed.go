@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/payload"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // read returns the id. If the service could read another event from the request than the middleware does, it returns
@@ -39,7 +39,7 @@ func (k *keyReader) label() string {
 
 // form reads the body as a URL-encoded form, whatever it is.
 func (k *keyReader) form() (*fields.Field, error) {
-	return payload.Form(string(bytes.TrimRight(k.body.plain, " \t\r\n")))
+	return protocol.ParseForm(string(bytes.TrimRight(k.body.plain, " \t\r\n")))
 }
 
 // dispute returns why the service could read another event from the request than the one that its id names, or nil.
@@ -55,7 +55,7 @@ func (k *keyReader) dispute() error {
 		return nil
 	case k.body.undecoded:
 		return errors.New("the body does not match its Content-Encoding")
-	case payload.Labeled(label) != want, payload.FormatOf(k.body.plain, contentOf(k.r.Header).boundary) != want:
+	case protocol.LabeledFormat(label) != want, protocol.BodyFormatOf(k.body.plain, contentOf(k.r.Header).boundary) != want:
 		return fmt.Errorf("the body and its Content-Type must both be %s, in a character set that extends ASCII", want)
 	case k.queryDisagrees():
 		return errors.New("the query and the body have different values for the key")

@@ -7,8 +7,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/payload"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // protectByFields is protect for a key that KeyFields names.
@@ -69,7 +68,7 @@ func (m *middleware) readKey(ctx context.Context, r *http.Request, body *spooled
 		k.body = loaded
 		id, possible, err = k.read()
 		keyless := err != nil && len(possible) == 0 && !isAmbiguous(err)
-		if keyless && k.docErr != nil && payload.FormatOf(loaded.plain, "") == payload.AsXML {
+		if keyless && k.docErr != nil && protocol.BodyFormatOf(loaded.plain, "") == protocol.AsXML {
 			// Only then: a request that has an id without leniency must keep it, and its fingerprint.
 			k.body.lenient, body.lenient = true, true
 			k.doc, k.docErr = nil, nil
@@ -95,9 +94,9 @@ func (s *keySpec) needsBody(r *http.Request) bool {
 // headerKey reads KeyHeader. A webhook's sender cannot correct an id, so an optional one is never rejected: a
 // malformed one is used as it is written, and an empty one is missing.
 func (m *middleware) headerKey(h http.Header) (id string, absent bool, err error) {
-	name := reqheader.SentAs(h, m.keyHeader)
+	name := protocol.SentAs(h, m.keyHeader)
 	lines := h.Values(name)
-	id, err = reqheader.Key(h, name, m.requireUUID)
+	id, err = protocol.ReadKey(h, name, m.requireUUID)
 	if err == nil || !m.webhook || m.missing != Allow || m.requireUUID {
 		return id, len(lines) == 0, err
 	}

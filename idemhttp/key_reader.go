@@ -11,9 +11,8 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/payload"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // hashedID starts every id that is a hash. The derivations in this file are stored formats: see docs/format.md.
@@ -39,7 +38,7 @@ func (k *keyReader) document() (*fields.Field, error) {
 	if k.doc == nil && k.docErr == nil {
 		boundary := contentOf(k.r.Header).boundary
 		k.doc, k.docErr = k.body.parse(boundary)
-		if k.docErr != nil && boundary != "" && payload.FormatOf(k.body.plain, "") != "" {
+		if k.docErr != nil && boundary != "" && protocol.BodyFormatOf(k.body.plain, "") != "" {
 			k.notMultipart = k.docErr
 			k.doc, k.docErr = k.body.parse("")
 		}
@@ -133,12 +132,12 @@ func (k *keyReader) text(from source) (string, error) {
 	switch from.origin {
 	case inHeader:
 		if k.equivalents {
-			from.name = reqheader.SentAs(k.r.Header, from.name)
+			from.name = protocol.SentAs(k.r.Header, from.name)
 		}
 		if len(k.r.Header.Values(from.name)) > 1 {
 			return "", fmt.Errorf("%w: the header is given more than once", fields.ErrAmbiguous)
 		}
-		return strings.Clone(k.r.Header.Get(from.name)), nil // as reqheader.Key does
+		return strings.Clone(k.r.Header.Get(from.name)), nil // as protocol.ReadKey does
 	case inPath:
 		if value := k.r.PathValue(from.name); value != "" {
 			return strings.Clone(value), nil
@@ -156,7 +155,7 @@ func (k *keyReader) text(from source) (string, error) {
 }
 
 func (k *keyReader) inQuery(from source) (fields.Found, error) {
-	query, err := payload.Form(k.r.URL.RawQuery)
+	query, err := protocol.ParseForm(k.r.URL.RawQuery)
 	if err != nil {
 		return fields.Found{}, err
 	}
@@ -198,5 +197,5 @@ func (s *keySpec) ambiguousID(r *http.Request, body *spooled) string {
 }
 
 func ambiguousID(texts []string) string {
-	return fmt.Sprintf("%sambiguous:%x", hashedID, sha256.Sum256(reqheader.Pack(texts)))
+	return fmt.Sprintf("%sambiguous:%x", hashedID, sha256.Sum256(protocol.Pack(texts)))
 }

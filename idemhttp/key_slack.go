@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/payload"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // errSlackProbe is the error for Slack's ssl_check and url_verification. Slack's SDKs answer the first with 200 without
@@ -27,12 +27,12 @@ func (k *keyReader) isSlackProbe() bool {
 	if doc, err := k.document(); err == nil && isProbeDocument(doc) {
 		return true
 	}
-	return payload.FormatOf(k.body.plain, "") != payload.AsJSON && k.mayBeSlackProbe()
+	return protocol.BodyFormatOf(k.body.plain, "") != protocol.AsJSON && k.mayBeSlackProbe()
 }
 
 // mayBeSlackProbe reports whether an SDK that reads the body as a form, decompressed or not, would find a probe.
 func (k *keyReader) mayBeSlackProbe() bool {
-	if bytes.HasPrefix(k.body.raw, []byte("{")) && payload.Labeled(k.label()) == payload.AsJSON {
+	if bytes.HasPrefix(k.body.raw, []byte("{")) && protocol.LabeledFormat(k.label()) == protocol.AsJSON {
 		return false // the text of a message may look like a form
 	}
 	return isProbeForm(k.body.raw) || len(codingsOf(k.r.Header)) > 0 && isProbeForm(k.body.plain)
@@ -43,7 +43,7 @@ func isProbeDocument(doc *fields.Field) bool {
 }
 
 func isProbeForm(data []byte) bool {
-	form, err := payload.Form(string(data))
+	form, err := protocol.ParseForm(string(data))
 	if err != nil || len(form.Values("ssl_check")) > 0 {
 		return true
 	}

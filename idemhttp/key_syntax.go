@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/payload"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // The origins of a value in KeyFields, as they are written.
@@ -32,7 +31,7 @@ type keySpec struct {
 	parts []keyPart
 	// literal is how 92833ef read the names, with "|" and "?" as ordinary characters. It is nil if that makes no difference.
 	literal []keyPart
-	format  payload.Format // "" means any
+	format  protocol.BodyFormat // "" means any
 }
 
 // keyPart is one name in KeyFields.
@@ -64,11 +63,11 @@ func parseKeySpec(names []string) (keySpec, error) {
 	var literal []keyPart
 	hasOperators := false
 	for _, name := range names {
-		if format, ok := strings.CutPrefix(name, "format:"); ok && payload.Format(format).Known() {
+		if format, ok := strings.CutPrefix(name, "format:"); ok && protocol.BodyFormat(format).Known() {
 			if spec.format != "" {
 				return keySpec{}, errors.New("a sender has one format: remove " + name)
 			}
-			spec.format = payload.Format(format)
+			spec.format = protocol.BodyFormat(format)
 			continue
 		}
 		whole, wholeErr := parseSource(name)
@@ -129,7 +128,7 @@ func parseSource(written string) (source, error) {
 		return source{origin: written}, nil
 	}
 	if name, ok := strings.CutPrefix(written, inHeader); ok {
-		if !reqheader.IsToken(name) {
+		if !protocol.IsToken(name) {
 			return source{}, fmt.Errorf("%q is not the name of a header", name)
 		}
 		return source{origin: inHeader, name: name}, nil

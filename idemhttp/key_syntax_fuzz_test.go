@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/fields"
+	"github.com/idembolt/idem/internal/input/fields"
 )
 
 // FuzzKeySpec checks that a specification drops no name, that its sources read back as themselves, and that a name that is valid

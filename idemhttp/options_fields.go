@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/internal/fields"
+	"github.com/idembolt/idem/internal/input/fields"
 )
 
 // KeyFields takes the key from fields of the request instead of KeyHeader, and lets Methods include GET. A name is

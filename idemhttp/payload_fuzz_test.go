@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/canonjson"
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/payload"
+	"github.com/idembolt/idem/internal/input/canonjson"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // FuzzPayload checks that the key is the id that a Go service reads, and that reading it does not affect comparison.
@@ -22,7 +22,7 @@ func FuzzPayload(f *testing.F) {
 		f.Add([]byte(seed), "a.b")
 	}
 	f.Fuzz(func(t *testing.T, data []byte, path string) {
-		doc, err := payload.Parse(data, "b")
+		doc, err := protocol.ParseBody(data, "b")
 		if err != nil || len(data) > fields.MaxFields {
 			return
 		}
@@ -52,7 +52,7 @@ func TestChosenFieldsEncoding(t *testing.T) {
 		`{"a":1.0,"b":2}`: "\x00\x00\x00\x04\x00\x00\x00\x01json1",
 		"a=1&b=2":         "\x00\x00\x00\x06\x00\x00\x00\x15fields\x00\x00\x00\x00\x00\x00\x00\x0d\x00\x00\x00\x04\x00\x00\x00\x01text1",
 	} {
-		doc, err := payload.Parse([]byte(body), "")
+		doc, err := protocol.ParseBody([]byte(body), "")
 		require.NoError(t, err)
 		got, err := fields.Choice{Ignore: []string{"b"}}.Select(doc)
 		require.NoError(t, err)

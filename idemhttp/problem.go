@@ -31,7 +31,7 @@ const (
 	ProblemInternal        = "urn:idem:problem:internal"          // 500, the service is set up wrongly
 )
 
-// problemType is what all types begin with. The rest is a refusal.Code where other protocols refuse for the same reason.
+// problemType is what all types begin with. The rest is a protocol.Code where other protocols refuse for the same reason.
 const problemType = "urn:idem:problem:"
 
 // Problem is the body of an answer this package gives in place of the handler's,

@@ -5,33 +5,33 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // problemOf is the problem for a reason that other protocols know, too.
-func problemOf(why refusal.Refusal) *Problem {
+func problemOf(why protocol.Refusal) *Problem {
 	return &Problem{
 		Type: problemType + string(why.Code), Title: why.Title, Status: httpStatusOf(why.Code), Detail: why.Detail,
 		Retryable: why.Retryable, RetryAfter: why.RetryAfter, Parts: why.Parts,
 	}
 }
 
-func httpStatusOf(code refusal.Code) int {
+func httpStatusOf(code protocol.Code) int {
 	switch code {
-	case refusal.KeyMissing, refusal.KeyInvalid, refusal.Scope:
+	case protocol.CodeKeyMissing, protocol.CodeKeyInvalid, protocol.CodeScope:
 		return http.StatusBadRequest
-	case refusal.InProgress, refusal.Interrupted, refusal.NotKept, refusal.Failed:
+	case protocol.CodeInProgress, protocol.CodeInterrupted, protocol.CodeNotKept, protocol.CodeFailed:
 		return http.StatusConflict
-	case refusal.Mismatch:
+	case protocol.CodeMismatch:
 		return http.StatusUnprocessableEntity
-	case refusal.Unavailable:
+	case protocol.CodeUnavailable:
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusInternalServerError
 }
 
 func notKeptProblem(r *Response) *Problem {
-	p := problemOf(refusal.OfNotKept())
+	p := problemOf(protocol.RefuseNotKept())
 	if r == nil {
 		return p
 	}

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -73,18 +73,18 @@ func (t *eventTarget) request(ctx context.Context, e outbox.Event) (*http.Reques
 // see docs/format.md.
 func eventKey(id string) string {
 	switch {
-	case reqheader.ValidateKey(id) != nil:
-		return reqheader.DerivedKey(id, "outbox")
-	case reqheader.IsToken(id):
+	case protocol.ValidateKey(id) != nil:
+		return protocol.DerivedKey(id, "outbox")
+	case protocol.IsToken(id):
 		return id
 	}
-	return reqheader.Quote(id)
+	return protocol.QuoteKey(id)
 }
 
 // addEventHeader rejects what net/http would change, or would report like a network error.
 func addEventHeader(h http.Header, name, value string) error {
 	switch {
-	case !reqheader.IsToken(name): // it may be a whole line, including a credential
+	case !protocol.IsToken(name): // it may be a whole line, including a credential
 		return errors.New("the name of a header has a character that HTTP does not allow, such as a space or a colon")
 	case slices.Contains(connectionHeaders, http.CanonicalHeaderKey(name)):
 		return fmt.Errorf("the header %q is reserved for the HTTP connection", name)

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // This file decides what may differ between two deliveries of a webhook's event. Days can pass between them, in which the
@@ -34,7 +34,7 @@ func (x *exchange) mayChange(rec *idem.Record, part string, c choice) bool {
 		return false
 	case "route", "host":
 		return !hasPart(*rec, part)
-	case refusal.Credentials:
+	case protocol.CredentialsPart:
 		return route.AnyCredentials || len(m.credentials) == 0 || !hasPart(*rec, part)
 	case "path":
 		return route.AnyPath && !x.isDetour(rec)

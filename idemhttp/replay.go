@@ -11,9 +11,9 @@ import (
 	"strconv"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/protocol"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // replay answers from a finished record.
@@ -28,11 +28,11 @@ func (x *exchange) replay(ctx context.Context, rec idem.Record) Status {
 	var stored Response
 	switch {
 	case len(rec.Value) == 0 && rec.State == idem.Failed:
-		return x.problem(problemOf(refusal.OfFailed()), StatusReplayed)
+		return x.problem(problemOf(protocol.RefuseFailed()), StatusReplayed)
 	case len(rec.Value) == 0: // settled by hand, or too large with its headers
 		return x.problem(notKeptProblem(nil), StatusReplayed)
 	case stored.UnmarshalBinary(rec.Value) != nil:
-		return x.problem(problemOf(refusal.OfUnreadable()), StatusReplayed)
+		return x.problem(problemOf(protocol.RefuseUnreadable()), StatusReplayed)
 	}
 	body := bodyOf(rec.Key, stored.ChunkSet)
 	if fromFirstRelease(&rec) {
@@ -46,7 +46,7 @@ func (x *exchange) replay(ctx context.Context, rec idem.Record) Status {
 		whole, err := x.m.hasChunks(ctx, body, &stored)
 		switch {
 		case err != nil:
-			return x.problem(problemOf(refusal.OfStore()), StatusIgnored)
+			return x.problem(problemOf(protocol.RefuseStore()), StatusIgnored)
 		case !whole:
 			return x.problem(notKeptProblem(&stored), StatusReplayed)
 		}
@@ -113,7 +113,7 @@ func (x *exchange) replayHeader(r *Response, stored http.Header, length int64) {
 var errChunks = errors.New("stored response is incomplete")
 
 // hasChunks reports whether all chunks of a stored response are there.
-func (m *middleware) hasChunks(ctx context.Context, body chunks.Value, r *Response) (bool, error) {
+func (m *middleware) hasChunks(ctx context.Context, body result.Chunks, r *Response) (bool, error) {
 	n, err := body.Count(ctx, m.guard.Store())
 	if errors.Is(err, idem.ErrCorrupt) || errors.Is(err, idem.ErrFormat) {
 		return false, nil
@@ -122,7 +122,7 @@ func (m *middleware) hasChunks(ctx context.Context, body chunks.Value, r *Respon
 }
 
 // copyChunks writes the body to w. Its error matches errChunks unless it is w's.
-func (m *middleware) copyChunks(ctx context.Context, w io.Writer, body chunks.Value, r *Response) error {
+func (m *middleware) copyChunks(ctx context.Context, w io.Writer, body result.Chunks, r *Response) error {
 	sum, left := sha256.New(), r.Length
 	for chunk, err := range body.Read(ctx, m.guard.Store()) {
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // Omission says why the body of a stored response is missing.
@@ -151,7 +151,7 @@ func (r Response) MarshalBinary() ([]byte, error) {
 		}
 	}
 	if len(r.Added) > 0 {
-		b = append(b, reqheader.Pack(r.Added)...)
+		b = append(b, protocol.Pack(r.Added)...)
 	}
 	if r.Omitted == Kept {
 		b = appendText(b, r.Body)

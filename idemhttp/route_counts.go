@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/routecount"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 const (
@@ -150,6 +150,6 @@ func (m *middleware) countMismatch(route string) {
 }
 
 func (m *middleware) countRoute(route string, event idem.EventKind, warning error) {
-	key := idem.Key{Scope: routecount.Scope, ID: routecount.ID(route, m.keySource())}
+	key := idem.Key{Scope: naming.RouteScope, ID: naming.RouteID(route, m.keySource())}
 	m.guard.RecordEvent(idem.Event{Kind: event, RecordKind: kind, Key: key, Err: warning})
 }

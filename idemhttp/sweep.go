@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // ChunkKind is the kind of the records that hold parts of a body, which is too large
@@ -21,7 +21,7 @@ const ChunkKind = "http.chunk"
 // this package works on it. Others call it after they have deleted records of kind
 // "http". If ctx ends, what was not removed yet stays for the next call.
 func Sweep(ctx context.Context, store idem.Store) error {
-	return chunks.Sweep(ctx, store, ChunkKind, func(rec idem.Record) (uint64, bool) {
+	return result.SweepChunks(ctx, store, ChunkKind, func(rec idem.Record) (uint64, bool) {
 		var r Response
 		err := r.UnmarshalBinary(rec.Value)
 		return r.ChunkSet, err == nil && r.Omitted == InChunks
@@ -31,14 +31,14 @@ func Sweep(ctx context.Context, store idem.Store) error {
 // newChunks returns where the response of an attempt goes if it is large, or nil. They
 // are kept for longer than the record that refers to them, unless the handler outlasts
 // its context: then repeats are told that the response was not kept.
-func (m *middleware) newChunks(a *idem.Attempt, lifetime time.Duration) *chunks.Writer {
+func (m *middleware) newChunks(a *idem.Attempt, lifetime time.Duration) *result.ChunkWriter {
 	if m.keep == Never || m.maxStored <= int64(m.maxResponse) {
 		return nil
 	}
-	return chunks.NewWriter(m.guard.Store(), bodyOf(a.Key(), a.Version()), m.maxStored, m.handlerTimeout+lifetime)
+	return result.NewChunkWriter(m.guard.Store(), bodyOf(a.Key(), a.Version()), m.maxStored, m.handlerTimeout+lifetime)
 }
 
 // bodyOf names the chunks of the body that an attempt has sent.
-func bodyOf(key idem.Key, version uint64) chunks.Value {
-	return chunks.Value{Kind: ChunkKind, Key: key, Version: version}
+func bodyOf(key idem.Key, version uint64) result.Chunks {
+	return result.Chunks{Kind: ChunkKind, Key: key, Version: version}
 }

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // Transport is an http.RoundTripper that puts an Idempotency-Key on unsafe
@@ -102,13 +102,13 @@ func (t *Transport) value(req *http.Request) (string, error) {
 	if value == "" || !away {
 		return value, nil
 	}
-	return t.serialize(reqheader.DerivedKey(value, strings.ToLower(req.URL.Host))), nil
+	return t.serialize(protocol.DerivedKey(value, strings.ToLower(req.URL.Host))), nil
 }
 
 // chosen is the header value for a request that came without one.
 func (t *Transport) chosen(req, first *http.Request) (string, error) {
-	if key, ok := reqheader.KeyOf(req.Context()); ok {
-		if err := reqheader.ValidateKey(key); err != nil {
+	if key, ok := protocol.KeyOf(req.Context()); ok {
+		if err := protocol.ValidateKey(key); err != nil {
 			return "", err
 		}
 		return t.serialize(key), nil
@@ -119,14 +119,14 @@ func (t *Transport) chosen(req, first *http.Request) (string, error) {
 	if sent, ok := t.lines(first.Header); ok && first != req {
 		return strings.Join(sent, ", "), nil // the hops of a redirect are one call
 	}
-	return t.serialize(reqheader.RandomKey()), nil
+	return t.serialize(protocol.RandomKey()), nil
 }
 
 func (t *Transport) serialize(key string) string {
 	if t.unquoted {
 		return key
 	}
-	return reqheader.Quote(key)
+	return protocol.QuoteKey(key)
 }
 
 func (t *Transport) covers(method string) bool {

@@ -17,8 +17,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/imported"
 )
 
 func TestWebhookRecordsOnlySuccess(t *testing.T) {
@@ -127,7 +127,7 @@ func TestWebhookRetriesImportedFailures(t *testing.T) {
 	} {
 		g, now, calls := newGuard(t), time.Now().UTC().Truncate(time.Second), 0
 		_, err := g.Store().Create(t.Context(), idem.Record{
-			Key: idem.Key{Scope: "hooks", ID: "1"}, State: c.state, Kind: imported.Kind, Note: c.note, Value: c.body, Attempt: 1,
+			Key: idem.Key{Scope: "hooks", ID: "1"}, State: c.state, Kind: kind.Imported, Note: c.note, Value: c.body, Attempt: 1,
 			CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(time.Hour),
 		})
 		require.NoError(t, err)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/position"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 // DeadLetter keeps a record that cannot be handled, for a person. The partition goes on without it when the error is nil. See DeadLetters.
@@ -56,7 +56,7 @@ func idOf(record *kgo.Record) string {
 	if id := cmp.Or(header(record, inbox.HeaderID), header(record, "id")); id != "" {
 		return inbox.ID(id)
 	}
-	return position.ID(inbox.ID(placeOf(record)), record.Timestamp, record.Key, record.Value)
+	return naming.MessageID(inbox.ID(placeOf(record)), record.Timestamp, record.Key, record.Value)
 }
 
 func header(record *kgo.Record, name string) string {

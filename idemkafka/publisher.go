@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/idembolt/idem/internal/rejection"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -38,7 +38,7 @@ func Publisher(client *kgo.Client, topic func(outbox.Event) string) func(context
 		if err != nil && !refused(err) {
 			return outbox.Unavailable(err)
 		}
-		return rejection.Mark(err)
+		return rules.BlameEvent(err)
 	}
 }
 

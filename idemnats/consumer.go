@@ -13,8 +13,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/deadletter"
-	"github.com/idembolt/idem/internal/position"
+	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/protocol/deadletter"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -222,7 +222,7 @@ func idOf(msg jetstream.Msg, meta *jetstream.MsgMetadata) string {
 	if id := cmp.Or(headers.Get(inbox.HeaderID), headers.Get(jetstream.MsgIDHeader), headers.Get("id")); id != "" {
 		return inbox.ID(id)
 	}
-	return position.ID(inbox.ID(placeOf(meta)), meta.Timestamp)
+	return naming.MessageID(inbox.ID(placeOf(meta)), meta.Timestamp)
 }
 
 // deliveryOf identifies a stored message of one consumer, also after the stream is recreated.

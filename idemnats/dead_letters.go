@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/idembolt/idem/internal/deadletter"
+	"github.com/idembolt/idem/internal/protocol/deadletter"
 )
 
 // DeadLetter keeps a message that cannot be handled, for a person: the consumer does not get it any more. After an error it is delivered

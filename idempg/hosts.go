@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgconn/ctxwatch"
 
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 const (
@@ -147,7 +147,7 @@ func (h *hosts) watch(ctx context.Context, index int) {
 		}
 	}
 	defer disconnect()
-	for more := true; more; more = sleep.For(ctx, checkHostsEvery) {
+	for more := true; more; more = retry.Sleep(ctx, checkHostsEvery) {
 		if h.unrivalled(index) {
 			disconnect()
 			continue

@@ -14,8 +14,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/inbox"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/imported"
 )
 
 func TestInboxImportedFailures(t *testing.T) {
@@ -41,7 +41,7 @@ func TestInboxImportedFailures(t *testing.T) {
 		{"processing", idem.Processing, 0, 0, idem.ErrInterrupted},
 	} {
 		rec := idem.Record{
-			Key: idem.Key{Scope: "inbox:queue", ID: c.id}, State: c.state, Kind: imported.Kind, Note: note.Imported(c.status), Attempt: 1,
+			Key: idem.Key{Scope: "inbox:queue", ID: c.id}, State: c.state, Kind: kind.Imported, Note: note.Imported(c.status), Attempt: 1,
 			CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(time.Hour), ValueOmitted: 1,
 		}
 		if c.state == idem.Failed {

@@ -9,13 +9,13 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/position"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 // markedFormerly reports whether ad5e184 has marked a broker message under its position. It returns inbox.ErrBusy while that mark is
 // uncommitted.
 func (in *Inbox) markedFormerly(ctx context.Context, tx pgx.Tx, messageID string) (bool, error) {
-	message, ok := position.Handling(position.With(ctx, messageID), messageID)
+	message, ok := naming.HandledMessage(naming.WithMessage(ctx, messageID), messageID)
 	if !ok {
 		return false, nil
 	}

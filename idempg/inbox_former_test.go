@@ -10,7 +10,7 @@ import (
 
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/position"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 func TestInboxFormerMarks(t *testing.T) {
@@ -18,7 +18,7 @@ func TestInboxFormerMarks(t *testing.T) {
 	require.True(t, ok)
 	in, written := newInbox(t, store, 0), time.Now()
 	handle := func(place string, written time.Time) (inbox.Outcome, error) {
-		return in.Handle(t.Context(), position.ID(place, written), func(context.Context, pgx.Tx) error { return nil })
+		return in.Handle(t.Context(), naming.MessageID(place, written), func(context.Context, pgx.Tx) error { return nil })
 	}
 	_, err := in.Handle(t.Context(), "orders/0/0", func(context.Context, pgx.Tx) error {
 		_, err := handle("orders/0/0", written)

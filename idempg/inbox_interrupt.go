@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/floor"
+	"github.com/idembolt/idem/internal/convention/expiry"
 )
 
 // interrupt leaves a message to an operator, after its handler has ended the transaction. The
@@ -15,7 +15,7 @@ func (in *Inbox) interrupt(ctx context.Context, messageID string, cause error) e
 	rec := in.markOf(messageID)
 	rec.State, rec.Value, rec.Error = idem.Interrupted, nil, errEnded.Error()
 	rec.OnInterrupted = idem.RecoveryFailClosed
-	if expiry := floor.Plain(rec.ExpiresAt); expiry.Raise(rec.UpdatedAt, in.retention) {
+	if expiry := expiry.Plain(rec.ExpiresAt); expiry.Raise(rec.UpdatedAt, in.retention) {
 		rec.ExpiresAt, rec.ErrorNames = expiry.At, expiry.Names(rec.UpdatedAt)
 	}
 	for {

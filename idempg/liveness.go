@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/idembolt/idem/internal/remote/liveness"
+	"github.com/idembolt/idem/internal/stores/remote"
 )
 
 // An owner's name begins with one of these. Only the first has a session, and a timeout at the end of its name. Releases that
@@ -44,7 +44,7 @@ func (s *Store) OwnerContext(owner string) context.Context {
 // Alive implements idem.Liveness. An owner is dead once it has closed its store, or has not confirmed its session for its
 // Config.SessionTimeout. That time starts again after a restart or a failover of the server.
 func (s *Store) Alive(owner string) bool {
-	_, timed := liveness.TimeoutOf(owner)
+	_, timed := remote.SessionTimeoutOf(owner)
 	if !timed || !strings.HasPrefix(owner, withSession) || s.config.SessionTimeout < 0 || s.OwnerContext(owner).Err() == nil {
 		return true
 	}
@@ -52,7 +52,7 @@ func (s *Store) Alive(owner string) bool {
 }
 
 func (s *Store) askAlive(owner string) (alive bool, err error) {
-	timeout, _ := liveness.TimeoutOf(owner)
+	timeout, _ := remote.SessionTimeoutOf(owner)
 	err = s.ask(context.Background(), func(ctx context.Context, conn *pgxpool.Conn) error {
 		return conn.QueryRow(ctx, s.sql.alive, owner, timeout.Seconds()).Scan(&alive)
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // beginLimit bounds the wait for a migration's connection and transaction. It exceeds defaultTimeout because Migrate has no
@@ -43,7 +43,7 @@ func inWatchedTx(ctx context.Context, server *primary, fn func(context.Context, 
 	defer watching.Wait()
 	defer cancel(nil)
 	watching.Go(func() {
-		for sleep.For(ctx, defaultTimeout) {
+		for retry.Sleep(ctx, defaultTimeout) {
 			if abandoned(ctx, config, backend) {
 				cancel(errHalfOpen)
 			}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
-	"github.com/idembolt/idem/internal/remote/liveness"
+	"github.com/idembolt/idem/internal/stores/remote"
 	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
@@ -85,7 +85,7 @@ func TestWorkSurvivesAFullPooler(t *testing.T) {
 			var executions atomic.Int64
 			work := func(ctx context.Context, tx pgx.Tx) (bool, error) {
 				executions.Add(1)
-				_, err := tx.Exec(ctx, "SELECT pg_sleep($1)", liveness.DefaultTimeout.Seconds())
+				_, err := tx.Exec(ctx, "SELECT pg_sleep($1)", remote.DefaultSessionTimeout.Seconds())
 				return true, err
 			}
 			var running sync.WaitGroup

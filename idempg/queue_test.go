@@ -19,9 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/remote/orphans"
-	"github.com/idembolt/idem/internal/remote/servertime"
-	"github.com/idembolt/idem/internal/watch"
+	"github.com/idembolt/idem/internal/core/watch"
+	"github.com/idembolt/idem/internal/stores/remote"
 )
 
 // busyPool is a store whose only connection is taken. Its server is simulated, so that it runs on the clock of synctest.
@@ -53,9 +52,9 @@ func newBusyPool(t *testing.T) *busyPool {
 	t.Cleanup(b.finish)
 
 	c := Config{Timeout: defaultTimeout}
-	b.store = &Store{primary: findPrimary(t.Context(), pool, c), config: c, clock: servertime.NewClock()}
+	b.store = &Store{primary: findPrimary(t.Context(), pool, c), config: c, clock: remote.NewClock()}
 	t.Cleanup(b.store.primary.close)
-	b.store.orphans = orphans.New(b.store.removeOrphans)
+	b.store.orphans = remote.NewOrphans(b.store.removeOrphans)
 	t.Cleanup(b.store.orphans.Close)
 	b.store.sql.create = "write $1 $2 $3 $4"
 	b.store.watch.Store(new(watch.Keys[uint64]))

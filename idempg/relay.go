@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -59,7 +59,7 @@ func (r *Relay) Run(ctx context.Context) error {
 // work publishes until ctx ends, or something is wrong that does not pass.
 func (r *relayRun) work(ctx context.Context) error {
 	for pause := time.Duration(0); ctx.Err() == nil; pause = min(2*pause+10*time.Millisecond, slowestReconnect) {
-		if !sleep.For(ctx, pause) {
+		if !retry.Sleep(ctx, pause) {
 			return nil
 		}
 		err := r.connect(ctx)

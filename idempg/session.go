@@ -15,8 +15,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/idembolt/idem/internal/platform/sleep"
-	"github.com/idembolt/idem/internal/remote/liveness"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/stores/remote"
 )
 
 const (
@@ -30,11 +30,11 @@ const (
 	goodbyeLimit = 2 * time.Second
 )
 
-// session is the one connection that a store keeps for itself. It is the liveness.Link that confirms that the process is alive, and it
+// session is the one connection that a store keeps for itself. It is the remote.SessionLink that confirms that the process is alive, and it
 // carries the signals that a key has changed.
 type session struct {
 	store   *Store
-	keeper  *liveness.Keeper
+	keeper  *remote.Keeper
 	timeout time.Duration
 	signals signals
 	log     *slog.Logger
@@ -61,10 +61,10 @@ func newSession(s *Store, requested bool) *session {
 	}
 	n := &session{store: s, log: slog.New(log), timeout: s.config.SessionTimeout, requested: requested}
 	if n.timeout < 0 { // the connection must still be known to carry signals
-		n.timeout = liveness.DefaultTimeout
+		n.timeout = remote.DefaultSessionTimeout
 	}
 	n.signals = signals{channel: fmt.Sprintf("idem_%016x", channel.Sum64()), sender: fmt.Sprintf("%016x", rand.Uint64())}
-	n.keeper = liveness.NewKeeper(liveness.Config{Link: n, Prefix: withSession, Timeout: n.timeout, CutOff: errCutOff, Ended: func(cause error) {
+	n.keeper = remote.NewKeeper(remote.KeeperConfig{Link: n, Prefix: withSession, Timeout: n.timeout, CutOff: errCutOff, Ended: func(cause error) {
 		n.log.Warn("idempg: others may consider this process dead, its running attempts are canceled", slog.Any("error", cause))
 	}})
 	return n
@@ -82,7 +82,7 @@ func (n *session) start() {
 	n.done.Go(func() { n.keeper.Run(keeping) })
 	n.done.Go(func() { n.signalThroughPool(ctx) })
 	n.done.Go(func() {
-		for sleep.For(ctx, pollEvery) {
+		for retry.Sleep(ctx, pollEvery) {
 			n.store.wakeAll()
 		}
 	})
@@ -110,7 +110,7 @@ func (n *session) close() {
 
 // signalThroughPool sends the signals of a process behind a pooler. It also notices that the pooler has moved to another server.
 func (n *session) signalThroughPool(ctx context.Context) {
-	for sleep.For(ctx, time.Second) {
+	for retry.Sleep(ctx, time.Second) {
 		if !n.pooled.Load() {
 			continue
 		}
@@ -123,7 +123,7 @@ func (n *session) signalThroughPool(ctx context.Context) {
 	}
 }
 
-// Begin implements liveness.Link.
+// Begin implements remote.SessionLink.
 func (n *session) Begin(ctx context.Context, owner string) (time.Time, error) {
 	if !n.forgone() {
 		if err := n.connect(ctx); err != nil {
@@ -138,7 +138,7 @@ func (n *session) Begin(ctx context.Context, owner string) (time.Time, error) {
 	return n.beat(ctx, n.store.sql.beginSession, owner, n.store.config.Timeout)
 }
 
-// Confirm implements liveness.Link.
+// Confirm implements remote.SessionLink.
 func (n *session) Confirm(ctx context.Context, owner string) (time.Time, error) {
 	return n.beat(ctx, n.store.sql.confirmSession, owner, n.timeout)
 }
@@ -162,7 +162,7 @@ func (n *session) beat(ctx context.Context, sql, owner string, limit time.Durati
 		}
 	}
 	if written.RowsAffected() == 0 {
-		return sent, liveness.ErrExpired
+		return sent, remote.ErrSessionExpired
 	}
 	return sent, nil
 }
@@ -233,7 +233,7 @@ func settleDown(ctx context.Context, conn *pgx.Conn, further ...string) error {
 	return err
 }
 
-// Idle implements liveness.Link. It exchanges signals at least once, however slow the link.
+// Idle implements remote.SessionLink. It exchanges signals at least once, however slow the link.
 func (n *session) Idle(ctx context.Context, until time.Time) {
 	if n.pooled.Load() {
 		<-ctx.Done()

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/watch"
+	"github.com/idembolt/idem/internal/core/watch"
 )
 
 // signals are the changes that other processes are still to be told of. They are sent after the change is

@@ -8,8 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/idembolt/idem/internal/remote/liveness"
-	"github.com/idembolt/idem/internal/remote/resultcache"
+	"github.com/idembolt/idem/internal/stores/remote"
 )
 
 // Config configures a Store. The zero value is ready for use.
@@ -64,12 +63,12 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Timeout == 0 {
 		c.Timeout = 5 * time.Second
 	}
-	c.SessionTimeout = cmp.Or(c.SessionTimeout, liveness.DefaultTimeout)
+	c.SessionTimeout = cmp.Or(c.SessionTimeout, remote.DefaultSessionTimeout)
 	if c.CacheBytes == 0 {
-		c.CacheBytes = resultcache.DefaultBytes
+		c.CacheBytes = remote.DefaultCacheBytes
 	}
 	if c.MaxAge == 0 {
-		c.MaxAge = resultcache.DefaultMaxAge
+		c.MaxAge = remote.DefaultCacheAge
 	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
@@ -83,9 +82,9 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Timeout < 0 || c.Replicas < 0 || c.MaxAge < 0 {
 		return c, errors.New("open redis store: Timeout, Replicas and MaxAge must not be negative")
 	}
-	if c.SessionTimeout > 0 && c.SessionTimeout < liveness.MinTimeout {
+	if c.SessionTimeout > 0 && c.SessionTimeout < remote.MinSessionTimeout {
 		return c, fmt.Errorf("open redis store: SessionTimeout must be at least %s, it is %s: an ordinary pause would look like death",
-			liveness.MinTimeout, c.SessionTimeout)
+			remote.MinSessionTimeout, c.SessionTimeout)
 	}
 	return c, nil
 }

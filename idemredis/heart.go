@@ -10,7 +10,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/remote/liveness"
+	"github.com/idembolt/idem/internal/stores/remote"
 )
 
 const (
@@ -76,8 +76,8 @@ func (s *Store) startSession(ctx context.Context, readOnly bool) error {
 	if s.config.SessionTimeout < 0 {
 		return nil
 	}
-	s.others = liveness.NewJudge(s.askAlive)
-	s.keeper = liveness.NewKeeper(liveness.Config{
+	s.others = remote.NewJudge(s.askAlive)
+	s.keeper = remote.NewKeeper(remote.KeeperConfig{
 		Link: &heart{store: s}, Prefix: ownerPrefix, Timeout: s.config.SessionTimeout, CutOff: errCutOff,
 		Ended: func(cause error) {
 			s.config.Logger.Warn("idemredis: others may consider this process dead, its running attempts are canceled", "error", cause)
@@ -96,7 +96,7 @@ func (s *Store) startSession(ctx context.Context, readOnly bool) error {
 	return nil
 }
 
-// heart is the liveness.Link of a store. A session is a key that expires. Its writes wait for Config.Replicas, since a promoted replica
+// heart is the remote.SessionLink of a store. A session is a key that expires. Its writes wait for Config.Replicas, since a promoted replica
 // goes by the last one that it has.
 type heart struct {
 	store  *Store
@@ -108,7 +108,7 @@ const beginSessionScript = `#!lua flags=allow-oom
 return redis.call('SET', KEYS[1], '1', 'PX', ARGV[1])
 `
 
-// Begin implements liveness.Link.
+// Begin implements remote.SessionLink.
 func (h *heart) Begin(ctx context.Context, owner string) (sent time.Time, err error) {
 	s, key := h.store, h.store.aliveKey(owner)
 	_, err = s.ask(ctx, key, func() rueidis.Completed {
@@ -118,7 +118,7 @@ func (h *heart) Begin(ctx context.Context, owner string) (sent time.Time, err er
 	return sent, err
 }
 
-// Confirm implements liveness.Link.
+// Confirm implements remote.SessionLink.
 func (h *heart) Confirm(ctx context.Context, owner string) (sent time.Time, err error) {
 	s, key := h.store, h.store.aliveKey(owner)
 	renew := func() rueidis.Completed {
@@ -141,12 +141,12 @@ func (h *heart) Confirm(ctx context.Context, owner string) (sent time.Time, err 
 		return sent, err
 	}
 	if found, err := renewed.AsInt64(); err != nil || found == 0 {
-		return sent, liveness.ErrExpired
+		return sent, remote.ErrSessionExpired
 	}
 	return sent, nil
 }
 
-// Idle implements liveness.Link.
+// Idle implements remote.SessionLink.
 func (h *heart) Idle(ctx context.Context, until time.Time) {
 	h.store.demoted.Store(false)
 	for i := range h.store.parts {
@@ -186,7 +186,7 @@ func (s *Store) Alive(owner string) bool {
 }
 
 func (s *Store) askAlive(owner string) (bool, error) {
-	timeout, ok := liveness.TimeoutOf(owner)
+	timeout, ok := remote.SessionTimeoutOf(owner)
 	if !ok {
 		timeout = s.config.SessionTimeout
 	}

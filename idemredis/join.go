@@ -11,7 +11,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // membership is what a process knows of the store that it works on. Both are made when a store begins. Every

@@ -10,9 +10,8 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/remote/orphans"
-	"github.com/idembolt/idem/internal/remote/servertime"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/stores/remote"
 )
 
 // Open returns the store that the client's Redis keeps under Config.Prefix, and begins it if there is none. The client
@@ -32,9 +31,9 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{client: client, config: c, clock: servertime.NewClock(), publish: "PUBLISH", connecting: make(chan struct{}, connectingAtOnce)}
+	s := &Store{client: client, config: c, clock: remote.NewClock(), publish: "PUBLISH", connecting: make(chan struct{}, connectingAtOnce)}
 	s.replicas, s.stepping = c.Replicas, make(chan struct{}, steppingAtOnce)
-	s.orphans = orphans.New(s.removeOrphans)
+	s.orphans = remote.NewOrphans(s.removeOrphans)
 	if client.Mode() == rueidis.ClientModeCluster {
 		s.publish = "SPUBLISH" // the other one tells every node
 	}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/idembolt/idem/internal/remote/resultcache"
-	"github.com/idembolt/idem/internal/watch"
+	"github.com/idembolt/idem/internal/core/watch"
+	"github.com/idembolt/idem/internal/stores/remote"
 )
 
 // clusterPartitions is how many parts a store begins with on a Cluster, so that its nodes share the work. Everything of one
@@ -50,7 +50,7 @@ func (s *Store) newPartitions(count int) []partition {
 		p.records, p.names, p.state, p.changes = tag+"r:", tag+"names:", tag+"state", tag+"changes"
 		p.learnLists("")
 		p.listener.watchers.Store(new(watch.Keys[string]))
-		p.listener.results = resultcache.New[string](s.config.CacheBytes/int64(count), s.config.MaxAge, s.Now)
+		p.listener.results = remote.NewCache[string](s.config.CacheBytes/int64(count), s.config.MaxAge, s.Now)
 	}
 	return parts
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 const (
@@ -78,7 +78,7 @@ func (f *follower) connectSentinel(address string) rueidis.Client {
 			return f.dial(ctx, f.life, address, dialer, config)
 		},
 	}
-	for more := true; more; more = sleep.For(f.life, watchSentinelEvery) {
+	for more := true; more; more = retry.Sleep(f.life, watchSentinelEvery) {
 		if sentinel, err := rueidis.NewClient(options); err == nil {
 			return sentinel
 		}
@@ -93,7 +93,7 @@ func (f *follower) watch(address string) {
 		return
 	}
 	defer sentinel.Close()
-	for last, more := "", true; more; more = sleep.For(f.life, watchSentinelEvery) {
+	for last, more := "", true; more; more = retry.Sleep(f.life, watchSentinelEvery) {
 		answer, err := sentinel.Do(f.life, sentinel.B().SentinelGetMasterAddrByName().Master(f.options.Sentinel.MasterSet).Build()).AsStrSlice()
 		if err != nil || len(answer) != 2 {
 			continue

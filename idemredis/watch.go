@@ -10,9 +10,9 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/sleep"
-	"github.com/idembolt/idem/internal/remote/resultcache"
-	"github.com/idembolt/idem/internal/watch"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/core/watch"
+	"github.com/idembolt/idem/internal/stores/remote"
 )
 
 // resubscribePause is how long a listener waits before it tries again. Meanwhile a guard looks at the key once a second.
@@ -22,7 +22,7 @@ const resubscribePause = time.Second
 type listener struct {
 	begin    sync.Once
 	watchers atomic.Pointer[watch.Keys[string]]
-	results  *resultcache.Cache[string]
+	results  *remote.Cache[string]
 }
 
 // wakeAll wakes everybody who waits for a change in the partition: some may have been missed.
@@ -46,7 +46,7 @@ func (s *Store) listenFor(text string) {
 }
 
 // resultsOf returns the cache that has the result of the key, if any has. It is empty while nobody listens.
-func (s *Store) resultsOf(text string) *resultcache.Cache[string] {
+func (s *Store) resultsOf(text string) *remote.Cache[string] {
 	return s.partition(text).listener.results
 }
 
@@ -73,7 +73,7 @@ func (s *Store) listen(ctx context.Context, l *listener, channel string) {
 		if err != nil && ctx.Err() == nil {
 			s.config.Logger.Debug("idemredis: polling without notifications until the server is available", "error", err)
 		}
-		if !sleep.For(ctx, resubscribePause) {
+		if !retry.Sleep(ctx, resubscribePause) {
 			return
 		}
 	}

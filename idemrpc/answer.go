@@ -6,7 +6,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // answered reports what became of the key and returns the metadata that says so. There may be no record.
@@ -19,14 +19,14 @@ func (s *Server) answered(ctx context.Context, call *Call, status idemhttp.Statu
 		about = append(about, idemhttp.HeaderReplayed, "true")
 	}
 	if rec != nil && (rec.State == idem.Completed || rec.State == idem.Failed) {
-		about = append(about, idemhttp.HeaderExpires, refusal.Expires(s.guard.Store(), rec).Format(http.TimeFormat))
+		about = append(about, idemhttp.HeaderExpires, protocol.Expires(s.guard.Store(), rec).Format(http.TimeFormat))
 	}
 	return about
 }
 
 // executed is the answer of a handler that ran, also where that could not be recorded: the work was done.
 func (s *Server) executed(ctx context.Context, call *Call, rec *idem.Record, err error) Answer {
-	status, stored := refusal.AfterRun(rec, err)
+	status, stored := protocol.AfterRun(rec, err)
 	if !stored {
 		rec = nil
 	}
@@ -44,23 +44,23 @@ func (s *Server) unprotected(ctx context.Context, call *Call, handler func(conte
 // replay answers from a finished record.
 func (s *Server) replay(ctx context.Context, call *Call, rec *idem.Record) Answer {
 	a := Answer{Reply: new(Reply), Final: true, About: s.answered(ctx, call, idemhttp.StatusReplayed, rec)}
-	instead := func(why refusal.Refusal) Answer {
+	instead := func(why protocol.Refusal) Answer {
 		a.Reply, a.Messages = &Reply{Status: statusOf(why)}, nil
 		return a
 	}
 	switch {
 	case rec.State == idem.Failed && (len(rec.Value) == 0 || rec.Imported() && a.Reply.UnmarshalBinary(rec.Value) != nil):
-		return instead(refusal.OfFailed())
+		return instead(protocol.RefuseFailed())
 	case len(rec.Value) == 0: // settled by hand
-		return instead(refusal.OfNotKept())
+		return instead(protocol.RefuseNotKept())
 	case a.Reply.UnmarshalBinary(rec.Value) != nil:
-		return instead(refusal.OfUnreadable())
+		return instead(protocol.RefuseUnreadable())
 	case a.Reply.Omitted > 0:
-		return instead(refusal.OfNotKept())
+		return instead(protocol.RefuseNotKept())
 	}
 	var err error
 	if a.Messages, err = a.Reply.Decode(); err != nil || !a.Reply.fits(call) {
-		return instead(refusal.OfUnreadable())
+		return instead(protocol.RefuseUnreadable())
 	}
 	return a
 }
@@ -74,7 +74,7 @@ func (r *Reply) fits(call *Call) bool {
 	return (call.Stream || len(r.Messages) == 1) && (desc == nil || desc.Output().FullName() == r.Type)
 }
 
-func (s *Server) refuse(ctx context.Context, call *Call, why refusal.Refusal) Answer {
+func (s *Server) refuse(ctx context.Context, call *Call, why protocol.Refusal) Answer {
 	status := idemhttp.Status(why.Code.KeyStatus())
 	return Answer{Reply: &Reply{Status: statusOf(why)}, Final: !why.Retryable, About: s.answered(ctx, call, status, nil)}
 }

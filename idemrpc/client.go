@@ -11,7 +11,7 @@ import (
 	statuspb "google.golang.org/genproto/googleapis/rpc/status"
 
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // ClientConfig says which calls get a key and how they are tried again. Use it only with servers that heed keys: to send a
@@ -47,7 +47,7 @@ func NewClient(c ClientConfig, statusOf func(error) *statuspb.Status) *Client {
 
 // WithKey returns a context whose guarded calls are sent under this key, 1 to 255 printable ASCII characters. A key stands
 // for one call: its retries share the context or one derived from it, another call needs another key.
-func WithKey(ctx context.Context, key string) context.Context { return reqheader.WithKey(ctx, key) }
+func WithKey(ctx context.Context, key string) context.Context { return protocol.WithKey(ctx, key) }
 
 // Header returns the metadata to add to a call: none if it has a key already, and nil if it is to have none, so that Try is
 // not for it. The key is that of the context (see WithKey, and idemhttp.WithIntent), else a random one; a stream gets only
@@ -61,18 +61,18 @@ func (c *Client) Header(ctx context.Context, call *Call) (http.Header, error) {
 	if len(call.Header[idemhttp.HeaderKey]) > 0 {
 		return http.Header{}, nil
 	}
-	key, given := reqheader.KeyOf(ctx)
+	key, given := protocol.KeyOf(ctx)
 	switch {
 	case given:
-		if err := reqheader.ValidateKey(key); err != nil {
+		if err := protocol.ValidateKey(key); err != nil {
 			return nil, err
 		}
 	case call.Stream:
 		return nil, nil
 	default:
-		key = reqheader.RandomKey()
+		key = protocol.RandomKey()
 	}
-	h := http.Header{idemhttp.HeaderKey: {reqheader.Quote(key)}}
+	h := http.Header{idemhttp.HeaderKey: {protocol.QuoteKey(key)}}
 	if seconds := int(c.config.Wait / time.Second); seconds > 0 && len(call.Header["Prefer"]) == 0 {
 		h["Prefer"] = []string{"wait=" + strconv.Itoa(seconds)}
 	}

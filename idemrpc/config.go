@@ -12,7 +12,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // Mode says how the calls of a method are guarded.
@@ -117,7 +117,7 @@ func (c Config) complete() (Config, error) {
 		return c, errNoCaller
 	}
 	var err error
-	if c.Credentials, err = reqheader.CredentialNames(c.Credentials); err != nil {
+	if c.Credentials, err = protocol.CredentialNames(c.Credentials); err != nil {
 		return c, fmt.Errorf("Credentials: %w", err)
 	}
 	c.StoreHeaders = slices.Clone(c.StoreHeaders)

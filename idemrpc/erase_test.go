@@ -11,7 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemrpc"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 )
 
 // The root module erases replies without linking protobuf, so its bytes must match this codec.

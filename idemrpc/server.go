@@ -13,9 +13,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/broken"
-	"github.com/idembolt/idem/internal/protocol/refusal"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // kind is that of the records. It is one for all protocols: a call may be repeated over another one.
@@ -27,7 +26,7 @@ type Server struct {
 	guard    *idem.Guard
 	statusOf func(error) *statuspb.Status
 	call     []idem.CallOption
-	pace     *refusal.Pace
+	pace     *protocol.Pace
 	// failsClosed: an internal error of a handler is stored like any other reply.
 	failsClosed bool
 }
@@ -46,7 +45,7 @@ func NewServer(g *idem.Guard, c Config, statusOf func(error) *statuspb.Status) (
 	if c.Policy != nil {
 		policy = *c.Policy
 	}
-	s := &Server{config: c, guard: g, statusOf: statusOf, pace: refusal.NewPace(), failsClosed: policy.OnInterrupted.FailsClosed()}
+	s := &Server{config: c, guard: g, statusOf: statusOf, pace: protocol.NewPace(), failsClosed: policy.OnInterrupted.FailsClosed()}
 	s.call = []idem.CallOption{idem.WithKind(kind), idem.WithPolicy(policy), idem.WithClassifier(s.classify)}
 	return s, nil
 }
@@ -92,9 +91,9 @@ func (s *Server) Unary(ctx context.Context, call *Call, request any, handler fun
 func (s *Server) serve(ctx context.Context, call *Call, request func() (proto.Message, error), handler func(context.Context) (*Reply, error)) Answer {
 	mode := modeOf(s.config.Methods, call)
 	if mode == Default {
-		return s.refuse(ctx, call, refusal.OfStream())
+		return s.refuse(ctx, call, protocol.RefuseStream())
 	}
-	id, err := reqheader.Key(call.Header, idemhttp.HeaderKey, s.config.RequireUUID)
+	id, err := protocol.ReadKey(call.Header, idemhttp.HeaderKey, s.config.RequireUUID)
 	if err != nil {
 		bad := new(idem.KeyError)
 		errors.As(err, &bad)
@@ -102,17 +101,17 @@ func (s *Server) serve(ctx context.Context, call *Call, request func() (proto.Me
 			return s.unprotected(ctx, call, handler, err)
 		}
 		s.guard.Reject(kind, bad)
-		return s.refuse(ctx, call, refusal.OfKey("idempotency-key", bad))
+		return s.refuse(ctx, call, protocol.RefuseKey("idempotency-key", bad))
 	}
 	key := idem.Key{ID: id}
 	if key.Scope, err = s.scope(ctx, call); err != nil {
 		s.guard.Reject(kind, &idem.KeyError{Reason: idem.RejectNoScope, Detail: err.Error()})
-		return s.refuse(ctx, call, refusal.OfScope())
+		return s.refuse(ctx, call, protocol.RefuseScope())
 	}
 	message, err := request()
 	switch {
 	case errors.Is(err, errSetup):
-		return s.refuse(ctx, call, refusal.OfSetup())
+		return s.refuse(ctx, call, protocol.RefuseSetup())
 	case err != nil:
 		return Answer{Reply: &Reply{Status: s.statusOf(err)}}
 	}
@@ -130,7 +129,7 @@ func (s *Server) scope(ctx context.Context, call *Call) (string, error) {
 func (s *Server) parts(call *Call, message proto.Message) idem.Parts {
 	parts := append(Parts(message), idem.Part{Name: "method", Data: []byte(call.Method)})
 	if len(s.config.Credentials) > 0 {
-		parts = append(parts, idem.Part{Name: refusal.Credentials, Data: reqheader.Credentials(call.Header, s.config.Credentials)})
+		parts = append(parts, idem.Part{Name: protocol.CredentialsPart, Data: protocol.Credentials(call.Header, s.config.Credentials)})
 	}
 	return parts
 }
@@ -151,7 +150,7 @@ func (s *Server) protect(parent context.Context, call *Call, key idem.Key, parts
 	if wait := s.waitOf(parent, call); wait > 0 {
 		opts = append(opts, idem.WithWait(wait))
 	}
-	if id := reqheader.TraceID(call.Header); id != "" {
+	if id := protocol.TraceID(call.Header); id != "" {
 		opts = append(opts, idem.WithTraceID(id))
 	}
 	res, err := idem.Do(ctx, s.guard, key, parts, x.run, opts...)
@@ -167,8 +166,8 @@ func (x *exchange) answer(ctx context.Context, rec *idem.Record, err error) Answ
 	case err == nil, errors.Is(err, idem.ErrFailed), errors.Is(err, idem.ErrValueNotKept):
 		return s.replay(ctx, call, rec)
 	}
-	why := refusal.Of(err, s.pace, call.Method, s.failsClosed)
-	if why.Code == refusal.Unavailable && s.config.FailOpen && ctx.Err() == nil && refusal.MayFailOpen(err) {
+	why := protocol.Refuse(err, s.pace, call.Method, s.failsClosed)
+	if why.Code == protocol.CodeUnavailable && s.config.FailOpen && ctx.Err() == nil && protocol.MayFailOpen(err) {
 		return s.unprotected(ctx, call, x.handler, err)
 	}
 	return s.refuse(ctx, call, why)
@@ -177,7 +176,7 @@ func (x *exchange) answer(ctx context.Context, rec *idem.Record, err error) Answ
 // waitOf is how long the call may wait for an earlier one. It leaves a tenth of the time until the client's deadline: an
 // answer that says when to come back is worth nothing to a client that has gone.
 func (s *Server) waitOf(ctx context.Context, call *Call) time.Duration {
-	wait := reqheader.Wait(call.Header, max(0, s.config.MaxWait))
+	wait := protocol.PreferredWait(call.Header, max(0, s.config.MaxWait))
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)*9/10)
 	}
@@ -255,7 +254,7 @@ func (s *Server) classify(err error) idem.Outcome {
 	}
 	// A broken exchange does not override the handler's code: INVALID_ARGUMENT may wrap the
 	// io.ErrUnexpectedEOF of a truncated document in the request.
-	if outcome := idem.Classify(broken.Disregard(err)); outcome != idem.OutcomeNothing {
+	if outcome := idem.Classify(retry.DisregardBroken(err)); outcome != idem.OutcomeNothing {
 		return outcome
 	}
 	st := s.statusOf(err)

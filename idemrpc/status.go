@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // Domain is that of the google.rpc.ErrorInfo in every answer that is not the handler's.
@@ -34,31 +34,31 @@ const (
 	ReasonInternal    = "INTERNAL"          // INTERNAL: the service is set up wrongly
 )
 
-func codeOf(why refusal.Refusal) code.Code {
+func codeOf(why protocol.Refusal) code.Code {
 	switch why.Code {
-	case refusal.KeyMissing, refusal.KeyInvalid, refusal.Scope, refusal.Mismatch:
+	case protocol.CodeKeyMissing, protocol.CodeKeyInvalid, protocol.CodeScope, protocol.CodeMismatch:
 		return code.Code_INVALID_ARGUMENT
-	case refusal.InProgress:
+	case protocol.CodeInProgress:
 		return code.Code_ABORTED
-	case refusal.Interrupted:
+	case protocol.CodeInterrupted:
 		if why.Retryable {
 			return code.Code_ABORTED
 		}
 		return code.Code_FAILED_PRECONDITION
-	case refusal.Failed:
+	case protocol.CodeFailed:
 		return code.Code_FAILED_PRECONDITION
-	case refusal.NotKept:
+	case protocol.CodeNotKept:
 		return code.Code_ALREADY_EXISTS
-	case refusal.Unavailable:
+	case protocol.CodeUnavailable:
 		return code.Code_UNAVAILABLE
-	case refusal.Stream:
+	case protocol.CodeStream:
 		return code.Code_UNIMPLEMENTED
 	}
 	return code.Code_INTERNAL
 }
 
 // statusOf is the status for a reason that other protocols know, too.
-func statusOf(why refusal.Refusal) *statuspb.Status {
+func statusOf(why protocol.Refusal) *statuspb.Status {
 	info := &errdetails.ErrorInfo{
 		Reason: strings.ToUpper(strings.ReplaceAll(string(why.Code), "-", "_")), Domain: Domain,
 		Metadata: map[string]string{"retryable": fmt.Sprint(why.Retryable)},

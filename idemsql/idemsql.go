@@ -23,8 +23,8 @@ import (
 	"fmt"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/broken"
-	"github.com/idembolt/idem/internal/opentx"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -75,13 +75,13 @@ func DoTx[T any](ctx context.Context, g *idem.Guard, db *sql.DB, key idem.Key, i
 	}
 	g.Sweep(t.name, t.sweeper(g.Store()))
 	return idem.Do(ctx, g, key, input, func(ctx context.Context, _ *idem.Attempt) (T, error) {
-		var mark opentx.Mark
+		var mark rules.OpenTx
 		defer mark.Leave()
 		value, err := fn(mark.Enter(ctx), t.tx.Tx)
 		switch { // these must not reach the caller's classifier, which may take every error for permanent or unknown
 		case transient(err):
 			err = idem.Retryable(fmt.Errorf("the function of %q %s: %w", key.String(), contention(err), err))
-		case err != nil && ctx.Err() != nil && idem.Classify(broken.Disregard(err)) == idem.OutcomeNothing:
+		case err != nil && ctx.Err() != nil && idem.Classify(retry.DisregardBroken(err)) == idem.OutcomeNothing:
 			err = idem.Retryable(fmt.Errorf("%w: %w", ctx.Err(), err))
 		}
 		return value, err
@@ -110,7 +110,7 @@ func Forget(ctx context.Context, g *idem.Guard, db *sql.DB, key idem.Key) error 
 	}
 	t := &transaction{table: tableOf(db), key: key}
 	again := func(err error) bool { return transient(err) || errors.Is(err, idem.ErrInProgress) }
-	if err := retry(ctx, again, func() error { return t.forget(ctx, g) }); err != nil {
+	if err := withRetries(ctx, again, func() error { return t.forget(ctx, g) }); err != nil {
 		return fmt.Errorf("remove the marker of %q: %w", key.String(), withContextError(ctx, err))
 	}
 	return nil

@@ -9,14 +9,13 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/broken"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 const maxTries = 10
 
-// retry calls try until again rejects its error. The pauses add up to between 1.3 and 2.6 seconds.
-func retry(ctx context.Context, again func(error) bool, try func() error) error {
+// withRetries calls try until again rejects its error. The pauses add up to between 1.3 and 2.6 seconds.
+func withRetries(ctx context.Context, again func(error) bool, try func() error) error {
 	for n, pause := 1, 5*time.Millisecond; ; n, pause = n+1, 2*pause {
 		err := try()
 		switch {
@@ -24,7 +23,7 @@ func retry(ctx context.Context, again func(error) bool, try func() error) error 
 			return err
 		case n == maxTries:
 			return fmt.Errorf("gave up after %d tries: %w", n, err)
-		case !sleep.For(ctx, pause/2+rand.N(pause/2)):
+		case !retry.Sleep(ctx, pause/2+rand.N(pause/2)):
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}
@@ -50,7 +49,7 @@ var transientTexts = []struct{ text, meaning string }{
 
 // transient reports whether err is caused by another transaction, and is not marked as permanent or unknown.
 func transient(err error) bool {
-	return err != nil && idem.Classify(broken.Disregard(err)) == idem.OutcomeNothing && contention(err) != ""
+	return err != nil && idem.Classify(retry.DisregardBroken(err)) == idem.OutcomeNothing && contention(err) != ""
 }
 
 // contention returns conflicted or blocked if err reports that, and otherwise "".

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 const (
@@ -30,7 +30,7 @@ func (t table) sweeper(store idem.Store) func(context.Context) error {
 		for after := (position{key: []byte{0}}); ; {
 			began := time.Now()
 			var batch []position
-			err := retry(ctx, transient, func() (err error) {
+			err := withRetries(ctx, transient, func() (err error) {
 				batch, err = t.sweep(ctx, store, after)
 				return err
 			})
@@ -39,7 +39,7 @@ func (t table) sweeper(store idem.Store) func(context.Context) error {
 				return nil
 			case err != nil:
 				return fmt.Errorf("remove expired markers: %w", err)
-			case len(batch) < sweepBatch || !sleep.For(ctx, time.Since(began)):
+			case len(batch) < sweepBatch || !retry.Sleep(ctx, time.Since(began)):
 				return nil
 			}
 			after = batch[len(batch)-1]

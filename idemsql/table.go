@@ -72,7 +72,7 @@ func (t table) open(ctx context.Context) (*dialect, error) {
 func CreateTable(ctx context.Context, db *sql.DB) error {
 	t := tableOf(db)
 	t.checked.Store(nil)
-	err := retry(ctx, transient, func() error {
+	err := withRetries(ctx, transient, func() error {
 		_, checkErr := t.open(ctx)
 		if checkErr == nil { // DDL needs privileges and locks even if it changes nothing
 			return nil

@@ -7,7 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/fsm"
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/table"
 )
 
@@ -59,12 +59,12 @@ func dataStays(t *testing.T, s *subject) {
 	kept := 0
 	for rec, err := range s.Scan(t.Context(), idem.Query{}) {
 		wantError(t, "Scan", err, nil)
-		if rec.ExpiresAt.Equal(forever.Time) {
+		if rec.ExpiresAt.Equal(expiry.Forever) {
 			kept++
 		}
 	}
 	if kept != 2 {
-		t.Errorf("Scan = %d records that expire at %s, want the row and the state", kept, forever.Time)
+		t.Errorf("Scan = %d records that expire at %s, want the row and the state", kept, expiry.Forever)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // guardChecks see the store from above: what a guard makes of it.
@@ -73,7 +73,7 @@ func wantDo(t *testing.T, g *idem.Guard, fn func(context.Context, *idem.Attempt)
 func guardImported(t *testing.T, s *subject) {
 	now := idem.StoreNow(s.Store)
 	_, err := s.Store.Create(t.Context(), idem.Record{
-		Key: key("a"), State: idem.Completed, Kind: imported.Kind, Attempt: 1, Value: []byte(`"old"`),
+		Key: key("a"), State: idem.Completed, Kind: kind.Imported, Attempt: 1, Value: []byte(`"old"`),
 		CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(time.Hour),
 	})
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/floor"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
 )
 
@@ -54,7 +54,7 @@ func unresolvedEnds(c caller) {
 	} {
 		for _, extended := range []bool{false, true} {
 			c.runs("a", "", idem.Unknown(errRefused), retention)
-			c.remains(floor.Lifetime)
+			c.remains(expiry.FloorLifetime)
 			want := 3 * day
 			if extended {
 				want = 200 * day
@@ -82,9 +82,9 @@ func unresolvedRenews(c caller) {
 			c.runs("a", "", idem.Unknown(errRefused), retention)
 			c.rewrite(age)
 			blocked()
-			renewed := c.remains(floor.Lifetime)
+			renewed := c.remains(expiry.FloorLifetime)
 			blocked()
-			if c.remains(floor.Lifetime).Version != renewed.Version {
+			if c.remains(expiry.FloorLifetime).Version != renewed.Version {
 				c.t.Errorf("a blocked call of %q wrote its record, although no renewal was due", c.key)
 			}
 			c.settles()
@@ -99,7 +99,7 @@ func unresolvedReruns(c caller) {
 	c.answers("b", "", idem.ErrMismatch)
 	c.remains(day)
 	c.answers("a", "", idem.ErrInterrupted)
-	c.remains(floor.Lifetime)
+	c.remains(expiry.FloorLifetime)
 }
 
 func dataMismatches(c caller) {

@@ -9,7 +9,7 @@ import (
 	"github.com/ThreeDotsLabs/watermill/message"
 
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/deadletter"
+	"github.com/idembolt/idem/internal/protocol/deadletter"
 )
 
 // DeadLetter keeps a message that cannot be handled, for a person. The message is acknowledged when the error is nil. See DeadLetters.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/deadletter"
+	"github.com/idembolt/idem/internal/protocol/deadletter"
 	"github.com/idembolt/idem/outbox"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ThreeDotsLabs/watermill/message"
 
-	"github.com/idembolt/idem/internal/rejection"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -26,6 +26,6 @@ func Publisher(publisher message.Publisher, topic func(outbox.Event) string, ref
 		if err != nil && (refused == nil || !refused(err)) {
 			return outbox.Unavailable(err)
 		}
-		return rejection.Mark(err)
+		return rules.BlameEvent(err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/position"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 const (
@@ -135,7 +135,7 @@ func (in *Inbox) Handle(ctx context.Context, messageID string,
 		o(&d)
 	}
 	key := idem.Key{Scope: in.scope, ID: messageID}
-	res, err := idem.DoTx(position.With(ctx, messageID), in.guard, key, d.content, func(ctx context.Context, tx *idem.Tx) (struct{}, error) {
+	res, err := idem.DoTx(naming.WithMessage(ctx, messageID), in.guard, key, d.content, func(ctx context.Context, tx *idem.Tx) (struct{}, error) {
 		return struct{}{}, fn(ctx, tx)
 	}, idem.WithKind(kind), idem.WithRetention(in.retention))
 	switch {

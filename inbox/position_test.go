@@ -10,14 +10,14 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/position"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 func TestPositionFormat(t *testing.T) {
 	written := time.UnixMilli(1_700_000_000_123)
-	require.Equal(t, "orders/0/7@idem.1700000000123.66a226fb", position.ID("orders/0/7", written, []byte("k"), []byte("v")))
+	require.Equal(t, "orders/0/7@idem.1700000000123.66a226fb", naming.MessageID("orders/0/7", written, []byte("k"), []byte("v")))
 	long := strings.Repeat("t", 250)
-	require.Equal(t, long, position.ID(long, written))
+	require.Equal(t, long, naming.MessageID(long, written))
 }
 
 // TestFormerKeys: records that a handler stored under a bare position apply to their own message only.
@@ -40,11 +40,11 @@ func TestFormerKeys(t *testing.T) {
 	for place, failure := range map[string]error{"orders/0/0": nil, "orders/0/1": idem.Unknown(context.Canceled)} {
 		written := time.Now()
 		require.True(t, charge(t.Context(), place, failure))
-		require.False(t, deliver(position.ID(place, written)))
-		require.False(t, deliver(position.ID(place, written.Add(30*time.Second))), "the producer's clock is ahead")
-		recreated := position.ID(place, written.Add(time.Hour))
+		require.False(t, deliver(naming.MessageID(place, written)))
+		require.False(t, deliver(naming.MessageID(place, written.Add(30*time.Second))), "the producer's clock is ahead")
+		recreated := naming.MessageID(place, written.Add(time.Hour))
 		require.True(t, deliver(recreated))
 		require.False(t, deliver(recreated))
-		require.True(t, charge(t.Context(), position.ID(place, written), nil), "keys are opaque outside a handler")
+		require.True(t, charge(t.Context(), naming.MessageID(place, written), nil), "keys are opaque outside a handler")
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 var (

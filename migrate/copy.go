@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // ErrStray is returned by Copy when records keep appearing in the old store: some process works on it without a Store of this
@@ -45,7 +45,7 @@ func (s *Store) Copy(ctx context.Context, progress func(done, all int64)) error 
 		if err := s.bringAll(ctx, idem.Query{}, moved); err != nil {
 			return fmt.Errorf("copy to the new store: %w", err)
 		}
-		if !sleep.For(ctx, placeLife) { // now no place is left
+		if !retry.Sleep(ctx, placeLife) { // now no place is left
 			return ctx.Err()
 		}
 		if err := s.outlast(ctx); err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/passthrough"
+	"github.com/idembolt/idem/internal/stores/capability"
 	"github.com/idembolt/idem/internal/testkit/interleave"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
@@ -65,7 +65,7 @@ type scenario struct {
 func newWorld(t *testing.T, broken rule, c scenario) world {
 	m := &model{kinds: c.kinds, keys: c.keys, broken: broken}
 	from, to := small{m, false}, small{m, true}
-	m.store = &Store{from: &side{from, passthrough.To(from)}, to: &side{to, passthrough.To(to)}}
+	m.store = &Store{from: &side{from, capability.OptionalOf(from)}, to: &side{to, capability.OptionalOf(to)}}
 	w := world{m: m, left: c.left}
 	for i, n := range c.operations {
 		w.procs[i] = process{left: n, known: int32(Before)}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/moving"
-	"github.com/idembolt/idem/internal/passthrough"
+	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // Move returns a Store for two that stay the caller's, who closes them after it was used. It goes on where other processes are: the old store
@@ -28,7 +28,7 @@ func Move(ctx context.Context, from, to idem.Store) (*Store, error) {
 }
 
 func newStore(ctx context.Context, from, to idem.Store, offline bool) (*Store, error) {
-	s := &Store{from: &side{from, passthrough.To(from)}, to: &side{to, passthrough.To(to)}, offline: offline}
+	s := &Store{from: &side{from, capability.OptionalOf(from)}, to: &side{to, capability.OptionalOf(to)}, offline: offline}
 	s.known.Store(int32(Before))
 	if _, ok := to.(idem.VersionSkipper); !ok {
 		return nil, fmt.Errorf("move records: the new store, a %T, does not implement idem.VersionSkipper: fencing tokens would decrease", to)
@@ -146,7 +146,7 @@ func (s *Store) takeOver(ctx context.Context) error {
 			return err
 		}
 	}
-	if time.Since(noticed) > moving.NoticeEnds/2 {
+	if time.Since(noticed) > naming.MigrationNoticeEnds/2 {
 		return idem.ErrConflict // this process stood still: guards that have stopped may go on soon
 	}
 	now.phase, now.closed, now.target = Moving, false, s.target
@@ -165,7 +165,7 @@ func (s *Store) giveNotice(ctx context.Context, now note) (note, error) {
 		return now, err
 	}
 	select {
-	case <-time.After(moving.Notice + time.Second):
+	case <-time.After(naming.MigrationNotice + time.Second):
 		return noted(ctx, s.from, leaving) // two processes may do this at the same time
 	case <-ctx.Done():
 		return now, ctx.Err()

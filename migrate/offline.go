@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // Offline moves all records while the service is stopped, as Move, Switch and Copy do. Unlike Move it accepts a store that an inbox

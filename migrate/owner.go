@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // Owner returns the identity under which this process claims keys, in the store that decides. See idem.Liveness.
@@ -50,7 +50,7 @@ func (s *Store) outlast(ctx context.Context) error {
 		if !running {
 			return nil
 		}
-		if !sleep.For(ctx, time.Second) {
+		if !retry.Sleep(ctx, time.Second) {
 			return ctx.Err()
 		}
 	}

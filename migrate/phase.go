@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/moving"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 // Phase is how far a move is. It never goes back.
@@ -29,15 +29,15 @@ func (p Phase) String() string {
 	if p < Before || p > Moved {
 		return fmt.Sprintf("Phase(%d)", int32(p))
 	}
-	return [...]string{moving.Before, moving.Moving, moving.Moved}[p-Before]
+	return [...]string{naming.PhaseBefore, naming.PhaseMoving, naming.PhaseMoved}[p-Before]
 }
 
 // scope is that of the records that say how far a move is. The value of each is a Phase in a word.
-const scope = moving.Scope
+const scope = naming.MigrationScope
 
 var (
-	leaving  = idem.Key{Scope: scope, ID: moving.Leaving}
-	arriving = idem.Key{Scope: scope, ID: moving.Arriving}
+	leaving  = idem.Key{Scope: scope, ID: naming.LeavingID}
+	arriving = idem.Key{Scope: scope, ID: naming.ArrivingID}
 )
 
 // Phase returns how far the move is, as this process knows it. While it is Before every call finds out whether it still is.
@@ -79,7 +79,7 @@ type note struct {
 func (n note) value() []byte {
 	phase := n.phase.String()
 	if n.closed {
-		phase = moving.Switching
+		phase = naming.PhaseSwitching
 	}
 	return []byte(phase + " " + n.target)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/housekeeping"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // shortError is how many characters of a publisher's error are stored on a full disk.
@@ -16,7 +16,7 @@ const shortError = 60
 // maintain runs a transaction that may use the file's reserve. Without that, a backlog that has
 // filled the disk could never be removed.
 func (o *Outbox) maintain(ctx context.Context, fn func(*idem.Tx) error) error {
-	return o.store.Update(housekeeping.Mark(ctx), fn)
+	return o.store.Update(rules.Housekeeping(ctx), fn)
 }
 
 // patiently writes again while the disk is full, until stop is closed. It then tries once more,

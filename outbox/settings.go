@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/mask"
-	"github.com/idembolt/idem/internal/rejection"
+	"github.com/idembolt/idem/internal/core/rules"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // Settings are what RelayOptions say. They and Attempt are for relays of outboxes that are kept elsewhere, such as that of
@@ -115,7 +115,7 @@ func (s Settings) failureOf(err error) *Failure {
 	switch {
 	case errors.As(err, new(*unavailableError)):
 		f.Unavailable = true
-	case rejection.Is(err):
+	case rules.BlamesEvent(err):
 		f.Counted = true
 	case idem.Classify(err) == idem.OutcomePermanent:
 		f.Counted, f.permanent = true, true
@@ -131,7 +131,7 @@ const maxErrorBytes = 4 << 10
 // cutText keeps only the scheme and host of each URL in an error's text. It then keeps the text to
 // its limit, at a rune boundary, and makes it UTF-8, as JSON would. It is never empty.
 func cutText(text string) string {
-	text = mask.URLs(text)
+	text = human.MaskURLs(text)
 	if len(text) > maxErrorBytes {
 		text = text[:maxErrorBytes]
 	}

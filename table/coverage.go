@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // coverage knows whether the unique column covers the rows that were written without it.
@@ -144,7 +144,7 @@ func (t *Table[T]) runIndexing(ctx context.Context, run *indexing, old idem.Reco
 func (t *Table[T]) writeMarker(ctx context.Context, old idem.Record) {
 	marker := idem.Record{
 		Key: t.markerKey(), State: idem.Completed, Kind: kind.TableIndexed,
-		Value: []byte(t.markerValue()), ExpiresAt: forever.Time,
+		Value: []byte(t.markerValue()), ExpiresAt: expiry.Forever,
 	}
 	if old.Version == 0 {
 		_, _ = t.coverage.store.Create(ctx, marker)

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/canonjson"
+	"github.com/idembolt/idem/internal/input/canonjson"
 	"github.com/idembolt/idem/internal/private"
 )
 

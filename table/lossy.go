@@ -5,8 +5,8 @@ import (
 	"reflect"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/jsontype"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
+	"github.com/idembolt/idem/internal/input/jsontype"
 )
 
 // WithLossyJSON accepts a type of which encoding/json leaves something out, such as an unexported

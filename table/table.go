@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 )
 
 // MaxValueBytes bounds the JSON of a value.
@@ -137,7 +137,7 @@ func (s *settings[T]) key(id string) idem.Key { return idem.Key{Scope: s.scope, 
 // expiry returns when a row that is written at the given time expires.
 func (s *settings[T]) expiry(written time.Time) time.Time {
 	if s.retention == nil {
-		return forever.Time
+		return expiry.Forever
 	}
 	return written.Add(*s.retention)
 }

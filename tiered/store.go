@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/passthrough"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 var (
@@ -39,7 +39,7 @@ type Config struct {
 // Store answers from a front store where it can, and from the back store otherwise. What it promises is said in the
 // package documentation. It has the optional interfaces of package idem, as the back store does them. It is safe for concurrent use.
 type Store struct {
-	passthrough.Optional
+	capability.Optional
 	back   idem.Store
 	front  *front
 	claims claims
@@ -56,7 +56,7 @@ func New(frontStore, back idem.Store, c Config) (*Store, error) {
 	if c.Timeout == 0 {
 		c.Timeout = defaultTimeout
 	}
-	s := &Store{Optional: passthrough.To(back), back: back}
+	s := &Store{Optional: capability.OptionalOf(back), back: back}
 	if c.Secret == nil {
 		c.Secret = s.Secret()
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemtest"
-	"github.com/idembolt/idem/internal/convention/moving"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/tiered"
 )
 
@@ -80,7 +80,7 @@ type counted struct {
 }
 
 func (s *counted) Get(ctx context.Context, key idem.Key) (idem.Record, error) {
-	if key.Scope != moving.Scope || s.hangs.Load() {
+	if key.Scope != naming.MigrationScope || s.hangs.Load() {
 		s.gets.Add(1)
 	}
 	if s.hangs.Load() {

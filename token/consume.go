@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/retry"
 )
 
 // Consume uses the token up. Of all calls for one token exactly one gets nil; for

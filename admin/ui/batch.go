@@ -11,7 +11,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // batch is the page of one scope.
@@ -50,8 +50,8 @@ func hasCaller(list *summary.StoredList) bool {
 	if list == nil {
 		return false
 	}
-	id, err := procid.Parse(list.Process)
-	return err == nil && id.Liveness() != procid.Dead
+	id, err := proc.ParseID(list.Process)
+	return err == nil && id.Liveness() != proc.Dead
 }
 
 // batchLink is the address of a scope's page.

@@ -14,13 +14,12 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin/ui"
-	"github.com/idembolt/idem/internal/convention/chunks"
-	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // item stores a command's record as idemctl each would. The state "retryable" is a failure that the next call retries.
-func (s *site) item(t *testing.T, id, state, failure string, result *runvalue.Result) {
+func (s *site) item(t *testing.T, id, state, failure string, result *result.Command) {
 	t.Helper()
 	argv, err := idem.NewFingerprint(make([]byte, 32), idem.Parts{{Name: "argv", Data: []byte(id)}})
 	require.NoError(t, err)
@@ -44,13 +43,13 @@ func (s *site) item(t *testing.T, id, state, failure string, result *runvalue.Re
 }
 
 // largeOutput stores standard output in separate records.
-func (s *site) largeOutput(t *testing.T, id, text string) *runvalue.Result {
+func (s *site) largeOutput(t *testing.T, id, text string) *result.Command {
 	t.Helper()
-	w := chunks.NewWriter(s.guard.Store(), chunks.Value{Kind: "run.chunk", Key: key(id), Version: 1}, 1<<30, time.Hour)
+	w := result.NewChunkWriter(s.guard.Store(), result.Chunks{Kind: "run.chunk", Key: key(id), Version: 1}, 1<<30, time.Hour)
 	w.Add(append(binary.AppendUvarint(nil, uint64(len(text))<<1), text...))
 	n, ok := w.Finish()
 	require.True(t, ok)
-	return &runvalue.Result{Stored: &runvalue.Stored{Version: 1, Records: n, Bytes: int64(len(text))}}
+	return &result.Command{Stored: &result.StoredOutput{Version: 1, Records: n, Bytes: int64(len(text))}}
 }
 
 func (s *site) page(t *testing.T, path string) string {
@@ -109,10 +108,10 @@ func TestOutputIsText(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, ui.Config{})
 	for _, state := range []string{"completed", "failed", "retryable", "interrupted"} {
-		s.item(t, state, state, "", &runvalue.Result{NotKept: 5, Chunks: []runvalue.Chunk{
-			{Stream: runvalue.Stdout, Data: []byte("\x1b[1;31m<b>\x1b[0m\x1b]0;title\a caf\xc3")},
-			{Stream: runvalue.Stdout, Data: []byte("\xa9\r\n1%\r2%")},
-			{Stream: runvalue.Stderr, Data: []byte("\xff\x00\b\u202e\x1b")},
+		s.item(t, state, state, "", &result.Command{NotKept: 5, Chunks: []result.Piece{
+			{Stream: result.Stdout, Data: []byte("\x1b[1;31m<b>\x1b[0m\x1b]0;title\a caf\xc3")},
+			{Stream: result.Stdout, Data: []byte("\xa9\r\n1%\r2%")},
+			{Stream: result.Stderr, Data: []byte("\xff\x00\b\u202e\x1b")},
 		}})
 		page, passages := s.output(t, state)
 		require.Equal(t, []string{"<b> café\n1%\n2%", `\xff\x00\b\u202e\x1b`}, passages, state)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 )
 
 // bulk is a request to resolve or remove several records: those picked from a list, or else all that match its filter.

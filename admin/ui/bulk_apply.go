@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/admin/ui"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -24,11 +24,11 @@ func TestSurvivorKeepsItsKey(t *testing.T) {
 			s, id := newSite(t, ui.Config{AllowWrites: true}), t.TempDir() // unique on the machine
 			s.item(t, id, "interrupted", "killed", nil)
 			s.item(t, "dead", "interrupted", "killed", nil)
-			worker, mark := exec.CommandContext(t.Context(), "sleep", "600"), procid.Mark("", key(id).String())
+			worker, mark := exec.CommandContext(t.Context(), "sleep", "600"), proc.Mark("", key(id).String())
 			worker.Env = []string{mark}
 			require.NoError(t, worker.Start())
 			t.Cleanup(func() { _ = worker.Wait() })
-			require.Eventually(t, func() bool { return procid.Marked(mark) != nil }, time.Minute, time.Millisecond)
+			require.Eventually(t, func() bool { return proc.Marked(mark) != nil }, time.Minute, time.Millisecond)
 
 			var page string
 			switch way {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin/ui"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -209,7 +209,7 @@ func TestBulkUsesResults(t *testing.T) {
 	require.Equal(t, "encoded", res.Value)
 	rec, err := s.guard.Store().Get(t.Context(), key("command"))
 	require.NoError(t, err)
-	_, replays := runvalue.Of(&rec)
+	_, replays := result.OfCommand(&rec)
 	require.True(t, replays)
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/cmdline"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // invoker is the store of idemctl ui.
@@ -22,7 +22,7 @@ func invocationOf(info *idem.BoltInfo) string {
 	if info.ID == "" || err != nil {
 		return ""
 	}
-	return "idemctl " + cmdline.Flag("--db", path)
+	return "idemctl " + human.ShellFlag("--db", path)
 }
 
 // Command returns a whole call of idemctl, or "" if no call is known to reach the store.
@@ -35,7 +35,7 @@ func (f frame) Command(args string) string {
 
 // Message makes the commands that a message of the library suggests go to the store.
 func (f frame) Message(text string) string {
-	return visible(cmdline.Complete(text, func(command string) string {
+	return visible(human.CompleteCommands(text, func(command string) string {
 		return cmp.Or(f.Command(command), "idemctl "+command)
 	}))
 }
@@ -47,7 +47,7 @@ type offer struct{ Says, Args string }
 func (d detail) offers() (all []offer) {
 	key := d.Key.String()
 	if d.Damage != nil {
-		return []offer{{"To remove the record, so that its work can run again:", cmdline.Args("purge", key, "--damaged")}}
+		return []offer{{"To remove the record, so that its work can run again:", human.ShellArgs("purge", key, "--damaged")}}
 	}
 	if d.CanSettle {
 		ended, resumed := "", "The next call "+nextCall(d.Found, "does the work")+"."
@@ -57,7 +57,7 @@ func (d detail) offers() (all []offer) {
 			ended = "This stores no result."
 		}
 		resolve := func(outcome, reason string) string {
-			return cmdline.Args("resolve", key, outcome+" "+cmdline.Flag("--reason", reason))
+			return human.ShellArgs("resolve", key, outcome+" "+human.ShellFlag("--reason", reason))
 		}
 		all = []offer{
 			{
@@ -66,27 +66,27 @@ func (d detail) offers() (all []offer) {
 			},
 			{
 				"If it failed permanently, use this one. " + ended,
-				resolve(cmdline.Flag("--failed", "it failed permanently"), "checked: the work failed"),
+				resolve(human.ShellFlag("--failed", "it failed permanently"), "checked: the work failed"),
 			},
 			{"If nothing happened, use this one. " + resumed, resolve("--retry", "checked: nothing happened")},
 		}
 	}
 	if d.State != idem.Processing.String() {
-		all = append(all, offer{"To remove the record, after a prompt that states the consequences:", cmdline.Args("purge", key, "")})
+		all = append(all, offer{"To remove the record, after a prompt that states the consequences:", human.ShellArgs("purge", key, "")})
 	}
 	return all
 }
 
 // Get returns the arguments that show the record with the given flags.
-func (d detail) Get(flags string) string { return cmdline.Args("get", d.Key.String(), flags) }
+func (d detail) Get(flags string) string { return human.ShellArgs("get", d.Key.String(), flags) }
 
 // Stats returns the arguments that count the scope.
-func (b batch) Stats() string { return "stats " + cmdline.Flag("--scope", b.Scope) }
+func (b batch) Stats() string { return "stats " + human.ShellFlag("--scope", b.Scope) }
 
 // flags adds the flag that selects the outbox to others.
 func (l eventLink) flags(others ...string) string {
 	if l.Bucket != "" {
-		others = append(others, cmdline.Flag("--bucket", l.Bucket))
+		others = append(others, human.ShellFlag("--bucket", l.Bucket))
 	}
 	return strings.Join(others, " ")
 }
@@ -105,11 +105,11 @@ func (e *outboxEvent) offers() []offer {
 	case e.ID == nil:
 		return nil
 	case !e.Parked:
-		return []offer{{"To drop the oldest waiting event with this id:", cmdline.Args("outbox drop", *e.ID, e.flags("--waiting"))}}
+		return []offer{{"To drop the oldest waiting event with this id:", human.ShellArgs("outbox drop", *e.ID, e.flags("--waiting"))}}
 	}
 	return []offer{
-		{"To retry the event:", cmdline.Args("outbox retry", *e.ID, e.flags())},
-		{"To drop it:", cmdline.Args("outbox drop", *e.ID, e.flags())},
+		{"To retry the event:", human.ShellArgs("outbox retry", *e.ID, e.flags())},
+		{"To drop it:", human.ShellArgs("outbox drop", *e.ID, e.flags())},
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
@@ -26,12 +26,12 @@ func (f frame) History(now time.Time, found *shown.Found) string {
 	if h == nil {
 		return ""
 	}
-	failures := quantity.Plural(h.Count, "failure")
+	failures := human.Plural(h.Count, "failure")
 	if found.Record.State == idem.Completed {
 		return failures + " before it completed"
 	}
 	first := f.When(now, h.Since)
-	return failures + ", first " + quantity.RelativeInWords(first.At, first.Now)
+	return failures + ", first " + human.RelativeInWords(first.At, first.Now)
 }
 
 // RetryAt is the end of the key's back-off, or zero if it is due.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin/ui"
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 )
 
 func TestDataWithoutRetentionNeverExpires(t *testing.T) {
@@ -16,11 +16,11 @@ func TestDataWithoutRetentionNeverExpires(t *testing.T) {
 	s := newSite(t, ui.Config{})
 	for _, kind := range []string{"table", "table.unique", "fsm"} {
 		_, err := s.guard.Store().Create(t.Context(), idem.Record{
-			Key: key(kind), State: idem.Completed, Kind: kind, CreatedAt: time.Now(), ExpiresAt: forever.Time,
+			Key: key(kind), State: idem.Completed, Kind: kind, CreatedAt: time.Now(), ExpiresAt: expiry.Forever,
 		})
 		require.NoError(t, err)
 		page := s.page(t, "record?key=order%2F"+kind)
 		require.Regexp(t, "(?s)It never expires.*Record never expires", page)
-		require.NotContains(t, page, forever.Time.Format(time.DateOnly))
+		require.NotContains(t, page, expiry.Forever.Format(time.DateOnly))
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/keyid"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
@@ -25,7 +25,7 @@ func newKeySearch(text string) keySearch {
 // pattern returns a glob with which the store can do the search. It is "" if there is no search,
 // and if the text can select a key that lacks it: as an id_hash, or as the source of a hashed id.
 func (k keySearch) pattern() string {
-	mayBeHash := len(strings.TrimPrefix(k.text, "id_hash=")) == len(keyid.Hash(""))
+	mayBeHash := len(strings.TrimPrefix(k.text, "id_hash=")) == len(naming.HashID(""))
 	if mayBeHash || (idem.Key{Scope: "scope", ID: k.text}).Validate() != nil {
 		return ""
 	}

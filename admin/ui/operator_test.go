@@ -15,9 +15,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin/ui"
-	"github.com/idembolt/idem/internal/cmdline"
-	"github.com/idembolt/idem/internal/convention/keyid"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/result"
 )
 
 func TestEventsHideStandardError(t *testing.T) {
@@ -54,7 +54,7 @@ func TestSearchFindsAPartOfAKey(t *testing.T) {
 		{url.Values{"search": {`[x]*?\`}}, []string{`order/[x]*?\`}},
 		{url.Values{"search": {"a*jpg"}}, nil},
 		{url.Values{"search": {"2f6a1c0e4b11"}}, []string{"order/uuid-2f6a1c0e4b11"}},
-		{url.Values{"search": {keyid.Hash("7")}}, []string{"order/7"}},
+		{url.Values{"search": {naming.HashID("7")}}, []string{"order/7"}},
 		{url.Values{"search": {long}}, []string{"order/" + idem.IDFor(long)}},
 		{url.Values{"search": {"r/"}, "match": {"*.jpg"}}, []string{"order/a/77.jpg"}},
 		{url.Values{"search": {"uuid"}, "match": {"*.jpg"}}, nil},
@@ -70,9 +70,9 @@ func TestOutputThatWasNotRecorded(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, ui.Config{})
 	s.item(t, "killed", "interrupted", "", nil)
-	s.item(t, "resolved", "completed", "", &runvalue.Result{})
+	s.item(t, "resolved", "completed", "", &result.Command{})
 	s.item(t, "running", "processing", "", nil)
-	s.item(t, "silent", "completed", "", &runvalue.Result{Duration: time.Second})
+	s.item(t, "silent", "completed", "", &result.Command{Duration: time.Second})
 	for id, want := range map[string]string{
 		"killed": "It was not recorded.", "resolved": "It was not recorded.", "running": "when the command ends", "silent": "None.",
 	} {
@@ -132,7 +132,7 @@ func TestMountedPagePrintsOnlyWholeCommands(t *testing.T) {
 	file.interrupt(t, "it's", "no answer")
 	memory.interrupt(t, "it's", "no answer")
 	page := html.UnescapeString(file.page(t, "record?key=order/it's"))
-	require.Contains(t, page, "idemctl --db "+cmdline.Quote(info.Path)+` resolve 'order/it'\''s' --retry --reason `)
+	require.Contains(t, page, "idemctl --db "+human.ShellQuote(info.Path)+` resolve 'order/it'\''s' --retry --reason `)
 	for _, path := range []string{"record?key=order/it's", "events"} {
 		require.Contains(t, memory.page(t, path), "AllowWrites")
 		require.NotContains(t, memory.page(t, path), "idemctl")

@@ -10,8 +10,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/requeue"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -57,7 +57,7 @@ func (h *Handler) confirmEvent(r *http.Request, c confirmation) (answer, error) 
 		}
 	}
 	if e.Same > 1 {
-		c.Says = append(c.Says, quantity.Count(e.Same)+" events have this id. This applies to all of them.")
+		c.Says = append(c.Says, human.Count(e.Same)+" events have this id. This applies to all of them.")
 	}
 	return answer{page: "confirm", title: c.Button + "? " + visible(c.About), body: c}, nil
 }
@@ -152,7 +152,7 @@ func (h *Handler) retryAll(r *http.Request) (answer, error) {
 
 // parkedIDs returns the ids of the events that are parked now, in commit order.
 func (h *Handler) parkedIDs(ctx context.Context, o admin.Outboxes, bucket string) ([]string, error) {
-	var plan requeue.Plan
+	var plan kinds.RequeuePlan
 	began := idem.StoreNow(h.guard.Store())
 	q := admin.OutboxQuery{Bucket: bucket, Parked: true}
 	for more := true; more; more = q.After != "" {

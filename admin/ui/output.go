@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // outputTime is how long a page reads a large output to reach its end.
@@ -35,14 +35,14 @@ func (o *output) HasStderr() bool {
 	return slices.ContainsFunc(slices.Concat(o.Head, o.Tail), func(p passage) bool { return p.Stderr })
 }
 
-func (h *Handler) readOutput(ctx context.Context, key idem.Key, res *runvalue.Result) (*output, error) {
+func (h *Handler) readOutput(ctx context.Context, key idem.Key, res *result.Command) (*output, error) {
 	reading, cancel := context.WithTimeout(ctx, outputTime)
 	defer cancel()
 	var e excerpt
 	err := res.ReadOutput(reading, h.guard.Store(), key, e.add)
 	o := e.output()
 	switch {
-	case errors.Is(err, runvalue.ErrIncomplete):
+	case errors.Is(err, result.ErrOutputIncomplete):
 		o.Problem = "The rest of the output is missing from the store."
 	case err != nil && reading.Err() != nil:
 		o.Problem = "The rest of the output took too long to read."
@@ -59,10 +59,10 @@ type excerpt struct {
 	omitted int64  // after the first half
 }
 
-func (e *excerpt) add(c runvalue.Chunk) {
+func (e *excerpt) add(c result.Piece) {
 	e.data = append(e.data, c.Data...)
 	for range c.Data {
-		e.stderr = append(e.stderr, c.Stream == runvalue.Stderr)
+		e.stderr = append(e.stderr, c.Stream == result.Stderr)
 	}
 	if len(e.data) > 4*shownBytes {
 		e.trim()

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/inspect/chart"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // answer is what a page has to show, or where to go on.
@@ -39,7 +39,7 @@ type frame struct {
 	Idemctl  bool     // idemctl ui serves the page
 	Revisit  string   // see revisit
 
-	offset     walltime.Offset
+	offset     shown.ClockOffset
 	invocation string // see invoker; "" if none is known
 }
 
@@ -126,12 +126,12 @@ func (h *Handler) info(ctx context.Context) (idem.BoltInfo, error) {
 }
 
 // offset converts between the store's time and the dates on a page.
-func (h *Handler) offset(ctx context.Context) walltime.Offset {
+func (h *Handler) offset(ctx context.Context) shown.ClockOffset {
 	info, err := h.info(ctx)
 	if errors.Is(err, errNoFile) {
-		return walltime.OfStore(ctx, h.guard.Store())
+		return shown.OffsetOfStore(ctx, h.guard.Store())
 	}
-	return walltime.Of(&info)
+	return shown.OffsetOf(&info)
 }
 
 // problem is an error that a person is told about.

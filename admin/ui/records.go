@@ -9,9 +9,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/spelling"
 )
 
 // pageRecords is how many records one page lists.
@@ -41,7 +41,7 @@ func (l list) MissingKinds() []string {
 	if len(l.Kinds) == 0 || l.Kinds[l.Filter.Get("kind")] > 0 {
 		return nil
 	}
-	return slices.DeleteFunc(spelling.List(l.Filter.Get("kind")), func(kind string) bool { return kind == "" || l.Kinds[kind] > 0 })
+	return slices.DeleteFunc(human.SplitList(l.Filter.Get("kind")), func(kind string) bool { return kind == "" || l.Kinds[kind] > 0 })
 }
 
 // HasErrors reports whether a listed record has an error, or had one before.

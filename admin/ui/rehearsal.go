@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 )
 
 // rehearse returns the error with which a resolution would be rejected, and changes nothing.

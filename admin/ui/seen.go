@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/resolve"
 )
 
 // unchanged returns an error if the record is not the one that the person has looked at.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/resolve"
 )
 
 var errTargets = &problem{status: http.StatusBadRequest, title: "Invalid request", text: "The list of records is not readable. Select them again."}

@@ -9,8 +9,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/kinds"
-	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
@@ -18,9 +18,9 @@ import (
 // functions are what templates can call beside those of package template.
 func functions() template.FuncMap {
 	return template.FuncMap{
-		"visible": visible, "count": quantity.Count[int], "total": quantity.Count[uint64], "size": quantity.Bytes[int], "bytes": quantity.Bytes[int64], "ago": quantity.RelativeInWords, "exact": exact, "machine": machine,
+		"visible": visible, "count": human.Count[int], "total": human.Count[uint64], "size": human.Bytes[int], "bytes": human.Bytes[int64], "ago": human.RelativeInWords, "exact": exact, "machine": machine,
 		"recordLink": recordLink, "known": summary.Why, "batchLink": batchLink, "itemsLink": itemsLink, "shownState": shownState, "cause": causeAndLine, "pick": pick,
-		"progress": progress, "briefly": briefly, "nextCall": nextCall, "number": quantity.Count[int64], "plural": quantity.Plural[int64], "int64": func(n int) int64 { return int64(n) },
+		"progress": progress, "briefly": briefly, "nextCall": nextCall, "number": human.Count[int64], "plural": human.Plural[int64], "int64": func(n int) int64 { return int64(n) },
 		"failure": failure, "ifNotKept": ifNotKept, "withoutResult": func() string { return shown.WithoutResult },
 		"outboxLink": func(bucket string, parked bool) string { return eventLink{Bucket: bucket}.List(parked) },
 	}
@@ -39,7 +39,7 @@ func (f frame) WhenDate(now, date time.Time) instant { return instant{f.offset.W
 func (f frame) Date(t time.Time) string { return exact(f.offset.Wall(t)) }
 
 // Line returns the text of a record's detail.
-func (f frame) Line(l kinds.Line) string { return l.Write(f.Date, quantity.Bytes[int64]) }
+func (f frame) Line(l kinds.Line) string { return l.Write(f.Date, human.Bytes[int64]) }
 
 // visible shows text from outside as it is, but for what would print as nothing or change the order of its neighbours:
 // two keys that differ look different. Line breaks and tabs stay.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/inspect/chart"
-	"github.com/idembolt/idem/internal/inspect/traffic"
+	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // calls are what became of calls in the last 24 hours, or with ?days=14 in as many days.
@@ -35,16 +35,16 @@ func (h *Handler) calls(r *http.Request, now time.Time) (*calls, error) {
 	}
 	offset := h.offset(r.Context())
 	history, now = offset.History(history), offset.Hours().Wall(now)
-	c, span := &calls{Days: r.URL.Query().Get("days") == "14"}, traffic.Day(now)
+	c, span := &calls{Days: r.URL.Query().Get("days") == "14"}, summary.LastDay(now)
 	if c.Days {
-		span = traffic.Fortnight(now)
+		span = summary.LastFortnight(now)
 	}
-	all := traffic.All(history, span)
+	all := summary.AllCalls(history, span)
 	if all.Sum.Calls() == 0 {
 		return c, nil
 	}
-	scopes := traffic.ByScope(history, span, scopesShown)
-	c.Charts, c.Scopes = all.Charts(), traffic.Ranking(scopes)
+	scopes := summary.CallsByScope(history, span, scopesShown)
+	c.Charts, c.Scopes = all.Charts(), summary.ScopeRanking(scopes)
 	for i := range c.Scopes.Rows {
 		if scope := scopes[i].Name; scope != idem.OtherScopes {
 			c.Scopes.Rows[i].Link = filter{}.With("prefix", scope+"/")

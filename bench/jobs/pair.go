@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	"github.com/idembolt/idem/bench/internal/aged"
-	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // pair has the paths of a file store and of a SQLite database with the same records.
@@ -32,7 +32,7 @@ func sqliteCommand(path string, statements ...string) []string {
 func (b *bench) pairs(ctx context.Context, records int) (results, outputs pair, err error) {
 	small := aged.New(scope, records)
 	small.ID = item
-	small.Template.Kind = imported.Kind // matches every command of each
+	small.Template.Kind = kind.Imported // matches every command of each
 	large := aged.New(scope, (records+99)/100)
 	large.ID = func(n int) string { return "k" + strconv.Itoa(n) }
 	large.OutputEvery = 1

@@ -14,7 +14,7 @@ import (
 	"github.com/idembolt/idem/debounce"
 	"github.com/idembolt/idem/fsm"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/printed"
 	"github.com/idembolt/idem/table"

@@ -19,7 +19,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/admin/ui"
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
@@ -73,7 +73,7 @@ func requireDates(t *testing.T, what, text string) {
 	for _, date := range dates {
 		at, err := time.Parse(time.DateOnly, date[:len(time.DateOnly)])
 		require.NoError(t, err)
-		if time.Since(at).Abs() > farOff/2 && !forever.Is(at) {
+		if time.Since(at).Abs() > farOff/2 && !expiry.IsForever(at) {
 			t.Errorf("%s shows %s: %s", what, date, text)
 			return
 		}

@@ -10,15 +10,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 )
 
 func TestCommandsShowAndKeepDataThatNeverExpires(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	dataExpiringIn(1, 24*time.Hour)(s)
-	s.rewrite(func(rec *idem.Record) { rec.ExpiresAt = forever.Time })
-	date := forever.Time.Format(time.RFC3339)
+	s.rewrite(func(rec *idem.Record) { rec.ExpiresAt = expiry.Forever })
+	date := expiry.Forever.Format(time.RFC3339)
 	show := func() {
 		for command, want := range map[string]string{
 			"ls --time relative":           `users/1\t.*\tnever`,
@@ -50,6 +50,6 @@ func TestCommandsShowAndKeepDataThatNeverExpires(t *testing.T) {
 	after := s.recordsByKey()
 	require.Len(t, after, len(before))
 	for key, rec := range after {
-		require.Equal(t, forever.Time, rec.ExpiresAt, key)
+		require.Equal(t, expiry.Forever, rec.ExpiresAt, key)
 	}
 }

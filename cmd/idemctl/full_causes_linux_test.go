@@ -14,7 +14,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/platform/diskspace"
+	"github.com/idembolt/idem/internal/platform/disk"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/volume"
 )
@@ -30,11 +30,11 @@ func TestFullVolumeWithoutInodesIsNoCorruption(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, g.Close())
 		require.NoError(t, unix.Mount("", v.Dir, "", unix.MS_REMOUNT, "nr_inodes=4"))
-		require.False(t, diskspace.StateOf(v.Dir).Full)
+		require.False(t, disk.SpaceOf(v.Dir).Full)
 		for i := 0; err == nil; i++ {
 			err = os.Mkdir(filepath.Join(v.Dir, strconv.Itoa(i)), 0o700)
 		}
-		require.True(t, diskspace.StateOf(v.Dir).Full)
+		require.True(t, disk.SpaceOf(v.Dir).Full)
 
 		g, err = idem.Open(path, admin.Socket(admin.Config{}))
 		require.NoError(t, err)

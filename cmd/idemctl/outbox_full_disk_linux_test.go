@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/housekeeping"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/volume"
 	"github.com/idembolt/idem/outbox"
@@ -296,7 +296,7 @@ func TestFullVolumeKeepsRoomAfterHousekeeping(t *testing.T) {
 					n := 0
 					untilFull(t, func() error {
 						n += 4
-						return p.store.Update(housekeeping.Mark(t.Context()), func(tx *idem.Tx) (err error) {
+						return p.store.Update(rules.Housekeeping(t.Context()), func(tx *idem.Tx) (err error) {
 							if moves {
 								err = tx.Bucket("from").Delete(key(n))
 							}
@@ -360,7 +360,7 @@ func TestFullOutboxParkingLeavesRoomForOutcomes(t *testing.T) {
 
 		// Events that could not be parked are published when the receiver recovers, and a corrupt one
 		// never is.
-		require.NoError(t, p.store.Update(housekeeping.Mark(t.Context()), func(tx *idem.Tx) error {
+		require.NoError(t, p.store.Update(rules.Housekeeping(t.Context()), func(tx *idem.Tx) error {
 			for pair, err := range tx.Bucket("outbox").Range(nil, nil) {
 				p.sold = slices.DeleteFunc(p.sold, func(id string) bool { return bytes.Contains(pair.Value, []byte(`"id":"`+id)) })
 				return errors.Join(err, tx.Bucket("outbox").Put(pair.Key, make([]byte, len(pair.Value))))

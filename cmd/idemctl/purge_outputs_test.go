@@ -15,16 +15,15 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // storeChunked creates the records KIND/0, KIND/1 and so on, each with one chunk. The kind is run or http.
 func (s *shop) storeChunked(name string, count int) {
 	const size, writers = 70_000, 50
-	value, err := json.Marshal(runvalue.Result{Stored: &runvalue.Stored{Version: 1, Records: 1, Bytes: size}})
+	value, err := json.Marshal(result.Command{Stored: &result.StoredOutput{Version: 1, Records: 1, Bytes: size}})
 	if name == kind.HTTP {
 		value, err = (&idemhttp.Response{Status: 200, Omitted: idemhttp.InChunks, ChunkSet: 1, Chunks: 1, Length: size}).MarshalBinary()
 	}
@@ -37,7 +36,7 @@ func (s *shop) storeChunked(name string, count int) {
 	for i := range count {
 		all.Go(func() {
 			key, now := idem.Key{Scope: name, ID: fmt.Sprint(i)}, store.Now()
-			w := chunks.NewWriter(store, chunks.Value{Kind: chunkKind, Key: key, Version: 1}, size, time.Hour)
+			w := result.NewChunkWriter(store, result.Chunks{Kind: chunkKind, Key: key, Version: 1}, size, time.Hour)
 			w.Add(make([]byte, size))
 			w.Finish()
 			_, err := store.Create(s.t.Context(), idem.Record{

@@ -10,23 +10,23 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // resultAndChunks returns the record of s/a and those of its large output.
-func (s *shop) resultAndChunks() (result idem.Record, parts []idem.Record) {
+func (s *shop) resultAndChunks() (head idem.Record, parts []idem.Record) {
 	store, err := idem.OpenBoltStore(s.t.Context(), filepath.Join(s.dir, "idem.db"), idem.BoltConfig{ReadOnly: true})
 	require.NoError(s.t, err)
 	defer func() { require.NoError(s.t, store.Close()) }()
 	for rec, err := range store.Scan(s.t.Context(), idem.Query{OmitValues: true}) {
 		require.NoError(s.t, err)
-		if _, _, isChunk := chunks.Parse(rec.Key); isChunk {
+		if _, _, isChunk := result.ParseChunkKey(rec.Key); isChunk {
 			parts = append(parts, rec)
 		} else if rec.Key.String() == "s/a" {
-			result = rec
+			head = rec
 		}
 	}
-	return result, parts
+	return head, parts
 }
 
 func TestLongerRetentionAppliesToFinishedWork(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 

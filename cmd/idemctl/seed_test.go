@@ -13,7 +13,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // seed writes records with the library, as a service that has ended since.
@@ -165,12 +165,12 @@ func (p *seedPlan) record(s *idem.BoltStore, key idem.Key) (idem.Record, error) 
 		rec.Steps = []idem.StepResult{{Name: "seat", Value: []byte("7")}}
 	case "processing":
 		rec.State, rec.LeaseUntil = idem.Processing, s.Now().Add(10*time.Minute)
-		rec.Owner = procid.Self().String() + "#0000000000000001"
+		rec.Owner = proc.Self().String() + "#0000000000000001"
 	case "abandoned":
 		rec.State, rec.LeaseUntil = idem.Processing, s.Now().Add(10*time.Minute)
 	case "overdue":
 		rec.State, rec.LeaseUntil = idem.Processing, s.Now().Add(-4*time.Minute)
-		rec.Owner = procid.Self().String() + "#0000000000000001"
+		rec.Owner = proc.Self().String() + "#0000000000000001"
 	case "expired":
 		rec.State, rec.Value, rec.ExpiresAt = idem.Completed, []byte("old"), s.Now().Add(-time.Minute)
 	default:

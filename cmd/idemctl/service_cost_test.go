@@ -20,7 +20,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
-	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/table"
 )
 
@@ -54,9 +54,9 @@ func newMeteredService(t *testing.T) *meteredService {
 	add(3, "eu:refund", "refund", idem.Failed, 5*time.Hour)
 	add(100, "fetch", "run", idem.Failed, time.Minute) // the size of each takes a request
 	writers.Wait()
-	output := chunks.Value{Kind: "run.chunk", Key: idem.Key{Scope: "charge", ID: "7"}, Version: 1}
-	hidden := chunks.NewWriter(g.Store(), output, 1<<30, time.Hour)
-	hidden.Add(make([]byte, chunks.Size))
+	output := result.Chunks{Kind: "run.chunk", Key: idem.Key{Scope: "charge", ID: "7"}, Version: 1}
+	hidden := result.NewChunkWriter(g.Store(), output, 1<<30, time.Hour)
+	hidden.Add(make([]byte, result.ChunkSize))
 	require.NoError(t, hidden.Err())
 
 	s, api := new(meteredService), admin.New(g, admin.Config{})

@@ -19,10 +19,10 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
-	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/convention/transfer"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/internal/testkit/needs"
-	"github.com/idembolt/idem/internal/transfer"
 	"github.com/idembolt/idem/outbox"
 	"github.com/idembolt/idem/table"
 )
@@ -338,8 +338,8 @@ func TestImportUniqueEntries(t *testing.T) {
 	require.Equal(t, "1:ann 2:bob 4:dan 5:eve ", some.rows())
 }
 
-func largeValue() chunks.Value {
-	return chunks.Value{Kind: "test.chunk", Key: idem.Key{Scope: "z", ID: "large"}, Version: 1}
+func largeValue() result.Chunks {
+	return result.Chunks{Kind: "test.chunk", Key: idem.Key{Scope: "z", ID: "large"}, Version: 1}
 }
 
 func (s *site) record(key idem.Key, value string) {
@@ -356,8 +356,8 @@ func (s *site) record(key idem.Key, value string) {
 func (s *site) large(letter string, n int) {
 	s.record(largeValue().Key, letter)
 	s.use(func(_ context.Context, store *idem.BoltStore) error {
-		w := chunks.NewWriter(store, largeValue(), 1<<30, time.Hour)
-		w.Add(bytes.Repeat([]byte(letter), n*chunks.Size))
+		w := result.NewChunkWriter(store, largeValue(), 1<<30, time.Hour)
+		w.Add(bytes.Repeat([]byte(letter), n*result.ChunkSize))
 		return w.Err()
 	})
 }

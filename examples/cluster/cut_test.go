@@ -15,7 +15,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/debounce"
 	"github.com/idembolt/idem/idempg"
-	"github.com/idembolt/idem/internal/confirm"
+	"github.com/idembolt/idem/internal/stores/confirm"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/migrate"

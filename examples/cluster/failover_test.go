@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/remote/liveness"
+	"github.com/idembolt/idem/internal/stores/remote"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/promise"
 )
@@ -50,9 +50,9 @@ func TestTortureFailover(t *testing.T) {
 }
 
 func checkFailover(t *testing.T, random *rand.Rand, servers *replicated, roundTrip time.Duration, lose func(server, ...*client)) {
-	ordinary := servers.connect(t, roundTrip, liveness.DefaultTimeout) // keeps its key if the failover is quick enough
-	patient := servers.connect(t, roundTrip, 10*time.Minute)           // must keep its key
-	stranded := servers.connect(t, roundTrip, liveness.DefaultTimeout) // reaches only the old primary, and must lose its key
+	ordinary := servers.connect(t, roundTrip, remote.DefaultSessionTimeout) // keeps its key if the failover is quick enough
+	patient := servers.connect(t, roundTrip, 10*time.Minute)                // must keep its key
+	stranded := servers.connect(t, roundTrip, remote.DefaultSessionTimeout) // reaches only the old primary, and must lose its key
 	either, kept, lost := hold(t, "either", ordinary, patient), hold(t, "kept", patient, ordinary), hold(t, "lost", stranded, ordinary)
 
 	separated, rejoin := context.WithCancel(t.Context())

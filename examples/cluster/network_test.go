@@ -17,7 +17,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
-	"github.com/idembolt/idem/internal/remote/liveness"
+	"github.com/idembolt/idem/internal/stores/remote"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/promise"
@@ -30,7 +30,7 @@ var (
 )
 
 // pastTimeout is long enough for a session to expire.
-const pastTimeout = liveness.DefaultTimeout + 2*time.Second
+const pastTimeout = remote.DefaultSessionTimeout + 2*time.Second
 
 // contest is a process that holds a key from behind a forwarder, and a way to start a rival next to the server.
 type contest struct {

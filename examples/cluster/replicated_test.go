@@ -16,7 +16,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
-	"github.com/idembolt/idem/internal/remote/liveness"
+	"github.com/idembolt/idem/internal/stores/remote"
 	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/forwarder"
 	"github.com/idembolt/idem/internal/testkit/needs"
@@ -80,7 +80,7 @@ func (r *replicated) connect(t *testing.T, roundTrip, sessionTimeout time.Durati
 		c.store = redisStore(t, redis, idemredis.Config{Replicas: 1, SessionTimeout: sessionTimeout})
 	}
 	require.Eventually(t, func() bool {
-		_, hasSession := liveness.TimeoutOf(c.store.(idem.Liveness).Owner())
+		_, hasSession := remote.SessionTimeoutOf(c.store.(idem.Liveness).Owner())
 		return hasSession
 	}, time.Minute, 50*time.Millisecond)
 	var err error

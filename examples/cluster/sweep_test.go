@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
 	"github.com/idembolt/idem/idemredis"
-	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/result"
 )
 
 func TestSweepDownloadsNoValues(t *testing.T) {
@@ -29,19 +29,19 @@ func TestSweepDownloadsNoValues(t *testing.T) {
 			link, err := newWire(ctx, c.dir, pair)
 			require.NoError(t, err)
 			store := open(t, c.dir)
-			const values, size = 20, 2 * chunks.Size
-			value := func(i int) chunks.Value {
-				return chunks.Value{Kind: "http.chunk", Key: idem.Key{Scope: scope, ID: fmt.Sprint(i)}, Version: 1}
+			const values, size = 20, 2 * result.ChunkSize
+			value := func(i int) result.Chunks {
+				return result.Chunks{Kind: "http.chunk", Key: idem.Key{Scope: scope, ID: fmt.Sprint(i)}, Version: 1}
 			}
 			for i := range values {
-				chunks.NewWriter(store, value(i), size, time.Hour).Add(make([]byte, size))
+				result.NewChunkWriter(store, value(i), size, time.Hour).Add(make([]byte, size))
 				if i > 0 { // the first has no owner
 					_, err := store.Create(ctx, idem.Record{Key: value(i).Key, State: idem.Completed, ExpiresAt: time.Now().Add(time.Hour)})
 					require.NoError(t, err)
 				}
 			}
 			before := link.bytes.Load()
-			require.NoError(t, chunks.Sweep(ctx, store, "http.chunk", func(idem.Record) (uint64, bool) { return 1, true }))
+			require.NoError(t, result.SweepChunks(ctx, store, "http.chunk", func(idem.Record) (uint64, bool) { return 1, true }))
 			require.Less(t, link.bytes.Load()-before, int64(values*size/8))
 			for i := range values {
 				n, err := value(i).Count(ctx, store)

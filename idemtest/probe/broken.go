@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // hangUp sends a whole request and closes the connection while the service works.
@@ -33,7 +33,9 @@ func (p *prober) cutOff(ctx context.Context, in intent) error {
 }
 
 // linger gives the service time to finish a request whose response nobody waits for.
-func (p *prober) linger(ctx context.Context) { sleep.For(ctx, min(shortestCut+2*p.usual, longestCut)) }
+func (p *prober) linger(ctx context.Context) {
+	retry.Sleep(ctx, min(shortestCut+2*p.usual, longestCut))
+}
 
 // breakOff sends a request without its last bytes, and closes the connection after a while without having read from it. It
 // writes the request itself, since net/http does not tell when the last byte has left.
@@ -57,7 +59,7 @@ func (p *prober) breakOff(ctx context.Context, in intent, without int, after tim
 	defer stop()
 	p.requests.Add(1)
 	if _, err := conn.Write(text.Bytes()[:text.Len()-without]); err == nil { // else the service has broken off itself
-		sleep.For(ctx, after)
+		retry.Sleep(ctx, after)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // prober is one call of Run.
@@ -140,7 +140,7 @@ func (p *prober) counting(ctx context.Context, f func()) (int64, error) {
 		return 0, fmt.Errorf("count effects: %w", err)
 	}
 	f()
-	sleep.For(ctx, p.config.Settle)
+	retry.Sleep(ctx, p.config.Settle)
 	after, err := p.config.Effects(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("count effects: %w", err)

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // mostBody is the size of the largest response body that is compared.
@@ -102,7 +102,7 @@ func (p *prober) await(ctx context.Context, in intent, patience time.Duration, f
 	pause := 50 * time.Millisecond
 	for tries := 1; ; tries++ {
 		a := p.send(ctx, in)
-		if final(a) || tries == mostTries || time.Now().Add(pause).After(deadline) || !sleep.For(ctx, pause) {
+		if final(a) || tries == mostTries || time.Now().Add(pause).After(deadline) || !retry.Sleep(ctx, pause) {
 			return a
 		}
 		pause = max(pause, min(2*pause, patience/10))

@@ -8,13 +8,13 @@ import (
 	"math"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/transfer"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine/batch"
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/storage"
-	"github.com/idembolt/idem/internal/housekeeping"
-	"github.com/idembolt/idem/internal/transfer"
 )
 
 // Op is one change of one key.
@@ -144,7 +144,7 @@ func (db *DB) writeDirect(ctx context.Context, size int, plan func(*batch.Batch)
 		return err
 	}
 	defer db.w.Health.Leave()
-	return db.write(ctx, &write{size: size, direct: true, housekeeping: housekeeping.Marked(ctx), plan: plan})
+	return db.write(ctx, &write{size: size, direct: true, housekeeping: rules.IsHousekeeping(ctx), plan: plan})
 }
 
 // discard applies an Op whose condition is Damaged. It accepts the loss of its key, or all of the loss that the key names.

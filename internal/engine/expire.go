@@ -5,11 +5,11 @@ import (
 	"context"
 	"math"
 
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine/batch"
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/merge"
 	"github.com/idembolt/idem/internal/engine/storage"
-	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 // Expire removes up to limit expired items and returns how many. It writes nothing when there are none.
@@ -43,7 +43,7 @@ func (t *thisProcess) expire(ctx context.Context, limit int) (removed int, err e
 		return removed + n, err
 	}
 	err = cmp.Or(err, db.w.RepairNoticed(ctx), db.w.ExpireLost())
-	if err == nil && removed < limit && housekeeping.Marked(ctx) {
+	if err == nil && removed < limit && rules.IsHousekeeping(ctx) {
 		err = db.trimAsHousekeeping(ctx)
 	}
 	return removed, err
@@ -73,7 +73,7 @@ func (db *DB) effortFor(ctx context.Context, items int) merge.Effort {
 		return merge.Effort{Steps: 1} // stands in for the background, which a visitor lacks
 	}
 	urgency := merge.Eager
-	if housekeeping.Marked(ctx) && !db.needsSpace() {
+	if rules.IsHousekeeping(ctx) && !db.needsSpace() {
 		urgency = merge.Patient
 	}
 	return merge.Effort{Steps: items / itemsPerStep, Urgency: urgency}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
@@ -18,14 +18,14 @@ func TestItemsThatNeverExpireShareOneCensusEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openScripted(t, Config{})
 		for i := range 3 {
-			require.NoError(t, s.create(strconv.Itoa(i), Op{Expires: forever.Time}))
+			require.NoError(t, s.create(strconv.Itoa(i), Op{Expires: expiry.Forever}))
 			time.Sleep(time.Hour)
 		}
 		require.NoError(t, s.Flush(t.Context()))
 		require.NoError(t, s.w.File.Read(func(root pagewalk.Bucket) error {
 			census, err := format.ReadCensus(root, nil, time.Now())
 			require.Len(t, census, 1)
-			require.EqualValues(t, 3, census[forever.Time.UnixMicro()].Items)
+			require.EqualValues(t, 3, census[expiry.Forever.UnixMicro()].Items)
 			return err
 		}))
 		_, found := checkAll(t, s.DB)
@@ -37,7 +37,7 @@ func TestLossOfItemsThatNeverExpireHasNoEnd(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := openScripted(t, Config{})
-		require.NoError(t, s.Lose(t.Context(), format.LostRange{Until: forever.Time}))
+		require.NoError(t, s.Lose(t.Context(), format.LostRange{Until: expiry.Forever}))
 		require.Contains(t, s.Reader().LossWarning(), "until an operator accepts the loss")
 	})
 }

@@ -15,9 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/view"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
-	"github.com/idembolt/idem/internal/platform/access"
-	"github.com/idembolt/idem/internal/platform/durable"
-	"github.com/idembolt/idem/internal/platform/fileid"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // errMountedAlone is why a file in a container has no log: the log would be lost with the container, and nobody outside could read it.
@@ -58,7 +56,7 @@ func (j *journal) createLog(segmentBytes int64) error {
 	if _, err := j.finishFlush(false); err != nil {
 		return fmt.Errorf("flush the previous journal: %w", err)
 	}
-	if fileid.IsMountPoint(j.w.Path) {
+	if disk.IsMountPoint(j.w.Path) {
 		return errMountedAlone
 	}
 	config := j.w.Config.Log
@@ -67,7 +65,7 @@ func (j *journal) createLog(segmentBytes int64) error {
 	if err != nil {
 		return err
 	}
-	if err = durable.SyncDir(filepath.Dir(j.w.Path)); err == nil {
+	if err = disk.SyncDir(filepath.Dir(j.w.Path)); err == nil {
 		j.w.Note(format.MetaNoLog, nil)
 		err = j.w.Update(writer.Ordinary, func(tx *format.Tx) error { tx.Meta.RequireLog(); return nil }, nil)
 	}
@@ -86,7 +84,7 @@ func (j *journal) createLog(segmentBytes int64) error {
 func (j *journal) admit(log *os.File) error {
 	info, err := j.w.File.Stat()
 	if err == nil {
-		err = access.Copy(log, j.w.Path, info, access.Journal)
+		err = disk.CopyAccess(log, j.w.Path, info, disk.ForJournal)
 	}
 	if !j.w.Config.Log.Shared {
 		return nil

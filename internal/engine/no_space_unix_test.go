@@ -15,7 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/storage"
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // fillingDisk fails every write to the log and every commit while it is full.
@@ -27,7 +27,7 @@ type fillingDisk struct {
 func (d *fillingDisk) config() Config {
 	return Config{SegmentBytes: 1 << 16, Hooks: Hooks{
 		LogAfter: -1,
-		Disk: durable.Disk{WriteAt: func(f *os.File, b []byte, at int64) (int, error) {
+		Disk: disk.Calls{WriteAt: func(f *os.File, b []byte, at int64) (int, error) {
 			if d.full.Load() {
 				return 0, d.errno
 			}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/txn"
-	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 const (
@@ -75,7 +75,7 @@ func TestWhenExpiryRewritesARun(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, ctx := openWithRun(t, tt.brief), t.Context()
 				if !tt.explicit {
-					ctx = housekeeping.Mark(ctx)
+					ctx = rules.Housekeeping(ctx)
 				}
 				db.pipeline.limits.MaxBytes = int64(tt.limit * float64(db.w.Used(db.w.Totals())))
 				if tt.fullDisk {
@@ -94,7 +94,7 @@ func TestRerunKeyIsRemovedAboveItsOlderItem(t *testing.T) {
 	for _, expiresInLog := range []bool{false, true} {
 		t.Run(fmt.Sprint("in the log: ", expiresInLog), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				db, janitor := openWithRun(t, 1), housekeeping.Mark(t.Context())
+				db, janitor := openWithRun(t, 1), rules.Housekeeping(t.Context())
 				time.Sleep(2 * time.Hour)
 				addExpiring(t, db, 0, 1, time.Hour)
 				addExpiring(t, db, patientItems, 3, 30*oneDay)

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 const (
@@ -37,7 +37,7 @@ func (db *DB) Trim(ctx context.Context, turn time.Duration) (moved int64, more b
 
 // trimAsHousekeeping takes one turn, and tells a janitor if work is left.
 func (db *DB) trimAsHousekeeping(ctx context.Context) error {
-	turn, unfinished := trimTime, housekeeping.Unfinished(ctx)
+	turn, unfinished := trimTime, rules.UnfinishedHousekeeping(ctx)
 	if unfinished != nil && db.serves {
 		turn = janitorTrimTime
 	}

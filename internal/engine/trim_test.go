@@ -18,9 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
-	"github.com/idembolt/idem/internal/housekeeping"
 )
 
 // hollowStore is a store with 72 MiB of free pages before its items.
@@ -118,7 +118,7 @@ func TestJanitorTrims(t *testing.T) {
 	db = s.open(false)
 	var unfinished atomic.Bool
 	for more := true; more; more = unfinished.Swap(false) {
-		_, err := db.Expire(housekeeping.MarkResumable(t.Context(), &unfinished), 100)
+		_, err := db.Expire(rules.ResumableHousekeeping(t.Context(), &unfinished), 100)
 		require.NoError(t, err)
 	}
 	require.Less(t, s.size(), int64(4<<20))
@@ -138,8 +138,8 @@ func TestServiceTrimsInTurns(t *testing.T) {
 		db, before := s.open(false), s.size()
 		var unfinished atomic.Bool
 		for turn, ctx := range map[time.Duration]context.Context{
-			trimTime:        housekeeping.Mark(t.Context()),
-			janitorTrimTime: housekeeping.MarkResumable(t.Context(), &unfinished),
+			trimTime:        rules.Housekeeping(t.Context()),
+			janitorTrimTime: rules.ResumableHousekeeping(t.Context(), &unfinished),
 		} {
 			s.onDone = func() { time.Sleep(turn) }
 			_, err := db.Expire(ctx, 100)

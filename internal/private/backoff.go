@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/backoff"
+	"github.com/idembolt/idem/internal/core/verdict"
 )
 
 // RetryAt returns the store time before which a call with the record's input and
@@ -15,7 +15,7 @@ func RetryAt(rec *idem.Record, limit time.Duration) time.Time {
 	if h == nil {
 		return time.Time{}
 	}
-	return backoff.Until(rec.Key.String(), h.Count, h.LastAt, h.RetryAt, limit)
+	return verdict.BackoffUntil(rec.Key.String(), h.Count, h.LastAt, h.RetryAt, limit)
 }
 
 // RetainedFrom returns the time from which the retention of a record counts: the end of its wait,

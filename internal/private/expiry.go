@@ -4,21 +4,21 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/floor"
+	"github.com/idembolt/idem/internal/convention/expiry"
 )
 
 // Expiry returns how long a record is kept. A tool that applies a retention must compare it with
 // the ordinary expiry, because the ExpiresAt of an unresolved record does not reach its outcome.
-func Expiry(rec *idem.Record) floor.Expiry {
-	e := floor.Plain(rec.ExpiresAt)
+func Expiry(rec *idem.Record) expiry.Term {
+	e := expiry.Plain(rec.ExpiresAt)
 	if unfinished(rec) {
-		e = floor.Read(rec.ErrorNames, rec.UpdatedAt, rec.ExpiresAt)
+		e = expiry.Read(rec.ErrorNames, rec.UpdatedAt, rec.ExpiresAt)
 	}
 	return e
 }
 
 // SetExpiry is the inverse of Expiry. It must follow any change of the record's UpdatedAt.
-func SetExpiry(rec *idem.Record, e floor.Expiry) {
+func SetExpiry(rec *idem.Record, e expiry.Term) {
 	rec.ExpiresAt = e.At
 	if unfinished(rec) {
 		rec.ErrorNames = e.Names(rec.UpdatedAt)

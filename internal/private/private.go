@@ -3,7 +3,7 @@ package private
 
 import (
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // Rules are the private rules of one call.

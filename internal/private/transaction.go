@@ -5,15 +5,14 @@ import (
 	"fmt"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/opentx"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // TxRecords is the store that idem.Tx.Records returns.
 type TxRecords interface {
 	// Mark identifies the transaction.
-	Mark() *opentx.Mark
+	Mark() *rules.OpenTx
 	// File returns the store on which the transaction runs. It reports false in a View, whose
 	// function must not use that store.
 	File() (*idem.BoltStore, bool)
@@ -22,7 +21,7 @@ type TxRecords interface {
 // CheckWrite rejects a write to the store if ctx belongs to a running transaction whose rollback
 // would not undo it. Packages table, fsm and token call it before they read or write anything.
 func CheckWrite(ctx context.Context, store idem.Store) error {
-	running := opentx.Running(ctx)
+	running := rules.RunningTx(ctx)
 	if running == nil {
 		return nil
 	}

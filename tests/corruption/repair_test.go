@@ -13,7 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine/recovery"
-	"github.com/idembolt/idem/internal/protocol/refusal"
+	"github.com/idembolt/idem/internal/protocol"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/migrate"
 )
@@ -142,7 +142,7 @@ func TestLostKeysFailClosed(t *testing.T) {
 	runs := 0
 	_, err = idem.Do(ctx, g, lost, 1, func(context.Context, *idem.Attempt) (int, error) { runs++; return 0, nil })
 	require.ErrorIs(t, err, idem.ErrCorrupt)
-	require.False(t, refusal.MayFailOpen(err))
+	require.False(t, protocol.MayFailOpen(err))
 	_, err = idem.DoTx(ctx, g, lost, 1, func(context.Context, *idem.Tx) (int, error) { runs++; return 0, nil })
 	require.ErrorIs(t, err, idem.ErrCorrupt)
 	require.Zero(t, runs)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/fsm"
-	"github.com/idembolt/idem/internal/transfer"
+	"github.com/idembolt/idem/internal/convention/transfer"
 	"github.com/idembolt/idem/outbox"
 	"github.com/idembolt/idem/saga"
 	"github.com/idembolt/idem/table"

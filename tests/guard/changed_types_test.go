@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 func typesGuard(t *testing.T) *idem.Guard {
@@ -124,7 +124,7 @@ func TestUncomparedFieldsAreLeftOutOnBothSides(t *testing.T) {
 func TestIgnoredFieldInTransactionsAndImports(t *testing.T) {
 	t.Parallel()
 	g, key := typesGuard(t), idem.Key{Scope: "types", ID: "imported"}
-	_, err := g.Store().Create(t.Context(), idem.Record{Key: key, State: idem.Completed, Kind: imported.Kind, ExpiresAt: time.Now().Add(time.Hour)})
+	_, err := g.Store().Create(t.Context(), idem.Record{Key: key, State: idem.Completed, Kind: kind.Imported, ExpiresAt: time.Now().Add(time.Hour)})
 	require.NoError(t, err)
 	replays := func(id string, input map[string]int, ignored ...string) bool {
 		res, err := idem.DoTx(t.Context(), g, idem.Key{Scope: "types", ID: id}, input,

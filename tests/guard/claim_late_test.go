@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/moving"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 // slowClaims takes its time for a claim, and then says nothing of where its records are.
@@ -20,12 +20,12 @@ type slowClaims struct {
 
 func (s *slowClaims) Create(ctx context.Context, rec idem.Record) (idem.Record, error) {
 	s.claimed = true
-	time.Sleep(moving.Notice)
+	time.Sleep(naming.MigrationNotice)
 	return s.Store.Create(ctx, rec)
 }
 
 func (s *slowClaims) Get(ctx context.Context, key idem.Key) (idem.Record, error) {
-	if s.claimed && key.Scope == moving.Scope {
+	if s.claimed && key.Scope == naming.MigrationScope {
 		return idem.Record{}, idem.ErrUnavailable
 	}
 	return s.Store.Get(ctx, key)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/moving"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -26,11 +26,11 @@ func TestRecordsThatMoveDuringTheClaimStopTheWork(t *testing.T) {
 				memory := idem.NewMemoryStore(idem.MemoryConfig{})
 				g := guardOn(t, stalledClaims{memory, func() {
 					_, err := memory.Create(t.Context(), idem.Record{
-						Key: idem.Key{Scope: moving.Scope, ID: moving.Leaving}, State: idem.Completed,
-						Value: []byte(moving.Moving), ExpiresAt: time.Now().Add(time.Hour),
+						Key: idem.Key{Scope: naming.MigrationScope, ID: naming.LeavingID}, State: idem.Completed,
+						Value: []byte(naming.PhaseMoving), ExpiresAt: time.Now().Add(time.Hour),
 					})
 					require.NoError(t, err)
-					time.Sleep(moving.Notice)
+					time.Sleep(naming.MigrationNotice)
 				}}, idem.WithSecret(testSecret))
 
 				_, err := idem.Do(t.Context(), g, order, nil, mustNotRun[int](t), private.With(rules))

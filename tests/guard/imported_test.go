@@ -16,8 +16,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/inbox"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/imported"
 )
 
 func TestImportedErrorStatusIsAFailure(t *testing.T) {
@@ -51,7 +51,7 @@ func TestImportedErrorStatusIsAFailure(t *testing.T) {
 	} {
 		key, now := idem.Key{Scope: scope, ID: strconv.Itoa(i)}, time.Now().UTC().Truncate(time.Second)
 		rec := idem.Record{
-			Key: key, State: c.state, Kind: imported.Kind, Attempt: 1, Note: note.Imported(c.status), Value: []byte(c.body),
+			Key: key, State: c.state, Kind: kind.Imported, Attempt: 1, Note: note.Imported(c.status), Value: []byte(c.body),
 			CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(time.Hour),
 		}
 		if c.body == "" {

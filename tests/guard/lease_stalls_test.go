@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // acknowledgingLate returns a store that writes every renewal at once, but acknowledges those that
@@ -44,7 +44,7 @@ func TestRenewalsThatAreAcknowledgedLate(t *testing.T) {
 				var cause error
 				g := guardOn(t, acknowledgingLate(tt.late))
 				_, err := idem.Do(t.Context(), g, order, nil, func(ctx context.Context, _ *idem.Attempt) (int, error) {
-					sleep.For(ctx, 10*lease)
+					retry.Sleep(ctx, 10*lease)
 					cause = context.Cause(ctx)
 					return 1, nil
 				})

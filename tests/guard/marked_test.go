@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // markerTable stands for the database of package idemsql, with the marker of one key. Guards on

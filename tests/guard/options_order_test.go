@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 func TestPolicyCancelsNoOptionOfItsList(t *testing.T) {

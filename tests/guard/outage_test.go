@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/chunks"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/tiered"
 )
 
@@ -121,10 +121,10 @@ func TestStepOutlivesOutage(t *testing.T) {
 func TestChunksOutliveOutage(t *testing.T) {
 	t.Parallel()
 	eachOutage(t, func(t *testing.T, store *outageStore) {
-		value := chunks.Value{Kind: "http.chunk", Key: order, Version: 1}
-		w := chunks.NewWriter(store, value, 2*chunks.Size, time.Hour)
+		value := result.Chunks{Kind: "http.chunk", Key: order, Version: 1}
+		w := result.NewChunkWriter(store, value, 2*result.ChunkSize, time.Hour)
 		store.failFor(20 * time.Second)
-		w.Add(make([]byte, chunks.Size+1))
+		w.Add(make([]byte, result.ChunkSize+1))
 		_, kept := w.Finish()
 		require.True(t, kept)
 		n, err := value.Count(t.Context(), store)
@@ -143,9 +143,9 @@ func TestSweepSparesChunksOfRetryingOwner(t *testing.T) {
 	t.Parallel()
 	store := disconnected{newOutageStore(nil, false)}
 	res, err := idem.Do(t.Context(), guardOn(t, store), order, pay, func(ctx context.Context, a *idem.Attempt) (int, error) {
-		value := chunks.Value{Kind: "http.chunk", Key: order, Version: a.Version()}
-		chunks.NewWriter(store, value, chunks.Size, time.Hour).Add(make([]byte, chunks.Size))
-		require.NoError(t, chunks.Sweep(ctx, store, value.Kind, func(idem.Record) (uint64, bool) { return 0, false }))
+		value := result.Chunks{Kind: "http.chunk", Key: order, Version: a.Version()}
+		result.NewChunkWriter(store, value, result.ChunkSize, time.Hour).Add(make([]byte, result.ChunkSize))
+		require.NoError(t, result.SweepChunks(ctx, store, value.Kind, func(idem.Record) (uint64, bool) { return 0, false }))
 		return value.Count(ctx, store)
 	})
 	require.NoError(t, err)

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/imported"
 )
 
 // endsAfterAStep is a guarded function that returns the result of its one step beside end.
@@ -25,7 +25,7 @@ func endsAfterAStep(end error) func(context.Context, *idem.Attempt) (int, error)
 func TestRecordsThatResembleImportsCompareTheirInput(t *testing.T) {
 	t.Parallel()
 	for name, edit := range map[string]func(*idem.Record){
-		"an application's kind": func(r *idem.Record) { r.Kind, r.Owner = imported.Kind, "owner" },
+		"an application's kind": func(r *idem.Record) { r.Kind, r.Owner = kind.Imported, "owner" },
 		"no owner":              func(*idem.Record) {},
 	} {
 		g := memoryGuard(t)

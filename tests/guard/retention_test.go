@@ -19,8 +19,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -43,7 +43,7 @@ func planted(t *testing.T, s idem.Store, edit func(*idem.Record)) idem.Record {
 }
 
 func asImported(rec *idem.Record) {
-	rec.Kind, rec.Note, rec.Value, rec.ValueOmitted = imported.Kind, note.Imported(0), nil, 1
+	rec.Kind, rec.Note, rec.Value, rec.ValueOmitted = kind.Imported, note.Imported(0), nil, 1
 }
 
 func TestSlidingRetentionByState(t *testing.T) {

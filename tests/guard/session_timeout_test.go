@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/chunks"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/lock"
 	"github.com/idembolt/idem/migrate"
 	"github.com/idembolt/idem/tiered"
@@ -111,7 +111,7 @@ func TestWorkOutlastsWhatItsSessionDoes(t *testing.T) {
 	during := map[string]func(context.Context, idem.Store, *idem.Attempt) error{
 		"ends": func(context.Context, idem.Store, *idem.Attempt) error { return nil },
 		"runs": func(ctx context.Context, _ idem.Store, _ *idem.Attempt) error {
-			sleep.For(ctx, 3*timeout)
+			retry.Sleep(ctx, 3*timeout)
 			return context.Cause(ctx)
 		},
 		"ends a step": func(ctx context.Context, _ idem.Store, a *idem.Attempt) error {
@@ -119,7 +119,7 @@ func TestWorkOutlastsWhatItsSessionDoes(t *testing.T) {
 			return err
 		},
 		"stores a chunk": func(_ context.Context, s idem.Store, a *idem.Attempt) error {
-			w := chunks.NewWriter(s, chunks.Value{Kind: "chunk", Key: a.Key(), Version: a.Version()}, chunks.Size, time.Hour)
+			w := result.NewChunkWriter(s, result.Chunks{Kind: "chunk", Key: a.Key(), Version: a.Version()}, result.ChunkSize, time.Hour)
 			w.Add([]byte("output"))
 			w.Finish()
 			return w.Err()

@@ -10,7 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // survivorInput has the part by which the guard recognizes a command.
@@ -20,7 +20,7 @@ var survivorInput = idem.Parts{{Name: "argv"}}
 func startSurvivor(t *testing.T, owner string) {
 	t.Helper()
 	worker := exec.CommandContext(t.Context(), "sh", "-c", "echo; read line")
-	worker.Env = []string{procid.Mark(owner, order.String())}
+	worker.Env = []string{proc.Mark(owner, order.String())}
 	_, err := worker.StdinPipe()
 	require.NoError(t, err)
 	started, err := worker.StdoutPipe()

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/floor"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -21,11 +21,11 @@ func TestStepsOutliveTheRetentionButTheirResultDoesNot(t *testing.T) {
 			_, err := idem.Do(t.Context(), g, order, nil, func(ctx context.Context, a *idem.Attempt) (int, error) {
 				n, err := endsAfterAStep(errDeclined)(ctx, a)
 				claim := stored(t, g.Store())
-				require.Equal(t, floor.Lifetime, claim.ExpiresAt.Sub(claim.LeaseUntil))
+				require.Equal(t, expiry.FloorLifetime, claim.ExpiresAt.Sub(claim.LeaseUntil))
 				return n, err
 			})
 			require.ErrorIs(t, err, errDeclined)
-			time.Sleep(floor.Least)
+			time.Sleep(expiry.Floor)
 			res, err := idem.Do(t.Context(), g, order, nil, endsAfterAStep(nil))
 			require.NoError(t, err)
 			require.Equal(t, 2, res.Record.Attempt)
@@ -44,7 +44,7 @@ func TestDailyRetriesWriteWeekly(t *testing.T) {
 			time.Sleep(day)
 			res, err := idem.Do(t.Context(), g, order, nil, mustNotRun[int](t))
 			require.ErrorIs(t, err, idem.ErrInterrupted)
-			require.GreaterOrEqual(t, time.Until(res.Record.ExpiresAt), floor.Least)
+			require.GreaterOrEqual(t, time.Until(res.Record.ExpiresAt), expiry.Floor)
 		}
 		require.LessOrEqual(t, stored(t, g.Store()).Version-first.Record.Version, uint64(52))
 	})
@@ -75,7 +75,7 @@ func TestCorrectedVerdictRestoresTheFloor(t *testing.T) {
 		require.NoError(t, err)
 		rec, err := g.Settle(t.Context(), order, idem.NotDone(), "checked again")
 		require.NoError(t, err)
-		require.Equal(t, floor.Lifetime, time.Until(rec.ExpiresAt))
+		require.Equal(t, expiry.FloorLifetime, time.Until(rec.ExpiresAt))
 		require.Equal(t, day, time.Until(private.Expiry(&rec).Ordinary))
 	})
 }
@@ -94,9 +94,9 @@ func TestShiftedFloorIsNoExtension(t *testing.T) {
 func TestOnlyKeysThatCallsReturnToGetTheFloor(t *testing.T) {
 	t.Parallel()
 	for key, want := range map[idem.Key]time.Duration{
-		{Scope: "run", ID: "fix"}:                    floor.Lifetime,
-		{Scope: "run", ID: "fix@boot-1"}:             floor.Lifetime,
-		{Scope: "run", ID: "bill@2000-01@acme"}:      floor.Lifetime,
+		{Scope: "run", ID: "fix"}:                    expiry.FloorLifetime,
+		{Scope: "run", ID: "fix@boot-1"}:             expiry.FloorLifetime,
+		{Scope: "run", ID: "bill@2000-01@acme"}:      expiry.FloorLifetime,
 		{Scope: "run", ID: "dump@2000-01-01@UTC"}:    day,
 		{Scope: "run", ID: "dump@2000-01-01@+01:00"}: day,
 		{Scope: "dump@2000-01-01@UTC", ID: "a"}:      day,

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // waitingWrites calls wait before each change of a record. To a guard, it is a custom store.
@@ -131,7 +131,7 @@ func TestFinishedStepOutlastsAStall(t *testing.T) {
 				time.Sleep(time.Minute)
 				return context.DeadlineExceeded
 			}
-			sleep.For(ctx, time.Until(thaw))
+			retry.Sleep(ctx, time.Until(thaw))
 			return ctx.Err()
 		}}
 		g := guardOn(t, wrapping{store, []idem.Store{file}}, idem.WithSecret(testSecret),

@@ -16,8 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/diskspace"
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/volume"
 )
@@ -40,11 +39,11 @@ func (l limitedLoad) room(system string) int64 {
 // run leaves the store only so much room. It returns the outcomes that were lost, and the most space
 // that the store took after filling and after replacing.
 func (l limitedLoad) run(t testing.TB, dir string, room int64) (lost, filled, replaced int64) {
-	_, free := diskspace.Of(dir)
+	_, free := disk.Capacity(dir)
 	ballast, err := os.Create(filepath.Join(dir, "ballast"))
 	require.NoError(t, err)
-	require.NoError(t, errors.Join(durable.Preallocate(ballast, 0, free-room), ballast.Sync(), ballast.Close()))
-	_, free = diskspace.Of(dir)
+	require.NoError(t, errors.Join(disk.Preallocate(ballast, 0, free-room), ballast.Sync(), ballast.Close()))
+	_, free = disk.Capacity(dir)
 
 	g, err := idem.Open(filepath.Join(dir, "idem.db"), idem.WithBolt(idem.BoltConfig{MaxBytes: l.maxBytes}))
 	require.NoError(t, err)
@@ -61,7 +60,7 @@ func (l limitedLoad) run(t testing.TB, dir string, room int64) (lost, filled, re
 				for i := next.Add(1); i <= keys; i = next.Add(1) {
 					key := idem.Key{Scope: "s", ID: fmt.Sprintf("%016x", uint64(i)*0x9e3779b97f4a7c15)}
 					_, err := idem.Do(t.Context(), g, key, input, func(context.Context, *idem.Attempt) ([]byte, error) { return result, nil }, idem.WithRerunOnChange())
-					_, left := diskspace.Of(dir)
+					_, left := disk.Capacity(dir)
 					mu.Lock()
 					peak = max(peak, free-left)
 					if errors.Is(err, idem.ErrNotRecorded) || err != nil && !errors.Is(err, idem.ErrFull) {

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -99,10 +99,10 @@ func TestShutdownEndsTheLongerWait(t *testing.T) {
 
 func TestLargeValueWaitsForAStalledDisk(t *testing.T) {
 	onStalledDisks(t, func(t *testing.T, d *stalledDisk) {
-		value := chunks.Value{Kind: "chunk", Key: key("1"), Version: 1}
-		w := chunks.NewWriter(d.Store(), value, chunks.Size, time.Second)
+		value := result.Chunks{Kind: "chunk", Key: key("1"), Version: 1}
+		w := result.NewChunkWriter(d.Store(), value, result.ChunkSize, time.Second)
 		d.stall(t, time.Minute)
-		w.Add(make([]byte, chunks.Size))
+		w.Add(make([]byte, result.ChunkSize))
 		require.NoError(t, w.Err())
 		n, err := value.Count(t.Context(), d.Store())
 		require.NoError(t, err)

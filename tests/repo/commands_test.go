@@ -17,8 +17,10 @@ func TestChosenTestsExist(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("tests/store/*_test.go")
 	require.NoError(t, err)
+	diskFiles, err := filepath.Glob("internal/platform/disk/*_test.go")
+	require.NoError(t, err)
 	var tests strings.Builder
-	for _, file := range files {
+	for _, file := range append(files, diskFiles...) {
 		source, err := os.ReadFile(file)
 		require.NoError(t, err)
 		tests.Write(source)

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/engine"
+	"github.com/idembolt/idem/internal/stores/capability"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 

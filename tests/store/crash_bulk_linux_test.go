@@ -16,9 +16,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/merge"
-	"github.com/idembolt/idem/internal/private/rules"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/stored"
 	"github.com/idembolt/idem/internal/testkit/torture"
@@ -108,7 +108,7 @@ func (w *bulkWork) mergeStep(t *testing.T) (more bool) {
 }
 
 // imageRecords returns the records that a reader finds in an image, by id.
-func imageRecords(t *testing.T, d disk, path string) map[string]idem.Record {
+func imageRecords(t *testing.T, d diskImage, path string) map[string]idem.Record {
 	d.write(t, path)
 	s, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{ReadOnly: true})
 	require.NoError(t, err)

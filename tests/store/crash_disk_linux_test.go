@@ -43,7 +43,7 @@ const (
 type diskLog struct {
 	t    *testing.T
 	path string
-	base disk // what was on disk before
+	base diskImage // what was on disk before
 
 	mu       sync.Mutex
 	events   []diskEvent
@@ -169,24 +169,24 @@ func (l *diskLog) named() bool {
 	return len(l.events) == 0 || l.events[len(l.events)-1].what != logCreated
 }
 
-// disk is the content of a store's files; log is nil if there is none.
-type disk struct {
+// diskImage is the content of a store's files; log is nil if there is none.
+type diskImage struct {
 	file, log []byte
 	former    bool   // log has the name that earlier releases gave it
 	spent     []byte // a journal without new batches under the other name, or nil
 }
 
-func (d disk) logPath(store string) string {
+func (d diskImage) logPath(store string) string {
 	if d.former {
 		return store + wal.FormerSuffix
 	}
 	return store + wal.Suffix
 }
 
-func (d disk) spentPath(store string) string { return disk{former: !d.former}.logPath(store) }
+func (d diskImage) spentPath(store string) string { return diskImage{former: !d.former}.logPath(store) }
 
 // readDisk takes the shorter of two journals for the spent one; see withSpent.
-func readDisk(t *testing.T, path string) disk {
+func readDisk(t *testing.T, path string) diskImage {
 	t.Helper()
 	read := func(name string) []byte {
 		content, err := os.ReadFile(name)
@@ -195,7 +195,7 @@ func readDisk(t *testing.T, path string) disk {
 		}
 		return content
 	}
-	d := disk{file: read(path), log: read(path + wal.Suffix), spent: read(path + wal.FormerSuffix)}
+	d := diskImage{file: read(path), log: read(path + wal.Suffix), spent: read(path + wal.FormerSuffix)}
 	require.NotNil(t, d.file)
 	if d.spent != nil && (d.log == nil || len(d.spent) > len(d.log)) {
 		d.log, d.spent, d.former = d.spent, d.log, true
@@ -203,7 +203,7 @@ func readDisk(t *testing.T, path string) disk {
 	return d
 }
 
-func (d disk) write(t *testing.T, path string) {
+func (d diskImage) write(t *testing.T, path string) {
 	t.Helper()
 	require.NoError(t, os.WriteFile(path, d.file, 0o600))
 	for name, content := range map[string][]byte{d.logPath(path): d.log, d.spentPath(path): d.spent} {
@@ -226,7 +226,7 @@ func removeAny(path string) error {
 // may be there, whole or in parts, or not.
 type crash struct {
 	at      int // event that has begun; all before it have ended
-	durable disk
+	durable diskImage
 	pending struct {
 		file, log []diskEvent
 		created   []byte // the journal, if its name may be lost
@@ -253,7 +253,7 @@ func (c *crash) begin(e diskEvent, made *[]byte) {
 		c.durable.log, c.pending.created = c.pending.created, nil
 	}
 	if c.pending.removed {
-		c.durable = disk{file: c.durable.file}
+		c.durable = diskImage{file: c.durable.file}
 		c.pending.removed = false
 	}
 	switch e.what {
@@ -289,8 +289,8 @@ func whole(b []byte, writes []diskEvent) []byte {
 }
 
 // image is one of the states that the disk may be in after the crash.
-func (c *crash) image(random *rand.Rand) disk {
-	d := disk{file: append([]byte(nil), c.durable.file...)}
+func (c *crash) image(random *rand.Rand) diskImage {
+	d := diskImage{file: append([]byte(nil), c.durable.file...)}
 	tear(d.file, c.pending.file, random)
 	switch {
 	case c.pending.created != nil && random.IntN(2) == 0:

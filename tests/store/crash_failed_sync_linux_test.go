@@ -71,7 +71,7 @@ type syncScript struct {
 }
 
 type syncCut struct {
-	image    disk
+	image    diskImage
 	possible map[string][]string
 }
 

@@ -37,7 +37,7 @@ func TestTortureMigration(t *testing.T) {
 	}
 }
 
-func crashMigration(t *testing.T, old disk, format, logAfter int, random *rand.Rand) {
+func crashMigration(t *testing.T, old diskImage, format, logAfter int, random *rand.Rand) {
 	path := filepath.Join(hook.MemoryDir(t), "idem.db")
 	config := func(readOnly bool) idem.BoltConfig { // the clock is behind the store's time, so nothing expires
 		return hook.With(idem.BoltConfig{ReadOnly: readOnly, SegmentBytes: 128 << 10},

@@ -12,7 +12,7 @@ import (
 
 // withAnyNames gives some images the journal of an earlier release, and some a second journal.
 // It overwrites the store at scratch.
-func (d disk) withAnyNames(t *testing.T, scratch string, random *rand.Rand) disk {
+func (d diskImage) withAnyNames(t *testing.T, scratch string, random *rand.Rand) diskImage {
 	if d.log == nil {
 		return d
 	}
@@ -29,7 +29,7 @@ func (d disk) withAnyNames(t *testing.T, scratch string, random *rand.Rand) disk
 
 // withSpent adds what a crash leaves of a journal that was made, but never announced. It has the
 // smallest size, which tells it from the one in use.
-func (d disk) withSpent(t *testing.T, scratch string) disk {
+func (d diskImage) withSpent(t *testing.T, scratch string) diskImage {
 	log, err := wal.Create(scratch, wal.Config{Store: [16]byte(d.log[16:32]), SegmentBytes: 4096}, 0)
 	require.NoError(t, err)
 	require.NoError(t, log.Close())

@@ -15,7 +15,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/wal"
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 const cachePage = 4096
@@ -48,7 +48,7 @@ func newPageCache(t *testing.T, path string) *pageCache {
 
 func (p *pageCache) hooks() engine.Hooks {
 	return engine.Hooks{
-		Disk: durable.Disk{WriteAt: p.writeAt, Sync: p.sync, ReadStored: p.readStored},
+		Disk: disk.Calls{WriteAt: p.writeAt, Sync: p.sync, ReadStored: p.readStored},
 		Tap: func(db *bolt.DB, _ *wal.Config) {
 			db.NoSync = true // bbolt syncs before and after it writes a header
 			hookWrites(p.t, db, func(_ pwrite, b []byte, off int64) (int, error) { return p.commitWrite(b, off) })
@@ -144,7 +144,7 @@ func (c *cachedFile) writeBack(cached []byte, reaches func() bool) []byte {
 }
 
 // cutPower returns what is on the disk if those dirty pages reach it. The caller holds mu.
-func (p *pageCache) cutPower(reaches func() bool) disk {
+func (p *pageCache) cutPower(reaches func() bool) diskImage {
 	image := func(path string) []byte {
 		f, err := os.Open(path)
 		if err != nil {
@@ -154,5 +154,5 @@ func (p *pageCache) cutPower(reaches func() bool) disk {
 		defer func() { assert.NoError(p.t, f.Close()) }()
 		return p.file(f).writeBack(p.content(f), reaches)
 	}
-	return disk{file: image(p.path), log: image(p.path + wal.Suffix)}
+	return diskImage{file: image(p.path), log: image(p.path + wal.Suffix)}
 }

@@ -72,7 +72,7 @@ func TestTortureSharedCrashStates(t *testing.T) {
 }
 
 // continueImage returns what a sharer leaves that writes to the image and is killed.
-func continueImage(t *testing.T, d disk, path string) disk {
+func continueImage(t *testing.T, d diskImage, path string) diskImage {
 	d.write(t, path)
 	s := openSharer(t, path, crashConfig)
 	rec, err := s.Create(t.Context(), completed("continued", ""))

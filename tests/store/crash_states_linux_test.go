@@ -87,7 +87,7 @@ func crashRound(t *testing.T, random *rand.Rand, count *crashCount) {
 	count.transactions += work.transactions
 }
 
-func (n *crashCount) add(c *crash, d disk) {
+func (n *crashCount) add(c *crash, d diskImage) {
 	n.images++
 	if d.log != nil {
 		n.withLog++
@@ -106,7 +106,7 @@ func (n *crashCount) add(c *crash, d disk) {
 }
 
 // try verifies an image. One that fails is kept.
-func (w *crashWork) try(t *testing.T, d disk, path string, at int) {
+func (w *crashWork) try(t *testing.T, d diskImage, path string, at int) {
 	d.write(t, path)
 	defer func() {
 		if !t.Failed() {
@@ -122,7 +122,7 @@ func (w *crashWork) try(t *testing.T, d disk, path string, at int) {
 }
 
 // crashRecovery recovers an image, records that, and tries crashes in between.
-func (w *crashWork) crashRecovery(t *testing.T, d disk, path string, at int, random *rand.Rand, count *crashCount) {
+func (w *crashWork) crashRecovery(t *testing.T, d diskImage, path string, at int, random *rand.Rand, count *crashCount) {
 	d.write(t, path)
 	log, config := recordDisk(t, path, idem.BoltConfig{Grace: -1, CacheBytes: -1, SegmentBytes: hook.MinSegmentBytes, LockTimeout: -1})
 	s, err := idem.OpenBoltStore(t.Context(), path, config)

@@ -14,8 +14,8 @@ import (
 	"github.com/idembolt/idem/fsm"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/lock"
 	"github.com/idembolt/idem/saga"
 	"github.com/idembolt/idem/table"
@@ -74,9 +74,9 @@ func TestPatternsRejectLostKeys(t *testing.T) {
 func TestSweepKeepsChunksOfLostKeys(t *testing.T) {
 	t.Parallel()
 	ctx, s := t.Context(), openFault(t, filepath.Join(hook.MemoryDir(t), "idem.db"), idem.BoltConfig{})
-	value := chunks.Value{Kind: "test.chunk", Key: faultKey("1"), Version: 1}
-	w := chunks.NewWriter(s, value, 2*chunks.Size, time.Hour)
-	w.Add(make([]byte, chunks.Size+1))
+	value := result.Chunks{Kind: "test.chunk", Key: faultKey("1"), Version: 1}
+	w := result.NewChunkWriter(s, value, 2*result.ChunkSize, time.Hour)
+	w.Add(make([]byte, result.ChunkSize+1))
 	_, ok := w.Finish()
 	require.True(t, ok)
 	keys := []string{value.Key.String()}
@@ -85,7 +85,7 @@ func TestSweepKeepsChunksOfLostKeys(t *testing.T) {
 		keys = append(keys, rec.Key.String())
 	}
 	require.NoError(t, s.Engine().Lose(ctx, format.LostRange{Keys: keys[:2], Until: s.Now().Add(time.Hour)}))
-	require.NoError(t, chunks.Sweep(ctx, s, value.Kind, func(idem.Record) (uint64, bool) { return 1, true }))
+	require.NoError(t, result.SweepChunks(ctx, s, value.Kind, func(idem.Record) (uint64, bool) { return 1, true }))
 	loss, err := idem.ParseKey(s.Engine().Reader().Loss())
 	require.NoError(t, err)
 	require.NoError(t, s.Discard(ctx, loss))

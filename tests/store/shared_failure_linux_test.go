@@ -44,7 +44,7 @@ func TestWriteAfterAnotherSharersFailedSyncSurvivesPowerLoss(t *testing.T) {
 	}
 	first := openSharer(t, path, c)
 	createIDs(t, first, "a")
-	var image disk
+	var image diskImage
 	failing = func() {
 		createIDs(t, openSharer(t, path, c), "c")
 		image = readDisk(t, path)

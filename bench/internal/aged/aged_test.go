@@ -9,7 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/bench/internal/aged"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 func TestTimesAreSpreadAndOutputsReplay(t *testing.T) {
@@ -27,9 +27,9 @@ func TestTimesAreSpreadAndOutputsReplay(t *testing.T) {
 		require.NoError(t, err)
 		require.WithinDuration(t, contents.Now.UTC().AddDate(0, 0, n-365), rec.CreatedAt, time.Microsecond)
 		require.WithinDuration(t, contents.Now.UTC().AddDate(0, 0, n+30), rec.ExpiresAt, time.Microsecond)
-		if result, ok := runvalue.Of(&rec); ok {
+		if res, ok := result.OfCommand(&rec); ok {
 			var output []byte
-			require.NoError(t, result.ReadOutput(ctx, store, rec.Key, func(c runvalue.Chunk) { output = append(output, c.Data...) }))
+			require.NoError(t, res.ReadOutput(ctx, store, rec.Key, func(c result.Piece) { output = append(output, c.Data...) }))
 			require.Equal(t, contents.Output(n), output)
 			outputs++
 		}

@@ -10,9 +10,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 var largeOutput = text(200_000)
@@ -45,16 +44,16 @@ func createWithOutput(ctx context.Context, store *idem.BoltStore, rec idem.Recor
 	if err != nil {
 		return err
 	}
-	value := chunks.Value{Kind: kind.RunChunk, Key: rec.Key, Version: first.Version}
-	w := chunks.NewWriter(store, value, math.MaxInt64, time.Until(rec.ExpiresAt))
+	value := result.Chunks{Kind: kind.RunChunk, Key: rec.Key, Version: first.Version}
+	w := result.NewChunkWriter(store, value, math.MaxInt64, time.Until(rec.ExpiresAt))
 	w.Add(binary.AppendUvarint(nil, uint64(len(output))<<1)) // the header of a frame of standard output
 	w.Add(output)
 	count, ok := w.Finish()
 	if !ok {
 		return fmt.Errorf("storing the output of %s: %w", rec.Key, w.Err())
 	}
-	stored := runvalue.Stored{Version: first.Version, Records: count, Bytes: int64(len(output))}
-	rec.Value, err = json.Marshal(runvalue.Result{Stored: &stored, StartedAt: rec.StartedAt, Duration: time.Second})
+	stored := result.StoredOutput{Version: first.Version, Records: count, Bytes: int64(len(output))}
+	rec.Value, err = json.Marshal(result.Command{Stored: &stored, StartedAt: rec.StartedAt, Duration: time.Second})
 	if err != nil {
 		return err
 	}

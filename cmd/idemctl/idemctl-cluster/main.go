@@ -12,7 +12,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
-	"github.com/idembolt/idem/internal/remote/liveness"
+	"github.com/idembolt/idem/internal/stores/remote"
 )
 
 func main() {
@@ -21,9 +21,9 @@ func main() {
 }
 
 func connect(ctx context.Context, u *url.URL, c app.ServerConfig, log *slog.Logger) (app.Server, func(), error) {
-	timeout, err := time.ParseDuration(cmp.Or(u.Query().Get("session_timeout"), liveness.DefaultTimeout.String()))
-	if err != nil || timeout < liveness.MinTimeout {
-		return nil, nil, app.Usage("session_timeout in the URL must be a duration of at least %s, such as 30s", liveness.MinTimeout)
+	timeout, err := time.ParseDuration(cmp.Or(u.Query().Get("session_timeout"), remote.DefaultSessionTimeout.String()))
+	if err != nil || timeout < remote.MinSessionTimeout {
+		return nil, nil, app.Usage("session_timeout in the URL must be a duration of at least %s, such as 30s", remote.MinSessionTimeout)
 	}
 	if strings.HasPrefix(u.Scheme, "redis") {
 		return connectRedis(ctx, *u, c, timeout, log)
@@ -34,7 +34,7 @@ func connect(ctx context.Context, u *url.URL, c app.ServerConfig, log *slog.Logg
 // callTimeout lets a call wait for an outage until shortly before the session ends, and at least for the stores' default of 5 seconds.
 // Half of the session timeout would end a batch during the very restart that the timeout was chosen for.
 func callTimeout(session time.Duration) time.Duration {
-	return max(session, liveness.DefaultTimeout)/10*7 - 2*time.Second
+	return max(session, remote.DefaultSessionTimeout)/10*7 - 2*time.Second
 }
 
 func cacheBytes(c app.ServerConfig) int64 {

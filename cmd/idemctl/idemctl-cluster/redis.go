@@ -17,7 +17,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/idemredis"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // redisParameters are checked because rueidis ignores others: a misspelt prefix would select another store.
@@ -71,7 +71,7 @@ func awaitRedis(ctx context.Context, options rueidis.ClientOption, limit time.Du
 	defer cancel()
 	for {
 		client, err := idemredis.NewClient(options)
-		if !errors.Is(err, idem.ErrUnavailable) || !sleep.For(waiting, 100*time.Millisecond) {
+		if !errors.Is(err, idem.ErrUnavailable) || !retry.Sleep(waiting, 100*time.Millisecond) {
 			if err != nil {
 				return nil, cmp.Or(ctx.Err(), err)
 			}

@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem/internal/engine/wal"
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 const asideSuffix = ".before-restore"
@@ -53,7 +53,7 @@ func (a *aside) keep() (err error) {
 		}
 		a.step()
 	}
-	return durable.SyncDir(filepath.Dir(a.store))
+	return disk.SyncDir(filepath.Dir(a.store))
 }
 
 // withdraw removes what keep has made, provided that the old file is still in place.
@@ -66,7 +66,7 @@ func (a *aside) withdraw() error {
 			return err
 		}
 	}
-	return durable.SyncDir(filepath.Dir(a.store))
+	return disk.SyncDir(filepath.Dir(a.store))
 }
 
 // removeStale removes the second names of the live file that killed restores have left. Once the file is replaced, they would pass for
@@ -116,7 +116,7 @@ func (a *aside) linkOrCopy(from, to string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(durable.WriteFile(to, f, from), f.Close())
+	return errors.Join(disk.WriteFile(to, f, from), f.Close())
 }
 
 // identify opens the file, because on Windows the result of Lstat identifies whichever file has the name when it is first compared.

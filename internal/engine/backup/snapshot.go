@@ -26,8 +26,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/view/live"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/engine/writer"
-	"github.com/idembolt/idem/internal/platform/durable"
-	"github.com/idembolt/idem/internal/platform/fspath"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // Snapshot returns a copy of the store at one moment, open for reading: everything that was acknowledged before the call is
@@ -57,13 +56,13 @@ func (db Source) Snapshot(ctx context.Context, spare ...string) (*SnapshotFile, 
 }
 
 func (db Source) snapshotIn(ctx context.Context, dir string) (*SnapshotFile, error) {
-	dir, err := fspath.Abs(dir)
+	dir, err := disk.AbsPath(dir)
 	if err != nil {
 		return nil, err
 	}
 	name := filepath.Join(dir, filepath.Base(db.path))
-	durable.RemoveAbandoned(name)
-	s := &snapshot{db: db, path: durable.TemporaryName(name)}
+	disk.RemoveAbandoned(name)
+	s := &snapshot{db: db, path: disk.TemporaryName(name)}
 	if err := s.make(ctx); err != nil {
 		_ = s.remove() // on a read-only disk this fails even without a file
 		return nil, err

@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // Copy writes what a read transaction sees to a new file, and syncs nothing. The blocks that the copy takes are set aside
@@ -27,7 +27,7 @@ func (f *File) Copy(ctx context.Context, tx *bolt.Tx, path string) error {
 	if err != nil {
 		return err
 	}
-	if err = durable.Preallocate(to, 0, tx.Size()); err == nil {
+	if err = disk.Preallocate(to, 0, tx.Size()); err == nil {
 		w := &untilDone{ctx: ctx, w: to}
 		_, err = tx.WriteTo(w)
 		err = cmp.Or(w.err, err) // bbolt keeps the text only

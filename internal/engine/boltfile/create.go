@@ -15,7 +15,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // boltMagic is bbolt's, in the byte order of the machine that wrote the file, 16 bytes into
@@ -91,7 +91,7 @@ func hasBoltMagic(head []byte) bool {
 // another one, synced, and then given its own, which fails if somebody else was faster. That
 // is not an error.
 func create(path string, fill func(*bolt.Tx) error) error {
-	temporary := durable.TemporaryName(path)
+	temporary := disk.TemporaryName(path)
 	defer os.Remove(temporary)
 	db, err := bolt.Open(temporary, 0o600, &bolt.Options{
 		Timeout: time.Millisecond, FreelistType: bolt.FreelistArrayType,
@@ -105,7 +105,7 @@ func create(path string, fill func(*bolt.Tx) error) error {
 	if err != nil {
 		return fmt.Errorf("create %s: %w", path, explainUnsupported(err, temporary, false))
 	}
-	err = errors.Join(db.Update(fill), db.Close(), durable.SyncParents(filepath.Dir(path)))
+	err = errors.Join(db.Update(fill), db.Close(), disk.SyncParents(filepath.Dir(path)))
 	if err == nil {
 		err = giveName(temporary, path)
 	}
@@ -127,5 +127,5 @@ func giveName(temporary, path string) error {
 	case err != nil:
 		return err
 	}
-	return durable.SyncDir(filepath.Dir(path))
+	return disk.SyncDir(filepath.Dir(path))
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 var largeBytes = 1024 * os.Getpagesize()
@@ -77,7 +77,7 @@ func TestLeftovers(t *testing.T) {
 	t.Parallel()
 	path := newPath(t)
 	require.NoError(t, open(t, path, config()).Close())
-	left := durable.TemporaryName(path)
+	left := disk.TemporaryName(path)
 	require.NoError(t, os.WriteFile(left, nil, 0o600))
 	for _, change := range []func(*boltfile.Config){
 		func(c *boltfile.Config) { c.ReadOnly = true },

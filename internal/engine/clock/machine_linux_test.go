@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // store is what the file keeps of its time, on a machine whose wall clock can be set.
@@ -91,10 +91,10 @@ func TestAnotherBoot(t *testing.T) {
 	t.Parallel()
 	now := time.Now().Truncate(time.Microsecond).UTC()
 	wall := func() time.Time { return now }
-	here := procid.Clock()
+	here := proc.Clock()
 	require.NotEmpty(t, here)
 	skipped := []Span{{now.Add(-time.Hour), now.Add(-time.Minute)}}
-	ahead := now.Add(time.Hour - procid.Uptime())
+	ahead := now.Add(time.Hour - proc.Uptime())
 
 	c := Machine{clock: here, zero: ahead, skipped: skipped, offsets: []time.Duration{-time.Hour}}.Start(System(wall), State{Now: now}, Role{Grace: time.Minute})
 	require.WithinRange(t, c.view.Load().base, now.Add(time.Hour), now.Add(2*time.Hour))

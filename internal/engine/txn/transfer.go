@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/idembolt/idem/internal/convention/transfer"
 	"github.com/idembolt/idem/internal/engine/batch"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view"
-	"github.com/idembolt/idem/internal/transfer"
 )
 
 // Inventory implements transfer.Store.

@@ -15,7 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/wal"
-	"github.com/idembolt/idem/internal/platform/fileid"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // Journal is what an earlier holder has left in the log, without the batches that the file has.
@@ -96,7 +96,7 @@ func (j *Journal) read(logPath string, c wal.Config, found *format.Stored) error
 func missingJournal(path, logPath string) error {
 	advice := "put it back, or give it up with idemctl reset-journal, after which their work can run again; " +
 		"if this file is a copy of a store in use, copy that with the snapshot command instead"
-	if fileid.IsMountPoint(path) {
+	if disk.IsMountPoint(path) {
 		advice = "the store is mounted as a single file, so look for the journal next to the original file and mount that directory; " +
 			"use idemctl reset-journal only if the journal is lost, because their work can then run again"
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/memtable"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
@@ -39,7 +39,7 @@ func (r *Reader) LossWarning() string {
 	}
 	last := slices.MaxFunc(lost, func(a, b format.LostRange) int { return a.Until.Compare(b.Until) })
 	until := r.Clock.Machine().Wall(last.Until).UTC().Format(time.RFC3339)
-	if forever.Is(last.Until) {
+	if expiry.IsForever(last.Until) {
 		until = "an operator accepts the loss"
 	}
 	return fmt.Sprintf("records were lost to corruption, and their keys are rejected until %s; to let them run again: idemctl purge --damaged %s",

@@ -9,8 +9,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/idembolt/idem/internal/platform/durable"
-	"github.com/idembolt/idem/internal/platform/fileid"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // The header is written once, when the file is made.
@@ -60,12 +59,12 @@ func Create(path string, c Config, flushed uint64) (*Log, error) {
 // place makes the file under another name and renames it when it is complete.
 // The file is closed before that: Windows does not rename one that is open, unless
 // it may also be removed while it is in use.
-func place(path string, c *Config) (fileid.File, error) {
-	temporary := durable.TemporaryName(path)
+func place(path string, c *Config) (disk.FileID, error) {
+	temporary := disk.TemporaryName(path)
 	defer os.Remove(temporary)
 	f, err := os.OpenFile(temporary, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return fileid.File{}, err
+		return disk.FileID{}, err
 	}
 	if c.Admit != nil {
 		err = c.Admit(f)
@@ -73,9 +72,9 @@ func place(path string, c *Config) (fileid.File, error) {
 	if err == nil {
 		err = errors.Join(fill(f, c), c.Sync(f))
 	}
-	made, idErr := fileid.Open(f)
+	made, idErr := disk.IDOf(f)
 	if err = errors.Join(err, idErr, f.Close()); err != nil {
-		return fileid.File{}, err
+		return disk.FileID{}, err
 	}
 	return made, os.Rename(temporary, path)
 }
@@ -106,7 +105,7 @@ func fill(f *os.File, c *Config) error {
 		}
 		end -= c.SegmentBytes
 	}
-	if err := durable.Preallocate(f, 0, end); err != nil { // on a full disk, fail before writing megabytes
+	if err := disk.Preallocate(f, 0, end); err != nil { // on a full disk, fail before writing megabytes
 		return err
 	}
 	header := make([]byte, headerSize)

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/idembolt/idem/internal/platform/diskspace"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // File systems such as btrfs and UBIFS need space even to overwrite, so a full disk can stop a
@@ -20,7 +20,7 @@ func (l *Log) writeBatch() error {
 	}
 	at := l.segmentStart(l.active) + l.offset
 	_, cause := l.config.WriteAt(l.file, l.buf, at)
-	if !diskspace.IsExhausted(cause) {
+	if !disk.IsExhausted(cause) {
 		return cause
 	}
 	stored := make([]byte, binary.BigEndian.Uint32(l.buf[4:])) // the padding does not count
@@ -51,7 +51,7 @@ func (l *Log) voidTorn() error {
 		return ErrNoSpace
 	}
 	_, err := l.config.WriteAt(l.file, make([]byte, sectorSize), l.tornAt)
-	if diskspace.IsExhausted(err) {
+	if disk.IsExhausted(err) {
 		return fmt.Errorf("%w: %w", ErrNoSpace, err)
 	}
 	if err != nil {

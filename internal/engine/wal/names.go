@@ -4,7 +4,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 const (
@@ -50,6 +50,6 @@ func StoreOf(path string) (store string, named bool) {
 // RemoveLeftovers removes the unfinished logs of a store whose lock the caller holds.
 func RemoveLeftovers(store string) {
 	for _, path := range Paths(store) {
-		durable.RemoveLeftovers(path)
+		disk.RemoveLeftovers(path)
 	}
 }

@@ -10,8 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/idembolt/idem/internal/platform/durable"
-	"github.com/idembolt/idem/internal/platform/fileid"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // Several processes append to a shared log under the lock of the store, and sync after releasing it. Only the first segment is
@@ -53,14 +52,14 @@ func hasSharedFlag(f *os.File) bool {
 func Join(path string, c Config, r Recovered, flushed uint64) (*Log, error) {
 	mode := os.O_RDWR
 	if c.ReadOnly {
-		mode, c.Sync = os.O_RDONLY, durable.SyncReadOnly
+		mode, c.Sync = os.O_RDONLY, disk.SyncReadOnly
 	}
 	f, err := os.OpenFile(path, mode, 0)
 	if err != nil {
 		return nil, err
 	}
 	l := &Log{file: f, path: path, config: c.withDefaults(), generation: flushed + 1}
-	l.opened, err = fileid.Open(f)
+	l.opened, err = disk.IDOf(f)
 	if err = errors.Join(err, readHeader(f, &l.config)); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -81,7 +80,7 @@ func (l *Log) WasDeserted() bool { return l.deserted }
 // IsSuperseded reports whether the path names another file, which other sharers may have continued. An earlier state of this log does
 // not supersede it. The caller holds the lock of the store, and has followed the log to its end.
 func (l *Log) IsSuperseded() bool {
-	now, err := fileid.At(l.path)
+	now, err := disk.IDAt(l.path)
 	if err != nil || now.Same(l.opened) {
 		return false
 	}

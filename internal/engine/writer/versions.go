@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"github.com/idembolt/idem/internal/engine/format"
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // fenceSuffix names the file that holds the version at which the last restore of a path resumed.
@@ -32,5 +32,5 @@ func (w *Writer) readFence() uint64 {
 // writeFence is best effort: a store also works in a directory where it cannot create files.
 func (w *Writer) writeFence() {
 	b := binary.BigEndian.AppendUint64(nil, w.resumed)
-	_ = durable.WriteFile(w.Path+fenceSuffix, bytes.NewReader(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))), w.Path)
+	_ = disk.WriteFile(w.Path+fenceSuffix, bytes.NewReader(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))), w.Path)
 }

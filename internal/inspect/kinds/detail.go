@@ -1,5 +1,3 @@
-// Package kinds says what the records of this module's packages hold, in words for people and in members for programs. Each
-// package knows its own format and describes it; here is only how that reads.
 package kinds
 
 import (
@@ -8,8 +6,11 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
+
+// This file says what the records of this module's packages hold, in words for people and in members for programs. Each
+// package knows its own format and describes it; here is only how that reads.
 
 // Detail is what a record holds beside what every record has: states, times and sizes, never content.
 type Detail struct {
@@ -21,7 +22,7 @@ type Detail struct {
 	// Content is the row of a table or the body of a response, whose line tells its size. It is for those who may see values.
 	Content []byte
 
-	offset walltime.Offset
+	offset shown.ClockOffset
 }
 
 // date returns a store time as a member. Lines keep store times, which their medium converts.

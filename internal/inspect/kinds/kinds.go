@@ -8,10 +8,9 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/fsm"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/lock"
 	"github.com/idembolt/idem/table"
 	"github.com/idembolt/idem/token"
@@ -58,7 +57,7 @@ func Names() []string {
 
 // Describe returns the detail of a record at a time of its store, or nil if there is nothing to tell beside what every record
 // has. A value that cannot be read is no error: the rest of the record still helps.
-func Describe(f *shown.Found, now time.Time, offset walltime.Offset) *Detail {
+func Describe(f *shown.Found, now time.Time, offset shown.ClockOffset) *Detail {
 	for _, k := range all {
 		if k.name != f.Kind || k.describe == nil || !Describable(f) {
 			continue
@@ -140,7 +139,7 @@ func describeResponse(f *shown.Found, _ time.Time, d *Detail) error {
 func (d *Detail) AddPart(f *shown.Found, label, of string) {
 	size := Bytes(len(f.Value))
 	d.Members = map[string]any{"part": nil, "set": nil, "body_bytes": size}
-	if version, n, ok := chunks.Parse(f.Key); ok {
+	if version, n, ok := result.ParseChunkKey(f.Key); ok {
 		d.Brief = "part " + strconv.Itoa(n+1)
 		d.Members["part"], d.Members["set"] = n+1, version
 		d.Add("Part", "%d of %s, from the attempt of version %d", n+1, of, version)

@@ -8,11 +8,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/forever"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/convention/listed"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // changedAfter reports whether a record has changed after the cutoff. A running attempt counts
@@ -35,7 +33,7 @@ type jobKeys struct {
 
 type scopeMark struct {
 	scope string
-	mark  listed.Mark
+	mark  expiry.Listing
 }
 
 // keptAfter reports whether a job that renews its keys may have named a finished key after the
@@ -46,7 +44,7 @@ func (j *jobKeys) keptAfter(ctx context.Context, store idem.Store, rec *idem.Rec
 	if !finished || rec.BuiltinKind() != kind.Run && !rec.Imported() {
 		return false, nil
 	}
-	replays := listed.Mark{Until: rec.LastReplayAt, Retention: rules.JobRetention} // by idemctl run
+	replays := expiry.Listing{Until: rec.LastReplayAt, Retention: expiry.JobRetention} // by idemctl run
 	if replays.MayFollow(cutoff, rec.ExpiresAt) {
 		return true, nil
 	}
@@ -54,15 +52,15 @@ func (j *jobKeys) keptAfter(ctx context.Context, store idem.Store, rec *idem.Rec
 	return mark.MayFollow(cutoff, rec.ExpiresAt), err
 }
 
-func (j *jobKeys) markOf(ctx context.Context, store idem.Store, scope string) (listed.Mark, error) {
+func (j *jobKeys) markOf(ctx context.Context, store idem.Store, scope string) (expiry.Listing, error) {
 	if last := j.last.Load(); last != nil && last.scope == scope {
 		return last.mark, nil
 	}
 	rec, err := store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: scope})
-	mark := listed.Of(rec.Value)
+	mark := expiry.ListingOf(rec.Value)
 	switch {
 	case errors.Is(err, idem.ErrCorrupt), errors.Is(err, idem.ErrFormat): // any item may be listed
-		mark = listed.Mark{Until: forever.Time}
+		mark = expiry.Listing{Until: expiry.Forever}
 	case err != nil && !errors.Is(err, idem.ErrNotFound):
 		return mark, fmt.Errorf("find out when a job last listed scope %q: %w", scope, err)
 	}

@@ -3,12 +3,12 @@ package selector
 import (
 	"strings"
 
-	"github.com/idembolt/idem/internal/convention/keyid"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/convention/period"
 )
 
 // hashLength is that of every id_hash.
-var hashLength = len(keyid.Hash(""))
+var hashLength = len(naming.HashID(""))
 
 // matchesID reports whether query is id, id without the period that idemctl run appends, or its
 // id_hash with or without the label of a log line. An empty query matches every id.
@@ -21,7 +21,7 @@ func matchesID(query, id string) bool {
 		return true
 	}
 	hash := strings.TrimPrefix(query, "id_hash=")
-	return len(hash) == hashLength && strings.EqualFold(hash, keyid.Hash(id))
+	return len(hash) == hashLength && strings.EqualFold(hash, naming.HashID(id))
 }
 
 // isPeriodOf reports whether id is what the job with that name uses in one of its periods.

@@ -12,9 +12,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // search is a text in the forms in which a result can hold it, the longest last: as it is, and as common JSON encoders escape it.
@@ -73,22 +72,22 @@ func (s search) inResult(ctx context.Context, store idem.Store, rec *idem.Record
 }
 
 func (s search) inOutput(ctx context.Context, store idem.Store, rec *idem.Record) (bool, error) {
-	if output, short := runvalue.ShortOutput(rec.Value); short {
+	if output, short := result.ShortOutput(rec.Value); short {
 		return s.in(output), nil
 	}
-	result, ok := runvalue.Of(rec)
+	res, ok := result.OfCommand(rec)
 	if !ok {
 		return false, nil
 	}
 	stdout, stderr := stream{search: s}, stream{search: s}
-	err := result.ReadOutput(ctx, store, rec.Key, func(c runvalue.Chunk) {
-		if c.Stream == runvalue.Stderr {
+	err := res.ReadOutput(ctx, store, rec.Key, func(c result.Piece) {
+		if c.Stream == result.Stderr {
 			stderr.add(c.Data)
 		} else {
 			stdout.add(c.Data)
 		}
 	})
-	if errors.Is(err, runvalue.ErrIncomplete) {
+	if errors.Is(err, result.ErrOutputIncomplete) {
 		err = nil
 	}
 	return stdout.found || stderr.found, err
@@ -100,8 +99,8 @@ func (s search) inLargeBody(ctx context.Context, store idem.Store, rec *idem.Rec
 		return false, nil
 	}
 	body := stream{search: s}
-	for part, err := range (chunks.Value{Kind: kind.HTTPChunk, Key: rec.Key, Version: response.ChunkSet}).Read(ctx, store) {
-		if errors.Is(err, chunks.ErrMissing) || errors.Is(err, idem.ErrCorrupt) {
+	for part, err := range (result.Chunks{Kind: kind.HTTPChunk, Key: rec.Key, Version: response.ChunkSet}).Read(ctx, store) {
+		if errors.Is(err, result.ErrChunkMissing) || errors.Is(err, idem.ErrCorrupt) {
 			break
 		}
 		if body.add(part); body.found || err != nil {

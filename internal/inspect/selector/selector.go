@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/spelling"
 )
 
 // Selector is a set of conditions, all of which must hold. The zero value selects every record.
@@ -24,7 +24,7 @@ type Selector struct {
 	Kinds, States []string
 	// OlderThan bounds the last change and a job's last listing, Since the last activity,
 	// ExpiresWithin the expiry, and FailingFor the first failure of a key that is still failing.
-	OlderThan, Since, ExpiresWithin, FailingFor spelling.Cutoff
+	OlderThan, Since, ExpiresWithin, FailingFor human.Cutoff
 	// Error is text in the recorded error, and Contains is text in the key, the result or an
 	// earlier error. Error never selects completed work, which a purge would let run again.
 	Error, Contains string
@@ -75,19 +75,19 @@ func Parse(form url.Values) (Selector, error) {
 		Error: form.Get("error"), Contains: form.Get("contains"),
 	}
 	if text := form.Get("state"); text != "" {
-		s.States = spelling.List(strings.ToLower(text))
+		s.States = human.SplitList(strings.ToLower(text))
 	}
 	if text := form.Get("kind"); text != "" {
 		s.Kinds = Kinds(text)
 	}
-	for name, cutoff := range map[string]*spelling.Cutoff{
+	for name, cutoff := range map[string]*human.Cutoff{
 		"older_than": &s.OlderThan, "since": &s.Since, "expires_within": &s.ExpiresWithin, "failing_for": &s.FailingFor,
 	} {
 		text := form.Get(name)
 		if text == "" {
 			continue
 		}
-		if *cutoff, err = spelling.ParseCutoff(text, time.UTC); err != nil {
+		if *cutoff, err = human.ParseCutoff(text, time.UTC); err != nil {
 			return s, fmt.Errorf("%s: %w", name, err)
 		}
 		if cutoff.IsZero() && name != "older_than" { // every record is older than 0
@@ -116,7 +116,7 @@ var ErrRepeated = errors.New("is given more than once, but takes one value")
 
 // Kinds returns the kinds in a list, and the list itself, since a kind may contain a comma.
 func Kinds(text string) []string {
-	kinds := slices.DeleteFunc(spelling.List(text), func(kind string) bool { return kind == "" })
+	kinds := slices.DeleteFunc(human.SplitList(text), func(kind string) bool { return kind == "" })
 	if !slices.Contains(kinds, text) {
 		kinds = append(kinds, text)
 	}

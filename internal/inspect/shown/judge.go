@@ -7,7 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // Found is a record as a call would find it.
@@ -54,7 +54,7 @@ func (j Judge) State(ctx context.Context, rec *idem.Record, damage error) (state
 		return string(Of(rec, rec.Predict(j.now, false, 0))), nil
 	}
 	l, ok := j.store.(idem.Liveness)
-	alive := !ok || l.Alive(procid.OfOwner(rec.Owner))
+	alive := !ok || l.Alive(proc.OfOwner(rec.Owner))
 	action := rec.Predict(j.now, idem.Running(j.store, *rec), 0)
 	if action.Interrupted() && j.isOutdated(ctx, rec, action) {
 		alive = true // when rec was read

@@ -3,7 +3,7 @@ package shown
 import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // Owner returns the owner of a record, or "" if the field holds write marks, which name nobody.

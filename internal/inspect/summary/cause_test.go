@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/imported"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -48,7 +48,7 @@ func TestImportedErrorStatusCountsAsFailed(t *testing.T) {
 	t.Parallel()
 	var b summary.Batch
 	for _, status := range []int{201, 402, 500} {
-		b.Add(&idem.Record{Kind: imported.Kind, State: idem.Completed, Note: note.Imported(status), ExpiresAt: time.Now()}, "completed", nil)
+		b.Add(&idem.Record{Kind: kind.Imported, State: idem.Completed, Note: note.Imported(status), ExpiresAt: time.Now()}, "completed", nil)
 	}
 	b.Finish()
 	require.Equal(t, []int64{1, 2}, []int64{b.Done, b.Failed})

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/idembolt/idem/internal/mask"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // withoutItem puts gaps where an error names its item: for the id, for the id's file name or its
@@ -14,7 +14,7 @@ import (
 // two servers fail for different causes.
 func withoutItem(text, id string) string {
 	text = withoutID(text, id)
-	if masked := mask.URLs(id); masked != id {
+	if masked := human.MaskURLs(id); masked != id {
 		text = withoutID(text, masked)
 	} else if name := id[strings.LastIndexAny(id, `/\`)+1:]; name != id && path.Ext(name) != "" {
 		text = withoutID(text, name)
@@ -22,7 +22,7 @@ func withoutItem(text, id string) string {
 	if !strings.ContainsAny(text, `/\`) {
 		return text
 	}
-	return token().ReplaceAllStringFunc(mask.URLs(text), func(t string) string {
+	return token().ReplaceAllStringFunc(human.MaskURLs(text), func(t string) string {
 		name := strings.TrimRight(t, ":.")
 		if strings.Contains(name, "://") || !filePath().MatchString(name) {
 			return t

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/result"
 )
 
 const (
@@ -20,7 +20,7 @@ func EarlierError(rec *idem.Record) string {
 	if !shown.HasEarlierError(rec) {
 		return ""
 	}
-	return withLine(runvalue.SplitLastError(rec))
+	return withLine(result.SplitLastError(rec))
 }
 
 // keepsFailing reports whether a key has failed for longer than persistentSpan. An operator who

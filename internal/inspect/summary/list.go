@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/convention/listed"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // List describes the last list that idemctl each was given for a scope.
@@ -26,14 +26,14 @@ type List struct {
 // StoredList is the value of a scope's each.command record.
 type StoredList struct {
 	List
-	// Process is the procid.ID of a call that has not ended. It shows that a batch is running between two items.
+	// Process is the proc.ID of a call that has not ended. It shows that a batch is running between two items.
 	Process string `json:"process,omitempty"`
 	// WarnedEmpty reports that a call has warned of the scope's expiry since a list last had items.
 	WarnedEmpty bool `json:"warned_empty,omitempty"`
 	// Open identifies the unfinished items, so that a reader notices when their records are removed.
 	Open OpenItems `json:"open,omitzero"`
 	// Listed outlasts the list: it describes all calls that have kept items of the scope.
-	Listed listed.Mark `json:"listed,omitzero"`
+	Listed expiry.Listing `json:"listed,omitzero"`
 }
 
 // Remaining is the number of items that are known or estimated not to have started. l may be nil.
@@ -86,8 +86,8 @@ func (b *Batch) setList(stored *StoredList) {
 
 // isRunning reports whether the call that stored the list is alive on this machine.
 func (l *StoredList) isRunning() bool {
-	id, err := procid.Parse(l.Process)
-	return err == nil && id.Liveness() == procid.Alive
+	id, err := proc.ParseID(l.Process)
+	return err == nil && id.Liveness() == proc.Alive
 }
 
 // Lists holds the lists of all scopes of idemctl each, which decide the rank of a batch. The zero value has read none.

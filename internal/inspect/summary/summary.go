@@ -1,4 +1,5 @@
-// Package summary aggregates the records of a store for stats, report, doctor, metrics and the web UI.
+// Package summary aggregates the records of a store and the history of its calls for stats, report,
+// doctor, metrics and the web UI.
 package summary
 
 import (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/passthrough"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // stallPoint is where an owner stalls.
@@ -23,7 +23,7 @@ const (
 // stalling is a store whose caller stalls once, whatever its deadline.
 type stalling struct {
 	idem.Store
-	passthrough.Optional
+	capability.Optional
 	at      stallPoint
 	stall   func()
 	stalled atomic.Bool
@@ -105,7 +105,7 @@ func (r *run) stallOwners(ctx context.Context) {
 
 func (r *run) stallOwner(ctx context.Context, key idem.Key, at stallPoint, others interference) error {
 	var resumed atomic.Pointer[time.Time]
-	store := &stalling{Store: r.Stores[0], Optional: passthrough.To(r.Stores[0]), at: at, stall: func() {
+	store := &stalling{Store: r.Stores[0], Optional: capability.OptionalOf(r.Stores[0]), at: at, stall: func() {
 		time.Sleep(2 * lease)
 		r.must(key.String(), others.do(ctx, r.guards[len(r.guards)-1], key))
 		now := time.Now()

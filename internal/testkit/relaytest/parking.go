@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/rejection"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -52,10 +52,10 @@ func parkingCases() []parkingCase {
 		{"permanent error", always(permanent), nil, 1},
 		{"permanent error with a limit", always(permanent), three, 1},
 		{"permanent error without parking", always(permanent), none, 0},
-		{"rejection", always(rejection.Mark(errBroker)), nil, 10},
-		{"rejection around a permanent error", always(rejection.Mark(permanent)), nil, 10},
-		{"rejection with a limit", always(rejection.Mark(errBroker)), three, 3},
-		{"rejection without parking", always(rejection.Mark(errBroker)), none, 0},
+		{"rejection", always(rules.BlameEvent(errBroker)), nil, 10},
+		{"rejection around a permanent error", always(rules.BlameEvent(permanent)), nil, 10},
+		{"rejection with a limit", always(rules.BlameEvent(errBroker)), three, 3},
+		{"rejection without parking", always(rules.BlameEvent(errBroker)), none, 0},
 		{"panic", panicsFrom(1), nil, 10},
 		{"goexit", func(int) error { runtime.Goexit(); return nil }, nil, 10},
 		{"nine panics after plain errors", panicsFrom(outage - 8), nil, 0},

@@ -9,9 +9,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/imported"
-	"github.com/idembolt/idem/internal/position"
 )
 
 // derivedKeys returns the cases whose keys or fingerprints come from fields, imports or positions.
@@ -49,7 +49,7 @@ func derivedKeys() Cases {
 		"imported-unknown": importedKey(idem.Interrupted, 0, ""),
 
 		"message-id": func(r *Run) {
-			r.Key.ID = position.ID("orders/3/17", time.Unix(1e9, 123456789), []byte("key"), []byte("value"))
+			r.Key.ID = naming.MessageID("orders/3/17", time.Unix(1e9, 123456789), []byte("key"), []byte("value"))
 			input(1)(r)
 		},
 	}
@@ -76,7 +76,7 @@ func importedKey(state idem.State, status int, body string) func(*Run) {
 		if r.Writing {
 			now := idem.StoreNow(r.Guard.Store())
 			rec := idem.Record{
-				Key: r.Key, State: state, Kind: imported.Kind, Attempt: 1, Note: note.Imported(status),
+				Key: r.Key, State: state, Kind: kind.Imported, Attempt: 1, Note: note.Imported(status),
 				CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(30 * 24 * time.Hour),
 			}
 			if body != "" {

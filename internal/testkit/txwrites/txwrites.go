@@ -12,7 +12,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/fsm"
 	"github.com/idembolt/idem/inbox"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/table"
 	"github.com/idembolt/idem/token"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // failedWrites outlasts the renewal of a late claim and the first try to undo it.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/private/rules"
-	"github.com/idembolt/idem/internal/retry"
 )
 
 var (

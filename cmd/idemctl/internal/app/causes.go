@@ -12,7 +12,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/platform/netfs"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // asServiceUser is the hint for a socket that this user may not open.
@@ -33,7 +33,7 @@ func socketIsDenied(path string) bool {
 type networkError struct{ rewordedError }
 
 // NetworkAdvice returns what to do about a failure of the store at path if that is on a network file system, and otherwise "".
-func NetworkAdvice(path string) string { return networkAdvice(netfs.Name(filepath.Dir(path))) }
+func NetworkAdvice(path string) string { return networkAdvice(disk.NetworkFS(filepath.Dir(path))) }
 
 func networkAdvice(fileSystem string) string {
 	if fileSystem == "" {

@@ -14,14 +14,14 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/platform/fspath"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // DBPath is the path of the store: --db, else $IDEM_DB, else the user's own one. It is
 // the address of the service if one was named instead. named says that it was chosen, not
 // just the default. For a database server it is the URL without passwords. The path of a file is
-// safe for package filepath: see fspath.ResolveStore.
+// safe for package filepath: see disk.ResolveStorePath.
 func (a *App) DBPath() (path string, named bool, err error) {
 	if addr := a.addr(); addr != "" {
 		return addr, true, nil
@@ -36,7 +36,7 @@ func (a *App) DBPath() (path string, named bool, err error) {
 			return "", false, err
 		}
 	}
-	if path, err = fspath.ResolveStore(path); err != nil {
+	if path, err = disk.ResolveStorePath(path); err != nil {
 		return "", named, Usage("%w", err)
 	}
 	if !named {
@@ -186,7 +186,7 @@ func turns(ctx context.Context, use func(context.Context, func(Store) error) err
 		if err != nil || !more {
 			return err
 		}
-		if !sleep.For(ctx, YieldTime) {
+		if !retry.Sleep(ctx, YieldTime) {
 			return context.Cause(ctx)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // DefaultRetention is how long results answer repeats if nothing else is said.
@@ -94,7 +94,7 @@ func NewCountFlag(name string, value *int, initial int) pflag.Value {
 func NewDurationFlag(value *time.Duration, initial time.Duration) pflag.Value {
 	*value = initial
 	parse := func(text string) (time.Duration, error) {
-		d, err := spelling.Duration(text)
+		d, err := human.ParseDuration(text)
 		if err == nil && d < 0 {
 			err = fmt.Errorf("invalid duration %q: it is negative", text)
 		}
@@ -104,15 +104,15 @@ func NewDurationFlag(value *time.Duration, initial time.Duration) pflag.Value {
 }
 
 // NewCutoffFlag is a flag for a duration or a date, which is in local time unless it has an offset.
-func NewCutoffFlag(value *spelling.Cutoff) pflag.Value {
-	parse := func(text string) (spelling.Cutoff, error) { return spelling.ParseCutoff(text, time.Local) }
-	return flag[spelling.Cutoff]{value, "DURATION", parse, spelling.Cutoff.String}
+func NewCutoffFlag(value *human.Cutoff) pflag.Value {
+	parse := func(text string) (human.Cutoff, error) { return human.ParseCutoff(text, time.Local) }
+	return flag[human.Cutoff]{value, "DURATION", parse, human.Cutoff.String}
 }
 
 // NewSizeFlag is a flag for a number of bytes: 4096, 64KiB, 1MiB, 1GiB.
 func NewSizeFlag(value *int64, initial int64) pflag.Value {
 	*value = initial
-	return flag[int64]{value, "SIZE", spelling.Size, func(n int64) string { return strconv.FormatInt(n>>20, 10) + "MiB" }}
+	return flag[int64]{value, "SIZE", human.ParseSize, func(n int64) string { return strconv.FormatInt(n>>20, 10) + "MiB" }}
 }
 
 // AddChoice adds a flag for one of some words, and completes them.
@@ -122,7 +122,7 @@ func AddChoice(cmd *cobra.Command, name string, value *string, initial, usage st
 		if text == "" {
 			return "", WrongValue("--%s is empty", name)
 		}
-		text, known := spelling.Word(text, words...)
+		text, known := human.MatchWord(text, words...)
 		if !known {
 			return "", WrongValue("--%s: %q is unknown: use %s", name, text, strings.Join(words, ", "))
 		}
@@ -154,7 +154,7 @@ func (f listFlag) Set(text string) error {
 		if trimmed := strings.TrimSpace(item); len(added) > 1 && trimmed != "" {
 			item = trimmed
 		}
-		added[i], _ = spelling.Word(item, f.words...)
+		added[i], _ = human.MatchWord(item, f.words...)
 	}
 	return err
 }

@@ -18,8 +18,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/platform/sleep"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 func TestWaitingCallNoticesAService(t *testing.T) {
@@ -181,7 +180,7 @@ func TestSignalledJobExplainsItsWaitOnce(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), tt.wait)
 				defer cancel()
-				for sleep.For(ctx, 100*time.Millisecond) {
+				for retry.Sleep(ctx, 100*time.Millisecond) {
 					require.Error(t, h.Delete(ctx, key, 0))
 				}
 				require.NoError(t, holder.Close())

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 const (
@@ -52,7 +52,7 @@ func (h *Handle) keepsWaiting(waited time.Duration) bool {
 	p.seen.Store(&now)
 	if waited >= h.Config.LockTimeout {
 		p.note.Do(func() {
-			h.app.Note("idemctl: waiting up to %s for %s", quantity.Age(longestHold), h.describeHeld())
+			h.app.Note("idemctl: waiting up to %s for %s", human.Age(longestHold), h.describeHeld())
 		})
 	}
 	return true

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // firstAnswerTime is the least time that a command waits for a service's first answer. Tests shorten it.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/convention/forever"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/convention/expiry"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // Printer is how one command prints: the stream, the format and the times.
@@ -19,7 +19,7 @@ type Printer struct {
 	Format render.Format
 	Times  render.TimeFormat
 	// Offset converts the store times that the methods take. A command sets it once it has opened the store.
-	Offset walltime.Offset
+	Offset shown.ClockOffset
 }
 
 // OutputFormats are what -o takes, by command.
@@ -107,8 +107,8 @@ func (pr Printer) Moment(t, now time.Time) string {
 	switch {
 	case t.IsZero():
 		return ""
-	case pr.Times == render.TimeRelative && pr.Term.IsTTY && !forever.Is(t):
-		return pr.Offset.Format(t) + " (" + quantity.Relative(t, now) + ")"
+	case pr.Times == render.TimeRelative && pr.Term.IsTTY && !expiry.IsForever(t):
+		return pr.Offset.Format(t) + " (" + human.Relative(t, now) + ")"
 	}
 	return pr.Time(t, now)
 }

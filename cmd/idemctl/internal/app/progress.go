@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // Progress tells a person who waits how far something has come.
@@ -50,7 +50,7 @@ func (p *Progress) text(done int64, took time.Duration) string {
 		text += ", " + p.amount(int64(rate)) + "/s"
 	}
 	if left := p.Total - done; left > 0 && rate > 0 {
-		text += ", " + quantity.Age(time.Duration(float64(left)/rate*float64(time.Second))) + " left"
+		text += ", " + human.Age(time.Duration(float64(left)/rate*float64(time.Second))) + " left"
 	}
 	return text
 }

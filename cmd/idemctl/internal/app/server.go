@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // clusterProgram is the build of idemctl that includes the database drivers.

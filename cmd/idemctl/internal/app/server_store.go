@@ -7,7 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // serverStore adapts a Server to Store.

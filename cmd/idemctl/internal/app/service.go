@@ -8,7 +8,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/engine"
-	"github.com/idembolt/idem/internal/platform/diskspace"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // DialService connects to the service that has the store open. Without one there is nothing to see for commands that show
@@ -65,7 +65,7 @@ const (
 // reject new files while they still report some free space.
 func socketLacksSpace(path string) bool {
 	const margin = 2 << 20
-	total, free := diskspace.Of(path)
+	total, free := disk.Capacity(path)
 	return total > 0 && free < margin
 }
 

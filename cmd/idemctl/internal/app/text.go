@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // WereAre is "1 attempt was" or "2 attempts were".
@@ -20,7 +20,7 @@ func verb(n int64, noun, one, many string) string {
 	if n == 1 {
 		many = one
 	}
-	return quantity.Plural(n, noun) + " " + many
+	return human.Plural(n, noun) + " " + many
 }
 
 // OrNone is an empty cell for an empty text.

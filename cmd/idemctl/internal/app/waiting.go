@@ -10,10 +10,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/engine/storage"
-	"github.com/idembolt/idem/internal/platform/flockinfo"
-	"github.com/idembolt/idem/internal/platform/sleep"
-	"github.com/idembolt/idem/internal/retry"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 const (
@@ -34,7 +33,7 @@ func (a *App) ExplainWaits(signalled context.Context) (stop func()) {
 	near, endNear := context.WithCancel(context.Background())
 	due, endDue := context.WithCancel(context.Background())
 	a.waits = &waitNote{near: near, due: due}
-	stopNear, stopDue := sleep.AfterEnd(signalled, silentWait-slowCall, endNear), sleep.AfterEnd(near, slowCall, endDue)
+	stopNear, stopDue := retry.AfterEnd(signalled, silentWait-slowCall, endNear), retry.AfterEnd(near, slowCall, endDue)
 	return func() {
 		stopNear()
 		stopDue()
@@ -49,7 +48,7 @@ func (h *Handle) withWaitNote(ctx context.Context, call func() error) error {
 		return call()
 	}
 	explain := func() { w.once.Do(h.explainWait) }
-	defer sleep.AfterEnd(w.near, slowCall, explain)()
+	defer retry.AfterEnd(w.near, slowCall, explain)()
 	err := call()
 	retried := errors.Is(err, idem.ErrLocked) || errors.Is(err, storage.ErrAbsent) || retry.IsDropped(err)
 	if retried && ctx.Err() == nil && w.due.Err() != nil {
@@ -65,7 +64,7 @@ func (h *Handle) explainWait() {
 // describeHeld must not take mu, which is held while a service does not answer.
 func (h *Handle) describeHeld() string {
 	store := render.Printable(h.Path)
-	pid, held := flockinfo.Holder(h.Path)
+	pid, held := proc.LockHolder(h.Path)
 	_, err := os.Lstat(h.Path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):

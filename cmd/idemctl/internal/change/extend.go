@@ -12,7 +12,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 type extendCommand struct {
@@ -122,7 +122,7 @@ func (c *extendCommand) summary(plan *extendPlan) {
 	case plan.Matched > 0 && c.dryRun:
 		c.Note("%s", plan.describe())
 	case plan.Matched > 0:
-		c.Note("Extended %s until %s.%s", quantity.Plural(plan.Extended, "record"), plan.date, plan.addedTime())
+		c.Note("Extended %s until %s.%s", human.Plural(plan.Extended, "record"), plan.date, plan.addedTime())
 	case plan.Sufficient+plan.InUse+len(plan.Spared)+len(c.keys) == 0:
 		c.noteNoMatch()
 	}

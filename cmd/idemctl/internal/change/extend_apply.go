@@ -8,7 +8,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/private"
 )
@@ -23,7 +23,7 @@ func (c *extendCommand) apply(ctx context.Context, plan *extendPlan) error {
 	if err := c.extendCompanions(ctx, r, plan); err != nil || plan.Matched == 0 {
 		return err
 	}
-	shown := app.NewProgress(c.App, "extended", int64(plan.Matched), quantity.Count)
+	shown := app.NewProgress(c.App, "extended", int64(plan.Matched), human.Count)
 	defer shown.End()
 	r.Only = plan.only
 	due := c.entries(ctx, r, idem.Query{OmitValues: true}, func(e *records.Entry) bool {

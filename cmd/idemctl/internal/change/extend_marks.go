@@ -7,8 +7,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/convention/ownexpiry"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -51,7 +51,7 @@ func (p *extendPlan) countMarked(e *records.Entry) bool {
 func (p *extendPlan) mayBeShortened(rec *idem.Record) bool {
 	expires := private.Expiry(rec).Ordinary
 	return rec.Kind == kind.Run && !expires.Before(p.until) &&
-		ownexpiry.Least(rec.Value, private.RetainedFrom(rec), expires).Before(p.until)
+		expiry.Earliest(rec.Value, private.RetainedFrom(rec), expires).Before(p.until)
 }
 
 // raiseMark keeps run from shortening rec below the plan's time, and reports whether that changed it.
@@ -61,6 +61,6 @@ func (p *extendPlan) raiseMark(rec *idem.Record) bool {
 	}
 	from := private.RetainedFrom(rec)
 	kept := private.Expiry(rec).Ordinary.Sub(from)
-	rec.Value = ownexpiry.Set(rec.Value, ownexpiry.Mark{Kept: kept, Least: p.until.Sub(from)})
+	rec.Value = expiry.SetOwn(rec.Value, expiry.Own{Kept: kept, Least: p.until.Sub(from)})
 	return true
 }

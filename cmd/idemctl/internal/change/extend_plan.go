@@ -13,11 +13,11 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/core/verdict"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/verdict"
 )
 
 // extendPlan is what extend would do, and then what it has done.
@@ -103,7 +103,7 @@ func (p *extendPlan) lasts(rec *idem.Record) bool {
 }
 
 func (p *extendPlan) describe() string {
-	return fmt.Sprintf("%s in %s would be kept until %s.%s", quantity.Plural(p.Matched, "record"), render.Escape(p.name), p.date, p.details()+p.addedTime())
+	return fmt.Sprintf("%s in %s would be kept until %s.%s", human.Plural(p.Matched, "record"), render.Escape(p.name), p.date, p.details()+p.addedTime())
 }
 
 // addedTime returns the consequence for any operations with finished steps, after a line break.
@@ -119,7 +119,7 @@ func (p *extendPlan) stopped(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
-	return app.StoppedAfter(ctx, err, fmt.Sprintf("stopped after %s of %s", quantity.Count(int64(p.Extended)), quantity.Count(int64(p.Matched))))
+	return app.StoppedAfter(ctx, err, fmt.Sprintf("stopped after %s of %s", human.Count(int64(p.Extended)), human.Count(int64(p.Matched))))
 }
 
 // err is the exit code of a command that ran to its end.

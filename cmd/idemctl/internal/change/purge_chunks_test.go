@@ -8,9 +8,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/inspect/resolve"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // TestPurgeStoppedBeforeItsChunks stops a purge at each point in turn, and follows its advice.
@@ -20,7 +20,7 @@ func TestPurgeStoppedBeforeItsChunks(t *testing.T) {
 	for asks, code := int64(0), app.ExitInterrupt; code != 0; asks++ {
 		a, errOut := newTestApp(t, 1)
 		require.NoError(t, a.Use(t.Context(), app.Write, func(s app.Store) error {
-			w := chunks.NewWriter(s, chunks.Value{Kind: kind.RunChunk, Key: idem.Key{Scope: "charge", ID: "0000"}, Version: 1}, 1<<20, time.Hour)
+			w := result.NewChunkWriter(s, result.Chunks{Kind: kind.RunChunk, Key: idem.Key{Scope: "charge", ID: "0000"}, Version: 1}, 1<<20, time.Hour)
 			w.Add([]byte("output"))
 			w.Finish()
 			return w.Err()

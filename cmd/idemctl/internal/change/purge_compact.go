@@ -7,8 +7,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 )
 
 // erases reports whether the purge must also remove the bytes of its results from the store. That
@@ -74,9 +74,9 @@ func (c *purgeCommand) compactIntact(ctx context.Context, s app.Store) error {
 // done counts the records that the purge has erased or deleted.
 func (p *purgePlan) done() string {
 	if p.erasure != nil {
-		return "erased " + quantity.Plural(p.Erased, "record")
+		return "erased " + human.Plural(p.Erased, "record")
 	}
-	return "deleted " + quantity.Plural(p.Deleted, "record")
+	return "deleted " + human.Plural(p.Deleted, "record")
 }
 
 // noteCompaction ends the summary of a purge that has compacted the file.

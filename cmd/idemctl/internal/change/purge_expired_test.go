@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -60,7 +60,7 @@ func TestExpiryCountsWhatItRemoves(t *testing.T) {
 	for name, remove := range map[string]func(*testing.T, *app.App) int{
 		"closed file": func(t *testing.T, a *app.App) int {
 			c, plan := previewExpired(t, a)
-			endTurn := func() { sleep.For(t.Context(), app.HoldTime) }
+			endTurn := func() { retry.Sleep(t.Context(), app.HoldTime) }
 			require.NoError(t, c.expire(t.Context(), plan, endTurn))
 			return plan.Deleted
 		},

@@ -11,8 +11,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // newTestErasure returns an erasure of the text "secret", which count records hold.
@@ -120,7 +120,7 @@ func TestErasureStoppedBeforeItsChunks(t *testing.T) {
 	for asks, code := int64(0), app.ExitInterrupt; code != 0; asks++ {
 		c, errOut := newTestErasure(t, 1, func(*idem.Record) {})
 		require.NoError(t, c.Use(t.Context(), app.Write, func(s app.Store) error {
-			w := chunks.NewWriter(s, chunks.Value{Kind: kind.RunChunk, Key: idem.Key{Scope: "charge", ID: "0000"}, Version: 1}, 1<<20, time.Hour)
+			w := result.NewChunkWriter(s, result.Chunks{Kind: kind.RunChunk, Key: idem.Key{Scope: "charge", ID: "0000"}, Version: 1}, 1<<20, time.Hour)
 			w.Add([]byte("secret"))
 			w.Finish()
 			return w.Err()

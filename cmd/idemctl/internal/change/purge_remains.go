@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
@@ -75,7 +75,7 @@ func (c *purgeCommand) warnOfUnsearched(ctx context.Context, plan *purgePlan, in
 			render.Escape(key))
 	}
 	if unnamed > 0 {
-		c.Warn("the text also remains in the name of an input of %s", quantity.Plural(unnamed, "other key"))
+		c.Warn("the text also remains in the name of an input of %s", human.Plural(unnamed, "other key"))
 	}
 	return nil
 }

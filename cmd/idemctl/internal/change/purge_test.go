@@ -19,7 +19,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
@@ -96,7 +96,7 @@ func TestPurgeStops(t *testing.T) {
 	require.Regexp(t, `^idemctl: stopped after [\d,]+ of 1,536; run it again to continue\n$`, errOut.String())
 	left := countRecords(t, a)
 	require.Positive(t, left)
-	require.Contains(t, errOut.String(), quantity.Count(count-left))
+	require.Contains(t, errOut.String(), human.Count(count-left))
 
 	require.NoError(t, newTestPurge(a).run(t.Context(), nil))
 	require.Zero(t, countRecords(t, a))

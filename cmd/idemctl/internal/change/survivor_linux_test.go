@@ -11,8 +11,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/platform/procid"
-	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/inspect/resolve"
+	"github.com/idembolt/idem/internal/platform/proc"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -118,10 +118,10 @@ func withSurvivor(t *testing.T, state idem.State, note string) (*app.App, idem.R
 	require.NoError(t, err)
 	require.NoError(t, s.Close())
 
-	worker, mark := exec.CommandContext(t.Context(), "sleep", "600"), procid.Mark(rec.Owner, rec.Key.String())
+	worker, mark := exec.CommandContext(t.Context(), "sleep", "600"), proc.Mark(rec.Owner, rec.Key.String())
 	worker.Env = []string{mark}
 	require.NoError(t, worker.Start())
 	t.Cleanup(func() { _ = worker.Wait() })
-	require.Eventually(t, func() bool { return procid.Marked(mark) != nil }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return proc.Marked(mark) != nil }, time.Minute, time.Millisecond)
 	return a, rec, worker
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/idembolt/idem/admin/ui"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/stepstest"
-	"github.com/idembolt/idem/internal/convention/floor"
+	"github.com/idembolt/idem/internal/convention/expiry"
+	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/verdict"
 )
 
 // afterDowntime returns a machine whose service is down. Since it stopped, its keys pay/done and pay/open, which is interrupted, have
@@ -48,7 +48,7 @@ func afterDowntime(t *testing.T) *machine {
 func dropFloor(t *testing.T, g *idem.Guard, key idem.Key) {
 	rec, err := g.Store().Get(t.Context(), key)
 	require.NoError(t, err)
-	private.SetExpiry(&rec, floor.Plain(private.Expiry(&rec).Ordinary))
+	private.SetExpiry(&rec, expiry.Plain(private.Expiry(&rec).Ordinary))
 	_, err = g.Store().Swap(t.Context(), rec.Version, rec)
 	require.NoError(t, err)
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
+	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/engine/clock"
-	"github.com/idembolt/idem/internal/verdict"
 )
 
 // tick is the unit of a machine's time. Everything happens at the start of a tick, and the tests let every period end minutes into

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // AsIs is the kinds of doubt that the user accepts.
@@ -42,7 +42,7 @@ type asIsFlag struct {
 // Set implements pflag.Value.
 func (f asIsFlag) Set(text string) error {
 	for item := range strings.SplitSeq(text, ",") {
-		word, known := spelling.Word(strings.TrimSpace(item), f.known...)
+		word, known := human.MatchWord(strings.TrimSpace(item), f.known...)
 		if !known {
 			return fmt.Errorf("%q is unknown: use %s", word, strings.Join(f.known, ", "))
 		}

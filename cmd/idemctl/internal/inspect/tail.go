@@ -18,7 +18,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/spell"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 type tailCommand struct {
@@ -130,7 +130,7 @@ func (c *tailCommand) print(pr app.Printer, e *admin.Event) error {
 	}
 	var notes []string
 	if e.RanMS > 0 {
-		notes = append(notes, "took "+quantity.Age(ran(e)))
+		notes = append(notes, "took "+human.Age(ran(e)))
 	}
 	if text := why(e); text != "" {
 		notes = append(notes, text)
@@ -153,9 +153,9 @@ func why(e *admin.Event) string {
 			notes = append(notes, fmt.Sprintf(format, args...))
 		}
 	}
-	add(e.Count > 0, "%s", quantity.Plural(e.Count, "record"))
+	add(e.Count > 0, "%s", human.Plural(e.Count, "record"))
 	add(e.Attempt > 1, "attempt %d", e.Attempt)
-	add(e.WaitedMS >= 1, "waited %s", quantity.Age(time.Duration(e.WaitedMS)*time.Millisecond))
+	add(e.WaitedMS >= 1, "waited %s", human.Age(time.Duration(e.WaitedMS)*time.Millisecond))
 	if len(e.Parts) > 0 {
 		add(true, "differs in %s", strings.Join(e.Parts, ", "))
 	} else { // errors begin with the key and what happened, which the line says already

@@ -12,9 +12,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 const (
@@ -68,7 +68,7 @@ func takeSample(ctx context.Context, service *admin.Client) (s sample, err error
 
 // toDates converts the store times of the attempts and the file. They are then as far from now as they were from info.Now.
 func (s *sample) toDates() {
-	o := walltime.Of(&s.info)
+	o := shown.OffsetOf(&s.info)
 	s.info, s.now = o.Info(s.info), o.Wall(s.info.Now)
 	for i := range s.attempts.List {
 		records.ConvertRecord(&s.attempts.List[i], o)
@@ -109,7 +109,7 @@ func top(ctx context.Context, a *app.App, once bool) (err error) {
 		var text bytes.Buffer
 		p := page{app.NewPage(a, pr)}
 		p.Out = &text
-		p.Line("%s", pr.Term.Paint(render.Dim, "Every "+quantity.Age(topInterval)+". Press Ctrl-C to stop."))
+		p.Line("%s", pr.Term.Paint(render.Dim, "Every "+human.Age(topInterval)+". Press Ctrl-C to stop."))
 		p.top(seen)
 		if err := screen.Draw(text.String(), pr.Term.Height); err != nil {
 			return err
@@ -137,7 +137,7 @@ type watched []sample
 
 // next waits for the next sample.
 func (w watched) next(ctx context.Context, service *admin.Client) (watched, error) {
-	if !sleep.For(ctx, topInterval) {
+	if !retry.Sleep(ctx, topInterval) {
 		return w, app.ServiceError(ctx, context.Cause(ctx))
 	}
 	s, err := takeSample(ctx, service)

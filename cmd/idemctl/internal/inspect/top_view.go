@@ -11,8 +11,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // top prints what was watched.
@@ -20,7 +20,7 @@ func (p *page) top(w watched) {
 	now := w.last()
 	size := ""
 	if records.HasFile(&now.info) {
-		size = quantity.Bytes(now.info.FileBytes) + ", " + quantity.Plural(int(now.info.Records), "stored entry") + ", "
+		size = human.Bytes(now.info.FileBytes) + ", " + human.Plural(int(now.info.Records), "stored entry") + ", "
 	}
 	p.Line("%s   open in pid %d (%s), %s%s", render.Escape(records.StoreName(&now.info)), now.service.PID,
 		render.Escape(cmp.Or(now.service.Command, "-")), size, now.at.Format(time.TimeOnly))
@@ -28,7 +28,7 @@ func (p *page) top(w watched) {
 	p.running(now)
 	if i := now.attempts.Interrupted; i != nil && i.Count > 0 {
 		p.Line("\n%s interrupted, the first record expires %s: %s", app.WereAre(int64(i.Count), "attempt"),
-			quantity.Relative(i.SettleBy, now.now), p.App.Hint("ls --state interrupted"))
+			human.Relative(i.SettleBy, now.now), p.App.Hint("ls --state interrupted"))
 	}
 	for _, warning := range now.info.Warnings {
 		p.Line("%s", p.Printer.Term.Paint(render.Yellow, render.Escape(p.App.WithStore(warning))))
@@ -68,7 +68,7 @@ func (p *page) rates(w watched) {
 }
 
 func (p *page) running(now *sample) {
-	p.Heading(quantity.Plural(now.attempts.InProgress, "attempt") + " in progress")
+	p.Heading(human.Plural(now.attempts.InProgress, "attempt") + " in progress")
 	if len(now.attempts.List) == 0 {
 		return
 	}
@@ -79,13 +79,13 @@ func (p *page) running(now *sample) {
 	}
 	p.Table(&t)
 	if more := now.attempts.InProgress - len(now.attempts.List); more > 0 {
-		p.Line("…and %s newer", quantity.Count(int64(more)))
+		p.Line("…and %s newer", human.Count(int64(more)))
 	}
 }
 
 // ownerCell names the process of a running attempt.
 func ownerCell(owner string) render.Cell {
-	if id, err := procid.Parse(procid.OfOwner(owner)); err == nil {
+	if id, err := proc.ParseID(proc.OfOwner(owner)); err == nil {
 		return render.Cell{Text: fmt.Sprintf("pid %d", id.PID()), Piped: owner}
 	}
 	return render.Cell{Text: "the service", Piped: owner}

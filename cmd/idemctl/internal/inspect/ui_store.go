@@ -11,10 +11,10 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
-	"github.com/idembolt/idem/internal/capability"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // pageStore is an app.Handle with what the page of ui shows beside records.
@@ -94,7 +94,7 @@ func (s pageStore) Summarize(ctx context.Context, sum *summary.Summary) error {
 
 // Turn keeps the file open for several calls, and then lets other processes have it.
 func (s pageStore) Turn(ctx context.Context, calls func(idem.Store) error) error {
-	defer sleep.For(ctx, app.YieldTime)
+	defer retry.Sleep(ctx, app.YieldTime)
 	return s.Use(ctx, func(now app.Store) error { return calls(now) })
 }
 

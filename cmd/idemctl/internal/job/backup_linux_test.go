@@ -16,7 +16,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -53,7 +53,7 @@ func holdFor(t *testing.T, holders *sync.WaitGroup, path string, service bool, l
 }
 
 func workFor(ctx context.Context, length time.Duration) error {
-	sleep.For(ctx, length)
+	retry.Sleep(ctx, length)
 	return context.Cause(ctx)
 }
 

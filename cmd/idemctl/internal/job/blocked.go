@@ -11,8 +11,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/verdict"
 )
 
 // RerunAdvice follows an interruption under --on-interrupted rerun.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/private/rules"
 )
 
 // Flags are the flags that run and each share.
@@ -77,7 +77,7 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 	changes := append([]string{failChange}, v.OnChange...)
 	last := len(changes) - 1
 	app.AddChoice(cmd, "on-change", &f.OnChange, failChange, "`WHAT` to do "+v.Changed+": "+strings.Join(changes[:last], ", ")+" or "+changes[last], changes...)
-	flags.Var(app.NewDurationFlag(&f.Retention, rules.JobRetention), "retention", v.RetentionUsage)
+	flags.Var(app.NewDurationFlag(&f.Retention, expiry.JobRetention), "retention", v.RetentionUsage)
 	flags.Lookup("retention").DefValue = "" // the usage has the whole rule
 	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per command, up to 1GiB")
 	flags.Var(app.NewDurationFlag(&f.Lease, idem.Orders.Lease), "lease",

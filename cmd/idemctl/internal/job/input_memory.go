@@ -14,7 +14,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // stamp identifies a state of a file by its size, times, inode and path. The zero stamp means that
@@ -39,7 +39,7 @@ type InputMemory struct {
 
 // RecallInputs returns the memory in rec, which may be the zero record.
 func RecallInputs(secret []byte, rec *idem.Record) InputMemory {
-	res, _ := runvalue.Of(rec)
+	res, _ := result.OfCommand(rec)
 	return InputMemory{secret: secret, memos: res.Inputs}
 }
 
@@ -120,7 +120,7 @@ func RememberInputs(ctx context.Context, store *app.Handle, rec idem.Record, inp
 		return
 	}
 	_, _ = amend(ctx, store, rec, func(next *idem.Record) bool {
-		res, ok := runvalue.Of(next)
+		res, ok := result.OfCommand(next)
 		if !ok || !Finished(next) {
 			return false
 		}

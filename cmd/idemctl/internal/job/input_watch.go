@@ -10,7 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // ErrInputChanged is matched by the error of a command that succeeded while an --input file
@@ -74,6 +74,6 @@ func (f *Flags) OwesRerun(rec *idem.Record) bool {
 	if f.OnChange != RerunChange || len(f.Inputs) == 0 || rec.State != idem.Completed {
 		return false
 	}
-	res, ok := runvalue.Of(rec)
+	res, ok := result.OfCommand(rec)
 	return ok && res.InputChanged
 }

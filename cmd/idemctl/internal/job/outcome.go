@@ -15,7 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 const (
@@ -90,7 +90,7 @@ func (r *Call) judge(res runner.Result, runErr error) (failedCalls int, err erro
 
 // carriedFailures returns the count of failed calls that an attempt takes over from rec. One that replaces a result starts afresh.
 func carriedFailures(rec *idem.Record) int {
-	res, ok := runvalue.Of(rec)
+	res, ok := result.OfCommand(rec)
 	if !ok || Finished(rec) {
 		return 0
 	}

@@ -10,9 +10,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/convention/chunks"
-	"github.com/idembolt/idem/internal/convention/runvalue"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/convention/expiry"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // HeldTime is how long storing an output waits for a file that others hold, as the end of an attempt does.
@@ -32,12 +31,12 @@ func (r *Call) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *runn
 		store = r.Store.WithLockTimeout(HeldTime)
 		defer store.Close()
 	}
-	err := r.announce(at, func(mark idem.Record) (idem.Record, error) { return chunks.Create(ctx, store.ForGuard(), mark) })
-	var head []runvalue.Chunk // stays in the record if that outlives the rest
+	err := r.announce(at, func(mark idem.Record) (idem.Record, error) { return result.CreatePart(ctx, store.ForGuard(), mark) })
+	var head []result.Piece // stays in the record if that outlives the rest
 	if r.Flags.RetainsByDefault() {
 		head = res.Chunks
 	}
-	var stored *runvalue.Stored
+	var stored *result.StoredOutput
 	if err == nil {
 		stored, err = runlog.StoreOutput(ctx, store.ForGuard(), runlog.OutputOf(at.Key(), at.Version()), r.lifetime(), res.Large, head)
 	}
@@ -51,7 +50,7 @@ func (r *Call) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *runn
 
 // lifetime is how long the call's large output is kept: under a chosen retention, as long as a new record.
 func (r *Call) lifetime() time.Duration {
-	return cmp.Or(r.Flags.outputRetention, rules.Lifetime(r.Flags.Retention, r.Flags.Sliding))
+	return cmp.Or(r.Flags.outputRetention, expiry.Lifetime(r.Flags.Retention, r.Flags.Sliding))
 }
 
 // storingMark is the scope and the beginning of the id of records that say of a key that
@@ -91,7 +90,7 @@ func sweepStored(ctx context.Context, s app.Store) error {
 		if rec, err := s.Get(ctx, key); err == nil && idem.Running(s, rec) {
 			continue
 		}
-		if err := runvalue.SweepOutput(ctx, s, key); err != nil {
+		if err := result.SweepOutput(ctx, s, key); err != nil {
 			return err
 		}
 		if err := s.Delete(ctx, mark.Key, mark.Version); err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // largeResult is that of a command that has printed n bytes.
@@ -25,9 +25,9 @@ func largeResult(t *testing.T, n int) runner.Result {
 	large, err := runner.NewSpool()
 	require.NoError(t, err)
 	data := bytes.Repeat([]byte("0123456789"), n/10)
-	require.NoError(t, large.Add(runvalue.Stdout, data))
-	return runner.Result{Large: large, Result: runvalue.Result{
-		StartedAt: time.Now(), Chunks: []runvalue.Chunk{{Stream: runvalue.Stdout, Data: data[:1000]}},
+	require.NoError(t, large.Add(result.Stdout, data))
+	return runner.Result{Large: large, Command: result.Command{
+		StartedAt: time.Now(), Chunks: []result.Piece{{Stream: result.Stdout, Data: data[:1000]}},
 	}}
 }
 

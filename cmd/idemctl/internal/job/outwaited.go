@@ -7,10 +7,10 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/core/rules"
+	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/private/rules"
-	"github.com/idembolt/idem/internal/verdict"
 )
 
 // ErrOutwaited is the error of private.Rules.Admit for a call that has waited for another attempt at its key, and whose period has

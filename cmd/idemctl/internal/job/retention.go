@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/convention/expiry"
 )
 
 // RetainByDefault applies the rule for a call without --retention: a key stays for
-// rules.JobRetention after the last call that named it. Output that does not fit into the record
+// expiry.JobRetention after the last call that named it. Output that does not fit into the record
 // stays for the given time after its command, and no call renews it.
 func (f *Flags) RetainByDefault(output time.Duration) {
-	f.Retention, f.Sliding, f.outputRetention = rules.JobRetention, true, output
+	f.Retention, f.Sliding, f.outputRetention = expiry.JobRetention, true, output
 }
 
 // RetainsByDefault reports whether RetainByDefault was called.

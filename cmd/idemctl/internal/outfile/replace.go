@@ -7,9 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/idembolt/idem/internal/platform/access"
-	"github.com/idembolt/idem/internal/platform/durable"
-	"github.com/idembolt/idem/internal/platform/fileid"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // Replace has write fill a new file beside the target, and gives it the target's name when it is on the disk. Whatever fails
@@ -17,14 +15,14 @@ import (
 //
 // Replace removes what killed calls have left for the same target a day ago.
 func (t Target) Replace(write func(io.Writer) error) error {
-	durable.RemoveAbandoned(t.Path)
+	disk.RemoveAbandoned(t.Path)
 	f, err := t.create()
 	if err != nil {
 		return err
 	}
-	return withoutName(f.Name(), durable.Replace(t.Path, f, func(w io.Writer) error {
+	return withoutName(f.Name(), disk.Replace(t.Path, f, func(w io.Writer) error {
 		if t.Info != nil {
-			if err := access.Copy(f, t.Path, t.Info, access.Replacement); err != nil {
+			if err := disk.CopyAccess(f, t.Path, t.Info, disk.ForReplacement); err != nil {
 				return fmt.Errorf("%w: name another file", err)
 			}
 		}
@@ -42,11 +40,11 @@ func (t Target) Probe() error {
 }
 
 func (t Target) create() (*os.File, error) {
-	if fileid.IsMountPoint(t.Path) {
+	if disk.IsMountPoint(t.Path) {
 		return nil, errors.New("it is mounted as a single file, which cannot be replaced: mount its directory instead")
 	}
-	made := durable.TemporaryName(t.Path)
-	f, err := durable.Create(made)
+	made := disk.TemporaryName(t.Path)
+	f, err := disk.Create(made)
 	if err != nil {
 		return nil, fmt.Errorf("cannot write into %s: %w", filepath.Dir(t.Path), withoutName(made, err))
 	}

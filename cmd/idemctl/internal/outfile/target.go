@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/idembolt/idem/internal/platform/fspath"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // Target is where a path leads to when links are followed.
@@ -32,7 +32,7 @@ func Follow(path string) (Target, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Target{}, err
 	}
-	path, absErr := fspath.Abs(path)
+	path, absErr := disk.AbsPath(path)
 	if absErr != nil {
 		return Target{}, absErr
 	}
@@ -56,7 +56,7 @@ func Follow(path string) (Target, error) {
 		if path = to; !filepath.IsAbs(to) {
 			path = dir + string(filepath.Separator) + to
 		}
-		if path, err = fspath.Abs(path); err != nil {
+		if path, err = disk.AbsPath(path); err != nil {
 			return Target{}, err
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -129,7 +129,7 @@ func (c *outboxCommand) stats(ctx context.Context) error {
 	var stats []admin.OutboxStats
 	var now time.Time
 	if err := c.read(ctx, func(s app.Store, o admin.Outboxes) (err error) {
-		now, pr.Offset = s.Now(), walltime.OfStore(ctx, s)
+		now, pr.Offset = s.Now(), shown.OffsetOfStore(ctx, s)
 		stats, err = o.OutboxStats(ctx, c.bucket)
 		return err
 	}); err != nil {

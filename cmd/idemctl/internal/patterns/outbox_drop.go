@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -85,7 +85,7 @@ func (c *outboxDropCommand) drop(ctx context.Context, ids []string) error {
 	case c.dryRun && len(plan.Matched) > 0:
 		c.Note("%s", c.describe(plan))
 	case len(plan.Dropped) > 0:
-		c.Note("Dropped %s.", quantity.Plural(len(plan.Dropped), "event"))
+		c.Note("Dropped %s.", human.Plural(len(plan.Dropped), "event"))
 	}
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (c *outboxDropCommand) preview(ctx context.Context, ids []string) (*dropped
 }
 
 func (c *outboxDropCommand) describe(plan *droppedJSON) string {
-	return fmt.Sprintf("%s in %s would be dropped.", quantity.Plural(len(plan.Matched), c.state()+" event"), render.Escape(c.bucket))
+	return fmt.Sprintf("%s in %s would be dropped.", human.Plural(len(plan.Matched), c.state()+" event"), render.Escape(c.bucket))
 }
 
 func (c *outboxDropCommand) consent(ctx context.Context, plan *droppedJSON) error {

@@ -13,9 +13,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -75,7 +75,7 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 	var now time.Time
 	var parked uint64
 	if err := c.read(ctx, func(s app.Store, o admin.Outboxes) error {
-		now, pr.Offset = s.Now(), walltime.OfStore(ctx, s)
+		now, pr.Offset = s.Now(), shown.OffsetOfStore(ctx, s)
 		if stats, err := o.OutboxStats(ctx, c.bucket); err == nil { // a note must not fail the list
 			parked = stats[0].Parked
 		}
@@ -101,7 +101,7 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 		c.noteBacklog(out.Count(), parked)
 	}
 	if found.Damaged > 0 {
-		return app.Fail(app.ExitFailure, "", "%s cannot be read", quantity.Plural(found.Damaged, "event"))
+		return app.Fail(app.ExitFailure, "", "%s cannot be read", human.Plural(found.Damaged, "event"))
 	}
 	return nil
 }
@@ -141,9 +141,9 @@ func (c *outboxLsCommand) footer(count int, found records.Listed) {
 	case count == 0 && found.Damaged == 0:
 		c.Note("No events are %s in %s.", what, render.Escape(c.bucket))
 	case found.Cut && c.parked:
-		c.Note("first %s parked in %s; --limit 0 lists all", quantity.Plural(count, "event"), render.Escape(c.bucket))
+		c.Note("first %s parked in %s; --limit 0 lists all", human.Plural(count, "event"), render.Escape(c.bucket))
 	case found.Cut:
-		c.Note("first %s waiting in %s; continue with --after %s", quantity.Plural(count, "event"), render.Escape(c.bucket), found.Last)
+		c.Note("first %s waiting in %s; continue with --after %s", human.Plural(count, "event"), render.Escape(c.bucket), found.Last)
 	}
 }
 
@@ -154,7 +154,7 @@ func (c *outboxLsCommand) noteBacklog(listed int, parked uint64) {
 		c.noteOldest()
 	}
 	if parked > 0 {
-		c.Note("%s has %s, which --parked lists.", render.Escape(c.bucket), quantity.Plural(int(parked), "parked event"))
+		c.Note("%s has %s, which --parked lists.", render.Escape(c.bucket), human.Plural(int(parked), "parked event"))
 	}
 }
 
@@ -196,7 +196,7 @@ func (c *outboxLsCommand) events(ctx context.Context) iter.Seq2[admin.OutboxEven
 					return
 				}
 			}
-			if err == nil && q.After != "" && !sleep.For(ctx, app.YieldTime) {
+			if err == nil && q.After != "" && !retry.Sleep(ctx, app.YieldTime) {
 				err = context.Cause(ctx)
 			}
 			if err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/requeue"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -89,7 +89,7 @@ func (c *outboxRetryCommand) selected(ctx context.Context, args []string) ([]str
 	if err != nil {
 		return nil, err
 	}
-	var plan requeue.Plan
+	var plan kinds.RequeuePlan
 	listing := outboxLsCommand{outboxCommand: c.outboxCommand, parked: true}
 	for e, err := range listing.events(ctx) {
 		if err != nil {
@@ -150,7 +150,7 @@ func (c *outboxRetryCommand) retry(ctx context.Context, args []string) error {
 	case len(ids) == 0:
 		c.Note("No events are parked in %s.", render.Escape(c.bucket))
 	case len(r.Retried) > 0:
-		c.Note("Requeued %s at the end of %s.", quantity.Plural(len(r.Retried), "event"), render.Escape(c.bucket))
+		c.Note("Requeued %s at the end of %s.", human.Plural(len(r.Retried), "event"), render.Escape(c.bucket))
 	}
 	if errors.Is(err, idem.ErrFull) {
 		c.Note("The remaining events stay parked. Let the relay publish the waiting ones, then repeat this command.")

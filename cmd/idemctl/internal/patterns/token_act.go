@@ -12,8 +12,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/charset"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/stores/capability"
 	"github.com/idembolt/idem/token"
 )
 
@@ -44,7 +44,7 @@ func (c *tokenCommand) issue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if pr.Offset = walltime.Measure(store); pr.IsJSON() {
+	if pr.Offset = shown.MeasureOffset(store); pr.IsJSON() {
 		return pr.WriteJSON(c.Out, issued{made.Value, c.scope, pr.JSONTime(made.ExpiresAt)})
 	}
 	_, err = fmt.Fprintln(c.Out, made.Value)
@@ -119,7 +119,7 @@ func (c *tokenCommand) inspect(ctx context.Context, arg string) error {
 	if err != nil {
 		return c.refusal(err)
 	}
-	pr.Offset = walltime.Of(&info)
+	pr.Offset = shown.OffsetOf(&info)
 	if pr.IsJSON() {
 		return pr.WriteJSON(c.Out, inspected{
 			c.scope, status.State.String(), pr.JSONTime(status.IssuedAt), pr.JSONTime(status.ExpiresAt), pr.JSONTime(status.UsedAt), status.Bound,

@@ -7,13 +7,13 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/idemtest/probe"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // describe says what a probe is going to do.
 func describe(plan *probe.Plan) string {
 	return fmt.Sprintf("%s: up to %s, or %s if the service keeps asking to retry; the work is done up to %s, more often if there are faults",
-		render.Printable(plan.Target), quantity.Plural(plan.Requests, "request"), quantity.Count(int64(plan.Most)), quantity.Plural(plan.Works, "time"))
+		render.Printable(plan.Target), human.Plural(plan.Requests, "request"), human.Count(int64(plan.Most)), human.Plural(plan.Works, "time"))
 }
 
 // probeJSON is the result in JSON; docs/probe.md describes it.
@@ -121,7 +121,7 @@ func summary(report *probe.Report) string {
 			text += fmt.Sprintf("%d %s, ", counts[v], v)
 		}
 	}
-	text += quantity.Plural(int(report.Requests), "request")
+	text += human.Plural(int(report.Requests), "request")
 	if !report.Counted {
 		text += "; side effects were not counted"
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/idemtest/probe"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // Commands returns the commands of the package.
@@ -90,7 +90,7 @@ func (c *probeCommand) run(ctx context.Context, args []string) error {
 	if err := c.consent(ctx, plan); err != nil {
 		return err
 	}
-	shown := app.NewProgress(c.App, "checked", int64(len(plan.Checks)), quantity.Count)
+	shown := app.NewProgress(c.App, "checked", int64(len(plan.Checks)), human.Count)
 	made := int64(0)
 	c.config.OnCheck = func(string) {
 		shown.Step(made)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // usual is the value of credentials that stands for usualCredentials.
@@ -15,7 +15,7 @@ const usual = "usual"
 
 // parseCredentials reads the names of headers, "none" or "usual".
 func parseCredentials(text string) ([]string, error) {
-	names := spelling.List(text)
+	names := human.SplitList(text)
 	isUsual := func(name string) bool { return strings.EqualFold(name, usual) }
 	switch {
 	case text == "none":

@@ -10,12 +10,12 @@ import (
 	"github.com/rs/cors"
 
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // parseOrigins reads the origins of web pages, or "*".
 func parseOrigins(text string) ([]string, error) {
-	origins := spelling.List(text)
+	origins := human.SplitList(text)
 	for _, origin := range origins {
 		if origin == "*" {
 			if len(origins) > 1 {

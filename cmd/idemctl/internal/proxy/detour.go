@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/idembolt/idem/internal/protocol/proxied"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // The proxy recognizes detours, and idemhttp records them: see its file detour.go.
@@ -23,7 +23,7 @@ const detourCaution = "events that were recorded as detours run again if you cha
 func logDetours(route *Route, log *slog.Logger, next http.Handler) http.Handler {
 	var count atomic.Int64
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if proxied.From(r.Context()).Detour {
+		if protocol.ProxiedFrom(r.Context()).Detour {
 			if total := count.Add(1); isPowerOfTen(total) {
 				log.Warn("request took a detour, such as a trailing slash: if the sender always does, correct the route to match its URL",
 					"route", route.Pattern, "total", total, "caution", detourCaution)

@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/protocol/proxied"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // describe tells the middleware about a route. An event may be redelivered at another path, but a sender may also deliver one
 // event to two endpoints, each of which must handle it. So the path is compared only where it can tell endpoints apart.
-func (c *Config) describe(r *Route) proxied.Route {
-	d := proxied.Route{CompareAll: r.compareAll, TakesEvents: r.takesEvents(), Verified: r.verified()}
+func (c *Config) describe(r *Route) protocol.Route {
+	d := protocol.Route{CompareAll: r.compareAll, TakesEvents: r.takesEvents(), Verified: r.verified()}
 	if !r.webhook.on {
 		return d
 	}

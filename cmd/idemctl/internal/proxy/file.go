@@ -19,7 +19,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/charset"
-	"github.com/idembolt/idem/internal/platform/fspath"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // ReadFile is Parse for the file at path.
@@ -48,7 +48,7 @@ func Parse(name string, r io.Reader) (*Config, error) {
 	p.errs = append(p.errs, p.config.checkRoutes()...)
 	if len(p.errs) == 0 {
 		if db := p.config.DB; db != "" && !filepath.IsAbs(db) && !strings.Contains(db, "://") {
-			p.config.DB = fspath.Beside(name, db) // the working directory must not select the store
+			p.config.DB = disk.PathBeside(name, db) // the working directory must not select the store
 		}
 		return p.config, nil
 	}

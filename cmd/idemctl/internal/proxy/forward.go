@@ -8,15 +8,14 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/proxied"
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // protected marks the handlers of routes, so that those that a ServeMux makes by
 // itself, to redirect or refuse, are told from them.
 type protected struct {
 	http.Handler
-	about     proxied.Route
+	about     protocol.Route
 	rejecter  *rejecter  // nil unless the route verifies signatures
 	hosts     *hostGroup // nil unless the route names a host
 	wildcards []wildcard
@@ -53,7 +52,7 @@ func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case v != nil:
 		v.rejecter.reject(w, r, misaddressed)
 	case m.route == nil, f.every && isGRPC(r):
-		reqheader.CountUnrouted(f.guard, r, f.keyHeaders...)
+		protocol.CountUnrouted(f.guard, r, f.keyHeaders...)
 		f.upstream.ServeHTTP(w, r)
 	default:
 		m.route.ServeHTTP(w, withPathValues(m.described(r), m.path, m.route.wildcards))
@@ -68,8 +67,8 @@ type match struct {
 
 // described returns r with what the middleware needs to know about it.
 func (m match) described(r *http.Request) *http.Request {
-	d := proxied.Request{Route: m.route.about}
-	if d.Route == (proxied.Route{}) {
+	d := protocol.Proxied{Route: m.route.about}
+	if d.Route == (protocol.Route{}) {
 		return r
 	}
 	if d.TakesEvents && !m.direct(r) {
@@ -78,7 +77,7 @@ func (m match) described(r *http.Request) *http.Request {
 	if d.TakesEvents && !d.AnyPath {
 		d.Spellings = spellings(m.path, r.URL.EscapedPath())
 	}
-	return r.WithContext(proxied.With(r.Context(), d))
+	return r.WithContext(protocol.WithProxied(r.Context(), d))
 }
 
 // direct reports whether every router would send the request to the route that it matched.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/capability"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 const (
@@ -173,7 +173,7 @@ func (f *Front) reopen(ctx context.Context) {
 			return
 		}
 		f.log.Warn("the store is unavailable", "error", err, "next_try", wait)
-		if !sleep.For(ctx, wait) {
+		if !retry.Sleep(ctx, wait) {
 			return
 		}
 	}

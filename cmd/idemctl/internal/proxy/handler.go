@@ -9,7 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/convention/expiry"
 )
 
 const (
@@ -99,7 +99,7 @@ func (c *Config) routes() []Route {
 func (c *Config) policy(name string, r Route) idem.Policy {
 	policy := c.Policies[name]
 	if r.webhook.on && slices.Contains(c.defaultRetention, name) {
-		policy.Retention = rules.WebhookRetention
+		policy.Retention = expiry.WebhookRetention
 	}
 	return policy
 }

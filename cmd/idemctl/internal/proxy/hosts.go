@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/routecount"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 // hostWatch reports the requests that miss a route only by their host, as all do behind a gateway that rewrites Host.
@@ -83,5 +83,5 @@ func (g *hostGroup) protects(r *http.Request) bool {
 }
 
 func (g *hostGroup) count(kind idem.EventKind) {
-	g.guard.RecordEvent(idem.Event{Kind: kind, Key: idem.Key{Scope: routecount.Scope, ID: routecount.ID(g.pattern, "")}})
+	g.guard.RecordEvent(idem.Event{Kind: kind, Key: idem.Key{Scope: naming.RouteScope, ID: naming.RouteID(g.pattern, "")}})
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/internal/protocol/proxied"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // scopeRange is one scope or, if it is open, all that begin with the prefix.
@@ -25,7 +25,7 @@ func (c *Config) scopesOf(r *Route) []scopeRange {
 		s.prefix += ":"
 	}
 	if r.takesEvents() && !r.verified() {
-		return []scopeRange{s, {proxied.DetourPrefix + s.prefix, s.open}}
+		return []scopeRange{s, {protocol.DetourPrefix + s.prefix, s.open}}
 	}
 	return []scopeRange{s}
 }

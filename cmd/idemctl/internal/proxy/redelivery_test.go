@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/protocol/proxied"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // restart replaces the routes, which have " + " between them, and keeps the store and the service.
@@ -281,7 +281,7 @@ func TestDetourAdviceNamesItsLimits(t *testing.T) {
 	p := newRig(t, nil, "POST /h"+unverifiedHook)
 	require.Equal(t, "200 executed", p.outcome("POST /h/", nil, paidEvent))
 	require.Regexp(t, "correct the route.*run again if you change the sender's URL", p.log.String())
-	_, err := p.guard.Store().Get(t.Context(), idem.Key{Scope: proxied.DetourScope("shop"), ID: "evt_1"})
+	_, err := p.guard.Store().Get(t.Context(), idem.Key{Scope: protocol.DetourScope("shop"), ID: "evt_1"})
 	require.NoError(t, err)
 	require.Equal(t, "200 executed", p.outcome("POST /h", nil, paidEvent))
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/protocol/refusal"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // setting is something that is said with a name and a text, in the file and in flags. The
@@ -56,7 +56,7 @@ func configSettings() []setting[Config] {
 		{"credentials", func(c *Config, v string) (err error) { c.Credentials, err = parseCredentials(v); return err }},
 		{"cors-origin", func(c *Config, v string) (err error) { c.Origins, err = parseOrigins(v); return err }},
 		{"error-format", func(c *Config, v string) error {
-			c.ErrorFormat, _ = spelling.Word(v, ErrorFormats()...)
+			c.ErrorFormat, _ = human.MatchWord(v, ErrorFormats()...)
 			return checkErrorFormat(c.ErrorFormat)
 		}},
 		{"policy", func(c *Config, v string) error { c.Policy = v; return nil }},
@@ -93,12 +93,12 @@ func routeSettings() []setting[Route] {
 		{"timeout", option(idemhttp.HandlerTimeout, duration)},
 		{"wait", option(idemhttp.MaxWait, duration)},
 		{"max-body", func(r *Route, v string) error {
-			n, err := spelling.Size(v)
+			n, err := human.ParseSize(v)
 			r.maxBody = &n
 			return cmp.Or(err, r.use(idemhttp.MaxBody(n)))
 		}},
 		{"max-response", func(r *Route, v string) error {
-			n, err := spelling.Size(v)
+			n, err := human.ParseSize(v)
 			if n > maxResponse {
 				err = fmt.Errorf("%s is too large: at most %d bytes", v, maxResponse)
 			}
@@ -106,10 +106,10 @@ func routeSettings() []setting[Route] {
 			return err
 		}},
 		{"store-body", option(idemhttp.StoreBody, oneOf(map[string]idemhttp.Keep{"always": idemhttp.Always, "never": idemhttp.Never}))},
-		{"store-headers", func(r *Route, v string) error { return r.use(idemhttp.StoreHeaders(spelling.List(v)...)) }},
+		{"store-headers", func(r *Route, v string) error { return r.use(idemhttp.StoreHeaders(human.SplitList(v)...)) }},
 		{"free-on", func(r *Route, v string) error {
 			codes, err := statuses(v)
-			r.freeOn = !slices.Equal(slices.Sorted(slices.Values(codes)), refusal.FreeingStatuses())
+			r.freeOn = !slices.Equal(slices.Sorted(slices.Values(codes)), protocol.FreeingStatuses())
 			return cmp.Or(err, r.use(idemhttp.FreeOn(codes...)))
 		}},
 		{"key-header", func(r *Route, v string) error {
@@ -180,7 +180,7 @@ func checkPolicy(p idem.Policy) error {
 
 func oneOf[T any](choices map[string]T) func(string) (T, error) {
 	return func(word string) (T, error) {
-		word, known := spelling.Word(word, slices.Collect(maps.Keys(choices))...)
+		word, known := human.MatchWord(word, slices.Collect(maps.Keys(choices))...)
 		value := choices[word]
 		if !known {
 			return value, fmt.Errorf("%q is not known: use %s", word, strings.Join(slices.Sorted(maps.Keys(choices)), " or "))
@@ -190,7 +190,7 @@ func oneOf[T any](choices map[string]T) func(string) (T, error) {
 }
 
 func duration(text string) (time.Duration, error) {
-	d, err := spelling.Duration(text)
+	d, err := human.ParseDuration(text)
 	if d < 0 {
 		err = fmt.Errorf("invalid duration %q: it is negative", text)
 	}
@@ -198,7 +198,7 @@ func duration(text string) (time.Duration, error) {
 }
 
 func durationOrNone(text string) (time.Duration, error) {
-	if _, none := spelling.Word(text, "none"); none {
+	if _, none := human.MatchWord(text, "none"); none {
 		return 0, nil
 	}
 	return duration(text)
@@ -216,7 +216,7 @@ func boolean(text string) (bool, error) {
 
 func statuses(text string) ([]int, error) {
 	var all []int
-	for _, word := range spelling.List(text) {
+	for _, word := range human.SplitList(text) {
 		status, err := strconv.Atoi(word)
 		if err != nil {
 			return nil, fmt.Errorf("%q is not a status: write numbers such as 400", word)

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/idembolt/idem/internal/protocol/reqheader"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // tolerance is how far a signed timestamp may be from the clock, as in the senders' SDKs.
@@ -86,7 +86,7 @@ func base64Key(secret string) ([]byte, error) {
 // headerLines returns a header under its name or its equivalent. It returns nil if the two differ, because the service or
 // the route's key might read the one that was not verified.
 func headerLines(h http.Header, name string) []string {
-	other := reqheader.Equivalent(name)
+	other := protocol.EquivalentHeader(name)
 	if other == "" {
 		return h[name]
 	}
@@ -103,7 +103,7 @@ func headerLines(h http.Header, name string) []string {
 func (s *scheme) unsigned() *rejection {
 	names := slices.DeleteFunc(slices.Compact([]string{s.header, s.timeHeader, s.idHeader}), func(name string) bool { return name == "" })
 	want := strings.Join(names, ", ")
-	switch other := reqheader.Equivalent(s.header); {
+	switch other := protocol.EquivalentHeader(s.header); {
 	case other == "":
 	case len(names) == 1:
 		want += " or " + other

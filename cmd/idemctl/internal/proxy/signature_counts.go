@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/routecount"
+	"github.com/idembolt/idem/internal/convention/naming"
 )
 
 // signatureCounts tells doctor how many signed requests in a row a webhook has rejected. The store sums the counts in
@@ -18,7 +18,7 @@ type signatureCounts struct {
 }
 
 func newSignatureCounts(g *idem.Guard, r *Route) *signatureCounts {
-	return &signatureCounts{guard: g, key: idem.Key{Scope: routecount.Scope, ID: routecount.ID(r.Pattern, r.keySource())}}
+	return &signatureCounts{guard: g, key: idem.Key{Scope: naming.RouteScope, ID: naming.RouteID(r.Pattern, r.keySource())}}
 }
 
 // rejected counts a request whose signature was not accepted, unless it has none in any scheme, like those of scanners.

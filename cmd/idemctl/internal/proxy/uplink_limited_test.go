@@ -16,7 +16,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -58,7 +58,7 @@ type slowLink struct {
 func (l *slowLink) RoundTrip(r *http.Request) (*http.Response, error) {
 	const packet = 4000
 	for left := int(r.ContentLength); left > 0; left -= packet {
-		if !sleep.For(r.Context(), l.queue(min(left, packet))) {
+		if !retry.Sleep(r.Context(), l.queue(min(left, packet))) {
 			return nil, io.ErrUnexpectedEOF
 		}
 	}

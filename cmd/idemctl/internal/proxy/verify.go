@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/idembolt/idem/internal/platform/tempfile"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // The defaults of idemhttp, which reads the body again after it is verified.
@@ -99,7 +99,7 @@ func (b *heldBody) fill(body io.Reader, announced int64) error {
 	if err != nil || n < bodyMemory {
 		return err
 	}
-	if b.file, err = tempfile.Unlinked("", "idemctl-body-"); err != nil {
+	if b.file, err = disk.CreateUnlinked("", "idemctl-body-"); err != nil {
 		return err
 	}
 	b.fileSize, err = io.Copy(b.file, body)

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/idembolt/idem/internal/platform/fspath"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // verification is how a route verifies signatures.
@@ -28,7 +28,7 @@ func verificationSettings() []setting[Route] {
 		{"signature", func(r *Route, v string) error {
 			all := schemes()
 			names := slices.Sorted(maps.Keys(all))
-			name, known := spelling.Word(v, names...)
+			name, known := human.MatchWord(v, names...)
 			if !known { // the value is not quoted: it may be the secret
 				return fmt.Errorf("the scheme is not known: use one of %s", strings.Join(names, ", "))
 			}
@@ -38,7 +38,7 @@ func verificationSettings() []setting[Route] {
 		}},
 		{"secret-file", func(r *Route, v string) error {
 			if inFile := r.at.line > 0; inFile && !filepath.IsAbs(v) {
-				v = fspath.Beside(r.at.name, v)
+				v = disk.PathBeside(r.at.name, v)
 			}
 			r.verification.secretFile = v
 			return nil

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/fields"
-	"github.com/idembolt/idem/internal/protocol/payload"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // webhook is how a route recognizes that the service has handled an event.
@@ -22,11 +22,11 @@ type webhook struct {
 func webhookSettings() []setting[Route] {
 	return []setting[Route]{
 		{"key-fields", func(r *Route, v string) error {
-			r.keyFields, r.webhook.keyNames = true, spelling.List(v)
+			r.keyFields, r.webhook.keyNames = true, human.SplitList(v)
 			return r.use(idemhttp.KeyFields(r.webhook.keyNames...))
 		}},
 		{"compare-fields", func(r *Route, v string) error {
-			switch word, _ := spelling.Word(v, "all", "true", "yes", "on", "none"); word {
+			switch word, _ := human.MatchWord(v, "all", "true", "yes", "on", "none"); word {
 			case "all", "true", "yes", "on":
 				r.compareAll = true
 				return nil
@@ -34,9 +34,9 @@ func webhookSettings() []setting[Route] {
 				r.compareNone = true
 				return r.use(idemhttp.CompareFields())
 			}
-			return r.use(idemhttp.CompareFields(spelling.List(v)...))
+			return r.use(idemhttp.CompareFields(human.SplitList(v)...))
 		}},
-		{"ignore-fields", func(r *Route, v string) error { return r.use(idemhttp.IgnoreFields(spelling.List(v)...)) }},
+		{"ignore-fields", func(r *Route, v string) error { return r.use(idemhttp.IgnoreFields(human.SplitList(v)...)) }},
 		{"webhook", func(r *Route, v string) (err error) {
 			r.webhook.on, err = boolean(v)
 			r.notWebhook = err == nil && !r.webhook.on
@@ -71,7 +71,7 @@ func (w *webhook) succeeded(status int, body []byte) bool {
 	if w.field == "" {
 		return sameText(string(body), w.body)
 	}
-	document, err := payload.ParseLenient(body, "")
+	document, err := protocol.ParseBodyLeniently(body, "")
 	if err != nil {
 		return false
 	}

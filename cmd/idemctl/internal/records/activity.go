@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/inspect/traffic"
+	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 // ActivityJSON is what became of calls in some time.
@@ -57,6 +57,6 @@ func NewPercentilesJSON(d idem.Durations) *PercentilesJSON {
 
 // Percentiles says how long functions ran.
 func Percentiles(d idem.Durations) string {
-	text := func(p float64) string { return traffic.Duration(d.Percentile(p)) }
+	text := func(p float64) string { return summary.FormatDuration(d.Percentile(p)) }
 	return "p50 " + text(0.5) + "  p95 " + text(0.95) + "  p99 " + text(0.99)
 }

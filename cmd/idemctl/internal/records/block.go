@@ -17,8 +17,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/kinds"
-	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
@@ -44,7 +44,7 @@ func Block(e *Entry, pr app.Printer, now time.Time, format string) *app.Block {
 	b.Line("Trace", e.TraceID)
 	b.Line("Fingerprint", fingerprintText(e.Fingerprint))
 	if e.Mismatches > 0 {
-		b.Add("Mismatches", render.Yellow.Text(fmt.Sprintf("%s (distinct inputs: about %d)", quantity.Count(int64(e.Mismatches)), e.DistinctMismatches)))
+		b.Add("Mismatches", render.Yellow.Text(fmt.Sprintf("%s (distinct inputs: about %d)", human.Count(int64(e.Mismatches)), e.DistinctMismatches)))
 	}
 	b.Line("Replays", replaysText(e, pr, now))
 	b.Line("Steps", stepsText(e))
@@ -77,7 +77,7 @@ func addDetail(b *app.Block, d *kinds.Detail, moment func(time.Time) string, con
 		case isSize:
 			b.Add(line.Label, render.BytesCell(int64(size)))
 		default:
-			b.Line(line.Label, line.Write(moment, quantity.Bytes))
+			b.Line(line.Label, line.Write(moment, human.Bytes))
 		}
 	}
 }
@@ -112,7 +112,7 @@ func stateText(e *Entry, now time.Time) string {
 	case e.OwnerAlive != nil && !*e.OwnerAlive:
 		return e.State + ": its owner is gone"
 	}
-	return e.State + ": its lease expired " + quantity.Age(e.Overdue(now))
+	return e.State + ": its lease expired " + human.Age(e.Overdue(now))
 }
 
 func endLabel(e *Entry) string {
@@ -133,7 +133,7 @@ func tookText(e *Entry) string {
 	if !known {
 		return ""
 	}
-	return ", took " + quantity.Age(took)
+	return ", took " + human.Age(took)
 }
 
 func fingerprintText(fp idem.Fingerprint) string {
@@ -144,7 +144,7 @@ func fingerprintText(fp idem.Fingerprint) string {
 }
 
 func replaysText(e *Entry, pr app.Printer, now time.Time) string {
-	text := quantity.Count(int64(e.Replays))
+	text := human.Count(int64(e.Replays))
 	if !e.LastReplayAt.IsZero() {
 		text += ", last " + pr.Time(e.LastReplayAt, now)
 	}
@@ -173,7 +173,7 @@ func valueCell(e *Entry, format string) render.Cell {
 	case e.ValueOmitted == 1: // it could not be encoded, or is not known
 		return render.Text("not kept")
 	case e.ValueOmitted > 0:
-		return render.Text(fmt.Sprintf("not kept: %s", quantity.Bytes(e.ValueOmitted)))
+		return render.Text(fmt.Sprintf("not kept: %s", human.Bytes(e.ValueOmitted)))
 	case e.Value == nil:
 		return render.Text("none")
 	case format == "hex", format == "auto" && !shownBelow && IsBinary(e.Value):
@@ -183,7 +183,7 @@ func valueCell(e *Entry, format string) render.Cell {
 	case format == "auto" && !shownBelow:
 		return render.Text(string(e.Value))
 	}
-	exact := fmt.Sprintf("%s, sha256:%x", quantity.Bytes(int64(len(e.Value))), sha256.Sum256(e.Value))
+	exact := fmt.Sprintf("%s, sha256:%x", human.Bytes(int64(len(e.Value))), sha256.Sum256(e.Value))
 	if e.BuiltinKind() == runlog.Kind {
 		return render.Cell{Text: exact + " (--run-output prints what it printed)", Piped: exact}
 	}

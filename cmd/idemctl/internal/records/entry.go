@@ -8,8 +8,7 @@ import (
 
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // StateNames are the states of readable records.
@@ -27,7 +26,7 @@ type Entry struct {
 	// PendingGrace is when the grace period would end if the service, which is down, started now. Only Find sets it.
 	PendingGrace time.Time
 	// Offset converts its times to dates.
-	Offset walltime.Offset
+	Offset shown.ClockOffset
 }
 
 // Overdue is how long the lease of a Processing record has been over, or 0.
@@ -43,8 +42,8 @@ func (e *Entry) age(now time.Time) time.Duration { return max(0, now.Sub(e.Creat
 
 // OwnerPID is the process behind an owner, or 0 if it cannot be told.
 func OwnerPID(owner string) int {
-	id, err := procid.Parse(procid.OfOwner(owner))
-	if err != nil || id.Liveness() != procid.Alive {
+	id, err := proc.ParseID(proc.OfOwner(owner))
+	if err != nil || id.Liveness() != proc.Alive {
 		return 0
 	}
 	return id.PID()

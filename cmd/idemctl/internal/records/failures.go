@@ -5,9 +5,9 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/convention/runvalue"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // FailuresColumn names the column of a list that shows the failure history on a terminal.
@@ -15,12 +15,12 @@ const FailuresColumn = "failures"
 
 // addErrors adds the error of a record and its failure history.
 func addErrors(b *app.Block, e *Entry, pr app.Printer, now time.Time) {
-	failure, lastLine := runvalue.SplitError(&e.Record)
+	failure, lastLine := result.SplitError(&e.Record)
 	b.Line("Error", failure)
 	b.Line("Last line", lastLine)
 	b.Line("Failures", failuresText(e, pr, now))
 	if shown.HasEarlierError(&e.Record) {
-		failure, lastLine = runvalue.SplitLastError(&e.Record)
+		failure, lastLine = result.SplitLastError(&e.Record)
 		b.Line("Last error", failure)
 		b.Line("Last line", lastLine)
 	}
@@ -31,7 +31,7 @@ func failuresText(e *Entry, pr app.Printer, now time.Time) string {
 	if h == nil {
 		return ""
 	}
-	text := quantity.Count(int64(h.Count))
+	text := human.Count(int64(h.Count))
 	if shown.Healed(&e.Record) {
 		text += " before it completed"
 	} else if h.Count > 1 {
@@ -53,7 +53,7 @@ func failuresCell(pr app.Printer, e *Entry, now time.Time, asked bool) render.Ce
 	case e.Failures == nil:
 		return render.NoCell()
 	}
-	count := quantity.Count(int64(e.Failures.Count))
+	count := human.Count(int64(e.Failures.Count))
 	switch {
 	case shown.Healed(&e.Record):
 		return render.Text(count + ", healed")

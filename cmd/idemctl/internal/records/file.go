@@ -7,8 +7,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // StoreName names a store: by its file, or by the address of the service if it has none.
@@ -49,11 +49,11 @@ func FileBlock(info *idem.BoltInfo, heldBy string) *render.KeyValue {
 	line("Version", "%d", info.Version)
 	line("Store time", "%s", info.Now.UTC().Format(time.RFC3339))
 	if !info.GraceUntil.IsZero() {
-		line("Grace until", "%s", walltime.Of(info).Format(info.GraceUntil))
+		line("Grace until", "%s", shown.OffsetOf(info).Format(info.GraceUntil))
 	}
 	if info.CacheMisses > 0 { // the first read always misses, so the cache is unused otherwise
-		counts := ", hits: " + quantity.Count(info.CacheHits) + ", misses: " + quantity.Count(info.CacheMisses)
-		line("Cache", "%s", quantity.Bytes(info.CacheUsedBytes)+counts)
+		counts := ", hits: " + human.Count(info.CacheHits) + ", misses: " + human.Count(info.CacheMisses)
+		line("Cache", "%s", human.Bytes(info.CacheUsedBytes)+counts)
 	}
 	for _, warning := range info.Warnings {
 		kv.Add("Warning", render.Yellow.Text(warning))

@@ -4,8 +4,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/platform/flockinfo"
+	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // FileJSON describes a store's file in the JSON of info, stats and report.
@@ -18,7 +18,7 @@ type FileJSON struct {
 
 // NewFileJSON describes a file. holder is the service that has it open, or nil.
 func NewFileJSON(info idem.BoltInfo, holder *admin.Process) FileJSON {
-	info = walltime.Of(&info).Info(info)
+	info = shown.OffsetOf(&info).Info(info)
 	known := holder
 	if holder != nil && holder.PID == 0 {
 		known = nil
@@ -29,8 +29,8 @@ func NewFileJSON(info idem.BoltInfo, holder *admin.Process) FileJSON {
 // Holder returns the process that holds the store, or nil if idemctl has locked the file itself. Its PID is 0 if it is unknown.
 func Holder(s app.Store) *admin.Process {
 	if file, ok := s.(*idem.BoltStore); ok && app.IsHeld(s) {
-		pid, _ := flockinfo.Holder(file.Path())
-		return &admin.Process{PID: pid, Command: flockinfo.Command(pid)}
+		pid, _ := proc.LockHolder(file.Path())
+		return &admin.Process{PID: pid, Command: proc.PrintableCommand(pid)}
 	}
 	client, ok := s.(*admin.Client)
 	if !ok {

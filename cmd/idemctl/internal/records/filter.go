@@ -11,7 +11,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
@@ -119,10 +119,10 @@ func (r *Reader) SelectSparing(f *Filter) {
 	case !o.Matters():
 	case o < 0 && (f.OlderThan.IsDate() || f.ExpiresWithin.IsDate() || f.FailingFor.IsDate()):
 		r.app.Warn("the store's time is %s ahead of the clock, so the date selects only records that precede it by both: use a duration, or see %s",
-			quantity.Age(r.Info.Ahead), r.app.Hint("doctor"))
+			human.Age(r.Info.Ahead), r.app.Hint("doctor"))
 	case o > 0 && f.Since.IsDate():
 		r.app.Warn("the store's time is %s behind the clock, so the date selects only records that follow it by both: use a duration, or see %s",
-			quantity.Age(r.Info.Behind), r.app.Hint("doctor"))
+			human.Age(r.Info.Behind), r.app.Hint("doctor"))
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/period"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
@@ -45,7 +45,7 @@ func (r *Reader) HintReleased(ctx context.Context, f *Filter, found int) error {
 	if released > 0 {
 		r.app.Note("The history counts %s released for a retry, which may have succeeded: %s\n"+
 			"For Go programs: a plain error leaves no record, unless the call uses idem.WithKeepFailure.",
-			quantity.Plural(int(released), "failed call"), r.app.Hint("report"))
+			human.Plural(int(released), "failed call"), r.app.Hint("report"))
 	}
 	return err
 }

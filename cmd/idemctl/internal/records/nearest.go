@@ -15,10 +15,9 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/released"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // nearestCandidates bounds how many keys are compared with one that was not
@@ -82,12 +81,12 @@ func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, 
 	if err != nil {
 		return e, now, err
 	}
-	e = Entry{Found: shown.NewJudge(s).Look(ctx, rec, nil), Offset: walltime.Of(&info)}
+	e = Entry{Found: shown.NewJudge(s).Look(ctx, rec, nil), Offset: shown.OffsetOf(&info)}
 	_, atRest := s.(*idem.BoltStore)
 	if atRest && !app.IsHeld(s) {
 		e.PendingGrace = info.GraceUntil
 	}
-	e.Detail, e.Released = describe(&e, info.Now), released.Reason(ctx, s, key)
+	e.Detail, e.Released = describe(&e, info.Now), resolve.ReleaseReason(ctx, s, key)
 	err = AddOutputSize(ctx, s, &e)
 	return e, info.Now, err
 }
@@ -104,8 +103,8 @@ func expiryOf(ctx context.Context, s idem.Store, key idem.Key) (time.Time, bool)
 func NotFound(ctx context.Context, s idem.Store, key idem.Key) error {
 	message := fmt.Sprintf("no record for %q", key.String())
 	if expired, ok := expiryOf(ctx, s, key); ok {
-		message += fmt.Sprintf("; it expired %s ago, so the key is new", quantity.Age(max(0, idem.StoreNow(s).Sub(expired))))
-	} else if reason := released.Reason(ctx, s, key); reason != "" {
+		message += fmt.Sprintf("; it expired %s ago, so the key is new", human.Age(max(0, idem.StoreNow(s).Sub(expired))))
+	} else if reason := resolve.ReleaseReason(ctx, s, key); reason != "" {
 		message += fmt.Sprintf("; last released by an operator: %q", reason)
 	} else if near := nearestKeys(ctx, s, key.String(), 3); len(near) > 0 {
 		message += "; nearest: " + strings.Join(app.QuoteAll(near), ", ")

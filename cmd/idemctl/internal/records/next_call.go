@@ -7,10 +7,10 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/period"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/core/verdict"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/resolve"
-	"github.com/idembolt/idem/internal/verdict"
 )
 
 // InGrace reports whether only the grace period keeps the record.
@@ -39,7 +39,7 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	switch {
 	case e.PendingGrace.IsZero():
 	case e.PendingGrace.Sub(e.GraceUntil).Abs() < time.Microsecond:
-		until = quantity.Age(e.GraceUntil.Sub(now).Round(time.Second)) + " after the service starts"
+		until = human.Age(e.GraceUntil.Sub(now).Round(time.Second)) + " after the service starts"
 	case !e.InGrace() && e.BuiltinKind() != kind.Run:
 		after += ", unless the service is still down and has a grace period for it"
 	}

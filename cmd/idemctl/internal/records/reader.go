@@ -11,14 +11,13 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/capability"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/inspect/walltime"
-	"github.com/idembolt/idem/internal/platform/fspath"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/platform/disk"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 const (
@@ -133,7 +132,7 @@ func (r *Reader) LocalPath() string {
 	if reported, err := os.Stat(r.Info.Path); err == nil && os.SameFile(local, reported) {
 		return r.Info.Path
 	}
-	absolute, _ := fspath.Abs(path) // empty without a working directory
+	absolute, _ := disk.AbsPath(path) // empty without a working directory
 	return cmp.Or(absolute, path)
 }
 
@@ -141,7 +140,7 @@ func (r *Reader) LocalPath() string {
 func (r *Reader) Now() time.Time { return r.Info.Now }
 
 // Offset converts between that time and dates.
-func (r *Reader) Offset() walltime.Offset { return walltime.Of(&r.Info) }
+func (r *Reader) Offset() shown.ClockOffset { return shown.OffsetOf(&r.Info) }
 
 // Entries yields the records that q, Only and keep select, in key order, judged as they were
 // when they were read. A record that cannot be read is yielded as damaged. An
@@ -187,7 +186,7 @@ func (r *Reader) Entries(ctx context.Context, q idem.Query, keep func(*Entry) bo
 				return
 			}
 			q.After, taken = next, taken+len(page)
-			if service == nil && !sleep.For(ctx, app.YieldTime) {
+			if service == nil && !retry.Sleep(ctx, app.YieldTime) {
 				yield(Entry{}, context.Cause(ctx))
 				return
 			}

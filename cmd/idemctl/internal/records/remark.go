@@ -1,8 +1,6 @@
 package records
 
-import (
-	"github.com/idembolt/idem/internal/capability"
-)
+import "github.com/idembolt/idem/internal/stores/capability"
 
 // Remark is the subject of a note or a warning in idem.BoltInfo.
 type Remark int

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
@@ -92,7 +92,7 @@ func (r *Reader) HintRetryable(ctx context.Context, f *Filter) error {
 		both := *f
 		both.States = r.retryables.wide.States
 		r.app.Note("The state retryable has %s. To list all failures: %s",
-			quantity.Plural(failures, "more failure"), r.app.Hint("ls "+both.String()))
+			human.Plural(failures, "more failure"), r.app.Hint("ls "+both.String()))
 	}
 	return nil
 }

@@ -2,8 +2,8 @@ package records
 
 import (
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/table"
 )
 
@@ -21,12 +21,12 @@ const (
 // PartOf returns the role of a record and, unless it is an owner, the name of its unit.
 func PartOf(rec *idem.Record) (Role, string) {
 	if kind.IsPart(rec.BuiltinKind()) {
-		if tag, _, ok := chunks.Owner(rec.Key); ok {
+		if tag, _, ok := result.ChunkOwner(rec.Key); ok {
 			return RoleChunk, tag
 		}
 	}
 	if row, ok := RowOf(rec); ok {
-		return RoleUnique, chunks.Tag(row)
+		return RoleUnique, result.ChunkTag(row)
 	}
 	return RoleOwner, ""
 }
@@ -42,7 +42,7 @@ func UnitOf(rec *idem.Record) string {
 	if r, name := PartOf(rec); r != RoleOwner {
 		return name
 	}
-	return chunks.Tag(rec.Key)
+	return result.ChunkTag(rec.Key)
 }
 
 // RowOf returns the row that a unique entry names.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // Cell is one value on its way to a [Table] or a [KeyValue] block. Both escape
@@ -29,17 +29,17 @@ func Text(s string) Cell { return Cell{Text: s} }
 
 // CountCell shows n with separators on a terminal, as digits elsewhere.
 func CountCell(n int64) Cell {
-	return Cell{Text: quantity.Count(n), Piped: strconv.FormatInt(n, 10)}
+	return Cell{Text: human.Count(n), Piped: strconv.FormatInt(n, 10)}
 }
 
 // BytesCell shows n as [Bytes] on a terminal, as a number of bytes elsewhere.
 func BytesCell(n int64) Cell {
-	return Cell{Text: quantity.Bytes(n), Piped: strconv.FormatInt(n, 10)}
+	return Cell{Text: human.Bytes(n), Piped: strconv.FormatInt(n, 10)}
 }
 
 // AgeCell shows d as [Age] on a terminal, in full Go syntax elsewhere.
 func AgeCell(d time.Duration) Cell {
-	return Cell{Text: quantity.Age(d), Piped: d.String()}
+	return Cell{Text: human.Age(d), Piped: d.String()}
 }
 
 func (c Cell) display() string { return Escape(c.Text) }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // Format is an output format for lists. The zero value is [FormatTable].
@@ -36,7 +36,7 @@ func ParseFormat(s string) (Format, error) {
 		return FormatTable, nil
 	}
 	names := FormatNames()
-	s, known := spelling.Word(s, names...)
+	s, known := human.MatchWord(s, names...)
 	if !known {
 		last := len(names) - 1
 		return "", fmt.Errorf("unknown output format %q: use %s or %s", s, strings.Join(names[:last], ", "), names[last])

@@ -1,6 +1,6 @@
 package render
 
-import "github.com/idembolt/idem/internal/cmdline"
+import "github.com/idembolt/idem/internal/human"
 
 // ShellQuote makes text one word of a shell's command line that is safe to show and safe to run.
-func ShellQuote(s string) string { return cmdline.Quote(s) }
+func ShellQuote(s string) string { return human.ShellQuote(s) }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/idembolt/idem/internal/cmdline"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -67,7 +67,7 @@ func TestShellQuoteIsSafeToShow(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		for rest := ShellQuote(rapid.String().Draw(t, "text")); rest != ""; {
-			size, unsafe := cmdline.UnsafeRune(rest)
+			size, unsafe := human.UnsafeRune(rest)
 			require.False(t, unsafe)
 			rest = rest[size:]
 		}

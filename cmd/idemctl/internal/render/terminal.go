@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // Environment variables read by [Detect] beside the customary NO_COLOR,
@@ -49,7 +49,7 @@ func Detect(w io.Writer, getenv func(string) string, colorFlag string) (Terminal
 	if colorFlag == "" {
 		name, colorFlag = colorEnv, getenv(colorEnv)
 	}
-	colorFlag, _ = spelling.Word(colorFlag, "auto", "always", "never")
+	colorFlag, _ = human.MatchWord(colorFlag, "auto", "always", "never")
 	switch colorFlag {
 	case "always":
 		t.Color = true

@@ -5,8 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // TimeFormat is a way to show points in time. The zero value is [TimeISO].
@@ -26,7 +25,7 @@ const (
 // relative on a terminal and iso in a pipe, where "2h ago" would be stale by
 // the time it is read.
 func ParseTimeFormat(s string, term Terminal) (TimeFormat, error) {
-	switch word, known := spelling.Word(s, string(TimeRelative), string(TimeISO), string(TimeUnix)); {
+	switch word, known := human.MatchWord(s, string(TimeRelative), string(TimeISO), string(TimeUnix)); {
 	case known:
 		return TimeFormat(word), nil
 	case s != "":
@@ -43,7 +42,7 @@ func (f TimeFormat) Format(t, now time.Time) string {
 	case t.IsZero():
 		return "-"
 	case f == TimeRelative:
-		return quantity.Relative(t, now)
+		return human.Relative(t, now)
 	case f == TimeUnix:
 		return strconv.FormatInt(t.Unix(), 10)
 	}

@@ -7,16 +7,16 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/engine"
-	"github.com/idembolt/idem/internal/platform/fileid"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // This file has what the commands that replace the store's file share.
 
 // rejectMounted returns an error if the file is a mount point, which no rename can replace.
 func rejectMounted(path, command string) error {
-	if !fileid.IsMountPoint(path) {
+	if !disk.IsMountPoint(path) {
 		return nil
 	}
 	return app.Fail(app.ExitFailure, "stop the container, "+command+" the file on the host, and start the container again",
@@ -30,7 +30,7 @@ func whenFree(ctx context.Context, a *app.App, path string, attempt func() error
 		switch {
 		case !isLocked(err):
 			return err
-		case !sleep.For(ctx, app.YieldTime):
+		case !retry.Sleep(ctx, app.YieldTime):
 			return context.Cause(ctx)
 		case time.Since(began) >= a.Flags.LockTimeout:
 			return app.Fail(app.ExitLocked, app.HolderHint(path, "stop the service"), "%s is in use: nothing was changed", path)

@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 func newResetClockCommand(a *app.App) *cobra.Command {
@@ -60,9 +60,9 @@ func resetClock(ctx context.Context, a *app.App, yes bool) error {
 	case err != nil:
 		return err
 	case moved > 0:
-		a.Note("Moved the store's time forward by %s.", quantity.Age(moved))
+		a.Note("Moved the store's time forward by %s.", human.Age(moved))
 	case moved < 0:
-		a.Note("Moved the store's time back by %s.", quantity.Age(moved.Abs()))
+		a.Note("Moved the store's time back by %s.", human.Age(moved.Abs()))
 	default:
 		a.Note("The store's time agrees with the clock.")
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 type resetJournalCommand struct {
@@ -63,7 +63,7 @@ func (c *resetJournalCommand) run(ctx context.Context) error {
 		return err
 	}
 	if !c.yes {
-		fmt.Fprintf(c.Err, "The journal is lost. The file has %s without it.\n", quantity.Plural(left, "record"))
+		fmt.Fprintf(c.Err, "The journal is lost. The file has %s without it.\n", human.Plural(left, "record"))
 		agreed, err := render.Confirm(ctx, c.In, c.Err, mayRunAgain+" Abandon the journal?")
 		if err := app.Agreement(ctx, agreed, err, "nothing was changed"); err != nil {
 			return err
@@ -72,7 +72,7 @@ func (c *resetJournalCommand) run(ctx context.Context) error {
 	if left, err = c.giveUp(ctx, false); err != nil {
 		return err
 	}
-	c.Note("Abandoned the journal; the store has %s. %s", quantity.Plural(left, "record"), mayRunAgain)
+	c.Note("Abandoned the journal; the store has %s. %s", human.Plural(left, "record"), mayRunAgain)
 	return nil
 }
 

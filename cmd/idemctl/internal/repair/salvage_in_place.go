@@ -9,10 +9,10 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/engine/backup"
 	"github.com/idembolt/idem/internal/engine/boltfile"
 	"github.com/idembolt/idem/internal/engine/recovery"
-	"github.com/idembolt/idem/internal/platform/sleep"
 )
 
 // inPlaceSalvage is a call of salvage --in-place.
@@ -57,7 +57,7 @@ func (c *inPlaceSalvage) attempt(ctx context.Context) error {
 	if err := rejectRunningJobs(ctx, c.App, c.path); err != nil {
 		return err
 	}
-	if !sleep.For(ctx, app.YieldTime) { // a batch that is between two items claims the next one, which changes the stamp
+	if !retry.Sleep(ctx, app.YieldTime) { // a batch that is between two items claims the next one, which changes the stamp
 		return context.Cause(ctx)
 	}
 	result, err := c.replace(ctx, stamp)

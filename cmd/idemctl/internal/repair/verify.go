@@ -16,8 +16,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/walltime"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 func newVerifyCommand(a *app.App) *cobra.Command {
@@ -116,11 +116,11 @@ func verifyPiped(ctx context.Context, a *app.App, from io.Reader) (verifyJSON, e
 
 func verifyExport(ctx context.Context, a *app.App, f io.Reader) (verifyJSON, error) {
 	v := verifyJSON{Kind: "export", Problems: []string{}}
-	shown := app.NewProgress(a, "read", 0, quantity.Count)
-	defer shown.Clear()
+	progress := app.NewProgress(a, "read", 0, human.Count)
+	defer progress.Clear()
 	contents, err := archive.Read(f, func(idem.Record) error {
 		v.Records++
-		shown.Step(int64(v.Records))
+		progress.Step(int64(v.Records))
 		return context.Cause(ctx)
 	})
 	if errors.Is(err, archive.ErrDamaged) {
@@ -131,7 +131,7 @@ func verifyExport(ctx context.Context, a *app.App, f io.Reader) (verifyJSON, err
 		a.Warn("the export lacks the secret, so it cannot replace a lost store")
 	}
 	v.Entries, v.Omits = contents.Entries, contents.Omits
-	at := walltime.Offset(contents.Behind).Wall(contents.At)
+	at := shown.ClockOffset(contents.Behind).Wall(contents.At)
 	v.Store, v.At, v.Missing, v.Secret = app.Optional(contents.Store), admin.Time(at), contents.Damaged, contents.Secret != nil
 	return v, err
 }
@@ -168,12 +168,12 @@ func (p *page) verified(v *verifyJSON) {
 		text += ", made " + *v.At
 	}
 	p.Line("%s", text)
-	p.Line("%s   %s", quantity.Plural(v.Records, "record"), p.status(len(v.Problems)))
+	p.Line("%s   %s", human.Plural(v.Records, "record"), p.status(len(v.Problems)))
 	if v.Entries > 0 {
-		p.Line("%s", quantity.Plural(v.Entries, "bucket key"))
+		p.Line("%s", human.Plural(v.Entries, "bucket key"))
 	}
 	if v.Missing > 0 {
-		p.Line("%s %s missing: they could not be read when it was made", p.Printer.Term.Paint(render.Yellow, "warning:"), quantity.Plural(v.Missing, "record"))
+		p.Line("%s %s missing: they could not be read when it was made", p.Printer.Term.Paint(render.Yellow, "warning:"), human.Plural(v.Missing, "record"))
 	}
 	for _, problem := range v.Problems[:min(20, len(v.Problems))] {
 		p.Line("%s", render.Printable(problem))

@@ -6,7 +6,7 @@ import (
 
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 const (
@@ -52,7 +52,7 @@ func (s *statistics) withBacklog(a *app.App, given advice) advice {
 	}
 	where, flag := outboxPlace(b.Bucket)
 	given.why += fmt.Sprintf(" Unpublished events take much of the store: %s waiting and %s parked%s.",
-		quantity.Count(int64(b.Waiting)), quantity.Count(int64(b.Parked)), where)
+		human.Count(int64(b.Waiting)), human.Count(int64(b.Parked)), where)
 	fix := "Events do not expire, so run the relay and check its log. "
 	if b.Parked > b.Waiting {
 		fix, flag = "Events do not expire, so retry or drop the parked ones. ", " --parked"+flag

@@ -10,9 +10,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/inspect/walltime"
 )
 
 // errorsPerBatch is how many groups of errors a list of batches shows for each.
@@ -79,7 +79,7 @@ func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 	}
 	p.Line("")
 	if retried := b.Retryable - b.Lapsed; retried > 0 {
-		p.Line("Later calls retry %s.", quantity.Plural(int(retried), "key"))
+		p.Line("Later calls retry %s.", human.Plural(int(retried), "key"))
 	}
 	if b.Lapsed > 0 {
 		p.Line("%s", periodRule)
@@ -144,6 +144,6 @@ type batchJSON struct {
 	UpdatedAt *string `json:"updated_at"`
 }
 
-func newBatchJSON(b *summary.Batch, o walltime.Offset) batchJSON {
+func newBatchJSON(b *summary.Batch, o shown.ClockOffset) batchJSON {
 	return batchJSON{b, admin.Time(o.Wall(b.UpdatedAt))}
 }

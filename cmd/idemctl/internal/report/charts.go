@@ -6,8 +6,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/chart"
-	"github.com/idembolt/idem/internal/inspect/quantity"
 )
 
 // expiryChart shows when the records that answer now will stop to.
@@ -29,15 +29,15 @@ func expiryChart(s *statistics) *chart.Chart {
 		for _, n := range hours[from : from+every] {
 			records += n
 		}
-		add(quantity.Age(time.Duration(from+every)*time.Hour), records)
+		add(human.Age(time.Duration(from+every)*time.Hour), records)
 	}
 	if s.ExpireLater > 0 {
 		add("later", s.ExpireLater)
 	}
-	series.Total = quantity.Count(sum)
+	series.Total = human.Count(sum)
 	return &chart.Chart{
 		Title: "When records expire", Period: "Within", Periods: periods, Summary: series.Total + " expiring.",
-		Series: []chart.Series{series}, Format: quantity.Count[float64],
+		Series: []chart.Series{series}, Format: human.Count[float64],
 	}
 }
 
@@ -49,14 +49,14 @@ func stateBar(s *statistics) chart.Bar {
 	bar := chart.Bar{Title: "Records by state"}
 	for _, name := range s.presentStates() {
 		count := float64(s.Count(name))
-		bar.Parts = append(bar.Parts, chart.Part{Name: name, Tone: tones[name], Value: count, Text: quantity.Count(count)})
+		bar.Parts = append(bar.Parts, chart.Part{Name: name, Tone: tones[name], Value: count, Text: human.Count(count)})
 	}
 	return bar
 }
 
 func fileBar(info idem.BoltInfo) chart.Bar {
 	part := func(name string, tone chart.Tone, bytes int64) chart.Part {
-		return chart.Part{Name: name, Tone: tone, Value: float64(bytes), Text: quantity.Bytes(bytes)}
+		return chart.Part{Name: name, Tone: tone, Value: float64(bytes), Text: human.Bytes(bytes)}
 	}
 	return chart.Bar{Title: "Space in the file", Parts: []chart.Part{
 		part("in use", chart.ToneMain, info.UsedBytes), part("free", chart.ToneQuiet, max(0, info.FileBytes-info.UsedBytes)),

@@ -8,7 +8,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
@@ -23,7 +23,7 @@ func diagnoseExpiringData(a *app.App, f *findings, s *statistics) {
 	var named, commands []string
 	for _, d := range scopes.First {
 		named = append(named, fmt.Sprintf("%s (%s, the first %s)",
-			render.Printable(d.Scope), quantity.Plural(int(d.Records), "record"), quantity.Relative(d.ExpiresAt, s.now())))
+			render.Printable(d.Scope), human.Plural(int(d.Records), "record"), human.Relative(d.ExpiresAt, s.now())))
 		commands = append(commands, a.Hint(fmt.Sprintf("extend %s --kind %s,%s --retention %dd",
 			app.FlagHint("--scope", d.Scope), kind.Table, kind.FSM, idem.MaxRetention/(24*time.Hour))))
 	}

@@ -2,7 +2,7 @@ package report
 
 import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // diagnosePersistent reports the retryable keys that retries have not healed within a day.
@@ -29,7 +29,7 @@ func diagnosePermanent(a *app.App, f *findings, s *statistics) {
 	if keys.Count == 0 {
 		return
 	}
-	seen := quantity.Plural(int(keys.Count), "key") + " failed permanently in the last 7 days"
+	seen := human.Plural(int(keys.Count), "key") + " failed permanently in the last 7 days"
 	f.add(severityNote, "permanent-failures", seen+s.oldestText(keys), advice{
 		why:      "Calls with the same input replay the failure, so the work is not being done.",
 		fix:      "If the work is still needed, remove the cause and retry each key; get prints the command.",

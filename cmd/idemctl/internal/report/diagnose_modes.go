@@ -9,7 +9,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/platform/access"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // diagnoseModes looks at who else may use the file. Windows has no modes: what it shows as such says nothing.
@@ -46,7 +46,7 @@ func diagnoseFileMode(f *findings, s *statistics, dirMode fs.FileMode) {
 	if mode&0o070 != 0 && isForGroup(mode, dirMode) {
 		given = keepGroup((mode|journalMode)&0o007 != 0, "chmod o= "+files)
 	}
-	if access.IsWider(journal, s.path) {
+	if disk.HasWiderAccess(journal, s.path) {
 		seen += fmt.Sprintf(", but its journal, with mode %04o, admits other users", journalMode)
 		given.fix += " Give the journal the same group, mode and ACL, or restart the programs that use it."
 	}

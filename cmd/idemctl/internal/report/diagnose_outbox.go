@@ -6,7 +6,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -25,7 +25,7 @@ func diagnoseOutboxes(a *app.App, f *findings, s *statistics) {
 			})
 		}
 		if o.LagMS != nil && time.Duration(*o.LagMS)*time.Millisecond > longLag {
-			seen := fmt.Sprintf("%s not published%s; the oldest was created %s", app.IsAre(int64(o.Waiting), "event"), where, quantity.Relative(*o.OldestCreatedAt, s.now()))
+			seen := fmt.Sprintf("%s not published%s; the oldest was created %s", app.IsAre(int64(o.Waiting), "event"), where, human.Relative(*o.OldestCreatedAt, s.now()))
 			f.add(severityWarning, "outbox-lag", seen, advice{
 				why:      "Consumers have not received these events. One that keeps failing holds back the later events of its aggregate.",
 				fix:      "Check in the service's log that the relay is running and can reach the broker. The list names the oldest event, and how to drop it if it can never be published.",

@@ -6,8 +6,8 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/inspect/traffic"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 // persistentRequests is the count from which a route's finding is a warning. Fewer also occur on a working route, from
@@ -39,7 +39,7 @@ func diagnoseRoutes(a *app.App, f *findings, s *statistics) {
 	}
 }
 
-func reportKeyless(f *findings, r traffic.Route) {
+func reportKeyless(f *findings, r summary.Route) {
 	level, fix := severityOfCount(r.Keyless), "Compare key-fields or key-header (idemhttp.KeyFields, KeyHeader) with a real request. "+
 		"The finding ends when a request has the key."
 	if strings.EqualFold(r.KeySource, standardKeyHeader) {
@@ -47,14 +47,14 @@ func reportKeyless(f *findings, r traffic.Route) {
 	}
 	f.add(level, "keyless-route",
 		fmt.Sprintf("%s never found its key in 14 days: %s passed without %s",
-			routeTitle(r), quantity.Plural(int(r.Keyless), "request"), render.Printable(r.KeySource)),
+			routeTitle(r), human.Plural(int(r.Keyless), "request"), render.Printable(r.KeySource)),
 		advice{why: "The key is optional, so these requests ran unprotected, and every duplicate ran again.", fix: fix})
 }
 
-func reportMismatches(a *app.App, f *findings, r traffic.Route) {
+func reportMismatches(a *app.App, f *findings, r summary.Route) {
 	f.add(severityOfCount(r.Mismatches), "webhook-mismatches",
 		fmt.Sprintf("%s rejected %s in 14 days: an earlier, different request had the same key",
-			routeTitle(r), quantity.Plural(int(r.Mismatches), "webhook request")),
+			routeTitle(r), human.Plural(int(r.Mismatches), "webhook request")),
 		advice{
 			why: "If the sender uses one id for different events, the later ones were not handled. If it changes redeliveries, it keeps retrying.",
 			fix: "The log names the differing parts. Add fields that distinguish events to key-fields, and those that change in redeliveries " +
@@ -66,9 +66,9 @@ func reportMismatches(a *app.App, f *findings, r traffic.Route) {
 		})
 }
 
-func reportBadSignatures(f *findings, r traffic.Route) {
+func reportBadSignatures(f *findings, r summary.Route) {
 	f.add(severityOfCount(r.BadSignatures), "bad-signatures",
-		fmt.Sprintf("%s rejected the signature of its last %s", routeTitle(r), quantity.Plural(int(r.BadSignatures), "signed request")),
+		fmt.Sprintf("%s rejected the signature of its last %s", routeTitle(r), human.Plural(int(r.BadSignatures), "signed request")),
 		advice{
 			why: "Unless these requests were forged, the sender's events are not reaching the service.",
 			fix: "The proxy's log has the reason. Compare secret-file and signature with the sender's settings, and check the clock. " +
@@ -76,13 +76,13 @@ func reportBadSignatures(f *findings, r traffic.Route) {
 		})
 }
 
-func reportOtherHosts(f *findings, r traffic.Route) {
+func reportOtherHosts(f *findings, r summary.Route) {
 	level := severityOfCount(r.OtherHosts)
 	if r.FoundLast { // the gateway was corrected, or the other hosts are meant to pass
 		level = severityNote
 	}
 	f.add(level, "other-hosts",
-		fmt.Sprintf("%s missed %s in 14 days only because of the host", routeTitle(r), quantity.Plural(int(r.OtherHosts), "request")),
+		fmt.Sprintf("%s missed %s in 14 days only because of the host", routeTitle(r), human.Plural(int(r.OtherHosts), "request")),
 		advice{
 			why: "These requests ran unprotected, so every duplicate ran again. A route that verifies signatures rejected them instead.",
 			fix: "The proxy's log names the host that arrived. Have the gateway pass the original one (nginx: proxy_set_header Host $http_host), " +
@@ -90,7 +90,7 @@ func reportOtherHosts(f *findings, r traffic.Route) {
 		})
 }
 
-func reportOwnHost(f *findings, r traffic.Route) {
+func reportOwnHost(f *findings, r summary.Route) {
 	f.add(severityNote, "own-host", routeTitle(r)+" had the server's own address as the host in a key in the last 14 days",
 		advice{
 			why: "If a gateway replaces the host, tenants share their keys: an event is acknowledged without running if another tenant has used its id.",
@@ -106,7 +106,7 @@ func severityOfCount(requests uint64) severity {
 	return severityWarning
 }
 
-func routeTitle(r traffic.Route) string {
+func routeTitle(r summary.Route) string {
 	if r.Route == "" {
 		return "A route of idemhttp"
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // diagnoseStoreErrors reports the errors that the store has returned. It suspects corruption only
@@ -24,13 +24,13 @@ func diagnoseStoreErrors(a *app.App, f *findings, s *statistics) {
 	if s.isNearSizeLimit() {
 		limit, makeRoom = "the largest file that a 32-bit process can map", shrinkStore
 	}
-	title := fmt.Sprintf("The store failed %s in 14 days", quantity.Plural(int(failed), "time"))
+	title := fmt.Sprintf("The store failed %s in 14 days", human.Plural(int(failed), "time"))
 	given := advice{why: "Calls were rejected, or their results could not be recorded."}
 	switch full := sum.Failures["full"]; {
 	case full == 0:
 		given.fix, given.commands = examine, []string{a.Hint("check")}
 	case full < failed:
-		title += fmt.Sprintf(", %s because it or its disk was full", quantity.Plural(int(full), "time"))
+		title += fmt.Sprintf(", %s because it or its disk was full", human.Plural(int(full), "time"))
 		given.fix, given.commands = makeRoom+" "+examine, []string{a.Hint("stats"), a.Hint("check")}
 	default:
 		title += " because it was full: it reached MaxBytes, MaxRecords or " + limit

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // severity says how urgent a finding is.
@@ -90,7 +90,7 @@ func verdict(list []finding) string {
 	text := ""
 	for s := severityProblem; s >= severityNote; s-- {
 		if n := countFindings(list, s); n > 0 {
-			text += fmt.Sprintf(", %s", quantity.Plural(n, s.String()))
+			text += fmt.Sprintf(", %s", human.Plural(n, s.String()))
 		}
 	}
 	if text == "" {

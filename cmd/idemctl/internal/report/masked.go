@@ -7,20 +7,20 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/convention/keyid"
-	"github.com/idembolt/idem/internal/mask"
+	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // maskID masks the URLs in an id. The quotes extend a URL with spaces to the end of the id.
 func maskID(id string) string {
-	return strings.TrimSuffix(strings.TrimPrefix(mask.URLs(`"`+id+`"`), `"`), `"`)
+	return strings.TrimSuffix(strings.TrimPrefix(human.MaskURLs(`"`+id+`"`), `"`), `"`)
 }
 
 // maskKey masks the URLs in a key. It adds the id_hash, because many keys then look alike.
 func maskKey(key string) string {
 	scope, id, _ := strings.Cut(key, "/")
 	if masked := maskID(id); masked != id {
-		return scope + "/" + masked + " (id_hash=" + keyid.Hash(id) + ")"
+		return scope + "/" + masked + " (id_hash=" + naming.HashID(id) + ")"
 	}
 	return key
 }
@@ -39,7 +39,7 @@ func (s *subject) keyText(key idem.Key) string {
 // getHint is the command that shows a key, or that lists it if the key is masked.
 func (s *subject) getHint(a *app.App, key idem.Key) string {
 	if s.hides(key.ID) {
-		return a.Hint("ls " + app.FlagHint("--scope", key.Scope) + " --id " + keyid.Hash(key.ID) + " --full")
+		return a.Hint("ls " + app.FlagHint("--scope", key.Scope) + " --id " + naming.HashID(key.ID) + " --full")
 	}
 	return a.KeyHint("get", key, "")
 }
@@ -62,7 +62,7 @@ func (s *subject) filterWith(replace func(string) string) records.Filter {
 		if (idem.Key{Scope: "scope", ID: f.ID}).Validate() != nil { // as the selector reads it
 			f.ID = idem.IDFor(f.ID)
 		}
-		f.ID = keyid.Hash(f.ID)
+		f.ID = naming.HashID(f.ID)
 	}
 	for _, text := range []*string{&f.Prefix, &f.Match, &f.Error, &f.Contains} {
 		if s.hides(*text) {

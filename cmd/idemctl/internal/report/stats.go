@@ -13,10 +13,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/chart"
-	"github.com/idembolt/idem/internal/inspect/quantity"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/inspect/traffic"
 )
 
 func newStatsCommand(a *app.App) *cobra.Command {
@@ -84,7 +83,7 @@ func (p *page) stats(s *statistics, top int) {
 		if info.UsedBytes > info.FileBytes {
 			share = "including the journal"
 		}
-		file = fmt.Sprintf("%s on disk, %s in use (%s), format %d, ", quantity.Bytes(info.FileBytes), quantity.Bytes(info.UsedBytes), share, info.Format)
+		file = fmt.Sprintf("%s on disk, %s in use (%s), format %d, ", human.Bytes(info.FileBytes), human.Bytes(info.UsedBytes), share, info.Format)
 	}
 	count := s.recordCount()
 	if s.narrowed() {
@@ -127,10 +126,10 @@ func (v view) states() section {
 		t.addRow(row(admin.StateDamaged, &summary.State{Count: v.Damaged})...)
 	}
 	if n := v.Attempts.Count; n > 0 {
-		t.addNote("%s interrupted (%s): %s", quantity.Count(int64(n)), v.whyInterrupted(), v.listHint(v.app, "", "interrupted"))
+		t.addNote("%s interrupted (%s): %s", human.Count(int64(n)), v.whyInterrupted(), v.listHint(v.app, "", "interrupted"))
 	}
 	if v.Passive > 0 && v.printer.Term.IsTTY {
-		t.addNote("processing: includes %s without an attempt, such as unused tokens", quantity.Plural(int(v.Passive), "record"))
+		t.addNote("processing: includes %s without an attempt, such as unused tokens", human.Plural(int(v.Passive), "record"))
 	}
 	if v.Retryable.Count > 0 && v.printer.Term.IsTTY {
 		t.addNote("retryable: %s", v.retryableText())
@@ -146,7 +145,7 @@ func (s *statistics) whyInterrupted() string {
 		count int64
 	}{{"owner gone", s.OwnerGone}, {"lease expired", s.LeaseOver}, {"outcome unknown", int64(s.Attempts.Count) - s.OwnerGone - s.LeaseOver}} {
 		if reason.count > 0 {
-			reasons = append(reasons, reason.name+" "+quantity.Count(reason.count))
+			reasons = append(reasons, reason.name+" "+human.Count(reason.count))
 		}
 	}
 	return strings.Join(reasons, ", ")
@@ -155,10 +154,10 @@ func (s *statistics) whyInterrupted() string {
 func (v view) created() section {
 	t := section{caption: "Lifetimes", charts: []*chart.Chart{expiryChart(v.statistics)}}
 	hourly := v.CreatedPerHour[:]
-	t.sparks = []string{"created per hour, 24h  " + render.Spark(hourly) + "  peak " + quantity.Count(slices.Max(hourly))}
-	t.addNote("replays %s, by %s of %s", quantity.Count(int64(v.Replays)), quantity.Count(v.Replayed.Count), v.recordCount())
+	t.sparks = []string{"created per hour, 24h  " + render.Spark(hourly) + "  peak " + human.Count(slices.Max(hourly))}
+	t.addNote("replays %s, by %s of %s", human.Count(int64(v.Replays)), human.Count(v.Replayed.Count), v.recordCount())
 	if v.Replayed.Count >= app.CountedKeys && v.calls().Sum.Events[idem.EventReplayed] > v.Replays {
-		t.addNote("That may be too low: a process counts at most %s keys between two saves.", quantity.Count(app.CountedKeys))
+		t.addNote("That may be too low: a process counts at most %s keys between two saves.", human.Count(app.CountedKeys))
 	}
 	if v.Hold.Count() > 0 {
 		t.addNote("run time of each record's last attempt  %s", records.Percentiles(v.Hold))
@@ -181,7 +180,7 @@ func (v view) activity() section {
 		t.addNote("released: the call failed, and left its key free")
 	}
 	t.addNote("replay rate %s", hitRate(sum))
-	for _, line := range traffic.Describe(sum, 8, traffic.Reason.Legend) {
+	for _, line := range summary.DescribeReasons(sum, 8, summary.Reason.Legend) {
 		t.addNote("%s", render.Printable(line))
 	}
 	if sum.Ran.Count() > 0 {
@@ -197,15 +196,15 @@ func (v view) scopeCalls(most int) section {
 	t := section{title: "Scopes in the last 14 days, most failures first", columns: []render.Column{
 		{Name: "scope", Flex: true}, number("calls"), number(replayed), number("conflicts"), number("failed"), number("p95"), {Name: "no result", Flex: true},
 	}}
-	t.caption, t.ranking = "Calls by scope in the last 14 days", traffic.Ranking(scopes)
+	t.caption, t.ranking = "Calls by scope in the last 14 days", summary.ScopeRanking(scopes)
 	for _, s := range scopes {
 		p95 := render.NoCell()
 		if s.Sum.Ran.Count() > 0 {
-			p95 = render.Text(traffic.Duration(s.Sum.Ran.Percentile(0.95)))
+			p95 = render.Text(summary.FormatDuration(s.Sum.Ran.Percentile(0.95)))
 		}
 		t.addRow(render.Text(s.Title()), render.CountCell(int64(s.Sum.Calls())),
 			render.Text(hitRate(s.Sum)),
-			render.CountCell(int64(s.Sum.Conflicts())), render.CountCell(int64(s.Sum.Failed())), p95, app.OrNone(traffic.Why(s.Sum, 3)))
+			render.CountCell(int64(s.Sum.Conflicts())), render.CountCell(int64(s.Sum.Failed())), p95, app.OrNone(summary.ReasonsText(s.Sum, 3)))
 	}
 	return t
 }
@@ -216,7 +215,7 @@ func rejectedText(kind idem.EventKind, sum idem.CallCounts) string {
 	}
 	var reasons []string
 	for reason, n := range sum.Rejected {
-		reasons = append(reasons, fmt.Sprintf("%s %s", reason, quantity.Count(int64(n))))
+		reasons = append(reasons, fmt.Sprintf("%s %s", reason, human.Count(int64(n))))
 	}
 	slices.Sort(reasons)
 	return " (" + strings.Join(reasons, ", ") + ")"
@@ -239,9 +238,9 @@ func (v view) rankedKeys() []section {
 
 // mismatchCell describes the calls that reused a key with different input. The number of their inputs is an estimate.
 func mismatchCell(e *summary.Entry) render.Cell {
-	text := quantity.Plural(int(e.Mismatches), "call") + " rejected"
+	text := human.Plural(int(e.Mismatches), "call") + " rejected"
 	if e.DistinctMismatches > 1 {
 		text += fmt.Sprintf(", with about %d inputs", e.DistinctMismatches)
 	}
-	return render.Cell{Text: text, Piped: fmt.Sprintf("about %d in %s", e.DistinctMismatches, quantity.Plural(int(e.Mismatches), "mismatch"))}
+	return render.Cell{Text: text, Piped: fmt.Sprintf("about %d in %s", e.DistinctMismatches, human.Plural(int(e.Mismatches), "mismatch"))}
 }

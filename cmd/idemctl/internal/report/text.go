@@ -9,7 +9,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // page prints stats, reports and findings as text.
@@ -29,7 +29,7 @@ func (p *page) report(d *document) {
 	}
 	for i, f := range d.findings {
 		if !p.App.Flags.Full && i >= briefFindings && f.Severity != severityProblem {
-			p.Line("and %s", quantity.Plural(len(d.findings)-i, "more finding"))
+			p.Line("and %s", human.Plural(len(d.findings)-i, "more finding"))
 			break
 		}
 		p.finding(f, p.App.Flags.Full)

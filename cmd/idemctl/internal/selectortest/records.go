@@ -18,8 +18,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/convention/chunks"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // record is what the model knows of a stored record. Its times are hours before or after the start, plus half an hour, so that the
@@ -179,7 +178,7 @@ func (r *record) value(t *testing.T, store idem.Store, key idem.Key) []byte {
 	encoder := json.NewEncoder(&body)
 	encoder.SetEscapeHTML(r.encoding == goJSON)
 	require.NoError(t, encoder.Encode([]string{r.result}))
-	response, result := idemhttp.Response{Status: 200, Body: body.Bytes()}, runvalue.Result{}
+	response, res := idemhttp.Response{Status: 200, Body: body.Bytes()}, result.Command{}
 	if r.encoding == slashJSON {
 		response.Body = bytes.ReplaceAll(response.Body, []byte("/"), []byte(`\/`))
 	}
@@ -190,24 +189,24 @@ func (r *record) value(t *testing.T, store idem.Store, key idem.Key) []byte {
 		const header = 3 // of a frame of this size
 		var data []byte
 		if r.kind == "run" {
-			data = binary.AppendUvarint(nil, uint64(chunks.Size-header-2+len(r.result))<<1) //nolint:gosec // positive
+			data = binary.AppendUvarint(nil, uint64(result.ChunkSize-header-2+len(r.result))<<1) //nolint:gosec // positive
 		}
-		data = append(data, strings.Repeat(".", chunks.Size-len(data)-2)+r.result...)
-		w := chunks.NewWriter(store, chunks.Value{Kind: r.kind + ".chunk", Key: key, Version: 1}, 1<<20, 99*time.Hour)
+		data = append(data, strings.Repeat(".", result.ChunkSize-len(data)-2)+r.result...)
+		w := result.NewChunkWriter(store, result.Chunks{Kind: r.kind + ".chunk", Key: key, Version: 1}, 1<<20, 99*time.Hour)
 		w.Add(data)
 		n, _ := w.Finish()
 		require.Equal(t, 2, n)
 		response = idemhttp.Response{Status: 200, Omitted: idemhttp.InChunks, Length: int64(len(data)), Chunks: n, ChunkSet: 1}
-		result.Stored = &runvalue.Stored{Version: 1, Records: n, Bytes: int64(len(data) - header)}
+		res.Stored = &result.StoredOutput{Version: 1, Records: n, Bytes: int64(len(data) - header)}
 	} else {
-		result.Chunks = []runvalue.Chunk{{Stream: runvalue.Stdout, Data: []byte(r.result[:2])}, {Stream: runvalue.Stdout, Data: []byte(r.result[2:])}}
+		res.Chunks = []result.Piece{{Stream: result.Stdout, Data: []byte(r.result[:2])}, {Stream: result.Stdout, Data: []byte(r.result[2:])}}
 	}
 	value, err := response.Body, error(nil)
 	switch r.kind {
 	case "http":
 		value, err = response.MarshalBinary()
 	case "run":
-		value, err = json.Marshal(result)
+		value, err = json.Marshal(res)
 	}
 	require.NoError(t, err)
 	return value

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"unicode"
 
-	"github.com/idembolt/idem/internal/fields"
+	"github.com/idembolt/idem/internal/input/fields"
 )
 
 var scientific = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`) })

@@ -12,8 +12,8 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
-	"github.com/idembolt/idem/internal/platform/sleep"
-	"github.com/idembolt/idem/internal/transfer"
+	"github.com/idembolt/idem/internal/convention/transfer"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // entriesAtOnce bounds the bucket keys of one commit.
@@ -188,7 +188,7 @@ func (b *bucketImport) merge(ctx context.Context, last transfer.Batch, selects f
 				return err
 			}
 			next.Entries, size = nil, 0
-			sleep.For(ctx, app.YieldTime)
+			retry.Sleep(ctx, app.YieldTime)
 		}
 		next.Entries, size = append(next.Entries, e), size+n
 		return nil

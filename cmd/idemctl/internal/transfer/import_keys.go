@@ -19,10 +19,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/sheet"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/keylist"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/private/rules"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // keyFlags are the flags for importing another system's keys.
@@ -88,13 +87,13 @@ func (k *keyFlags) check(extendHint string) (err error) {
 	}
 	k.Now, k.Extend = time.Now().UTC().Truncate(time.Microsecond), k.set.Changed("retention")
 	if !k.Extend {
-		k.Retention = rules.JobRetention
+		k.Retention = expiry.JobRetention
 	}
 	if k.set.Changed("status") && !note.ValidStatus(k.HTTPStatus) {
 		return app.Usage("--status must be from 200 to 599")
 	}
 	if k.zone != "" {
-		if k.Zone, err = time.LoadLocation(spelling.Zone(k.zone)); err != nil {
+		if k.Zone, err = time.LoadLocation(human.ZoneName(k.zone)); err != nil {
 			return app.Usage("--tz: %w", err)
 		}
 	}
@@ -135,7 +134,7 @@ func (c *importCommand) readKeys(ctx context.Context, name string) (*importSourc
 	var keys *keylist.File
 	c.keys.Stored = func(keys []idem.Key) ([]idem.State, error) { return c.storedStates(ctx, keys) }
 	f, err := c.openRereadable(ctx, name, func(r io.Reader, again io.ReaderAt) (err error) {
-		shown := app.NewProgress(c.App, "checked", 0, quantity.Count)
+		shown := app.NewProgress(c.App, "checked", 0, human.Count)
 		sniffer := &sheet.Sniffer{From: r}
 		keys, err = keylist.Check(sniffer, again, c.keys.Options, func(rows int) error {
 			shown.Step(int64(rows))

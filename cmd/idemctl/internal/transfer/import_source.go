@@ -13,8 +13,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/keylist"
-	"github.com/idembolt/idem/internal/platform/tempfile"
-	"github.com/idembolt/idem/internal/transfer"
+	"github.com/idembolt/idem/internal/convention/transfer"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // importSource is validated input that can be read repeatedly.
@@ -109,7 +109,7 @@ func (c *importCommand) openRereadable(ctx context.Context, name string, check f
 	in := io.Reader(from)
 	if f == nil {
 		defer func() { _ = from.Close() }()
-		if f, err = tempfile.Unlinked("", "idemctl-import-"); err != nil {
+		if f, err = disk.CreateUnlinked("", "idemctl-import-"); err != nil {
 			return nil, err
 		}
 		in = io.TeeReader(from, f)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
-	"github.com/idembolt/idem/internal/convention/chunks"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // unit is the plan for a record that has parts, or that holds a unique value which another row needs.
@@ -52,7 +52,7 @@ func (us *units) note(rec *idem.Record) {
 	}
 	us.roles |= r
 	u := us.named(name)
-	if _, value, ok := chunks.Owner(rec.Key); ok && !slices.Contains(u.values, value) {
+	if _, value, ok := result.ChunkOwner(rec.Key); ok && !slices.Contains(u.values, value) {
 		u.values = append(u.values, value)
 	}
 }

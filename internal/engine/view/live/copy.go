@@ -14,7 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view"
-	"github.com/idembolt/idem/internal/platform/durable"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 const (
@@ -61,7 +61,7 @@ func (s *Store) copyNewest(ctx context.Context, to *os.File) error {
 // copyTo copies free pages too, which the next commit may be filling: they stay free in the copy.
 func (c *commit) copyTo(ctx context.Context, to *os.File, buf []byte) error {
 	size := c.meta.Size()
-	if err := errors.Join(to.Truncate(size), durable.Preallocate(to, 0, size)); err != nil {
+	if err := errors.Join(to.Truncate(size), disk.Preallocate(to, 0, size)); err != nil {
 		return err
 	}
 	for offset := int64(0); offset < size; offset += int64(len(buf)) {

@@ -16,7 +16,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/view"
-	"github.com/idembolt/idem/internal/platform/fileid"
+	"github.com/idembolt/idem/internal/platform/disk"
 	"github.com/idembolt/idem/internal/platform/waitline"
 )
 
@@ -126,8 +126,8 @@ func (s *Store) load() error {
 }
 
 func (s *Store) journalError(err error) error {
-	opened, openErr := fileid.Open(s.file)
-	if named, nameErr := fileid.At(s.path); openErr == nil && (nameErr != nil || !named.Same(opened)) {
+	opened, openErr := disk.IDOf(s.file)
+	if named, nameErr := disk.IDAt(s.path); openErr == nil && (nameErr != nil || !named.Same(opened)) {
 		return ErrReplaced
 	}
 	return view.JournalError(err)

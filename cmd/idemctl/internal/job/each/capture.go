@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"sync"
 
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // capture holds the two streams of one attempt or replay, including what exceeds --max-output.
@@ -19,7 +19,7 @@ type capture struct {
 // captureStream is one stream of a capture.
 type captureStream struct {
 	of       *capture
-	id       runvalue.Stream
+	id       result.Stream
 	held     *heldOutput
 	tag      string            // starts every line, unless it is empty
 	onLines  func(*heldOutput) // if set, gets the output whenever it ends with a whole line

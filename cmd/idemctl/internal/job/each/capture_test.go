@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 func TestCaptureTagsLinesWhereverWritesEnd(t *testing.T) {
@@ -15,7 +15,7 @@ func TestCaptureTagsLinesWhereverWritesEnd(t *testing.T) {
 		var printed strings.Builder
 		release := func(h *heldOutput) { require.NoError(t, h.release(&printed, &printed)) }
 		c := &capture{}
-		c.stdout = captureStream{of: c, id: runvalue.Stdout, held: &c.both, tag: "T\t", last: '\n', onLines: release}
+		c.stdout = captureStream{of: c, id: result.Stdout, held: &c.both, tag: "T\t", last: '\n', onLines: release}
 		for _, part := range []string{output[:cut], output[cut:]} {
 			_, err := c.stdout.Write([]byte(part))
 			require.NoError(t, err)

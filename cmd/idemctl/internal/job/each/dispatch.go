@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/core/verdict"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/verdict"
 )
 
 // dispatcher takes the items of the list, hands the pending ones to the worker, and counts their
@@ -170,7 +170,7 @@ func (d *dispatcher) start(j task, work chan<- task) {
 		d.sendToWorker(j, work)
 		return
 	}
-	if !sleep.For(d.starting, time.Until(d.nextStart)) {
+	if !retry.Sleep(d.starting, time.Until(d.nextStart)) {
 		d.leave(j)
 		return
 	}
@@ -304,11 +304,11 @@ func (d *dispatcher) awaitOthers(ctx context.Context) {
 	began := time.Now().Add(-d.waited)
 	defer func() { d.waited = time.Since(began) }()
 	for round := 0; len(d.elsewhere) > 0 && d.starting.Err() == nil && !d.limits.full(); round++ {
-		if round > 0 && (d.flags.dryRun || d.flags.WaitSet && time.Since(began) >= d.flags.waitOthers || !sleep.For(d.starting, poll)) {
+		if round > 0 && (d.flags.dryRun || d.flags.WaitSet && time.Since(began) >= d.flags.waitOthers || !retry.Sleep(d.starting, poll)) {
 			break
 		}
 		if round == quietRounds {
-			d.report.note(fmt.Sprintf("waiting for %s in progress elsewhere", quantity.Plural(len(d.elsewhere), "item")))
+			d.report.note(fmt.Sprintf("waiting for %s in progress elsewhere", human.Plural(len(d.elsewhere), "item")))
 		}
 		again := d.elsewhere
 		d.elsewhere = nil

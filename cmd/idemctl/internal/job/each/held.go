@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/convention/runvalue"
-	"github.com/idembolt/idem/internal/platform/tempfile"
+	"github.com/idembolt/idem/internal/platform/disk"
+	"github.com/idembolt/idem/internal/result"
 )
 
 const (
@@ -37,11 +37,11 @@ type block struct {
 func (h *heldOutput) empty() bool { return len(h.blocks) == 0 && len(h.tail) == 0 }
 
 // add appends output. Like take and spill, it loses nothing on an error, but then no longer bounds its memory.
-func (h *heldOutput) add(stream runvalue.Stream, data []byte) error {
+func (h *heldOutput) add(stream result.Stream, data []byte) error {
 	if len(data) == 0 {
 		return nil
 	}
-	h.tail = binary.AppendUvarint(h.tail, uint64(len(data))<<1|uint64(stream-runvalue.Stdout))
+	h.tail = binary.AppendUvarint(h.tail, uint64(len(data))<<1|uint64(stream-result.Stdout))
 	if h.tail = append(h.tail, data...); len(h.tail) > maxTail {
 		return h.spill()
 	}
@@ -90,7 +90,7 @@ func (h *heldOutput) spill() error {
 func (h *heldOutput) release(stdout, stderr io.Writer) error {
 	defer h.discard()
 	to := runner.NewPrinter(stdout, stderr)
-	frames := runvalue.NewDecoder(to.Print)
+	frames := result.NewOutputDecoder(to.Print)
 	var buf []byte
 	for _, b := range h.blocks {
 		buf = slices.Grow(buf, blockSize)
@@ -153,7 +153,7 @@ func (f *spillFile) write(data []byte, at int64) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.file == nil {
-		if f.file, err = tempfile.Unlinked("", "idemctl-output-"); err != nil {
+		if f.file, err = disk.CreateUnlinked("", "idemctl-output-"); err != nil {
 			return err
 		}
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/verdict"
 )
 
 const (

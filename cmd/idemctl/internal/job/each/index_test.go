@@ -10,8 +10,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/imported"
 )
 
 func TestDoneIndexHoldsOnlyCompletedItems(t *testing.T) {
@@ -23,8 +23,8 @@ func TestDoneIndexHoldsOnlyCompletedItems(t *testing.T) {
 		key := func(id string) idem.Key { return idem.Key{Scope: "s", ID: id} }
 		all := []idem.Record{
 			{Key: key("done"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later, Fingerprint: row},
-			{Key: key("imported"), State: idem.Completed, Kind: imported.Kind, UpdatedAt: now, ExpiresAt: later},
-			{Key: key("declined"), State: idem.Completed, Kind: imported.Kind, Note: note.Imported(402), UpdatedAt: now, ExpiresAt: later},
+			{Key: key("imported"), State: idem.Completed, Kind: kind.Imported, UpdatedAt: now, ExpiresAt: later},
+			{Key: key("declined"), State: idem.Completed, Kind: kind.Imported, Note: note.Imported(402), UpdatedAt: now, ExpiresAt: later},
 			{Key: key("short"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later.Add(-time.Minute)},
 			{Key: key("killed"), State: idem.Interrupted, Kind: runlog.Kind, ExpiresAt: later},
 			{Key: key("expiring"), State: idem.Completed, Kind: runlog.Kind, ExpiresAt: now.Add(time.Second)},

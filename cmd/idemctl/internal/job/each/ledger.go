@@ -12,7 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -67,7 +67,7 @@ func newLedger(urged context.Context, store ledgerStore, s ledgerSettings) *ledg
 	l.watcher.Go(func() {
 		select {
 		case <-urged.Done():
-			sleep.For(l.ctx, windDownTime)
+			retry.Sleep(l.ctx, windDownTime)
 			l.cancel()
 		case <-l.ctx.Done():
 		}

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/listed"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
-// relisting is what a call knows about the listed.Mark that it owes, which keeps --older-than from
+// relisting is what a call knows about the expiry.Listing that it owes, which keeps --older-than from
 // selecting its items. It is safe for concurrent use.
 type relisting struct {
 	since atomic.Pointer[time.Time] // of the first item that the call kept, and then of the last mark
@@ -24,7 +24,7 @@ func (l *listRecord) keepsItem() {
 	}
 	since, wait := l.relisting.since.Load(), sizeAfter
 	if l.relisting.marks.Load() {
-		wait = listed.Span
+		wait = expiry.ListingSpan
 	}
 	if since != nil && time.Since(*since) < wait {
 		return

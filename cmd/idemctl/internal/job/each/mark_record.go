@@ -14,11 +14,11 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/private/rules"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // marker changes the record of one item for --mark-done or --mark-pending. It claims no key, so a
@@ -55,7 +55,7 @@ func newMarker(ctx context.Context, f *eachFlags, store *app.Handle, p predictor
 	var err error
 	if f.markDone {
 		m.model.State, m.model.Note = idem.Completed, note.MarkedDone
-		m.model.Value, err = json.Marshal(runvalue.Result{StartedAt: time.Now()})
+		m.model.Value, err = json.Marshal(result.Command{StartedAt: time.Now()})
 		return m, err
 	}
 	// Unlike a deleted record, a retryable failure stays visible and passes on its retention.
@@ -139,7 +139,7 @@ func (m *marker) markDone(s idem.Store, it *markedItem, rec *idem.Record, comple
 	}
 	done := m.model
 	done.Fingerprint = fp
-	return m.replace(s, rec, done, rules.Lifetime(m.flags.Retention, m.flags.Sliding))
+	return m.replace(s, rec, done, expiry.Lifetime(m.flags.Retention, m.flags.Sliding))
 }
 
 // endWait stores a record whose wait under --backoff has been removed.
@@ -189,7 +189,7 @@ func (m *marker) keep(s idem.Store, rec *idem.Record, fp *idem.Fingerprint) (mar
 		overtaken = next.Version != rec.Version
 		due := m.flags.Extend(next)
 		if m.flags.Sliding {
-			next.ExpiresAt, due = rules.Renewal(next.ExpiresAt, idem.StoreNow(s), m.flags.Retention)
+			next.ExpiresAt, due = expiry.Renewal(next.ExpiresAt, idem.StoreNow(s), m.flags.Retention)
 		}
 		next.Fingerprint = *cmp.Or(fp, &next.Fingerprint)
 		return !overtaken && (due || fp != nil)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // orderRig is an outputOrder that prints into buffers.
@@ -28,7 +28,7 @@ func newOrderRig(t *testing.T) *orderRig {
 }
 
 // write reports whether the temporary file worked.
-func (r *orderRig) write(p *place, stream runvalue.Stream, data []byte) bool {
+func (r *orderRig) write(p *place, stream result.Stream, data []byte) bool {
 	h := &heldOutput{file: &r.file}
 	err := h.add(stream, data)
 	return r.add(p, h) == nil && err == nil
@@ -48,7 +48,7 @@ func TestOutputOrder(t *testing.T) {
 			r, random, ok := newOrderRig(t), rand.New(rand.NewPCG(1, 2)), true
 			var places []*place
 			var open []int
-			var want [runvalue.Stderr + 1][1000][]byte
+			var want [result.Stderr + 1][1000][]byte
 			for len(places) < len(want[0]) {
 				if len(open) < c.open {
 					open, places = append(open, len(places)), append(places, r.join())
@@ -61,18 +61,18 @@ func TestOutputOrder(t *testing.T) {
 					open = slices.Delete(open, at, at+1)
 					continue
 				}
-				stream, data := runvalue.Stdout+runvalue.Stream(random.IntN(2)), fmt.Appendf(nil, "%d:%d\n", i, random.Uint32())
+				stream, data := result.Stdout+result.Stream(random.IntN(2)), fmt.Appendf(nil, "%d:%d\n", i, random.Uint32())
 				if random.IntN(50) == 0 {
 					data = bytes.Repeat(data, random.IntN(maxTail/4))
 				}
 				ok = r.write(places[i], stream, data) && ok
 				want[stream][i] = append(want[stream][i], data...)
 			}
-			require.True(t, bytes.HasPrefix(r.stdout.Bytes(), slices.Concat(want[runvalue.Stdout][:open[0]+1]...)), "output waits needlessly")
+			require.True(t, bytes.HasPrefix(r.stdout.Bytes(), slices.Concat(want[result.Stdout][:open[0]+1]...)), "output waits needlessly")
 			r.flush()
 			require.Equal(t, c.writable, ok)
-			require.True(t, bytes.Equal(slices.Concat(want[runvalue.Stdout][:]...), r.stdout.Bytes()))
-			require.True(t, bytes.Equal(slices.Concat(want[runvalue.Stderr][:]...), r.stderr.Bytes()))
+			require.True(t, bytes.Equal(slices.Concat(want[result.Stdout][:]...), r.stdout.Bytes()))
+			require.True(t, bytes.Equal(slices.Concat(want[result.Stderr][:]...), r.stderr.Bytes()))
 			require.Zero(t, r.file.size, "blocks were not freed")
 		})
 	}
@@ -88,7 +88,7 @@ func TestOutputOrderIsBoundedBehindSlowItems(t *testing.T) {
 		for range items / 2 {
 			first, second := r.join(), r.join()
 			for _, p := range []*place{second, first} {
-				require.True(t, r.write(p, runvalue.Stdout, []byte(line)))
+				require.True(t, r.write(p, result.Stdout, []byte(line)))
 				require.NoError(t, r.leave(p))
 			}
 		}
@@ -105,7 +105,7 @@ func TestSpillFileIsReusedWhileNeverEmpty(t *testing.T) {
 	window := []*place{r.join(), r.join(), r.join()}
 	for range 20 {
 		window = append(window, r.join())
-		require.True(t, r.write(window[3], runvalue.Stdout, large))
+		require.True(t, r.write(window[3], result.Stdout, large))
 		require.NoError(t, r.leave(window[0]))
 		window = window[1:]
 		require.Less(t, r.file.size, int64(5*len(large)))

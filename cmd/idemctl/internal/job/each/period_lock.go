@@ -13,9 +13,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/onceper"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/period"
-	"github.com/idembolt/idem/internal/inspect/quantity"
-	"github.com/idembolt/idem/internal/platform/sleep"
-	"github.com/idembolt/idem/internal/resolve"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/lock"
 )
 
@@ -77,7 +77,7 @@ func (l *periodLock) await(ctx context.Context, note func(string)) error {
 				"%s did not run: %s is in progress elsewhere%s", f.Scope, other.scope, other.survivors)
 		}
 		if first {
-			note(fmt.Sprintf("%s is in progress: waiting up to %s for it to finish%s", other.scope, quantity.Age(left), other.survivors))
+			note(fmt.Sprintf("%s is in progress: waiting up to %s for it to finish%s", other.scope, human.Age(left), other.survivors))
 		}
 		if !onceper.Pause(ctx, left) {
 			return context.Cause(ctx)
@@ -177,7 +177,7 @@ func (l *periodLock) confirm(ctx context.Context) error {
 		if err != nil || idem.Running(l.store, rec) {
 			return err
 		}
-		if !sleep.For(ctx, renewalPoll) {
+		if !retry.Sleep(ctx, renewalPoll) {
 			return context.Cause(ctx)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
-	"github.com/idembolt/idem/internal/imported"
+	"github.com/idembolt/idem/internal/convention/kind"
 )
 
 // The store is empty, so every answer is about the record that the predictor was given.
@@ -33,8 +33,8 @@ func TestPredictorOnContent(t *testing.T) {
 		"changed failure":  {runlog.Kind, idem.Failed, row("name", "Bob"), [...]contentAction{reject, rerun, keep}},
 		"other column":     {runlog.Kind, idem.Completed, row("city", "Rome"), [...]contentAction{adopt, adopt, adopt}},
 		"no fingerprint":   {runlog.Kind, idem.Completed, nil, [...]contentAction{adopt, adopt, adopt}},
-		"imported":         {imported.Kind, idem.Completed, nil, [...]contentAction{keep, adopt, keep}},
-		"imported, edited": {imported.Kind, idem.Completed, row("name", "Bob"), [...]contentAction{keep, rerun, keep}},
+		"imported":         {kind.Imported, idem.Completed, nil, [...]contentAction{keep, adopt, keep}},
+		"imported, edited": {kind.Imported, idem.Completed, row("name", "Bob"), [...]contentAction{keep, rerun, keep}},
 	} {
 		rec := idem.Record{Key: idem.Key{Scope: "s", ID: "a"}, Version: 1, Kind: tt.kind, State: tt.state, ExpiresAt: time.Now().Add(time.Hour)}
 		rec.Fingerprint, err = idem.NewFingerprint(store.Secret(), tt.recorded)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // wantsProgress reports whether to draw a progress line. The reader of a pipe, such as tee or less, may write to the terminal at
@@ -84,20 +84,20 @@ func (a aboveLine) Write(data []byte) (int, error) {
 // progressText describes a batch of total items, 0 if unknown. Skipped items take no time, so the estimate uses only those that ran.
 func progressText(s *eachSummary, total, ran, limit int64, took time.Duration) string {
 	const width = 24
-	text := quantity.Plural(int(s.Items), "item")
+	text := human.Plural(int(s.Items), "item")
 	if total > 0 {
 		total = max(total, s.Items) // the file may have grown
-		text = fmt.Sprintf("[%-*s] %s/%s", width, strings.Repeat("=", int(width*s.Items/total)), quantity.Count(s.Items), quantity.Count(total))
+		text = fmt.Sprintf("[%-*s] %s/%s", width, strings.Repeat("=", int(width*s.Items/total)), human.Count(s.Items), human.Count(total))
 	}
 	if total > 0 && ran > 0 {
 		left := total - s.Items
 		if limit != noLimit {
 			left = min(left, limit-ran)
 		}
-		text += ", ETA " + quantity.Age((took / time.Duration(ran) * time.Duration(left)).Round(time.Second))
+		text += ", ETA " + human.Age((took / time.Duration(ran) * time.Duration(left)).Round(time.Second))
 	}
 	if s.Failed > 0 {
-		text += ", " + quantity.Count(s.Failed) + " failed"
+		text += ", " + human.Count(s.Failed) + " failed"
 	}
 	return text
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/convention/runvalue"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // replays reports whether the batch prints the stored output of items that do not run.
@@ -29,7 +29,7 @@ func (o *itemOutput) replay(ctx context.Context, status itemStatus) {
 	case err == nil:
 		err = o.printStored(ctx, &rec)
 	}
-	if errors.As(err, new(incompleteError)) || errors.Is(err, runvalue.ErrIncomplete) || errors.Is(err, idem.ErrCorrupt) {
+	if errors.As(err, new(incompleteError)) || errors.Is(err, result.ErrOutputIncomplete) || errors.Is(err, idem.ErrCorrupt) {
 		b.report.incomplete(key, err)
 	} else if err != nil {
 		b.stop(fmt.Errorf("read the output of %s: %w", key, err))
@@ -64,7 +64,7 @@ func (o *itemOutput) printStored(ctx context.Context, rec *idem.Record) error {
 	case res.Cut:
 		return incompleteError{fmt.Errorf("%w: omit --replay-output, or purge the key to run the item again", runner.ErrCut)}
 	case res.NotKept > 0:
-		return incompleteError{fmt.Errorf("the last %s were not stored", quantity.Bytes(res.NotKept))}
+		return incompleteError{fmt.Errorf("the last %s were not stored", human.Bytes(res.NotKept))}
 	case res.Duration == 0 && res.OutputBytes() == 0:
 		return incompleteError{errors.New("it was resolved, marked as done or imported without output")}
 	}

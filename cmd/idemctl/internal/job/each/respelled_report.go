@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // shownRows is how many rows with a respelled key are named.
@@ -51,7 +51,7 @@ func (h *heldBackRows) add(id string, earlier *similarRecord) {
 func (b *batch) reportRespelled() {
 	s := &b.report.sum
 	if more := s.sameRows - shownRows; more > 0 {
-		b.report.note("the same applies to " + quantity.Plural(more, "more row") + " with a respelled key")
+		b.report.note("the same applies to " + human.Plural(more, "more row") + " with a respelled key")
 	}
 	if s.HeldBack == 0 {
 		return
@@ -62,14 +62,14 @@ func (b *batch) reportRespelled() {
 	}
 	title := "1 row is held back, because its key"
 	if s.HeldBack > 1 {
-		title = quantity.Count(s.HeldBack) + " rows are held back, because each key"
+		title = human.Count(s.HeldBack) + " rows are held back, because each key"
 	}
 	lines := append([]string{title + " may be a respelling of one that is " + where + ":"}, s.heldBackRows.examples...)
 	if s.HeldBack > int64(len(s.heldBackRows.examples)) {
 		var counts []string
 		for cells := cellsMatch; cells > otherRow; cells-- {
 			if n := s.heldBackRows.byCells[cells]; n > 0 {
-				counts = append(counts, likenessTexts[cells]+" in "+quantity.Plural(int(n), "row"))
+				counts = append(counts, likenessTexts[cells]+" in "+human.Plural(int(n), "row"))
 			}
 		}
 		lines = append(lines, "  In all, the other cells "+strings.Join(counts, ", and ")+".")

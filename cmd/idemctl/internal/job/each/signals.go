@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // explainSignal prints what the batch does after the first signal, until the returned function is called.
@@ -17,7 +17,7 @@ func (b *batch) explainSignal(signals *runner.Signals) (stop func()) {
 		case <-signals.Context().Done():
 		case <-ctx.Done():
 		}
-		if sleep.For(ctx, runner.Echo) && !b.flags.marks() {
+		if retry.Sleep(ctx, runner.Echo) && !b.flags.marks() {
 			b.report.note("waiting for the running items to finish; press Ctrl-C again to stop them")
 		}
 	})

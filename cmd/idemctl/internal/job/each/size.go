@@ -12,10 +12,10 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/summary"
-	"github.com/idembolt/idem/internal/platform/procid"
-	"github.com/idembolt/idem/internal/platform/sleep"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 const (
@@ -38,12 +38,12 @@ func (l *listRecord) publishSize(queue *itemQueue, limits *callLimits) (stop fun
 	var done sync.WaitGroup
 	done.Go(func() {
 		for started := false; !started; started = limits.taken.Load() > 0 {
-			if l.flags.dryRun || !sleep.For(ctx, sizeAfter) {
+			if l.flags.dryRun || !retry.Sleep(ctx, sizeAfter) {
 				return
 			}
 			l.markFirstItems()
 		}
-		running := summary.StoredList{Process: procid.Self().String()}
+		running := summary.StoredList{Process: proc.Self().String()}
 		running.Items = queue.size.Load()
 		_ = l.storeSize(running) // the write at the end reports a failure
 		if running.Items != nil {
@@ -154,7 +154,7 @@ func (l *listRecord) warnForgetting() bool {
 	left, expiresSoon := l.ledger.expiresSoon()
 	if expiresSoon {
 		l.report.warn(fmt.Sprintf("the list is empty, and the last record of scope %s expires in %s, so items that are listed after that run again: "+
-			"if the list should have items, repair the command that makes it", l.flags.Scope, quantity.Age(left)))
+			"if the list should have items, repair the command that makes it", l.flags.Scope, human.Age(left)))
 	}
 	return expiresSoon
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/doubt"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
-	"github.com/idembolt/idem/internal/platform/tempfile"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 const (
@@ -69,7 +69,7 @@ func (s *sortedList) add(it item) error {
 
 func (s *sortedList) writeRun() (err error) {
 	if s.file == nil {
-		s.file, err = tempfile.Unlinked("", "idemctl-list-")
+		s.file, err = disk.CreateUnlinked("", "idemctl-list-")
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/platform/tempfile"
+	"github.com/idembolt/idem/internal/platform/disk"
 )
 
 // idLogMemory is how many bytes of ids an idLog holds in memory.
@@ -38,7 +38,7 @@ func (l *idLog) add(id string) (uint32, error) {
 
 func (l *idLog) flush() (err error) {
 	if l.file == nil {
-		if l.file, err = tempfile.Unlinked("", "idemctl-keys-"); err != nil {
+		if l.file, err = disk.CreateUnlinked("", "idemctl-keys-"); err != nil {
 			return err
 		}
 	}

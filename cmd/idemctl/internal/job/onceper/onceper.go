@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/internal/convention/period"
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 const (
@@ -82,7 +82,7 @@ func (f *Flags) Begin(a *app.App, call *job.Flags, now time.Time) (Period, error
 }
 
 func beginBoot(call *job.Flags) (Period, error) {
-	id, err := procid.BootID()
+	id, err := proc.BootID()
 	if err != nil {
 		return Period{}, app.Fail(app.ExitRunFailure, "", "--once-per boot: read the boot ID: %w", err)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/period"
-	"github.com/idembolt/idem/internal/spelling"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // localtime is where the system's zone is configured.
@@ -19,7 +19,7 @@ const localtime = "/etc/localtime"
 // the zone that the link at localtime points to.
 func findZone(name string, getenv func(string) string, readlink func(string) (string, error)) (period.Zone, error) {
 	if name != "" {
-		return namedZone("--tz", spelling.Zone(name))
+		return namedZone("--tz", human.ZoneName(name))
 	}
 	if tz, set := strings.TrimPrefix(getenv("TZ"), ":"), getenv("TZ") != ""; set && tz != localtime {
 		z, err := namedZone("TZ", zoneName(tz))
@@ -27,7 +27,7 @@ func findZone(name string, getenv func(string) string, readlink func(string) (st
 			if z, ok := posixZone(tz); ok {
 				return z, nil
 			}
-			return namedZone("TZ", spelling.Zone(zoneName(tz)))
+			return namedZone("TZ", human.ZoneName(zoneName(tz)))
 		}
 		return z, nil
 	}

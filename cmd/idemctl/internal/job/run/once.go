@@ -12,8 +12,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/note"
-	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // onceRun is one call of run on its way to an outcome.
@@ -90,7 +90,7 @@ func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wai
 	work := r.execute
 	if r.flags.markDone {
 		work = func(context.Context, *idem.Attempt) (runner.Result, error) {
-			return runner.Result{Result: runvalue.Result{StartedAt: time.Now()}}, nil
+			return runner.Result{Command: result.Command{StartedAt: time.Now()}}, nil
 		}
 	}
 	return r.Attempt(ctx, g, parts, rules, r.markingExpiry(work), opts...)

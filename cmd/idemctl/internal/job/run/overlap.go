@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/period"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // callInTurn is call, but waits for the run of another period: until this period ends, or for --wait if that is given and shorter.
@@ -64,7 +64,7 @@ func (r *onceRun) pause(ctx context.Context, other idem.Key, limit time.Time) bo
 	}
 	if !r.waited {
 		r.waited = true
-		r.App.Note("idemctl: %s is in progress: waiting up to %s for it to finish", render.Printable(other.String()), quantity.Age(left))
+		r.App.Note("idemctl: %s is in progress: waiting up to %s for it to finish", render.Printable(other.String()), human.Age(left))
 	}
 	return onceper.Pause(ctx, left)
 }

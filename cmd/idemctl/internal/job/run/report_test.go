@@ -12,7 +12,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // What scripts cannot bring about: every error has its outcome and exit code.
@@ -33,9 +33,9 @@ func TestRunJudge(t *testing.T) {
 			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(0)}, "THE COMMAND RAN (exit 0), BUT THAT WAS NOT RECORDED"},
 		{"succeeded and not recorded", runner.Result{}, &idem.NotRecordedError{Key: key, Store: disk},
 			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(0)}, "record that:\n  idemctl resolve 'run/a b' --completed"},
-		{"failed and not released", runner.Result{Result: runvalue.Result{ExitCode: 3}}, &idem.NotRecordedError{Key: key, Store: disk, Func: &job.CommandError{Code: 3}},
+		{"failed and not released", runner.Result{Command: result.Command{ExitCode: 3}}, &idem.NotRecordedError{Key: key, Store: disk, Func: &job.CommandError{Code: 3}},
 			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(3)}, "resolve 'run/a b' --retry"},
-		{"killed and not recorded", runner.Result{Result: runvalue.Result{ExitCode: 137}}, &idem.NotRecordedError{Key: key, Store: disk, Func: cut},
+		{"killed and not recorded", runner.Result{Command: result.Command{ExitCode: 137}}, &idem.NotRecordedError{Key: key, Store: disk, Func: cut},
 			runOutcome{Outcome: outcomeError, ExitCode: 125, CommandExitCode: code(137)}, "the disk is gone"},
 		{"store", runner.Result{}, fmt.Errorf("claim: %w", idem.ErrFull), runOutcome{Outcome: outcomeError, ExitCode: 125}, "store is full"},
 		{"value not kept", runner.Result{}, idem.ErrValueNotKept, runOutcome{Outcome: outcomeError, ExitCode: 125}, "not kept"},

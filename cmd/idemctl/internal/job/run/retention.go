@@ -11,10 +11,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/convention/floor"
-	"github.com/idembolt/idem/internal/convention/ownexpiry"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/private"
-	"github.com/idembolt/idem/internal/private/rules"
 )
 
 const (
@@ -32,7 +30,7 @@ func (f *runFlags) chooseRetention() {
 	}
 	f.RetainByDefault(outputRetention)
 	// run renews its record itself, because the guard would not update the mark of its expiry.
-	f.Retention, f.Sliding = rules.Lifetime(f.Retention, true), false
+	f.Retention, f.Sliding = expiry.Lifetime(f.Retention, true), false
 }
 
 // mayShorten reports whether --retention replaces a longer one. That of a calendar period decides
@@ -85,7 +83,7 @@ func (r *onceRun) moveExpiry(rec *idem.Record) bool {
 	if !r.flags.RetainsByDefault() {
 		return job.Finished(rec) && r.flags.Extend(rec)
 	}
-	until, due := rules.Renewal(private.Expiry(rec).Ordinary, r.Store.Now(), rules.JobRetention)
+	until, due := expiry.Renewal(private.Expiry(rec).Ordinary, r.Store.Now(), expiry.JobRetention)
 	return due && job.AnswersCommands(rec) && private.Retain(rec, until)
 }
 
@@ -112,7 +110,7 @@ func (r *onceRun) shorten(ctx context.Context, rec idem.Record) (idem.Record, er
 	if rec.Version == 0 || !until.Before(private.Expiry(&rec).Ordinary) {
 		return rec, nil
 	}
-	expiry := floor.Plain(until)
+	expiry := expiry.Plain(until)
 	if rec.State == idem.Interrupted && !rec.Resume {
 		expiry.At, expiry.Retention = next.ExpiresAt, r.flags.Retention
 	}
@@ -157,7 +155,7 @@ func leastExpiry(rec *idem.Record) time.Time {
 	if rec.Kind != runlog.Kind {
 		return expires
 	}
-	return ownexpiry.Least(rec.Value, private.RetainedFrom(rec), expires)
+	return expiry.Earliest(rec.Value, private.RetainedFrom(rec), expires)
 }
 
 // attemptFunc is the work of an attempt: the command, or its mark.
@@ -167,7 +165,7 @@ type attemptFunc = func(context.Context, *idem.Attempt) (runner.Result, error)
 func (r *onceRun) markingExpiry(work attemptFunc) attemptFunc {
 	return func(ctx context.Context, at *idem.Attempt) (runner.Result, error) {
 		res, err := work(ctx, at)
-		res.OwnExpiry = &ownexpiry.Mark{Kept: r.flags.Retention}
+		res.OwnExpiry = &expiry.Own{Kept: r.flags.Retention}
 		return res, err
 	}
 }
@@ -177,7 +175,7 @@ func markExpiry(rec *idem.Record, least time.Time) {
 	if rec.Kind == runlog.Kind {
 		from := private.RetainedFrom(rec)
 		kept := private.Expiry(rec).Ordinary.Sub(from)
-		rec.Value = ownexpiry.Set(rec.Value, ownexpiry.Mark{Kept: kept, Least: least.Sub(from)})
+		rec.Value = expiry.SetOwn(rec.Value, expiry.Own{Kept: kept, Least: least.Sub(from)})
 	}
 }
 

@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // Describe returns what the record of a run, or of a part of its output, says. It returns nil for others, and for a run that
@@ -22,7 +22,7 @@ func Describe(f *shown.Found) *kinds.Detail {
 	case f.Kind != Kind || f.Value == nil:
 		return nil
 	}
-	var r runvalue.Result
+	var r result.Command
 	if err := json.Unmarshal(f.Value, &r); err != nil || r.StartedAt.IsZero() {
 		if f.Resume { // the command could not be started
 			return nil

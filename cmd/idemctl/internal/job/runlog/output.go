@@ -14,10 +14,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/convention/chunks"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/convention/runvalue"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/result"
 )
 
 const (
@@ -30,25 +29,25 @@ const (
 )
 
 // OutputOf names the records that hold the output of an attempt.
-func OutputOf(key idem.Key, version uint64) chunks.Value {
-	return chunks.Value{Kind: OutputKind, Key: key, Version: version}
+func OutputOf(key idem.Key, version uint64) result.Chunks {
+	return result.Chunks{Kind: OutputKind, Key: key, Version: version}
 }
 
 // StoreOutput puts a large output into records of their own, which are kept for a little longer
 // than the retention. It omits head, the beginning that stays in the record of the key. It stops if
 // ctx ends. After an error nothing refers to what it may have left.
-func StoreOutput(ctx context.Context, store idem.Store, value chunks.Value, retention time.Duration, large *runner.Spool,
-	head []runvalue.Chunk,
-) (*runvalue.Stored, error) {
+func StoreOutput(ctx context.Context, store idem.Store, value result.Chunks, retention time.Duration, large *runner.Spool,
+	head []result.Piece,
+) (*result.StoredOutput, error) {
 	from, err := large.Reader()
 	if err == nil {
-		from, err = withoutHead(from, (&runvalue.Result{Chunks: head}).OutputBytes())
+		from, err = withoutHead(from, (&result.Command{Chunks: head}).OutputBytes())
 	}
 	if err != nil {
 		return nil, err
 	}
-	w := chunks.NewWriter(store, value, math.MaxInt64, retention+StoringTime)
-	buf := make([]byte, chunks.Size)
+	w := result.NewChunkWriter(store, value, math.MaxInt64, retention+StoringTime)
+	buf := make([]byte, result.ChunkSize)
 	for err == nil {
 		var n int
 		n, err = from.Read(buf)
@@ -63,7 +62,7 @@ func StoreOutput(ctx context.Context, store idem.Store, value chunks.Value, rete
 	if !ok {
 		return nil, cmp.Or(w.Err(), errors.New("it is too large to be stored"))
 	}
-	return &runvalue.Stored{Version: value.Version, Records: n, Bytes: large.Bytes()}, nil
+	return &result.StoredOutput{Version: value.Version, Records: n, Bytes: large.Bytes()}, nil
 }
 
 // LargeResult returns the result of a resolved run whose output is too large for its record. It stores the output in chunks,
@@ -74,7 +73,7 @@ func LargeResult(ctx context.Context, s idem.Store, rec *idem.Record, output []b
 		return nil, err
 	}
 	defer large.Close()
-	if err := errors.Join(large.Add(runvalue.Stdout, output), runvalue.SweepOutput(ctx, s, rec.Key)); err != nil {
+	if err := errors.Join(large.Add(result.Stdout, output), result.SweepOutput(ctx, s, rec.Key)); err != nil {
 		return nil, err
 	}
 	carried, now := rec.Carried(), idem.StoreNow(s)
@@ -84,5 +83,5 @@ func LargeResult(ctx context.Context, s idem.Store, rec *idem.Record, output []b
 	if err != nil {
 		return nil, fmt.Errorf("value file: %w", err)
 	}
-	return json.Marshal(runvalue.Result{StartedAt: rec.StartedAt, Stored: stored})
+	return json.Marshal(result.Command{StartedAt: rec.StartedAt, Stored: stored})
 }

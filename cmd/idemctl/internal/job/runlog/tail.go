@@ -8,7 +8,7 @@ import (
 	"io"
 )
 
-// withoutHead returns the frames that follow the first n bytes of output. runvalue.Decoder
+// withoutHead returns the frames that follow the first n bytes of output. result.OutputDecoder
 // describes a frame.
 func withoutHead(frames io.Reader, n int64) (io.Reader, error) {
 	from := bufio.NewReader(frames)

@@ -3,26 +3,26 @@ package runner
 import (
 	"io"
 
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // Printer prints recorded output again, each piece to its stream. After the first error
 // of a stream it goes on with the other one.
 type Printer struct {
-	streams [runvalue.Stderr + 1]io.Writer
-	failed  [runvalue.Stderr + 1]error
+	streams [result.Stderr + 1]io.Writer
+	failed  [result.Stderr + 1]error
 }
 
 // NewPrinter returns a printer to the two streams.
 func NewPrinter(stdout, stderr io.Writer) *Printer {
-	return &Printer{streams: [runvalue.Stderr + 1]io.Writer{runvalue.Stdout: stdout, runvalue.Stderr: stderr}}
+	return &Printer{streams: [result.Stderr + 1]io.Writer{result.Stdout: stdout, result.Stderr: stderr}}
 }
 
 // Print prints a piece of output.
-func (p *Printer) Print(c runvalue.Chunk) {
-	stream := runvalue.Stdout
-	if c.Stream == runvalue.Stderr {
-		stream = runvalue.Stderr
+func (p *Printer) Print(c result.Piece) {
+	stream := result.Stdout
+	if c.Stream == result.Stderr {
+		stream = result.Stderr
 	}
 	if p.failed[stream] == nil {
 		_, p.failed[stream] = p.streams[stream].Write(c.Data)

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/idembolt/idem/internal/platform/procid"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // dieWithParent ties the command to the thread that starts it. Go ends a thread only when
@@ -34,7 +34,7 @@ func (p *process) hasEnded() bool {
 
 // processTable lists the processes that we can see. Without any, only the process group is reached.
 func processTable(mark string) (table []relative) {
-	for _, p := range procid.Processes(mark) {
+	for _, p := range proc.Processes(mark) {
 		id := identity{p.PID, strconv.FormatUint(p.Start, 10)}
 		table = append(table, relative{identity: id, parent: p.Parent, group: p.Group, marked: p.Marked, zombie: p.Zombie})
 	}

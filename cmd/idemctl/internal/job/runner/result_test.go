@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 )
 
 func TestRecorder(t *testing.T) {
@@ -41,7 +41,7 @@ func TestRecorder(t *testing.T) {
 			t.Parallel()
 			r := &recorder{room: tt.room}
 			for _, w := range tt.write {
-				r.add(runvalue.Stream(w[0]-'0'), []byte(w[1:]))
+				r.add(result.Stream(w[0]-'0'), []byte(w[1:]))
 			}
 			var res Result
 			r.fill(&res)
@@ -52,26 +52,26 @@ func TestRecorder(t *testing.T) {
 			require.Equal(t, tt.want, got)
 			require.Equal(t, tt.notKept, res.NotKept)
 			require.Nil(t, res.Large)
-			r.add(runvalue.Stdout, []byte("late"))
+			r.add(result.Stdout, []byte("late"))
 			require.Equal(t, len(tt.want), len(r.head), "recorded after the end")
 		})
 	}
 }
 
 // printed remembers what was printed, with the borders between the streams only.
-type printed struct{ chunks []runvalue.Chunk }
+type printed struct{ chunks []result.Piece }
 
-func (p *printed) add(s runvalue.Stream, data []byte) {
+func (p *printed) add(s result.Stream, data []byte) {
 	if last := len(p.chunks) - 1; last >= 0 && p.chunks[last].Stream == s {
 		p.chunks[last].Data = append(p.chunks[last].Data, data...)
 		return
 	}
-	p.chunks = append(p.chunks, runvalue.Chunk{Stream: s, Data: bytes.Clone(data)})
+	p.chunks = append(p.chunks, result.Piece{Stream: s, Data: bytes.Clone(data)})
 }
 
 type printedTo struct {
 	*printed
-	stream runvalue.Stream
+	stream result.Stream
 }
 
 func (p printedTo) Write(data []byte) (int, error) {
@@ -87,7 +87,7 @@ func TestLargeOutputIsReplayedAsItWas(t *testing.T) {
 		r := &recorder{room: 1 << 40}
 		var want printed
 		for i, size := range rapid.SliceOfN(rapid.SampledFrom([]int{1, 2, 63, 64, 8191, 8192, 32 << 10, MaxChunks}), 3, 40).Draw(t, "sizes") {
-			stream := rapid.SampledFrom([]runvalue.Stream{runvalue.Stdout, runvalue.Stderr}).Draw(t, "stream")
+			stream := rapid.SampledFrom([]result.Stream{result.Stdout, result.Stderr}).Draw(t, "stream")
 			data := bytes.Repeat([]byte{byte(i)}, size)
 			r.add(stream, data)
 			want.add(stream, data)
@@ -97,7 +97,7 @@ func TestLargeOutputIsReplayedAsItWas(t *testing.T) {
 		defer res.Large.Close()
 		require.Zero(t, res.NotKept)
 		var got printed
-		p := NewPrinter(printedTo{&got, runvalue.Stdout}, printedTo{&got, runvalue.Stderr})
+		p := NewPrinter(printedTo{&got, result.Stdout}, printedTo{&got, result.Stderr})
 		if res.Large == nil {
 			require.NoError(t, res.ReadOutput(t.Context(), nil, idem.Key{}, p.Print))
 		} else {
@@ -105,7 +105,7 @@ func TestLargeOutputIsReplayedAsItWas(t *testing.T) {
 			require.NoError(t, err)
 			stored, err := io.ReadAll(from)
 			require.NoError(t, err)
-			frames := runvalue.NewDecoder(p.Print)
+			frames := result.NewOutputDecoder(p.Print)
 			for part := range slices.Chunk(stored, rapid.SampledFrom([]int{1, 7, 4096, 256 << 10}).Draw(t, "parts")) {
 				err = cmp.Or(err, frames.Decode(part))
 			}
@@ -121,10 +121,10 @@ func TestResultIsSmall(t *testing.T) {
 	t.Parallel()
 	r := &recorder{room: 64 << 20}
 	for range 1 << 16 {
-		r.add(runvalue.Stdout, []byte("a"))
-		r.add(runvalue.Stderr, []byte("b"))
+		r.add(result.Stdout, []byte("a"))
+		r.add(result.Stderr, []byte("b"))
 	}
-	r.add(runvalue.Stdout, bytes.Repeat([]byte("x"), 8<<20))
+	r.add(result.Stdout, bytes.Repeat([]byte("x"), 8<<20))
 	var res Result
 	r.fill(&res)
 	defer res.Large.Close()
@@ -140,15 +140,15 @@ func TestRecorderWithoutFile(t *testing.T) {
 	t.Parallel()
 	for _, before := range []int{0, 100 << 10} { // in the file when it fails
 		r := &recorder{room: 1 << 40}
-		r.add(runvalue.Stdout, make([]byte, MaxChunks))
+		r.add(result.Stdout, make([]byte, MaxChunks))
 		if before == 0 {
 			r.large = closedSpool(t)
 		} else {
-			r.add(runvalue.Stderr, make([]byte, before))
+			r.add(result.Stderr, make([]byte, before))
 			require.NoError(t, r.large.file.Close())
 		}
-		r.add(runvalue.Stdout, make([]byte, 1<<20))
-		r.add(runvalue.Stdout, []byte("more"))
+		r.add(result.Stdout, make([]byte, 1<<20))
+		r.add(result.Stdout, []byte("more"))
 		var res Result
 		r.fill(&res)
 		require.Nil(t, res.Large)
@@ -171,7 +171,7 @@ func TestSpoolLeavesNothing(t *testing.T) {
 	t.Setenv("TMP", dir)
 	s, err := NewSpool()
 	require.NoError(t, err)
-	require.NoError(t, s.Add(runvalue.Stdout, []byte("secret")))
+	require.NoError(t, s.Add(result.Stdout, []byte("secret")))
 	s.Close()
 	left, err := os.ReadDir(dir)
 	require.NoError(t, err)
@@ -196,8 +196,8 @@ func TestStoredJSON(t *testing.T) {
 
 func TestPrinter(t *testing.T) {
 	t.Parallel()
-	res := Result{Result: runvalue.Result{Chunks: []runvalue.Chunk{
-		{Stream: runvalue.Stdout, Data: []byte("a")}, {Stream: runvalue.Stderr, Data: []byte("\xff\x00")}, {Stream: runvalue.Stdout, Data: []byte("c")},
+	res := Result{Command: result.Command{Chunks: []result.Piece{
+		{Stream: result.Stdout, Data: []byte("a")}, {Stream: result.Stderr, Data: []byte("\xff\x00")}, {Stream: result.Stdout, Data: []byte("c")},
 	}}}
 	enc, err := json.Marshal(res)
 	require.NoError(t, err)
@@ -225,10 +225,10 @@ func TestPrinterTellsTheWorstError(t *testing.T) {
 	t.Parallel()
 	full := errors.New("full")
 	for _, streams := range [][2]error{{errGone, full}, {full, errGone}, {full, nil}, {nil, full}, {full, full}} {
-		require.Equal(t, full, worst([3]error{runvalue.Stdout: streams[0], runvalue.Stderr: streams[1]}), streams)
+		require.Equal(t, full, worst([3]error{result.Stdout: streams[0], result.Stderr: streams[1]}), streams)
 	}
-	require.Equal(t, errGone, worst([3]error{runvalue.Stdout: errGone}))
-	require.Equal(t, errGone, worst([3]error{runvalue.Stderr: errGone}))
+	require.Equal(t, errGone, worst([3]error{result.Stdout: errGone}))
+	require.Equal(t, errGone, worst([3]error{result.Stderr: errGone}))
 	require.NoError(t, worst([3]error{}))
 }
 

@@ -22,7 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/runvalue"
+	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -216,7 +216,7 @@ func TestRunLeftover(t *testing.T) {
 // What the command printed last is there although idemctl stood still for longer than it waits for others.
 func TestRunStoodStill(t *testing.T) {
 	// Not parallel: another test's child would hold the pipe open between fork and exec, which delays the EOF.
-	s, err := newStream(runvalue.Stdout, nil, nil)
+	s, err := newStream(result.Stdout, nil, nil)
 	require.NoError(t, err)
 	defer s.close()
 	_, err = s.writeEnd.WriteString("last words")
@@ -275,7 +275,7 @@ func TestRunReaderGone(t *testing.T) {
 	var out, errOut bytes.Buffer
 	stored, err := io.ReadAll(from)
 	require.NoError(t, err)
-	require.NoError(t, runvalue.NewDecoder(NewPrinter(&out, &errOut).Print).Decode(stored))
+	require.NoError(t, result.NewOutputDecoder(NewPrinter(&out, &errOut).Print).Decode(stored))
 	require.Equal(t, 200000, out.Len())
 	require.Equal(t, "end\n", errOut.String())
 }

@@ -8,8 +8,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/idembolt/idem/internal/convention/runvalue"
-	"github.com/idembolt/idem/internal/platform/tempfile"
+	"github.com/idembolt/idem/internal/platform/disk"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // maxFrame is how much output of one stream is written at a time, so that what many
@@ -18,18 +18,18 @@ const maxFrame = 32 << 10
 
 // Spool is output in a temporary file, in the form in which it is stored: frames, each a
 // uvarint with the length of its data and, in the lowest bit, whether that is of
-// standard error; then the data. runvalue.Decoder reads that form.
+// standard error; then the data. result.OutputDecoder reads that form.
 type Spool struct {
 	file   *os.File
 	out    *bufio.Writer
-	stream runvalue.Stream // of frame
+	stream result.Stream // of frame
 	frame  []byte
 	bytes  int64
 }
 
 // NewSpool makes the file. Nothing is left of it when the process is killed.
 func NewSpool() (*Spool, error) {
-	file, err := tempfile.Unlinked("", "idemctl-output-")
+	file, err := disk.CreateUnlinked("", "idemctl-output-")
 	if err != nil {
 		return nil, fmt.Errorf("temporary file: %w", err)
 	}
@@ -40,7 +40,7 @@ func NewSpool() (*Spool, error) {
 func (s *Spool) Bytes() int64 { return s.bytes }
 
 // Add takes in output. After an error the content of the spool is of no use.
-func (s *Spool) Add(stream runvalue.Stream, data []byte) error {
+func (s *Spool) Add(stream result.Stream, data []byte) error {
 	s.bytes += int64(len(data))
 	for len(data) > 0 {
 		if stream != s.stream || len(s.frame) == maxFrame {
@@ -60,7 +60,7 @@ func (s *Spool) endFrame() error {
 		return nil
 	}
 	var header [binary.MaxVarintLen64]byte
-	n := binary.PutUvarint(header[:], uint64(len(s.frame))<<1|uint64(s.stream-runvalue.Stdout))
+	n := binary.PutUvarint(header[:], uint64(len(s.frame))<<1|uint64(s.stream-result.Stdout))
 	_, headerErr := s.out.Write(header[:n])
 	_, err := s.out.Write(s.frame)
 	s.frame = s.frame[:0]

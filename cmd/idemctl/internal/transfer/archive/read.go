@@ -11,9 +11,9 @@ import (
 	"slices"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/transfer"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/txn"
-	"github.com/idembolt/idem/internal/transfer"
 )
 
 var (

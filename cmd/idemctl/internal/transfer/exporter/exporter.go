@@ -15,10 +15,10 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
-	"github.com/idembolt/idem/internal/inspect/quantity"
+	"github.com/idembolt/idem/internal/convention/transfer"
+	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/dump"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/transfer"
-	"github.com/idembolt/idem/internal/transfer/dump"
 )
 
 // Exporter writes one export of the store of its App.
@@ -72,7 +72,7 @@ func (c *Exporter) write(ctx context.Context, w io.Writer) (end archive.End, err
 	if err != nil {
 		return end, err
 	}
-	progress, done := app.NewProgress(c.App, "exported", r.Info.Records, quantity.Count), int64(0)
+	progress, done := app.NewProgress(c.App, "exported", r.Info.Records, human.Count), int64(0)
 	defer progress.End()
 	var newest uint64 // only a file store reports its version
 	record := func(f *shown.Found) error {

@@ -10,9 +10,9 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
+	"github.com/idembolt/idem/internal/convention/transfer"
+	"github.com/idembolt/idem/internal/inspect/dump"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/transfer"
-	"github.com/idembolt/idem/internal/transfer/dump"
 )
 
 // readAll exports records and buckets of one moment.

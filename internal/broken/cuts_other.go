@@ -1,5 +1,0 @@
-//go:build !windows
-
-package broken
-
-var systemCuts []error

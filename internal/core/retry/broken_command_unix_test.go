@@ -1,0 +1,22 @@
+//go:build unix
+
+package retry_test
+
+import (
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+)
+
+func TestCommands(t *testing.T) {
+	for script, want := range map[string]idem.Outcome{"kill -KILL $$": unknown, "exit 1": nothing, "exit 255": nothing} {
+		err := exec.CommandContext(t.Context(), "sh", "-c", script).Run()
+		require.Error(t, err)
+		require.Equal(t, want, idem.Classify(err), script)
+	}
+	require.Equal(t, nothing, idem.Classify(exec.CommandContext(t.Context(), filepath.Join(t.TempDir(), "absent")).Run()))
+}

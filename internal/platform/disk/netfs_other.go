@@ -1,0 +1,7 @@
+//go:build !linux
+
+package disk
+
+func networkFS(string) string { return "" }
+
+func sharedFolder(string) string { return "" }

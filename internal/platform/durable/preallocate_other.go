@@ -1,8 +1,0 @@
-//go:build !linux
-
-package durable
-
-import "os"
-
-// Preallocate does nothing on this system.
-func Preallocate(*os.File, int64, int64) error { return nil }

@@ -1,6 +1,0 @@
-//go:build !linux
-
-package fileid
-
-// IsMountPoint is false: only Linux reports that a file is mounted by itself.
-func IsMountPoint(string) bool { return false }
