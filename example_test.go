@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -755,4 +756,108 @@ func Example_testingADuplicateInFlight() {
 	// Output:
 	// in progress: true
 	// receipt true <nil>
+}
+
+// This example sets the TTL, the cache's size and the janitor's interval. It then reads a record
+// and deletes it.
+func Example() {
+	dir, err := os.MkdirTemp("", "idem")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+
+	g, err := idem.Open(filepath.Join(dir, "mail.db"),
+		idem.WithRetention(time.Hour),                                   // the TTL
+		idem.WithBolt(idem.BoltConfig{CacheBytes: 8 << 20}),             // the LRU cache
+		idem.WithJanitor(idem.JanitorConfig{Interval: 5 * time.Minute}), // the janitor
+	)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = g.Close() }()
+	ctx, key := context.Background(), idem.Key{Scope: "welcome", ID: "ada"}
+	_, err = idem.Do(ctx, g, key, nil, func(context.Context, *idem.Attempt) (string, error) { return "sent", nil })
+	if err != nil {
+		log.Fatal(err)
+	}
+	rec, err := g.Store().Get(ctx, key) // reads the record, or returns ErrNotFound
+	fmt.Println(rec.State, string(rec.Value), rec.ExpiresAt.Sub(rec.UpdatedAt), err)
+	fmt.Println(g.Forget(ctx, key)) // deletes it, so that the key runs again
+	// Output:
+	// completed "sent" 1h0m0s <nil>
+	// <nil>
+}
+
+// A job remembers an entry for as long as its feed lists it.
+func ExampleWithSlidingRetention() {
+	const day = 24 * time.Hour
+	guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}), idem.WithRetention(28*day), idem.WithSlidingRetention())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = guard.Close() }()
+
+	post := func(opts ...idem.CallOption) {
+		res, err := idem.Do(context.Background(), guard, idem.Key{Scope: "feed", ID: "entry-1"}, nil,
+			func(context.Context, *idem.Attempt) (struct{}, error) { return struct{}{}, nil }, opts...)
+		if err != nil {
+			fmt.Println(err)
+			return
+		}
+		fmt.Printf("replayed: %t, days left: %d\n", res.Replayed, time.Until(res.Record.ExpiresAt).Round(day)/day)
+	}
+	post(idem.WithRetention(4 * day)) // stands in for an entry that was posted 30 days ago
+	post()                            // renews it to the retention plus a quarter
+	// Output:
+	// replayed: false, days left: 5
+	// replayed: true, days left: 35
+}
+
+// A dry run asks what Do would do with the same key, input and options.
+func ExampleGuard_Predict() {
+	guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = guard.Close() }()
+
+	ctx, key := context.Background(), idem.Key{Scope: "upload", ID: "notes.txt"}
+	predict := func(content string, opts ...idem.CallOption) {
+		action, _, err := guard.Predict(ctx, key, content, opts...)
+		switch {
+		case errors.Is(err, idem.ErrMismatch):
+			fmt.Println(action, "as a mismatch")
+		case err != nil:
+			fmt.Println(err)
+		default:
+			fmt.Println(action)
+		}
+	}
+	predict("draft")
+	_, err = idem.Do(ctx, guard, key, "draft", func(context.Context, *idem.Attempt) (struct{}, error) { return struct{}{}, nil })
+	if err != nil {
+		fmt.Println(err)
+	}
+	predict("draft")
+	predict("final")
+	predict("final", idem.WithRerunOnChange())
+	// Output:
+	// run
+	// replay
+	// reject as a mismatch
+	// rerun
+}
+
+// A text that is a valid id stays as it is. Any other gets a readable prefix and its hash.
+func ExampleIDFor() {
+	fmt.Println(idem.IDFor("https://example.com/posts/1"))
+	fmt.Printf("%.25s...\n", idem.IDFor("two\nlines"))
+
+	long := "https://example.com/?q=" + strings.Repeat("x", 1000)
+	fmt.Println(idem.Key{Scope: "feed", ID: idem.IDFor(long)}.Validate())
+	// Output:
+	// https://example.com/posts/1
+	// two?lines#sha256:edc8c128...
+	// <nil>
 }
