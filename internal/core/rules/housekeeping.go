@@ -13,21 +13,19 @@ type housekeepingKey struct{}
 
 // Housekeeping returns a context whose writes are housekeeping.
 func Housekeeping(ctx context.Context) context.Context {
-	return context.WithValue(ctx, housekeepingKey{}, housekeepingKey{})
+	return ResumableHousekeeping(ctx, UnfinishedHousekeeping(ctx))
 }
 
 // IsHousekeeping reports whether ctx derives from a result of Housekeeping.
 func IsHousekeeping(ctx context.Context) bool { return ctx.Value(housekeepingKey{}) != nil }
 
-type resumableKey struct{}
-
 // ResumableHousekeeping is Housekeeping for a janitor, which calls again soon if the store sets unfinished.
 func ResumableHousekeeping(ctx context.Context, unfinished *atomic.Bool) context.Context {
-	return context.WithValue(Housekeeping(ctx), resumableKey{}, unfinished)
+	return context.WithValue(ctx, housekeepingKey{}, unfinished)
 }
 
 // UnfinishedHousekeeping returns the flag that was given to ResumableHousekeeping, or nil.
 func UnfinishedHousekeeping(ctx context.Context) *atomic.Bool {
-	unfinished, _ := ctx.Value(resumableKey{}).(*atomic.Bool)
+	unfinished, _ := ctx.Value(housekeepingKey{}).(*atomic.Bool)
 	return unfinished
 }
