@@ -34,13 +34,13 @@ const parkSales = `
 	while idemctl outbox ls --db till.db | grep Sold; do sleep 0.2 | OFFICE_URL=$REFUSING_URL bin/till; done
 	idemctl outbox ls --db till.db 2>&1 >/dev/null | grep 'has 2 parked events'`
 
-// testForwarding runs "Forwarding events" of Edge devices as printed. It then subjects the same
-// programs to faults, and counts the sales in the office's file.
+// testForwarding runs "Forwarding events" of Edge devices as printed. It then subjects the programs
+// of examples/forwarding to faults, and counts the sales in the office's file.
 func testForwarding(t *testing.T, root, bin string) {
 	t.Helper()
 	t.Parallel()
 	module, env := runForwarding(t, root, bin)
-	buildMortalOffice(t, module)
+	buildMortalOffice(t, root, module)
 	text, err := os.ReadFile(filepath.Join(root, "docs/edge.md"))
 	require.NoError(t, err)
 	retry := regexp.MustCompile(`\nidemctl outbox retry .*`).FindString(string(text))
@@ -111,19 +111,19 @@ func runForwarding(t *testing.T, root, bin string) (module string, env []string)
 	helloModule(t, root, module)
 	require.NoError(t, execute(t, strings.ReplaceAll(section, "8080", port), module, env))
 	require.ElementsMatch(t, []string{"tea", "milk"}, bookedItems(t, module))
-	return module, append(env, "OFFICE_URL=http://127.0.0.1:"+port+"/sales", "OFFICE_TOKEN=secret")
+	addr := "127.0.0.1:" + port
+	return module, append(env, "OFFICE_ADDR="+addr, "OFFICE_URL=http://"+addr+"/sales", "OFFICE_TOKEN=secret")
 }
 
 // buildMortalOffice builds bin/mortal, an office that dies inside its handler. DIE specifies
 // whether that happens before or after the sale commits.
-func buildMortalOffice(t *testing.T, module string) {
+func buildMortalOffice(t *testing.T, root, module string) {
 	t.Helper()
-	file := filepath.Join(module, "office/main.go")
-	printed, err := os.ReadFile(file)
+	source, err := os.ReadFile(filepath.Join(root, "examples/forwarding/office/main.go"))
 	require.NoError(t, err)
 	const read = "sale, err := io.ReadAll(r.Body)"
-	require.Contains(t, string(printed), read)
-	mortal := strings.NewReplacer(`"io"`, `"io"; "os"`, read, `
+	require.Contains(t, string(source), read)
+	mortal := strings.Replace(string(source), read, `
 		die := func(moment string) {
 			if os.Getenv("DIE") == moment {
 				os.WriteFile("died-"+moment, nil, 0o600)
@@ -132,9 +132,9 @@ func buildMortalOffice(t *testing.T, module string) {
 		}
 		die("before")
 		defer die("after")
-		`+read).Replace(string(printed))
-	require.NoError(t, os.WriteFile(file, []byte(mortal), 0o600))
-	goCommand(t, module, "build", "-o", "bin/mortal", "./office")
+		`+read, 1)
+	require.NoError(t, os.WriteFile(filepath.Join(module, "mortal.go"), []byte(mortal), 0o600))
+	goCommand(t, module, "build", "-o", "bin/mortal", "mortal.go")
 }
 
 // refusingServer returns the URL of a server that answers 400. Its header stands for verified TLS.

@@ -113,12 +113,12 @@ func testLastSuccess(t *testing.T, root, bin string) {
 	require.NoError(t, execute(t, page, t.TempDir(), []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "IDEM_DB=jobs.db"}))
 }
 
-// testListAfterCrash has the reference's feed program die while it posts an entry.
+// testListAfterCrash has examples/feed die while it posts an entry.
 func testListAfterCrash(t *testing.T, root string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(root, "docs/library-reference.md"))
+	source, err := os.ReadFile(filepath.Join(root, "examples/feed/main.go"))
 	require.NoError(t, err)
-	program := regexp.MustCompile("(?s)```go\n// feed/main.go.*?```").FindString(string(text))
+	program := "```go\n// feed/main.go\n" + string(source) + "```"
 	const post = `return fmt.Println("posted", url)`
 	require.Contains(t, program, post)
 	page := strings.Join([]string{
