@@ -301,7 +301,8 @@ func (h hourCounts) endSeries(name string, passed bool) {
 	}
 }
 
-// appendRoutes appends the stored form of the routes that have room, those with the most unprotected or rejected requests first.
+// appendRoutes appends the stored form of the routes that have room in hourRouteBytes, and drops
+// the rest. Those with the most unprotected, rejected and duplicate requests come first.
 func (h hourCounts) appendRoutes(b []byte) []byte {
 	var names []string
 	for name := range h {

@@ -90,6 +90,9 @@ func hasBoltMagic(head []byte) bool {
 // create makes a new file so that at no time a half-made one has the name: it is made under
 // another one, synced, and then given its own, which fails if somebody else was faster. That
 // is not an error.
+//
+// The parent directories are synced before the file gets its name, because they may be new too. If
+// a crash leaves the temporary file behind, the next service to open the store removes it.
 func create(path string, fill func(*bolt.Tx) error) error {
 	temporary := disk.TemporaryName(path)
 	defer os.Remove(temporary)

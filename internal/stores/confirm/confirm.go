@@ -1,6 +1,10 @@
 // Package confirm writes records without a guard, and finds out whether a write whose answer was
 // lost took effect. It resends the write, which the version makes safe, and recognizes its own by a
 // random mark. See docs/adr/0029-marked-writes.md.
+//
+// The server stores do their part. Redis reports a conflict that follows its own resend with
+// retry.ConflictAfter. PostgreSQL waits for its standbys if the conflicting record has the write's
+// mark. Both use retry.Rejected for an error that the server sent, after which nothing is resent.
 package confirm
 
 import (
