@@ -64,7 +64,7 @@ func TestAttemptsThatShareATimerRenewOnTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := memoryGuard(t)
-		defer g.Close()
+		defer func() { require.NoError(t, g.Close()) }()
 		var calls sync.WaitGroup
 		for i, seconds := range []time.Duration{300, 30, 3, 60, 3, 600, 6} {
 			calls.Go(func() { requireRenewals(t, g, strconv.Itoa(i), seconds*time.Second) })
@@ -77,7 +77,7 @@ func TestAttemptsThatShareATimerRenewOnTime(t *testing.T) {
 func TestShortCallHasNoTimerOfItsOwn(t *testing.T) {
 	t.Parallel()
 	g := memoryGuard(t)
-	defer g.Close()
+	defer func() { require.NoError(t, g.Close()) }()
 	_, err := Do(t.Context(), g, Key{"timer", "outer"}, nil, func(ctx context.Context, _ *Attempt) (int, error) {
 		shared := g.gate.timer
 		res, err := Do(ctx, g, Key{"timer", "inner"}, nil, func(_ context.Context, a *Attempt) (int, error) {
@@ -96,7 +96,7 @@ func TestLeaseThatIsScheduledAfterAStallAsksTheStore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := memoryGuard(t)
-		defer g.Close()
+		defer func() { require.NoError(t, g.Close()) }()
 		_, err := Do(t.Context(), g, Key{"timer", "stalled"}, nil, func(ctx context.Context, a *Attempt) (int, error) {
 			g.gate.timer.Stop()
 			time.Sleep(API.Lease - API.Lease/24)
