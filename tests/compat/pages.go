@@ -103,7 +103,7 @@ func (p page) run(ctx context.Context, root, baseline, bin string) (found []diff
 	dir, gobin := filepath.Join(home, "idem"), filepath.Join(home, "bin")
 	if p.inClone {
 		bin, err = gobin, pages.Clone(root, dir)
-	} else if err = os.Mkdir(dir, 0o700); err == nil && strings.Contains(text, "\n```go\n") {
+	} else if err = os.Mkdir(dir, 0o700); err == nil && usesGo(text) {
 		err = pages.HelloModule(ctx, root, dir)
 	}
 	if err != nil {
@@ -139,4 +139,9 @@ func byBlock(file string, faults []pages.Fault) (found []difference) {
 		}
 	}
 	return found
+}
+
+// usesGo reports whether a page prints a Go program or builds one of the examples.
+func usesGo(text string) bool {
+	return strings.Contains(text, "\n```go\n") || strings.Contains(text, "\ngo build ")
 }
