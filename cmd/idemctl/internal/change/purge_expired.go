@@ -28,9 +28,6 @@ func (c *purgeCommand) expire(ctx context.Context, plan *purgePlan, progress fun
 		progress()
 		return n > 0 || spare >= 0 && plan.Deleted < plan.Matched, err
 	})
-	if err == nil {
-		err = app.Trim(ctx, c, plan.size)
-	}
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,87 @@
+//go:build !windows
+
+package change
+
+import (
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/inspect/resolve"
+	"github.com/idembolt/idem/internal/result"
+)
+
+// withLargeResult returns an app whose store has an expired record, written on the fake clock, or
+// else a live one. Its chunks fill 80 MiB and have not expired.
+func withLargeResult(t *testing.T, expired bool) *app.App {
+	t.Helper()
+	const century = 100 * 365 * 24 * time.Hour
+	a, _ := newTestApp(t, 0)
+	a.Flags.DB += "2"
+	synctest.Test(t, func(t *testing.T) {
+		s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true, Grace: -1})
+		require.NoError(t, err)
+		rec := testRecord(s, "large")
+		if !expired {
+			rec.ExpiresAt = rec.ExpiresAt.Add(century)
+		}
+		rec, err = s.Create(t.Context(), rec)
+		require.NoError(t, err)
+		w := result.NewChunkWriter(s, result.Chunks{Kind: kind.RunChunk, Key: rec.Key, Version: rec.Version}, 1<<30, century)
+		for range 80 {
+			w.Add(make([]byte, 1<<20))
+		}
+		w.Finish()
+		require.NoError(t, w.Err())
+		require.NoError(t, s.Close())
+	})
+	return a
+}
+
+func TestPurgeTrimsAMostlyFreeFile(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct{ expired, alreadyFree, dryRun bool }{
+		"chunks outlast their expired record": {expired: true},
+		"nothing has expired":                 {expired: true, alreadyFree: true},
+		"condition":                           {},
+		"nothing matches":                     {alreadyFree: true},
+		"dry run":                             {expired: true, alreadyFree: true, dryRun: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ctx, a := t.Context(), withLargeResult(t, tc.expired && !tc.alreadyFree)
+			size := func() int64 {
+				info, err := os.Stat(a.Flags.DB)
+				require.NoError(t, err)
+				return info.Size()
+			}
+			if tc.alreadyFree {
+				require.NoError(t, a.Use(ctx, app.Write, func(s app.Store) error {
+					rec, err := s.Get(ctx, idem.Key{Scope: "charge", ID: "large"})
+					require.NoError(t, err)
+					return s.Delete(ctx, rec.Key, rec.Version)
+				}))
+				require.NoError(t, resolve.Sweep(ctx, a.Turns, nil))
+			}
+			before := size()
+			require.Greater(t, before, int64(80<<20))
+
+			c := newTestPurge(a)
+			if tc.expired {
+				c = &purgeCommand{selection: selection{App: a, yes: true, dryRun: tc.dryRun}, expired: true}
+			}
+			require.NoError(t, c.run(ctx, nil))
+			if tc.dryRun {
+				require.Equal(t, before, size())
+			} else {
+				require.Less(t, size(), before/4)
+			}
+		})
+	}
+}
