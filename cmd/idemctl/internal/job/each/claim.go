@@ -19,11 +19,14 @@ type itemClaim struct {
 
 // claim returns the claim of an item with this content.
 func (c content) claim(f *job.Flags) itemClaim {
-	r := c.comparison()
+	r, rerun := c.comparison(), f.OnChange == job.RerunChange
 	// checkCommand has accepted the command, so it may continue what another one left unfinished.
-	r.Supersedes = func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) || c.owesRerun(f, &rec) }
+	r.Supersedes = func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) }
+	if rerun { // only then can a rerun be owed, and this closure allocates
+		r.Supersedes = func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) || c.owesRerun(f, &rec) }
+	}
 	r.SilentReplay, r.RecordOnly = true, f.RetainsByDefault()
-	return itemClaim{content: c, rules: r, rerun: f.OnChange == job.RerunChange}
+	return itemClaim{content: c, rules: r, rerun: rerun}
 }
 
 // claimAfter returns the claim of an item whose record is known, or zero. An error makes the item
@@ -88,7 +91,8 @@ func (w *worker) refused(it item, rec *idem.Record, err error) itemOutcome {
 		w.stop(err)
 		return itemOutcome{}
 	case errors.As(err, &mismatch) && job.Finished(rec) && w.flags.OnChange == acceptChange:
-		o, err := w.finder.compareContent(it, *rec)
+		own := *rec // compareContent edits it
+		o, err := w.finder.compareContent(it, &own)
 		if err != nil {
 			w.stop(err)
 		}

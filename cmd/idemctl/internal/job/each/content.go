@@ -131,7 +131,7 @@ func (f *finder) remember(rec idem.Record, c content) {
 
 // slowToCompare reports whether rec has all parts of an item, and reading its inputs would hold up the items behind it.
 func (f *finder) slowToCompare(it item, rec *idem.Record) bool {
-	if (content{parts: it.columns}).unknownTo(rec) {
+	if len(f.flags.Inputs) == 0 || (content{parts: it.columns}).unknownTo(rec) {
 		return false
 	}
 	var size int64
@@ -153,16 +153,32 @@ func (f *finder) slowToCompare(it item, rec *idem.Record) bool {
 // fingerprint has no part that could differ.
 func (c content) comparison() private.Rules {
 	return private.Rules{
-		Uncompared: c.uncompared,
+		Uncompared: (&comparedParts{parts: c.parts}).excludes,
 		Matches:    func(rec idem.Record, _ func(idem.Parts) bool) bool { return rec.Fingerprint.IsZero() },
 	}
 }
 
-// uncompared reports whether a part may differ between the content and a record. The arguments are a matter of the scope's command.
-// A part that only one side has is not a change: the command uses other columns or inputs now, or an input was moved away.
-func (c content) uncompared(rec idem.Record, part string) bool {
-	return part == job.ArgvPart || !slices.Contains(rec.Fingerprint.Names(), part) ||
-		!slices.ContainsFunc(c.parts, func(p idem.Part) bool { return p.Name == part })
+// comparedParts finds the parts by which an item is compared with its record. The guard asks about
+// one part at a time, so it keeps the answer for the latest version of the record.
+type comparedParts struct {
+	parts   idem.Parts
+	version uint64
+	names   map[string]bool // nil before the first question
+}
+
+// excludes reports whether a part may differ between the item and a record. The arguments are a
+// matter of the scope's command. A part that only one side has is not a change: the command uses
+// other columns or inputs now, or an input was moved away.
+func (c *comparedParts) excludes(rec idem.Record, part string) bool {
+	if c.names == nil || c.version != rec.Version {
+		c.version, c.names = rec.Version, make(map[string]bool, len(c.parts))
+		recorded := rec.Fingerprint.Names()
+		for _, p := range c.parts {
+			_, shared := slices.BinarySearch(recorded, p.Name)
+			c.names[p.Name] = shared && p.Name != job.ArgvPart
+		}
+	}
+	return !c.names[part]
 }
 
 // owesRerun reports whether an input changed during the run that rec has completed, and the item

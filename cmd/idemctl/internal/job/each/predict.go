@@ -21,6 +21,9 @@ func (p predictor) ask(ctx context.Context, claim itemClaim, rec *idem.Record) (
 	claim.rules.Read = rec
 	opts := append(claim.options(p.flags), private.With(claim.rules))
 	action, _, err := p.guard.Predict(ctx, rec.Key, claim.content.parts, opts...)
+	if err == nil { // before mismatch, which is allocated
+		return action, nil, nil
+	}
 	if mismatch := (*idem.MismatchError)(nil); errors.As(err, &mismatch) {
 		return action, mismatch.Parts, nil
 	}
@@ -29,8 +32,9 @@ func (p predictor) ask(ctx context.Context, claim itemClaim, rec *idem.Record) (
 
 // onRecord returns the action on rec, whatever the item's content and its wait under --backoff.
 func (p predictor) onRecord(ctx context.Context, rec *idem.Record) (idem.Action, error) {
-	anything := func(idem.Record, func(idem.Parts) bool) bool { return true }
-	action, _, err := p.ask(ctx, itemClaim{rules: private.Rules{Matches: anything, Retry: true}}, rec)
+	bare := *rec
+	bare.Fingerprint = idem.Fingerprint{} // it then matches a claim without content at once
+	action, _, err := p.ask(ctx, itemClaim{rules: private.Rules{Retry: true}}, &bare)
 	return action, err
 }
 

@@ -114,7 +114,8 @@ func (r *remainingCounter) add(ctx context.Context, it item) error {
 	case errors.Is(err, idem.ErrCorrupt):
 		err = nil
 	case err == nil && holdsBack(f.store, &rec):
-		o, err = f.compare(it, rec)
+		held := rec // so that only an item with a record allocates one
+		o, err = f.compare(it, &held)
 	}
 	if o.status != itemSkipped {
 		r.unfinished = append(r.unfinished, digest)
