@@ -63,6 +63,7 @@ func tasks(results, outputs pair) []task {
 		{"each --mark-done", pair{}, "each --mark-done -a ../list --scope " + scope + " -- false {}",
 			[]string{schema, "create temp table list(key text)", ".import ../list list",
 				"insert into records select key, 'completed', unixepoch(), unixepoch() + 30*86400, null from list order by key"}},
+		{"purge, half", results, "purge --yes --older-than 182d", []string{"delete from records where created_at < unixepoch() - 182*86400"}},
 		{eraseTask, results, "purge --keep-keys --yes --scope " + scope, []string{"update records set body = null", "vacuum"}},
 		{"purge, one output", outputs, "purge --yes " + scope + "/k0", purge("key = 'k0'")},
 		{"purge, a tenth", outputs, "purge --yes --match *0", purge("key glob '*0'")},
