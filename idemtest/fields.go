@@ -39,6 +39,7 @@ func (s *subject) full(id string) idem.Record {
 	if err != nil {
 		panic(err) // the parts are valid
 	}
+	failed := time.Date(2020, time.March, 1, 12, 0, 0, 0, time.UTC) // the same in every call
 	return idem.Record{
 		Key: key(id), State: idem.Processing, Fingerprint: fp, Kind: "http", Owner: "r:0af3#77", Attempt: 3,
 		TraceID: "4bf92f3577b34da6a3ce929d0e0e4736", OnInterrupted: idem.RecoveryReconcile, ErrorNames: []string{"declined"},
@@ -47,7 +48,7 @@ func (s *subject) full(id string) idem.Record {
 		ExpiresAt: now.Add(2*time.Hour + 50021*time.Microsecond),
 		Steps:     []idem.StepResult{{Name: "reserve", Value: []byte("1")}, {Name: "größe", Value: []byte{}}},
 		Value:     []byte(`{"receipt":"ü"}`), ValueOmitted: 1 << 33, Error: "declined: no funds", Note: "checked by hand",
-		Failures: &idem.FailureHistory{Count: 2, Since: now.Add(-time.Hour + time.Microsecond), LastAt: now, LastError: "timed out"},
+		Failures: &idem.FailureHistory{Count: 2, Since: failed.Add(-time.Hour + time.Microsecond), LastAt: failed, LastError: "timed out"},
 	}
 }
 
