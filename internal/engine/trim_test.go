@@ -169,7 +169,7 @@ func TestTrimInTurns(t *testing.T) {
 		require.Less(t, turns, 100)
 	}
 	require.Greater(t, turns, 2)
-	require.Less(t, s.size(), int64(36<<20))
+	require.Less(t, s.size(), int64(4<<20))
 	s.requireWhole()
 }
 

@@ -69,13 +69,14 @@ func (c *compaction) moveAll() error {
 
 // truncate gives back what lies behind the last page.
 func (c *compaction) truncate() error {
-	for more := true; more; {
+	for left := int64(1); left > 0; {
 		began := time.Now()
-		err := c.patiently(func() (err error) { more, err = c.file.truncate(); return err })
+		err := c.patiently(func() (err error) { left, err = c.file.truncate(); return err })
 		if err == nil {
 			err = c.rest(began)
 		}
-		if err != nil {
+		finishing := errors.Is(err, errEnough) && left <= worthCutting // no later call would cut so little
+		if err != nil && !finishing {
 			return err
 		}
 	}

@@ -21,34 +21,34 @@ const oldReaders = 50 * time.Millisecond
 // gigabyte.
 const truncatedAtOnce = 4 << 20
 
-// truncate gives back a part of what lies behind the last page, and reports whether there is more.
-func (f *File) truncate() (more bool, err error) {
+// truncate gives back a part of what lies behind the last page, and returns how many bytes are left there.
+func (f *File) truncate() (left int64, err error) {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if !f.cutting.TryLock() {
-		return true, errCopied
+		return 0, errCopied
 	}
 	defer f.cutting.Unlock()
 	meta, err := pagewalk.ReadMeta(f.handle, math.MaxUint64)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 	stat, err := f.handle.Stat()
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 	end := int64(meta.Pages) * meta.PageSize
 	size := max(end, stat.Size()-truncatedAtOnce)
 	if size >= stat.Size() {
-		return false, nil
+		return 0, nil
 	}
 	if err := f.handle.Truncate(size); err != nil {
-		return false, err
+		return 0, err
 	}
 	f.largest.Store(size)
 	f.reserved = 0         // blocks behind the end have gone with it
 	_ = f.restoreReserve() // before another program takes the space; the next write reports a failure
-	return size > end, f.handle.Sync()
+	return size - end, f.handle.Sync()
 }
 
 var errCopied = fmt.Errorf("%w: it is being copied or checked", storage.ErrBusy)

@@ -80,7 +80,7 @@ func TestPurgeTrimsAMostlyFreeFile(t *testing.T) {
 			if tc.dryRun {
 				require.Equal(t, before, size())
 			} else {
-				require.Less(t, size(), int64(36<<20), "a turn that ends early may leave a tail of 32 MiB")
+				require.Less(t, size(), before/4)
 			}
 		})
 	}
