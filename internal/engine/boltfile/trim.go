@@ -8,13 +8,12 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
 const (
-	// muchFree is the free space from which the freelist outweighs the rest of a short process's commit.
-	muchFree = 64 << 20
 	// worthCutting exceeds what bbolt and the memo leave unused behind the last page.
 	worthCutting = 2 * largestStep
 	// trimmedAtOnce is how many pages Trim lists before it moves them.
@@ -68,7 +67,7 @@ func (f *File) excess() (mostlyFree, hasTail bool) {
 		return false, false
 	}
 	_ = f.View(func(tx *bolt.Tx) error { // the next write reports a failure
-		mostlyFree, hasTail = f.freeBytes() > max(muchFree, tx.Size()/2), stat.Size()-tx.Size() > worthCutting
+		mostlyFree, hasTail = rules.IsMostlyFree(tx.Size(), f.freeBytes()), stat.Size()-tx.Size() > worthCutting
 		return nil
 	})
 	return mostlyFree, hasTail
