@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/private"
 )
@@ -35,12 +36,15 @@ func (c *extendCommand) apply(ctx context.Context, plan *extendPlan) error {
 		short := !plan.lasts(&e.Record) || e.ExpiresAt.Equal(plan.until) || plan.marked[e.Key]
 		return previewed && short && e.Damage == nil && !c.spares(e) && !mayFinish(&e.Found)
 	})
-	err = c.changeAll(ctx, due, func(s idem.Store, e *records.Entry) (*int, error) {
-		if extended, err := plan.extend(ctx, s, e.Key); !extended {
-			return nil, err
-		}
-		return &plan.Extended, nil
-	}, func(*records.Entry, *int) { shown.Step(int64(plan.Extended)) })
+	err = change{
+		apply: func(s idem.Store, t resolve.Target) (*int, error) {
+			if extended, err := plan.extend(ctx, s, t.Key); !extended {
+				return nil, err
+			}
+			return &plan.Extended, nil
+		},
+		counted: func(*target, *int) { shown.Step(int64(plan.Extended)) },
+	}.run(ctx, c.App, due)
 	if err == nil {
 		plan.Changed = max(0, plan.Matched-plan.Extended)
 	}
@@ -49,13 +53,17 @@ func (c *extendCommand) apply(ctx context.Context, plan *extendPlan) error {
 
 // extendCompanions extends the records of the plan's scopes and the unique entries of its rows. They are not counted.
 func (c *extendCommand) extendCompanions(ctx context.Context, r *records.Reader, plan *extendPlan) error {
-	extend := func(s idem.Store, e *records.Entry) (*int, error) {
-		_, err := plan.extend(ctx, s, e.Key)
-		return nil, err
-	}
-	if err := c.changeSome(ctx, plan.scopes.met, extend, nil); err != nil {
+	err := plan.scopes.change(ctx, c.App, func(s idem.Store, own *records.Entry) error {
+		_, err := plan.extend(ctx, s, own.Key)
+		return err
+	})
+	if err != nil {
 		return err
 	}
+	extend := change{apply: func(s idem.Store, t resolve.Target) (*int, error) {
+		_, err := plan.extend(ctx, s, t.Key)
+		return nil, err
+	}}
 	tables := make(map[string]bool)
 	for row := range plan.rows {
 		tables[row.Scope] = true
@@ -65,7 +73,7 @@ func (c *extendCommand) extendCompanions(ctx context.Context, r *records.Reader,
 			row, ok := records.RowOf(&e.Record)
 			return ok && plan.rows[row]
 		})
-		if err := c.changeAll(ctx, entries, extend, nil); err != nil {
+		if err := extend.run(ctx, c.App, entries); err != nil {
 			return err
 		}
 	}

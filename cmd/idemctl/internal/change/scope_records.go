@@ -64,6 +64,16 @@ func (s *scopeRecords) meet(item idem.Key) {
 	delete(s.unmet, item.Scope)
 }
 
+// change applies a change to the records of the scopes that were met. See app.Bulk.Apply.
+func (s *scopeRecords) change(ctx context.Context, store app.TurnTaker, apply func(idem.Store, *records.Entry) error) error {
+	return app.Bulk[records.Entry, struct{}]{
+		Key:   func(own *records.Entry) idem.Key { return own.Key },
+		Apply: func(s idem.Store, own *records.Entry) (struct{}, error) { return struct{}{}, apply(s, own) },
+		Size:  func(_ idem.Store, own *records.Entry) int { return own.Size },
+		Done:  func(*records.Entry, struct{}) {},
+	}.Run(ctx, store, s.met)
+}
+
 // deleteIfUnused deletes the record of a scope that has no item left. It keeps one that has changed, as a batch is using it.
 func deleteIfUnused(ctx context.Context, s idem.Store, own *records.Entry) error {
 	for item, err := range s.Scan(ctx, idem.Query{Prefix: own.Key.ID + "/", OmitValues: true}) {
