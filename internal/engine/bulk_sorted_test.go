@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -73,6 +74,46 @@ func TestRemovalsThatContinueARunNeedNoMerge(t *testing.T) {
 		require.Equal(t, tt.needs, b.NeedsMerge(), i)
 	}
 	v.requireItems(perBatch)
+}
+
+// Merging reads the whole census, which must not happen after every batch.
+func TestSmallAdditionsToARunSeldomNeedAMerge(t *testing.T) {
+	t.Parallel()
+	const items, perBatch, batches = 600, 3, 40
+	v := newBulkVisitor(t)
+	ops := creations(0, items, runItemBytes)
+	v.commitAll(asRun, ops)
+	merges := 0
+	for part := range slices.Chunk(ops[:batches*perBatch], perBatch) {
+		b, _ := v.stage(asRun, v.successors(part, runItemBytes))
+		require.NoError(t, b.Commit())
+		if b.NeedsMerge() {
+			v.mergeAsAnImport()
+			merges++
+		}
+	}
+	require.Greater(t, merges, 1)
+	require.Less(t, merges, batches/4)
+	v.requireItems(items)
+}
+
+func TestScatteredExpiriesEndABatch(t *testing.T) {
+	t.Parallel()
+	const items, largeFile = 2000, 80 << 20
+	for spacing, batches := range map[time.Duration]int{time.Minute: 1, time.Hour: 4} {
+		v := newBulkVisitor(t)
+		ops := creations(0, items, 200)
+		for i := range ops {
+			ops[i].Expires = ops[i].Expires.Add(time.Duration(i) * spacing)
+		}
+		require.Len(t, v.commitAll(asRun, ops), 1)
+		require.NoError(t, v.Close())
+		require.NoError(t, os.Truncate(v.w.Path, largeFile))
+
+		v.open(v.w.Path)
+		require.Len(t, v.commitAll(asRun, v.successors(ops, 200)), batches)
+		v.requireItems(items)
+	}
 }
 
 // The newest run is then the output of the merge, and the batch replaces items of its inputs.

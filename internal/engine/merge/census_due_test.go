@@ -23,7 +23,7 @@ func TestCensusIsDueInProportionToChange(t *testing.T) {
 		for changed < start/2 {
 			changed += c.added + c.removed
 			unseen += c.added + c.removed
-			if censusIsDue(run.Set{sized(c.added), sized(all)}, c.removed) {
+			if censusIsDue(run.Set{sized(all)}, run.Set{sized(all + c.added)}, c.removed) {
 				unseen = 0
 				reads++
 			}
