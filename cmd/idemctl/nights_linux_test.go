@@ -172,20 +172,20 @@ func TestRecipesThroughGoodNights(t *testing.T) {
 	}
 }
 
-// printedRecipes returns the scripts of docs/recipes.md, and one for each other recurring job in the table of docs/jobs.md.
+// printedRecipes returns the scripts of docs/recipes.md, and one for each other recurring job of docs/jobs.md.
 func printedRecipes(t *testing.T) map[string]string {
 	t.Helper()
 	unit := fromGuide(t, "recipes.md", "ExecStart=", "\n")
 	cronFlags := fromGuide(t, "recipes.md", "* * *` and add `", "`")
-	each := func(row string) string {
-		return "idemctl -q each --scope job " + fromGuide(t, "jobs.md", row+" | `", "`")
+	each := func(before, after string) string {
+		return "idemctl -q each --scope job " + fromGuide(t, "jobs.md", before, after)
 	}
 	return map[string]string{
 		"backup":  strings.Replace(unit, " -- ", " "+cronFlags+" -- ", 1),
 		"inbox":   printedScript(t, "inbox.sh"),
 		"dumps":   printedScript(t, "dumps.sh"),
-		"files":   "find inbox -type f | " + each("(#a-folder-of-files)") + " -- ./upload.sh {}",
-		"sheet":   each("(#edit-the-sheet)") + " --file customers.csv -- ./send.sh {email}",
+		"files":   "find inbox -type f | " + each("To also redo files that change, add `", "`") + " -- ./upload.sh {}",
+		"sheet":   each("customers.csv\nidemctl each --scope welcome ", " -- ") + " -- ./send.sh {email}",
 		"quota":   printedScript(t, "quota.sh"),
 		"migrate": printedScript(t, "migrate.sh"),
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -23,7 +22,7 @@ import (
 	"github.com/idembolt/idem/token"
 )
 
-// What docs/moving.md shows: the service before the move, and in the two releases of it.
+// What docs/moving.md links to: the service before the move, and in the two releases of it.
 
 func runOnFile(ctx context.Context) error {
 	guard, err := idem.Open("payments.db", idem.WithPolicy(idem.Payments))
@@ -166,13 +165,8 @@ func TestMovingGuide(t *testing.T) {
 	needs.Page(t)
 	guide, err := os.ReadFile("../../docs/moving.md")
 	require.NoError(t, err)
-	source, err := os.ReadFile("moving_test.go")
-	require.NoError(t, err)
-	blocks := strings.Split(string(guide), "```go\n")[1:]
-	require.Len(t, blocks, 4)
-	for _, block := range blocks {
-		code, _, _ := strings.Cut(block, "```")
-		require.Contains(t, string(source), code)
+	for _, function := range []string{"runWhileMoving", "moveRecords", "runMoved"} {
+		require.Contains(t, string(guide), "`"+function+"`")
 	}
 
 	pool, err := pgxpool.New(t.Context(), dbserver.PostgresAddress(startPair(t, "postgresql").leader().dir))

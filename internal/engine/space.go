@@ -33,6 +33,8 @@ func (b *backoff) failed(began time.Time) {
 }
 
 // withSpace calls write, and again while it finds no space and some can be released. Recovery therefore needs no janitor.
+//
+// No call waits for space: it deletes expired records and rewrites wasteful runs itself.
 func (db *DB) withSpace(ctx context.Context, write func() error) error {
 	for round := 0; ; round++ {
 		gains, dropped := db.space.gains.Load(), db.merger.Dropped()

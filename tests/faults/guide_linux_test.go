@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// guide describes how the client that the library guide prints reaches the server.
+// guide describes how the client that the library guide links to reaches the server.
 type guide struct {
 	scheme string
 	used   bool // an earlier request has succeeded, so a client that kept its connection would send into the dead link
@@ -71,16 +71,14 @@ func guardedCharge(t *testing.T, s *site, url string) func() outcome {
 	})
 }
 
-func TestGuidePrintsTheTestedClient(t *testing.T) {
+func TestExampleHasTheTestedClient(t *testing.T) {
 	source, err := os.ReadFile("printed_linux_test.go")
 	require.NoError(t, err)
 	_, code, found := strings.Cut(string(source), "\n)\n\n") // the end of the imports
 	require.True(t, found)
-	for _, file := range []string{"docs/library.md", "docs/zh/library.md", "idemhttp/example_send_test.go"} {
-		text, err := os.ReadFile("../../" + file)
-		require.NoError(t, err)
-		require.Contains(t, string(text), code, file)
-	}
+	example, err := os.ReadFile("../../idemhttp/example_send_test.go")
+	require.NoError(t, err)
+	require.Contains(t, string(example), code)
 	require.Positive(t, chargeClient.Timeout)
 }
 

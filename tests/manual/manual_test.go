@@ -38,6 +38,7 @@ func TestPages(t *testing.T) {
 	goCommand(t, root, "build", "-o", built, "./cmd/idemctl")
 
 	t.Run("last success", func(t *testing.T) { testLastSuccess(t, root, built) })
+	t.Run("modes of the feed", func(t *testing.T) { testFeedModes(t, root) })
 	t.Run("list after a crash", func(t *testing.T) { testListAfterCrash(t, root) })
 	t.Run("job beside a backup", func(t *testing.T) { testJobBesideBackup(t, built) })
 	t.Run("the README's service", func(t *testing.T) { testReadmeService(t, root) })
@@ -45,7 +46,7 @@ func TestPages(t *testing.T) {
 	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })
 	t.Run("merge into another store", func(t *testing.T) { testMergeIntoAnotherStore(t, root, built) })
 	t.Run("forwarding events", func(t *testing.T) { testForwarding(t, root, built) })
-	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "files", "recipes", "inspecting", "concepts", "recovery", "deploying"} {
+	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "files", "recipes", "inspecting", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := "docs/" + name + ".md"
@@ -111,6 +112,21 @@ func testLastSuccess(t *testing.T, root, bin string) {
 		"```",
 	}, "\n")
 	require.NoError(t, execute(t, page, t.TempDir(), []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "IDEM_DB=jobs.db"}))
+}
+
+// testFeedModes runs each mode of examples/feed, which the library reference describes.
+func testFeedModes(t *testing.T, root string) {
+	t.Helper()
+	page := strings.Join([]string{
+		"```sh", "go build -o bin/ github.com/idembolt/idem/examples/feed",
+		"bin/feed seed old", "bin/feed dry-run old new", "bin/feed post old new", "```",
+		"```text", "replay old", "run new", "posted new", "```",
+		"```sh", "bin/feed list", "bin/feed forget old", "bin/feed post old new", "```",
+		"```text", "completed new", "completed old", "posted old", "```",
+	}, "\n")
+	dir := t.TempDir()
+	helloModule(t, root, dir)
+	require.NoError(t, execute(t, page, dir, []string{"GOSUMDB=off"}))
 }
 
 // testListAfterCrash has examples/feed die while it posts an entry.

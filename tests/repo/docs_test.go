@@ -28,7 +28,6 @@ type Receipt struct{}
 
 func chargeOrder(context.Context, Order) (_ Receipt, err error)          { return }
 func charge(context.Context, string, Order) (_ Receipt, err error)       { return }
-func stripeCharge(context.Context, string, Order) (_ Receipt, err error) { return }
 func accountOf(*http.Request) string                                     { return "" }
 func main()                                                              {}
 
@@ -49,7 +48,10 @@ func TestComingFromCompiles(t *testing.T) {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		_, blocks, found := strings.Cut(string(text), "```go\n")
-		require.True(t, found, "%s has no code", page)
+		if !found {
+			require.Regexp(t, `\]\((setnx|powertools)\.md\)`, string(text), "%s neither has code nor links to any", page)
+			continue
+		}
 		program := around
 		for _, block := range strings.Split(blocks, "```go\n") {
 			code, _, _ := strings.Cut(block, "```")

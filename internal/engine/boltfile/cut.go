@@ -182,6 +182,7 @@ var errReread = errors.New("read the list of free pages again")
 
 // rereadFreelist has bbolt forget the pages that were cut off. It reads the list of free pages from the file again when the function of
 // an update panics. That is not documented, so the result is verified.
+// If it is wrong, the store is poisoned.
 func (f *File) rereadFreelist() error {
 	err := f.gate.pass(func() error {
 		return Guard(func() error { return f.db.Update(func(*bolt.Tx) error { panic(errReread) }) })

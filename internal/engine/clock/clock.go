@@ -1,5 +1,12 @@
 // Package clock keeps store time, which advances by elapsed time and ignores steps of the wall clock, and the grace
 // period after downtime. See docs/adr/0023-store-time-is-elapsed-time.md.
+//
+// Within a boot, the kernel's monotonic clocks measure elapsed time, and a step changes only the
+// offset between the wall clock and store time. Between boots, downtime is estimated from the wall
+// clock minus that offset. An implausible downtime counts as none, and becomes an offset.
+//
+// If a job crashes during a night of brief wakes, its lease ends at the latest when the machine has
+// been awake for the length of the lease after the night.
 package clock
 
 import (

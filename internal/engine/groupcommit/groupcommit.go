@@ -144,7 +144,8 @@ func (q *Queue[T]) withdraw(op *Op[T]) bool {
 	return true
 }
 
-// lead writes one group and answers who is in it.
+// lead writes one group and answers who is in it. To enlarge groups without a timer, it first
+// yields to the callers that the last group released. A single caller does not yield.
 func (q *Queue[T]) lead() {
 	if q.crowded {
 		runtime.Gosched() // callers of the last group are about to come back: their next operations join this one

@@ -1,5 +1,11 @@
 // Package memo saves counts without a commit or a sync, in space that the last commit of a file does not use and the next one
 // overwrites. A crash may lose them, and whatever cannot be verified reads as absent. See "Memo" in docs/format.md.
+//
+// The head is written last and names each appendix by a random seed, so a crash never adds counts.
+// A lookup reads at most one slot of each appendix, so a short-lived process does not pay for the
+// size of the memo. If the commit that folds the appendices in finds no space, the counts are
+// dropped and the caller's write continues. Only a salvage searches the space after the last page,
+// and it accepts nothing but sound leaves.
 package memo
 
 import (

@@ -6,6 +6,26 @@
 //
 // It also knows what bbolt keeps to itself: which page a leaf lies in, and how a
 // file gets shorter.
+//
+// bbolt has checksums only in its header pages, so other corruption is found by this evidence:
+//   - A page header or element: a page repeats its number, and keys and values follow without gaps,
+//     in order.
+//   - A branch key or pointer: a child starts with its branch key, leaves have equal depth, and
+//     outdated copies are on the freelist.
+//   - A pointer to another bucket's leaf: two buckets reach it, and descriptors and filters
+//     identify the owner.
+//   - A record's key: a miss needs two adjacent items whose checksums match.
+//   - A table's root: the descriptor has the first and last key.
+//
+// Reads can miss a corrupt page pointer in these cases:
+//   - While the freelist is omitted, the pointer can lead to an outdated copy of a page, which a
+//     check finds for records. If a commit then fails on an I/O error, a corrupt page that no read
+//     has seen can end the process.
+//   - Until a repair has freed its pages, the pointer can lead to one of them, and return its
+//     outdated records.
+//   - The pointer can lead to another bucket's page that starts with the same key. Reads miss this
+//     in the application's buckets, or if that page's run is unfinished or also corrupt. A check
+//     reports it.
 package pagewalk
 
 import (

@@ -16,6 +16,18 @@ import (
 )
 
 // This file determines which keys of a damaged file may be missing.
+// That depends on what was corrupt.
+//
+// No key is lost with the header of the file or the journal, the expiry index, or one bit of a
+// journal batch. Otherwise the range has these keys:
+//   - A leaf page: its keys, and about 1% of other keys between them.
+//   - A branch page: usually none, because the repair finds the leaves below it. The range has
+//     every key below it if the file has abandoned pages, or no freelist, as after some crashes.
+//   - A page and also its filter or the index: all between the nearest readable keys.
+//   - The root page: the keys stored in that page. The range has all keys if the store is too small
+//     to have a sorted run, or if the file has no freelist or has format 1 or 2.
+//   - A journal batch, or a missing or truncated journal: all.
+//   - The end of the file: often all, because the newest metadata is there.
 
 // maxHoles is how many lost ranges a table gets before one replaces them all: each repeats the table's filter.
 const maxHoles = 16

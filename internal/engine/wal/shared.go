@@ -15,6 +15,10 @@ import (
 
 // Several processes append to a shared log under the lock of the store, and sync after releasing it. Only the first segment is
 // used, and only once, so the log ends where the zeroes begin.
+//
+// The log is synced before every commit of the store's file. It is continued only if nothing but
+// zeroes follows its last valid batch, and is otherwise flushed. A writer that joins a log without
+// other writers first commits to the file.
 
 // lookAhead is how many zeroes Follow takes for the end of the log.
 const lookAhead = 4096

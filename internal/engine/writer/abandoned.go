@@ -10,6 +10,9 @@ import (
 
 // FreeAbandoned frees the pages of abandoned buckets, and then removes format.MetaAbandoned. While a reader or a full disk prevents
 // that, RepairNoticed tries again. In a file that is still corrupt, the pages wait for the next repair or service.
+//
+// Once the whole file is sound, it stores a freelist that includes those pages, as a compaction
+// does. The same applies to a corrupt table of an unfinished run.
 func (w *Writer) FreeAbandoned() error {
 	w.repairs.freeDue.Store(false)
 	err := w.File.FreeLeaked()

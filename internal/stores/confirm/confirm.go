@@ -2,6 +2,11 @@
 // lost took effect. It resends the write, which the version makes safe, and recognizes its own by a
 // random mark. See docs/adr/0029-marked-writes.md.
 //
+// A record keeps the marks of its last 42 writes, because other callers may write before the resent
+// write arrives. A missing mark proves a failure only if that list reaches back to the record that
+// the caller read. Otherwise the outcome is unknown. A plain file stores no marks, because it never
+// loses an answer, and no store tests for kinds of records.
+//
 // The server stores do their part. Redis reports a conflict that follows its own resend with
 // retry.ConflictAfter. PostgreSQL waits for its standbys if the conflicting record has the write's
 // mark. Both use retry.Rejected for an error that the server sent, after which nothing is resent.

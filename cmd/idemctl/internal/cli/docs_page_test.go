@@ -15,32 +15,41 @@ import (
 // reference builds docs/cli.md from the command tree.
 type reference struct {
 	strings.Builder
-	root    *cobra.Command
-	filters []manpage.Flag // described by their topic, and only named in each command
-	ofRun   []manpage.Flag // described under run, and only named under each
+	root      *cobra.Command
+	filters   []manpage.Flag                  // described by their topic
+	describer map[manpage.Flag]*cobra.Command // describes a flag, which other commands only name
 }
 
 // commandsPage returns the text of docs/cli.md.
 func commandsPage() string {
-	r := &reference{root: newRootCommand(&app.App{})}
+	r := &reference{root: newRootCommand(&app.App{}), describer: map[manpage.Flag]*cobra.Command{}}
 	export, _, _ := r.root.Find([]string{"export"}) // it has every filter
 	r.filters = slices.DeleteFunc(manpage.Flags(export.LocalFlags()), func(f manpage.Flag) bool { return !strings.HasPrefix(f.Meaning, "only ") })
 	run, _, _ := r.root.Find([]string{"run"})
-	r.ofRun = manpage.Flags(run.LocalFlags())
+	for _, flag := range manpage.Flags(run.LocalFlags()) { // although each comes first
+		r.describer[flag] = run
+	}
 
 	r.block("# Commands")
 	r.block("This is the help of `idemctl`, which `idemctl help` and the man pages also show. See also [JSON output](json.md)\n" +
 		"and [Exit codes](exit-codes.md).")
 	var listed []*cobra.Command
-	for _, group := range append(r.root.Groups(), &cobra.Group{Title: "Other"}) {
-		listed = append(listed, r.group(group)...)
+	var index []string
+	for _, group := range append(r.root.Groups(), &cobra.Group{Title: "Other:"}) {
+		var links []string
+		for _, cmd := range r.root.Commands() {
+			if cmd.GroupID == group.ID && cmd.Runnable() && !cmd.Hidden {
+				listed, links = append(listed, cmd), append(links, commandLink(cmd))
+			}
+		}
+		index = append(index, "- "+group.Title+" "+strings.Join(links, ", "))
 	}
 	topics := slices.DeleteFunc(newTopicCommands(), func(topic *cobra.Command) bool { return topic.Name() == "exit-codes" })
-	rows := []string{"| Help topic | Subject |", "|---|---|"}
+	var links []string
 	for _, topic := range topics {
-		rows = append(rows, fmt.Sprintf("| [`%s`](#%s) | %s |", topic.Name(), anchor(heading(topic)), topic.Short))
+		links = append(links, fmt.Sprintf("[`%s`](#%s)", topic.Name(), anchor(heading(topic))))
 	}
-	r.block(rows...)
+	r.block(append(index, "- Help topics: "+strings.Join(links, ", "))...)
 
 	r.block("## Global flags")
 	r.flagTable(manpage.Flags(r.root.LocalFlags()))
@@ -65,18 +74,9 @@ func heading(topic *cobra.Command) string {
 
 func (r *reference) block(lines ...string) { r.WriteString(strings.Join(lines, "\n") + "\n\n") }
 
-// group writes the table of a group's commands, and returns them.
-func (r *reference) group(group *cobra.Group) []*cobra.Command {
-	var members []*cobra.Command
-	rows := []string{"| " + strings.TrimSuffix(group.Title, ":") + " | Purpose |", "|---|---|"}
-	for _, cmd := range r.root.Commands() {
-		if cmd.GroupID == group.ID && cmd.Runnable() && !cmd.Hidden {
-			members = append(members, cmd)
-			rows = append(rows, fmt.Sprintf("| [`%s`](#%s) | %s |", cmd.Name(), anchor(cmd.CommandPath()), cell(cmd.Short)))
-		}
-	}
-	r.block(rows...)
-	return members
+func commandLink(cmd *cobra.Command) string {
+	path := cmd.CommandPath()
+	return fmt.Sprintf("[`%s`](#%s)", strings.TrimPrefix(path, "idemctl "), anchor(path))
 }
 
 func (r *reference) command(level string, cmd *cobra.Command) {
@@ -100,29 +100,49 @@ func (r *reference) command(level string, cmd *cobra.Command) {
 	if hasCodes {
 		r.block("See the [exit codes](exit-codes.md#" + anchor(cmd.CommandPath()) + ").")
 	}
-	r.block(fenced("sh", cmd.Example))
+	if strings.TrimSpace(cmd.Example) != cmd.CommandPath() { // else it repeats the heading
+		r.block(fenced("sh", cmd.Example))
+	}
 	r.flags(cmd)
 }
 
-// flags describes a command's flags, and only names those that another section describes.
+// flags describes a command's flags, and links to those that another section describes.
 func (r *reference) flags(cmd *cobra.Command) {
-	shared, link := r.filters, "[Filters](#filters)"
-	if cmd.Name() == "each" {
-		shared, link = r.ofRun, "As in [`run`](#idemctl-run)"
-	}
 	var own []manpage.Flag
-	var names []string
+	var others []*cobra.Command
+	names := map[*cobra.Command][]string{}
+	takesFilters := !slices.ContainsFunc(r.filters, func(filter manpage.Flag) bool {
+		return cmd.LocalFlags().Lookup(longName(filter)) == nil
+	})
 	for _, flag := range manpage.Flags(cmd.LocalFlags()) {
-		if slices.Contains(shared, flag) {
-			names = append(names, "`"+strings.Fields(flag.Syntax)[0]+"`")
-		} else {
-			own = append(own, flag)
+		switch other := r.describer[flag]; {
+		case takesFilters && slices.Contains(r.filters, flag):
+		case other == nil || other == cmd:
+			own, r.describer[flag] = append(own, flag), cmd
+		default:
+			if names[other] == nil {
+				others = append(others, other)
+			}
+			names[other] = append(names[other], "`--"+longName(flag)+"`")
 		}
 	}
 	r.flagTable(own)
-	if len(names) > 0 {
-		r.block(link + ": " + strings.Join(names, ", ") + ".")
+	var sentences []string
+	for _, other := range others {
+		sentences = append(sentences, "As in "+commandLink(other)+": "+strings.Join(names[other], ", ")+".")
 	}
+	if takesFilters {
+		sentences = append(sentences, "The [filters](#filters) apply.")
+	}
+	if len(sentences) > 0 {
+		r.block(sentences...)
+	}
+}
+
+// longName returns the name of a flag without its dashes.
+func longName(flag manpage.Flag) string {
+	_, rest, _ := strings.Cut(flag.Syntax, "--")
+	return strings.Fields(rest)[0]
 }
 
 func (r *reference) flagTable(flags []manpage.Flag) {

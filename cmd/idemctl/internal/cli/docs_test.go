@@ -40,8 +40,7 @@ is 0.
 
 ` + "`idemctl run`" + ` exits with the code of the command that it runs or replays, or with
 128+n if signal n killed the command. Otherwise it exits with 2, 6 or one of the codes
-below. A command may use the same numbers; the [result file](json.md#run)
-distinguishes them.
+below.
 
 `)
 	table(app.RunExitCodes())

@@ -23,7 +23,7 @@ func newInfoCommand(a *app.App) *cobra.Command {
 		Short:   "Describe the file",
 		Long: `Describes the store's file and names the process that holds it. If a locked
 file cannot be read, prints only file metadata and the holder, and exits with 6.`,
-		Example: "  idemctl info\n  idemctl info --db /var/lib/app/idem.db -o json",
+		Example: "  idemctl info",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return info(cmd.Context(), a) },
 	}

@@ -32,10 +32,9 @@ func newFSMShowCommand(a *app.App) *cobra.Command {
 size only; idemctl get --value prints the whole value.
 
 For a diagram, call Machine.Mermaid or Machine.SVG in your program.`,
-		Example: `  idemctl fsm show orders/o-1042
-  idemctl fsm show orders/o-1042 -o json`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return showFSM(cmd.Context(), a, args[0]) },
+		Example: `  idemctl fsm show orders/o-1042`,
+		Args:    cobra.ExactArgs(1),
+		RunE:    func(cmd *cobra.Command, args []string) error { return showFSM(cmd.Context(), a, args[0]) },
 
 		ValidArgsFunction: records.CompleteKind(a, "fsm"),
 	}

@@ -44,8 +44,7 @@ func newTokenIssueCommand(a *app.App) *cobra.Command {
 		Long: `Issues a token and prints it to standard output, creating the store if needed.
 Only the token's hash is stored.`,
 		Example: `  idemctl token issue --scope signup
-  idemctl token issue --scope invite --ttl 24h --subject ada@example.com
-  idemctl token issue --scope signup -o json`,
+  idemctl token issue --scope invite --ttl 24h --subject ada@example.com`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.issue(cmd.Context()) },
 	}
@@ -80,11 +79,10 @@ another subject, 3 that it is unknown in this scope.`,
 func newTokenInspectCommand(a *app.App) *cobra.Command {
 	c := &tokenCommand{App: a}
 	cmd := &cobra.Command{
-		Use:   "inspect {TOKEN | -} --scope SCOPE",
-		Short: "Describe a token without consuming it",
-		Long:  "Shows whether a token is open, used or expired, and whether it has a subject.",
-		Example: `  idemctl token inspect - --scope signup < token.txt
-  idemctl token inspect "$TOKEN" --scope signup -o json`,
+		Use:               "inspect {TOKEN | -} --scope SCOPE",
+		Short:             "Describe a token without consuming it",
+		Long:              "Shows whether a token is open, used or expired, and whether it has a subject.",
+		Example:           `  idemctl token inspect - --scope signup < token.txt`,
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -23,4 +23,4 @@ Credentials, keys and bodies are never printed. Use -H @FILE to keep headers out
 of the process list.
 
 Exit code 4 means that faults were found, 1 that the service is unreachable or
-rejects the original request. Inconclusive checks exit with 0 without --strict.`
+rejects the original request.`

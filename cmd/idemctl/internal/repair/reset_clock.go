@@ -30,7 +30,7 @@ and times inside results keep their dates.
 
 Reset the clock before a migration. idemctl import needs no reset: it extends
 retention if the destination's time is ahead of the source's.`,
-		Example: "  idemctl reset-clock\n  idemctl reset-clock --db /var/lib/app/idem.db --yes",
+		Example: "  idemctl reset-clock",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return resetClock(cmd.Context(), a, yes) },
 	}

@@ -36,7 +36,7 @@ key may become interrupted. The affected keys cannot be identified, so the
 command prompts first.
 
 A store whose journal is not missing is left unchanged.`,
-		Example: "  idemctl reset-journal\n  idemctl reset-journal --db /var/lib/app/idem.db --yes",
+		Example: "  idemctl reset-journal",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}

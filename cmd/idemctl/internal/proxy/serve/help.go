@@ -15,8 +15,7 @@ only POST and PATCH with webhook or key-fields. Settings may follow, such as
 'POST /charges policy=payments timeout=30s'.
 
 The spellings :id, <id> and <int:id> also match any one segment; a final *,
-*rest or <path:rest> matches the rest of the path. idemctl doctor reports
-requests that carry a key but match no route.
+*rest or <path:rest> matches the rest of the path.
 
 The policy sets retention and crash recovery: payments (72 hours), orders and
 api (24 hours), or one defined in the file. All three presets fail closed: they
@@ -33,38 +32,23 @@ has no effect on a route with a scope header or a signature.
 Scopes separate keys: --scope applies to all requests, --scope-header gives each
 header value a separate scope, and the two can be combined. A trusted gateway
 must set the header: a client that controls it can read other clients'
-responses. Values that are invalid in a scope, and values of credential-like
-headers, are hashed. A route can set its own scope, scope-header and
-credentials; none turns either of the last two off.
+responses. A route can set its own scope, scope-header and credentials; none
+turns either of the last two off.
 
 If the service is unreachable, the proxy returns 502 and releases the key. If
 the connection breaks after the request was sent, or --timeout expires, the
 outcome is unknown: it returns 502 or 504, and duplicates get 409 until an
 operator runs idemctl resolve, unless the policy allows a rerun.
 
-The file is YAML and uses the flags' names. Route settings work in both:
-
-  listen: 127.0.0.1:8080
-  to: http://127.0.0.1:3000
-  scope: shop
-  credentials: Authorization
-  cors-origin: [https://shop.example, https://admin.example]
-  policies:
-    slow: {retention: 7d, retry-window: 3d, lease: 1m, interrupted: fail,
-      durability: strict}
-  routes:
-    POST /charges: {policy: payments, key: required}
-    PATCH /orders/{id}: {policy: slow, timeout: 30s, wait: 10s, max-body: 1MiB,
-      max-response: 1MiB, store-body: never}
-    POST /hooks/github: {scope: hooks, key-header: X-GitHub-Delivery,
-      webhook: true, credentials: none, max-body: 25MiB}
+The file is YAML and uses the flags' names. docs/proxy.md has an example, and
+lists the route settings, which work in both.
 
 A webhook route records only success. key-fields takes the key from the body or
 the query. docs/webhooks.md has routes for Stripe, Slack and other senders.
 
 With signature (stripe, slack, github, shopify or standard-webhooks) and
 secret-file, a route rejects unsigned, wrongly signed and stale requests before
-it uses the store. The file holds one secret, or two lines during rotation.
+it uses the store.
 
 Rejected requests and upstream failures are logged to standard error, with the
 key's id hashed. gRPC calls are forwarded unprotected unless a route matches.
