@@ -37,3 +37,11 @@ func TestReleasedNotes(t *testing.T) {
 		require.Equal(t, "copied to a respelled key", note.MarkRespelled(""))
 	})
 }
+
+func TestUnsigned(t *testing.T) {
+	for _, reason := range []string{"", "paid", "paid (uid 7, at noon)", "paid (uid ann)"} {
+		require.Equal(t, reason, note.Unsigned(reason))
+		require.Equal(t, reason, note.Unsigned(note.Signed(reason)))
+	}
+	require.Equal(t, "paid", note.Unsigned("paid (uid -1, at 2000-01-01T00:00:00Z)"), "on Windows")
+}

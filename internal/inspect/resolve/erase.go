@@ -6,9 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"net/http"
-	"regexp"
 	"strings"
-	"sync"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
@@ -69,9 +67,6 @@ func erasedFailures(h *idem.FailureHistory) *idem.FailureHistory {
 	return &erased
 }
 
-// signature matches what note.Signed adds to a reason.
-var signature = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(` \(uid -?\d+, at [0-9TZ:-]+\)$`) })
-
 // erasedNote returns the note without an operator's reason. Other notes have no free text, and
 // that of an import holds its status.
 func erasedNote(rec *idem.Record) string {
@@ -83,7 +78,8 @@ func erasedNote(rec *idem.Record) string {
 	case len(rec.Steps) > 0:
 		text = "" // a resolved key can be released, which would now repeat its steps
 	default:
-		text = strings.TrimSuffix(text, reason) + erasedReason + signature().FindString(reason)
+		signature := strings.TrimPrefix(reason, note.Unsigned(reason))
+		text = strings.TrimSuffix(text, reason) + erasedReason + signature
 	}
 	if note.IsRespelled(rec.Note) {
 		return note.MarkRespelled(text)

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/result"
 )
 
@@ -55,6 +56,23 @@ func escapeNonASCII(text []byte) (ascii []byte) {
 
 func (s search) in(data []byte) bool {
 	return slices.ContainsFunc(s, func(form []byte) bool { return bytes.Contains(data, form) })
+}
+
+// inSteps searches the names and the results of finished steps.
+func (s search) inSteps(steps []idem.StepResult) bool {
+	return slices.ContainsFunc(steps, func(step idem.StepResult) bool {
+		return s.in([]byte(step.Name)) || s.in(step.Value)
+	})
+}
+
+// reasonOf returns the reason that an operator has given, or "". It omits the signature, whose uid
+// and time a search for a number would match in every resolved record.
+func reasonOf(rec *idem.Record) string {
+	if rec.Kind == kind.Released {
+		return note.Unsigned(rec.Note)
+	}
+	reason, _ := note.Reason(note.UnmarkRespelled(rec.Note))
+	return note.Unsigned(reason)
 }
 
 // inResult searches what a replay would return: a value, a response or a command's output. A missing chunk ends the search.

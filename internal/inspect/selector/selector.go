@@ -25,8 +25,9 @@ type Selector struct {
 	// OlderThan bounds the last change and a job's last listing, Since the last activity,
 	// ExpiresWithin the expiry, and FailingFor the first failure of a key that is still failing.
 	OlderThan, Since, ExpiresWithin, FailingFor human.Cutoff
-	// Error is text in the recorded error, and Contains is text in the key, the result or an
-	// earlier error. Error never selects completed work, which a purge would let run again.
+	// Error is text in the recorded error, and Contains is text in the key, the result, a step,
+	// an operator's reason or an earlier error. Error never selects completed work, which a purge
+	// would let run again.
 	Error, Contains string
 }
 

@@ -102,6 +102,7 @@ func Check(t *testing.T, a Access) {
 	s.checkCountOfFailures()
 	s.checkNameOfInput()
 	s.checkBytes()
+	s.checkStepsAndReasons()
 	s.checkUnfinished()
 }
 

@@ -52,6 +52,40 @@ func (s *site) filesHold(text string) bool {
 	return strings.Contains(string(file)+string(journal), text)
 }
 
+// checkStepsAndReasons expects --contains to find a text that is only in a step or a reason, so
+// that an erasure either removes it or names the record that keeps it.
+func (s *site) checkStepsAndReasons() {
+	const text = "ann&co_9Tz4" // a step's JSON escapes the ampersand
+	interrupt := func(id, step, value string) {
+		err := s.call("texts", id, func(ctx context.Context, a *idem.Attempt) (string, error) {
+			if step != "" {
+				_, err := idem.Step(ctx, a, step, func(context.Context) (string, error) { return value, nil })
+				require.NoError(s.t, err)
+			}
+			return "", idem.Unknown(errors.New("down"))
+		})
+		require.ErrorIs(s.t, err, idem.ErrInterrupted)
+	}
+	containing := func(text string, flags ...string) []string {
+		args := append([]string{"ls", "-q", "-o", "name", "--contains", text}, flags...)
+		return strings.Fields(s.exits(0, args...))
+	}
+	interrupt("name", "mail "+text, "")
+	interrupt("result", "reserve", text)
+	interrupt("reason", "", "")
+	interrupt("released", "", "")
+	s.exits(0, "resolve", "texts/reason", "--completed", "--reason", "paid by "+text, "--yes")
+	s.exits(0, "resolve", "texts/released", "--retry", "--reason", "not paid by "+text, "--yes")
+	require.Equal(s.t, []string{"texts/name", "texts/reason", "texts/result"}, containing(text))
+	require.Len(s.t, containing(text, "--kind", "idem.released"), 1)
+	require.Empty(s.t, containing("uid", "--scope", "texts"), "the signature is not searched")
+
+	said := s.exits(5, "purge", "--keep-keys", "--contains", text, "--yes")
+	require.Contains(s.t, said, "texts/result cannot be erased")
+	require.Equal(s.t, []string{"texts/name", "texts/result"}, containing(text))
+	s.exits(0, "purge", "--scope", "texts", "--state", "completed,interrupted", "--yes")
+}
+
 // checkUnfinished expects conditions to skip unfinished work, unless they name its state.
 func (s *site) checkUnfinished() {
 	down := errors.New("down")
