@@ -1,16 +1,19 @@
 package migrate
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // Offline moves all records while the service is stopped, as Move, Switch and Copy do. Unlike Move it accepts a store that an inbox
-// uses, so the next release must use the new store's transactions. Call it again if it fails. progress is as for Copy.
+// uses, or an outbox without events, so the next release must use the new store's transactions.
+// Call it again if it fails. progress is as for Copy.
 func Offline(ctx context.Context, from, to idem.Store, progress func(done, all int64)) error {
 	s, err := newStore(ctx, from, to, true)
 	if err != nil {
@@ -26,7 +29,7 @@ func Offline(ctx context.Context, from, to idem.Store, progress func(done, all i
 // Store, which has none, nor on the old store.
 func (s *Store) checkTransactions(ctx context.Context) error {
 	old := s.from.Store
-	if err := withoutRows(ctx, old); err != nil || s.offline {
+	if err := s.withoutRows(ctx, old); err != nil || s.offline {
 		return err
 	}
 	_, file := capability.As[*idem.BoltStore](old)
@@ -47,9 +50,9 @@ func (s *Store) checkTransactions(ctx context.Context) error {
 }
 
 // withoutRows refuses a file that transactions have written rows to.
-func withoutRows(ctx context.Context, store idem.Store) error {
+func (s *Store) withoutRows(ctx context.Context, store idem.Store) error {
 	if transient, ok := capability.As[*idem.TransientStore](store); ok {
-		return transient.Use(ctx, func(file *idem.BoltStore) error { return withoutRows(ctx, file) })
+		return transient.Use(ctx, func(file *idem.BoltStore) error { return s.withoutRows(ctx, file) })
 	}
 	file, ok := capability.As[*idem.BoltStore](store)
 	if !ok {
@@ -61,9 +64,12 @@ func withoutRows(ctx context.Context, store idem.Store) error {
 	}
 	return file.View(ctx, func(tx *idem.Tx) error {
 		for _, name := range buckets {
-			for _, err := range tx.Bucket(name).Range(nil, nil) {
+			for row, err := range tx.Bucket(name).Range(nil, nil) {
 				if err != nil {
 					return err
+				}
+				if s.offline && isRelayState(name, row) {
+					continue
 				}
 				return fmt.Errorf("%s has rows in the bucket %q, which commit together with records: "+
 					"publish its events, or copy and delete its rows, as docs/moving.md describes", file.Path(), name)
@@ -71,4 +77,10 @@ func withoutRows(ctx context.Context, store idem.Store) error {
 		}
 		return nil
 	})
+}
+
+// isRelayState reports whether a row is what a relay leaves once it has published every event. The
+// checksum field tells it from an application's row of the same name.
+func isRelayState(bucket string, row idem.Pair) bool {
+	return naming.IsRelayState(bucket, row.Key) && bytes.Contains(row.Value, []byte(`"idem.crc"`))
 }

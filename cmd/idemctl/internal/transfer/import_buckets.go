@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/convention/transfer"
 	"github.com/idembolt/idem/internal/core/retry"
 )
@@ -119,7 +120,7 @@ func (b *bucketImport) isRelayState(e *transfer.Entry) bool {
 	if b.queueOf(e.Bucket) == nil && !bytes.Contains(e.Value, []byte(`"idem.crc"`)) {
 		return false // the application's, under a similar name
 	}
-	return strings.HasSuffix(string(e.Bucket), ".relay") && slices.Contains([]string{"run", "inflight", "state", "returned"}, string(e.Key))
+	return naming.IsRelayState(string(e.Bucket), e.Key)
 }
 
 func entryName(e *transfer.Entry) func() string {
