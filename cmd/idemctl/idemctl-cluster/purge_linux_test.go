@@ -31,8 +31,8 @@ func testErasure(t *testing.T, db string) {
 	}})
 }
 
-// TestScheduledPurge follows the advice of docs/cluster.md on expired rows.
-func TestScheduledPurge(t *testing.T) {
+// TestExpiredRowsAreDeleted checks what docs/cluster.md says about expired rows.
+func TestExpiredRowsAreDeleted(t *testing.T) {
 	server := newPostgres(t)
 	server.Run(t)
 	db := server.url("idem")
@@ -45,14 +45,27 @@ func TestScheduledPurge(t *testing.T) {
 	run(t, 0, db, "run", "--key", "live", "--", "true")
 
 	expire("first")
-	scheduledPurge(t, db)
+	printedPurge(t, db)
+	require.Empty(t, expired())
+
+	expire("second")
+	run(t, 0, db, "run", "--key", "live", "--", "true")
+	require.NotEmpty(t, expired(), "a replay deletes nothing")
+	run(t, 0, db, "run", "--key", "new", "--", "true")
+	require.Empty(t, expired())
+
+	expire("third")
+	batch := command(db, "each", "--scope", "batch", "--", "true")
+	batch.Stdin = strings.NewReader("item\n")
+	out, err := batch.CombinedOutput()
+	require.NoError(t, err, "%s", out)
 	require.Empty(t, expired())
 
 	run(t, 0, db, "get", "run/live")
 }
 
-// scheduledPurge runs the printed command without a terminal.
-func scheduledPurge(t *testing.T, db string) {
+// printedPurge runs the printed command without a terminal.
+func printedPurge(t *testing.T, db string) {
 	t.Helper()
 	page, err := os.ReadFile("../../../docs/cluster.md")
 	require.NoError(t, err)

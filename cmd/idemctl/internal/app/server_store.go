@@ -15,6 +15,7 @@ type serverStore struct {
 	Server
 	name       string
 	disconnect func()
+	expiry     serverExpiry
 }
 
 func needsFile() error {
