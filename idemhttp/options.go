@@ -111,6 +111,7 @@ func CompareHost(on bool) Option { return func(c *config) { c.compareHost = on }
 // name "Cookie" counts only where the request has none of the other headers, and
 // "Cookie:sid" is the one cookie of that name. The default is none.
 //
+// Callers who send none of the named headers count as one caller, so check the spelling.
 // Changing the list, even its order, can make retries of earlier requests mismatch until their
 // records expire. A later Credentials replaces the whole list.
 func Credentials(headers ...string) Option {
