@@ -21,7 +21,7 @@ import (
 // Open returns ErrUnsafe for a server that evicts records, is a writable replica, or can lose
 // acknowledged writes in a crash. Every node needs appendonly yes, appendfsync always and
 // no-appendfsync-on-rewrite no: see Config.AcceptCrashLoss. The last two stay unchecked if the
-// server denies CONFIG GET.
+// server denies CONFIG GET, or if it does not answer, which is logged.
 //
 // Open returns ErrLost for a store that has lost some of its partitions. It does not notice a flush
 // or a return to an older copy: see ErrLost. It opens an existing store on a server that is full or
