@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -21,7 +22,7 @@ func main() {
 	log.SetFlags(0)
 	path := flag.String("db", "invitations.db", "`file` that records the progress")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
 	if err := invite(ctx, *path, os.Stdin, send); err != nil {
 		log.Fatal(err)

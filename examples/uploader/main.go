@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -32,7 +33,7 @@ func main() {
 	if *force {
 		opts = append(opts, idem.WithForce())
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
 	if err := uploadAll(ctx, *path, flag.Args(), server, opts...); err != nil {
 		log.Fatal(err)
