@@ -40,8 +40,8 @@ the connection breaks after the request was sent, or --timeout expires, the
 outcome is unknown: it returns 502 or 504, and duplicates get 409 until an
 operator runs idemctl resolve, unless the policy allows a rerun.
 
-The file is YAML and uses the flags' names. docs/proxy.md has an example, and
-lists the route settings, which work in both.
+The file of --config is YAML and uses the flags' names. docs/proxy.md has an
+example, and lists the route settings, which also work in --route.
 
 A webhook route records only success. key-fields takes the key from the body or
 the query. docs/webhooks.md has routes for Stripe, Slack and other senders.
