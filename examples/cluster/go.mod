@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270105204316-0e29ae80f717
-	github.com/idembolt/idem/idempg v0.0.0-20270104233824-a3867d3e4ef3
+	github.com/idembolt/idem/idempg v0.0.0-20270105204334-0c09179951fd
 	github.com/idembolt/idem/idemredis v0.0.0-20270105204334-cf377cc115ff
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/redis/rueidis v1.0.79
