@@ -87,19 +87,20 @@ func (g *guard) pid() int {
 	return g.cmd.Process.Pid
 }
 
-// protect adds a command to the list, or removes it. Its group is 0 if it shares ours.
-func (g *guard) protect(group int, mark string, running bool) {
+// protect adds a command to the list, or changes its group. That is 0 if the command shares ours, or has not started.
+func (g *guard) protect(group int, mark string) { g.replace(mark, strconv.Itoa(group)+":"+mark) }
+
+// release removes a command from the list.
+func (g *guard) release(mark string) { g.replace(mark) }
+
+// replace puts the entries in place of the one with that mark.
+func (g *guard) replace(mark string, entries ...string) {
 	if g == nil {
 		return
 	}
-	job := strconv.Itoa(group) + ":" + mark
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if running {
-		g.jobs = append(g.jobs, job)
-	} else {
-		g.jobs = slices.DeleteFunc(g.jobs, func(other string) bool { return other == job })
-	}
+	g.jobs = append(slices.DeleteFunc(g.jobs, func(job string) bool { return strings.HasSuffix(job, mark) }), entries...)
 	line := []byte(strings.Join(g.jobs, " ") + "\n")
 
 	// The new line goes in before the old one comes out: we may die in between.

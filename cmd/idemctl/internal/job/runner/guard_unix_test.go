@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"os/exec"
+	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -16,14 +17,16 @@ import (
 func TestGuardKillsOnlyListedGroups(t *testing.T) {
 	t.Parallel()
 	g := startGuard(false)
+	mark := func(i int) string { return "IDEM_RUN_" + t.Name() + strconv.Itoa(i) }
 	var cmds [3]*exec.Cmd
 	for i := range cmds {
 		cmds[i] = exec.CommandContext(t.Context(), "sleep", "300")
 		cmds[i].SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		require.NoError(t, cmds[i].Start())
-		g.protect(cmds[i].Process.Pid, "IDEM_RUN_"+t.Name(), true)
+		g.protect(0, mark(i))
+		g.protect(cmds[i].Process.Pid, mark(i))
 	}
-	g.protect(cmds[1].Process.Pid, "IDEM_RUN_"+t.Name(), false)
+	g.release(mark(1))
 	g.relieve() // the same as our death
 	require.NoError(t, cmds[1].Process.Signal(syscall.SIGTERM))
 	for i, want := range []string{"killed", "terminated", "killed"} {
