@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270105204316-0e29ae80f717
+	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
 	github.com/idembolt/idem/idempg v0.0.0-20270105204334-0c09179951fd
 	github.com/idembolt/idem/idemredis v0.0.0-20270105204334-cf377cc115ff
 	github.com/jackc/pgx/v5 v5.14.1

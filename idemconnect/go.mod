@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	connectrpc.com/connect v1.21.1
-	github.com/idembolt/idem v0.0.0-20270105204316-0e29ae80f717
+	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
 	github.com/idembolt/idem/idemrpc v0.0.0-20270105204334-501c1bd32681
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261214173527-5f09e1c32006

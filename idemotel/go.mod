@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemotel
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270105204316-0e29ae80f717
+	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/exporters/stdout/stdouttrace v1.46.0
 	go.opentelemetry.io/otel/metric v1.46.0

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemredis
 go 1.25.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270105204316-0e29ae80f717
+	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
 	github.com/redis/rueidis v1.0.79
 	github.com/stretchr/testify v1.12.1
 )
