@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	connectrpc.com/connect v1.21.1
 	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
-	github.com/idembolt/idem/idemrpc v0.0.0-20270105204334-501c1bd32681
+	github.com/idembolt/idem/idemrpc v0.0.0-20270105212518-9f9120613c05
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261214173527-5f09e1c32006
 	google.golang.org/protobuf v1.36.12

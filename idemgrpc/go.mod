@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
-	github.com/idembolt/idem/idemrpc v0.0.0-20270105204334-501c1bd32681
+	github.com/idembolt/idem/idemrpc v0.0.0-20270105212518-9f9120613c05
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261214173527-5f09e1c32006
 	google.golang.org/grpc v1.86.0
