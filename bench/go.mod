@@ -8,7 +8,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
 	github.com/idembolt/idem/idempg v0.0.0-20270105204334-0c09179951fd
-	github.com/idembolt/idem/idemredis v0.0.0-20270105204334-cf377cc115ff
+	github.com/idembolt/idem/idemredis v0.0.0-20270105212518-166f3f0fb9ab
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/mattn/go-sqlite3 v1.14.55
 	github.com/redis/go-redis/v9 v9.24.1
