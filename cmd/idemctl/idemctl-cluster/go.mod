@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
-	github.com/idembolt/idem/idempg v0.0.0-20270105204334-0c09179951fd
+	github.com/idembolt/idem/idempg v0.0.0-20270105212519-58707e89aa00
 	github.com/idembolt/idem/idemredis v0.0.0-20270105212518-166f3f0fb9ab
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/redis/rueidis v1.0.79
