@@ -19,8 +19,6 @@ updates:
         patterns: ["*"]
     ignore:
       - dependency-name: github.com/idembolt/* # .ci/pin sets these versions
-      - dependency-name: github.com/spf13/pflag # 1.1.0 adds [=true|false] to every switch in the help
-        versions: ["1.1.0"]
   - package-ecosystem: npm
     directory: /clients/js
     schedule:

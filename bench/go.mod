@@ -1,6 +1,6 @@
 module github.com/idembolt/idem/bench
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
@@ -10,13 +10,13 @@ require (
 	github.com/idembolt/idem/idempg v0.0.0-20270105212519-58707e89aa00
 	github.com/idembolt/idem/idemredis v0.0.0-20270105212518-166f3f0fb9ab
 	github.com/jackc/pgx/v5 v5.14.1
-	github.com/mattn/go-sqlite3 v1.14.55
+	github.com/mattn/go-sqlite3 v1.14.58
 	github.com/redis/go-redis/v9 v9.24.1
-	github.com/redis/rueidis v1.0.79
+	github.com/redis/rueidis v1.0.80
 	github.com/redis/rueidis/rueidisaside v1.0.74
 	github.com/stretchr/testify v1.12.1
-	go.etcd.io/bbolt v1.5.0
-	golang.org/x/sys v0.50.0
+	go.etcd.io/bbolt v1.5.1
+	golang.org/x/sys v0.51.0
 )
 
 require (
@@ -57,6 +57,6 @@ require (
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
 	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f // indirect
 	golang.org/x/sync v0.25.0 // indirect
-	golang.org/x/text v0.44.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 	google.golang.org/protobuf v1.36.7 // indirect
 )

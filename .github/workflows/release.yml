@@ -33,7 +33,7 @@ jobs:
         run: .ci/release-notes "$GITHUB_REF_NAME" >"$RUNNER_TEMP/notes.md" # goreleaser requires a clean checkout
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false # a release uses nothing that another run compiled
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0

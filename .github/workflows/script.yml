@@ -22,7 +22,7 @@ jobs:
     timeout-minutes: 90
     # The scripts run as root and install Debian 12's packages.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # Tests wait for orphaned processes to be reaped, and mount file systems, also on loop devices that appear after the start.
       # The host's /dev also gives Chromium enough shared memory.
       options: --init --privileged --volume /dev:/dev

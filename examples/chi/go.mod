@@ -1,6 +1,6 @@
 module github.com/idembolt/idem/examples/chi
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/go-chi/chi/v5 v5.5.0
@@ -11,7 +11,7 @@ require (
 
 require (
 	github.com/hashicorp/golang-lru/v2 v2.0.7 // indirect
-	go.etcd.io/bbolt v1.5.0 // indirect
+	go.etcd.io/bbolt v1.5.1 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
-	golang.org/x/sys v0.47.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 )

@@ -1,13 +1,13 @@
 module github.com/idembolt/idem/examples/cluster
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
 	github.com/idembolt/idem/idempg v0.0.0-20270105212519-58707e89aa00
 	github.com/idembolt/idem/idemredis v0.0.0-20270105212518-166f3f0fb9ab
 	github.com/jackc/pgx/v5 v5.14.1
-	github.com/redis/rueidis v1.0.79
+	github.com/redis/rueidis v1.0.80
 	github.com/stretchr/testify v1.12.1
 )
 
@@ -17,9 +17,9 @@ require (
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
 	github.com/jackc/puddle/v2 v2.2.4 // indirect
-	go.etcd.io/bbolt v1.5.0 // indirect
+	go.etcd.io/bbolt v1.5.1 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
-	golang.org/x/sync v0.22.0 // indirect
-	golang.org/x/sys v0.47.0 // indirect
-	golang.org/x/text v0.41.0 // indirect
+	golang.org/x/sync v0.25.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )

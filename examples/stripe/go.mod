@@ -1,6 +1,6 @@
 module github.com/idembolt/idem/examples/stripe
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
@@ -10,7 +10,7 @@ require (
 
 require (
 	github.com/hashicorp/golang-lru/v2 v2.0.7 // indirect
-	go.etcd.io/bbolt v1.5.0 // indirect
+	go.etcd.io/bbolt v1.5.1 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
-	golang.org/x/sys v0.47.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 )

@@ -1,6 +1,6 @@
 module github.com/idembolt/idem/tests/compat
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
