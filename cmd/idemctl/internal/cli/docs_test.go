@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/manpage"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 )
 
@@ -128,8 +129,8 @@ func commands(root *cobra.Command) iter.Seq2[string, *cobra.Command] {
 
 func flagNames(cmd *cobra.Command) []string {
 	var names []string
-	for _, line := range strings.Split(cmd.LocalFlags().FlagUsages(), "\n") {
-		if _, rest, found := strings.Cut(line, "--"); found {
+	for _, flag := range manpage.Flags(cmd.LocalFlags()) {
+		if _, rest, found := strings.Cut(flag.Syntax, "--"); found {
 			name, _, _ := strings.Cut(rest, " ")
 			names = append(names, "--"+name)
 		}

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/idembolt/idem/cmd/idemctl/internal/manpage"
 )
 
 // setHelpLayout makes --help short for every command. It shows the first paragraph of Long, which must therefore state the
@@ -35,6 +37,7 @@ func shortDescription(cmd *cobra.Command) string {
 func writeHelp(cmd *cobra.Command, description string) error {
 	text := strings.TrimRight(description, "\n") + "\n\n"
 	if !cmd.IsAdditionalHelpTopicCommand() {
+		manpage.HideSwitchValues(cmd.LocalFlags())
 		text += cmd.UsageString()
 	}
 	_, err := fmt.Fprint(cmd.OutOrStdout(), text)

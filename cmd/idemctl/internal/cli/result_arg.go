@@ -20,7 +20,7 @@ func resultFileArg(root *cobra.Command, args []string) (name string) {
 		return ""
 	}
 	flags := cmd.Flags()
-	flags.ParseErrorsAllowlist.UnknownFlags = true
+	flags.ParseErrorsAllowlist.UnknownFlagsHandling = pflag.IgnoreUnknownFlag
 	// Before an explicit "--", a word is a stray value, and not the start of the command.
 	flags.SetInterspersed(slices.Contains(rest, "--"))
 	for {

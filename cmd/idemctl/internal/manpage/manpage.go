@@ -91,11 +91,22 @@ type Flag struct {
 
 // Flags returns the flags that the help shows, in its order.
 func Flags(set *pflag.FlagSet) []Flag {
+	HideSwitchValues(set)
 	var flags []Flag
 	for _, line := range regexp.MustCompile(`(?m)^ +(-.*?) {2,}(.*)$`).FindAllStringSubmatch(set.FlagUsages(), -1) {
 		flags = append(flags, Flag{line[1], line[2]})
 	}
 	return flags
+}
+
+// HideSwitchValues makes the set's usage show --yes instead of --yes[=true|false]. It does not
+// change how the flags are parsed.
+func HideSwitchValues(set *pflag.FlagSet) {
+	set.VisitAll(func(flag *pflag.Flag) {
+		if flag.Value.Type() == "bool" {
+			flag.Value = struct{ pflag.Value }{flag.Value} // lacks the optional method IsBoolFlag
+		}
+	})
 }
 
 func (p *page) flags(title string, flags *pflag.FlagSet) {
