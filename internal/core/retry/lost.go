@@ -31,8 +31,7 @@ func LostAnswer(err error) error {
 	if err == nil || errors.Is(err, storage.ErrNotFound) || errors.As(err, new(*rejectedError)) {
 		return nil
 	}
-	var resent *resentError
-	if errors.As(err, &resent) {
+	if resent, ok := errors.AsType[*resentError](err); ok {
 		return resent.lost
 	}
 	var first Backoff

@@ -15,7 +15,7 @@ type Tag struct {
 	Name     string // empty if the tag gives no name, or one that the encoder ignores
 	Omitted  bool   // the field is never encoded
 	Embeds   bool   // the fields of a struct or map take the place of this field
-	Rejected bool   // the sample cannot be encoded: see rejectsTag
+	Rejected bool   // a struct with this field cannot be encoded
 }
 
 var tags sync.Map // from reflect.StructTag to Tag
@@ -103,7 +103,7 @@ type emptyText string
 func (emptyText) MarshalText() ([]byte, error) { return []byte{}, nil }
 
 // unquotesForMethods reports whether the decoder applies the option "string" before it calls a
-// field's method, as it does up to Go 1.26.
+// field's method, as it does with GOEXPERIMENT=nojsonv2.
 var unquotesForMethods = sync.OnceValue(func() bool {
 	var sample struct {
 		Field textLength `json:",string"`

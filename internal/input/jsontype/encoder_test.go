@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Fingerprints depend on these answers. .ci/full also runs this with GOEXPERIMENT=jsonv2.
+// Fingerprints depend on these answers. .ci/full also runs this with GOEXPERIMENT=nojsonv2.
 func TestTagOfAgreesWithEncoder(t *testing.T) {
 	t.Parallel()
 	names := []string{"", "id", "order_ID2", "Inner", "omitempty", "inline", "é", "'id'", "'a,b'"}

@@ -14,7 +14,7 @@ type fragile struct{ N *int }
 
 func (f fragile) MarshalJSON() ([]byte, error) { return json.Marshal(*f.N) }
 
-// The stage tests of .ci/full also runs this with GOEXPERIMENT=jsonv2, where only some of the formats are valid.
+// The stage tests of .ci/full also runs this with GOEXPERIMENT=nojsonv2, which ignores the formats.
 func TestCheckAgreesWithEncoderOnFormats(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{"unix", "hex", "units", "nonfinite", "emitnull", "'2006-01-02'", "unknown"} {

@@ -84,7 +84,7 @@ func (c checker) checkFields(t reflect.Type, always bool) error {
 		if !isShown(f) {
 			continue
 		}
-		if always && rejectsTag(f) {
+		if always && TagOf(f).Rejected {
 			return fmt.Errorf("%s.%s: this version of Go rejects the tag %#q: remove the unsupported option", t, f.Name, f.Tag)
 		}
 		if err := c.check(f.Type, always); err != nil {

@@ -21,7 +21,7 @@ func methodOf(t reflect.Type) method {
 	if t.NumMethod() == 0 {
 		return noMethod
 	}
-	_, streams := t.MethodByName("MarshalJSONTo") // Go 1.25 lacks the interface
+	_, streams := t.MethodByName("MarshalJSONTo") // GOEXPERIMENT=nojsonv2 lacks the interface
 	switch {
 	case streams, t.Implements(reflect.TypeFor[json.Marshaler]()):
 		return jsonMethod
