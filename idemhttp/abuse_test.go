@@ -126,7 +126,7 @@ func TestAbuse(t *testing.T) {
 		{"header over the limit", sendRaw("POST / HTTP/1.1\r\nHost: h\r\nIdempotency-Key: k\r\nX-Bomb: " + strings.Repeat("x", 3*abuseMaxHeader)),
 			[]int{431}, idemhttp.StatusExecuted},
 		{"headers over the limit", sendRaw(abuseHead + strings.Repeat("X-Bomb: 0123456789\r\n", 3*abuseMaxHeader/20)), []int{431}, idemhttp.StatusExecuted},
-		{"500 keys", sendAndClose("POST / HTTP/1.1\r\nHost: h\r\n" + strings.Repeat("Idempotency-Key: k\r\n", 500) + "Content-Length: 2\r\n\r\n{}"),
+		{"400 keys", sendAndClose("POST / HTTP/1.1\r\nHost: h\r\n" + strings.Repeat("Idempotency-Key: k\r\n", 400) + "Content-Length: 2\r\n\r\n{}"),
 			[]int{400}, idemhttp.StatusExecuted},
 		{"length over the limit", sendRaw(abuseHead + "Content-Length: 1001\r\n\r\n"), []int{413}, idemhttp.StatusExecuted},
 		{"absurd length", sendRaw(abuseHead + "Content-Length: 9223372036854775807\r\n\r\n{}"), []int{413}, idemhttp.StatusExecuted},
