@@ -72,7 +72,7 @@ func plantSecrets(t *testing.T, s *shop) *idem.Guard {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- relay.Run(ctx) }()
-	defer func() { stop(); <-ended }()
+	defer func() { stop(); require.NoError(t, <-ended) }()
 	require.Eventually(t, func() bool {
 		stats, err := box.Stats(ctx)
 		return err == nil && stats.Depth == 0

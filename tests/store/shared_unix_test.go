@@ -154,7 +154,8 @@ func TestSharersRemoveExpiredRecords(t *testing.T) {
 		require.NoError(t, err)
 	}
 	left := 0
-	for range s.Scan(t.Context(), idem.Query{Expired: true}) {
+	for _, err := range s.Scan(t.Context(), idem.Query{Expired: true}) {
+		require.NoError(t, err)
 		left++
 	}
 	require.Less(t, left, 300)

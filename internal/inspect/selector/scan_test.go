@@ -133,7 +133,7 @@ func TestScanOfAFileOmitsOnlyWhatIsNotSelected(t *testing.T) {
 				require.Equal(t, want, searchAll(t, s, judge, q, m), query)
 			}
 			decoded := 0
-			for range m.Scan(t.Context(), s, idem.Query{}, func(string, string, int) {}) {
+			for range m.Scan(t.Context(), s, idem.Query{}, func(string, string, int) {}) { //nolint:errcheck // the corrupt record counts
 				decoded++
 			}
 			if query == "state=damaged" {
@@ -155,7 +155,8 @@ func TestScanThatSelectsNothingLetsItsCallerPause(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()
 	conditions, rejected := selector.Selector{States: []string{"failed"}}, 0
-	for range conditions.At(s.Now(), 0).Scan(t.Context(), s, idem.Query{}, func(string, string, int) {}) {
+	for _, err := range conditions.At(s.Now(), 0).Scan(t.Context(), s, idem.Query{}, func(string, string, int) {}) {
+		require.NoError(t, err)
 		rejected++
 	}
 	require.Positive(t, rejected)

@@ -94,7 +94,7 @@ func park(r *Run, box *outbox.Outbox) {
 	ctx, stop := context.WithCancel(r.Context())
 	ended := make(chan error)
 	go func() { ended <- relay.Run(ctx) }()
-	defer func() { stop(); <-ended }()
+	defer func() { stop(); Check(r.T, <-ended) }()
 	for stats := (outbox.Stats{}); stats.Parked == 0; time.Sleep(time.Millisecond) {
 		stats, err = box.Stats(ctx)
 		Check(r.T, err)

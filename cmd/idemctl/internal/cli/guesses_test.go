@@ -144,8 +144,8 @@ func TestRejectedWorkbookGetsAdviceOnce(t *testing.T) {
 		"each --scope s --dry-run --file FILE -- true":                                app.ExitUsage,
 		"each --scope s --dry-run --file FILE --format csv --key {id} -- true {id}":   app.ExitUsage,
 		"each --scope s --dry-run --file FILE --format jsonl --key {id} -- true {id}": app.ExitUsage,
-		"import FILE":                              app.ExitFailure,
-		"import FILE --scope s":                    app.ExitFailure,
+		"import FILE":           app.ExitFailure,
+		"import FILE --scope s": app.ExitFailure,
 		"import FILE --scope s --encoding gb18030": app.ExitFailure,
 	} {
 		for _, input := range inputs {
