@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
+	github.com/idembolt/idem v0.0.0-20270108073133-3415a36eb7eb
 	github.com/idembolt/idem/idempg v0.0.0-20270105212519-58707e89aa00
 	github.com/idembolt/idem/idemredis v0.0.0-20270105212518-166f3f0fb9ab
 	github.com/jackc/pgx/v5 v5.14.1

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.27.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270105205946-9e296c244f94
+	github.com/idembolt/idem v0.0.0-20270108073133-3415a36eb7eb
 	github.com/idembolt/idem/idempg v0.0.0-20270105212519-58707e89aa00
 	github.com/idembolt/idem/idemredis v0.0.0-20270105212518-166f3f0fb9ab
 	github.com/jackc/pgx/v5 v5.14.1
