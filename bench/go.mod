@@ -8,7 +8,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270108073133-3415a36eb7eb
 	github.com/idembolt/idem/idempg v0.0.0-20270105212519-58707e89aa00
-	github.com/idembolt/idem/idemredis v0.0.0-20270105212518-166f3f0fb9ab
+	github.com/idembolt/idem/idemredis v0.0.0-20270108073134-d4fe88d9cc40
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/mattn/go-sqlite3 v1.14.58
 	github.com/redis/go-redis/v9 v9.24.1
