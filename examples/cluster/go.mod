@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270108073133-3415a36eb7eb
-	github.com/idembolt/idem/idempg v0.0.0-20270105212519-58707e89aa00
+	github.com/idembolt/idem/idempg v0.0.0-20270108073134-0ab0989e4c62
 	github.com/idembolt/idem/idemredis v0.0.0-20270108073134-d4fe88d9cc40
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/redis/rueidis v1.0.80
