@@ -14,8 +14,10 @@ func TestExactNumbersAreDecodedOnce(t *testing.T) {
 	}
 	data := []byte(`{"Nanos":1700000000000000001,"Extra":{"f":0.30000000000000004,"id":"12345678901234567890"}}`)
 	var err error
-	plain := testing.AllocsPerRun(10, func() { err = json.Unmarshal(data, new(result)) })
+	// The counts vary, because the race detector drops some of the decoder's pooled buffers.
+	// A second decoding would double them.
+	plain := testing.AllocsPerRun(1000, func() { err = json.Unmarshal(data, new(result)) })
 	require.NoError(t, err)
-	require.LessOrEqual(t, testing.AllocsPerRun(10, func() { err = Unmarshal(data, new(result)) }), plain)
+	require.Less(t, testing.AllocsPerRun(1000, func() { err = Unmarshal(data, new(result)) }), 1.5*plain)
 	require.NoError(t, err)
 }
