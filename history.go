@@ -38,46 +38,6 @@ type HourCounts struct {
 	// Routes has the HTTP routes with an optional key, and the webhooks. If there are more than about 40, those
 	// with the lowest counts are omitted.
 	Routes []RouteCounts `json:"routes,omitempty"`
-
-	// Events and Rejected are the same maps as in CallCounts. They are declared here so that struct literals that name them
-	// compile. To build a value, call Add, which sets both.
-	Events   map[EventKind]uint64    `json:"-"`
-	Rejected map[RejectReason]uint64 `json:"-"`
-}
-
-// Add adds other counts to the hour's total.
-func (h *HourCounts) Add(other CallCounts) {
-	h.shareMaps()
-	h.CallCounts.Add(other)
-	h.shareMaps()
-}
-
-// shareMaps makes Events and Rejected the same maps as in CallCounts, whichever of the two the caller has set.
-func (h *HourCounts) shareMaps() {
-	if h.Events == nil {
-		h.Events = h.CallCounts.Events
-	}
-	if h.Rejected == nil {
-		h.Rejected = h.CallCounts.Rejected
-	}
-	h.CallCounts.Events, h.CallCounts.Rejected = h.Events, h.Rejected
-}
-
-// hourFields is HourCounts without its JSON methods.
-type hourFields HourCounts
-
-// MarshalJSON implements json.Marshaler.
-func (h HourCounts) MarshalJSON() ([]byte, error) {
-	h.shareMaps()
-	return json.Marshal(hourFields(h))
-}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (h *HourCounts) UnmarshalJSON(data []byte) error {
-	h.shareMaps()
-	err := json.Unmarshal(data, (*hourFields)(h))
-	h.Events, h.Rejected = h.CallCounts.Events, h.CallCounts.Rejected
-	return err
 }
 
 // CallCounts say what became of calls. The zero value has none.
