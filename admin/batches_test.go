@@ -44,7 +44,7 @@ func TestBatchesOfAService(t *testing.T) {
 			_, _ = w.Write(bytes.ReplaceAll(answer.Body.Bytes(), []byte(field), []byte(`"unknown"`)))
 		}
 	}
-	for _, handler := range []http.Handler{api, without(`"attention"`), without(`"failures"`), without(`"reruns"`), without(`"steps"`), without(`"expiring_data"`), without(`"permanent"`)} {
+	for _, handler := range []http.Handler{api, without(`"attention"`)} {
 		service := httptest.NewServer(handler)
 		t.Cleanup(service.Close)
 		client, err := admin.Connect(t.Context(), service.Client(), service.URL)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -107,9 +106,7 @@ func selectorOf(query string) (s selector.Selector, ignored []string, err error)
 			ignored = append(ignored, name)
 		}
 	}
-	if s, err = selector.Parse(form); errors.Is(err, selector.ErrUnknownState) {
-		err = nil // it selects nothing
-	}
+	s, err = selector.Parse(form)
 	return s, ignored, err
 }
 

@@ -12,8 +12,7 @@ import (
 // most 1000.
 func (c *Client) Search(ctx context.Context, q idem.Query, m *selector.Matcher, limit int) (selector.Part, error) {
 	part, err := c.page(ctx, m.Narrow(q), m.Form(), limit)
-	// Form omits what it cannot express, and a service ignores the conditions that it does not know,
-	// so the client applies them all.
+	// Form omits the conditions that it cannot express, so the client applies them all.
 	sent := part.Found
 	part.Found = sent[:0]
 	for i := 0; i < len(sent) && err == nil; i++ {

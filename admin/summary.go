@@ -48,7 +48,7 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 // package ui call it until sum.Done.
 //
 // It has the service count. With a selector, for the LastLines of failed commands, or if that fails,
-// as with an older service or a gateway timeout, it fetches the records instead.
+// as after a gateway timeout, it fetches the records instead.
 func (c *Client) Summarize(ctx context.Context, sum *summary.Summary) error {
 	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords && sum.Only == nil {
 		query, told := url.Values{"limit": {strconv.Itoa(limit)}}, summary.Summary{Done: true}
@@ -56,7 +56,7 @@ func (c *Client) Summarize(ctx context.Context, sum *summary.Summary) error {
 			query.Set("within", time.Until(sum.Deadline).String())
 		}
 		err := c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told)
-		if err == nil && told.Attention.Complete() && (!sum.LastLines || !mayHaveLastLines(&told)) {
+		if err == nil && told.Attention != nil && (!sum.LastLines || !mayHaveLastLines(&told)) {
 			told.LastLines = sum.LastLines
 			*sum = told
 			return nil

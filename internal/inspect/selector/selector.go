@@ -127,9 +127,6 @@ func Kinds(text string) []string {
 // ErrZero rejects a duration that would count as no condition at all.
 var ErrZero = errors.New("the duration must be positive")
 
-// ErrUnknownState is the last error that Validate looks for. The admin API tolerates it, because its client may be a later release.
-var ErrUnknownState = errors.New("unknown state")
-
 // Validate returns an error for a malformed condition. The error begins with the condition's name.
 func (s *Selector) Validate() error {
 	if s.Scope != "" {
@@ -142,7 +139,7 @@ func (s *Selector) Validate() error {
 	}
 	for _, state := range s.States {
 		if !slices.Contains(States(), state) {
-			return fmt.Errorf("state: %w %q: use %s", ErrUnknownState, state, strings.Join(States(), ", "))
+			return fmt.Errorf("state: unknown state %q: use %s", state, strings.Join(States(), ", "))
 		}
 	}
 	return nil

@@ -125,7 +125,7 @@ func TestResolvedFailureIsNotNoted(t *testing.T) {
 		s.Add(rec, "failed", nil)
 	}
 	s.Reached("")
-	require.Zero(t, *s.Attention.Failures)
+	require.Zero(t, s.Attention.Failures)
 }
 
 func TestPeriodicKeyIsStuckLater(t *testing.T) {

@@ -17,7 +17,7 @@ func (s *Summary) Times() []*time.Time {
 	for _, b := range slices.Concat(s.Batches.First, s.Attention.Unfinished.First, s.Attention.Progressing.First, s.Attention.Ended.First) {
 		times = append(times, &b.UpdatedAt)
 	}
-	failures := s.Attention.Failures
+	failures := &s.Attention.Failures
 	entries := []*Entry{
 		failures.Retryable.Oldest, failures.Persistent.Oldest, failures.Transient.Oldest, failures.GivenUp.Oldest,
 		failures.Periodic.Oldest, s.Attention.Permanent.Oldest, s.Attention.Reruns.Oldest,

@@ -12,8 +12,7 @@ const (
 	RemarkUnfit            // no work can run on the server
 )
 
-// Classify returns the subject of a note or a warning. The admin API carries only the sentence, and the service may be of another
-// release, so these sentences must not change.
+// Classify returns the subject of a note or a warning. The admin API carries only the sentence.
 func Classify(sentence string) Remark {
 	switch sentence {
 	case capability.Copying, capability.MovedAway:

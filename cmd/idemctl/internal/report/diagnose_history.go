@@ -25,7 +25,7 @@ func diagnosePersistent(a *app.App, f *findings, s *statistics) {
 
 // diagnosePermanent reports the recent permanent failures of programs, where they are not routine.
 func diagnosePermanent(a *app.App, f *findings, s *statistics) {
-	keys := *s.Attention.Permanent
+	keys := s.Attention.Permanent
 	if keys.Count == 0 {
 		return
 	}
