@@ -51,13 +51,11 @@ func (s site) distant(t *testing.T, roundTrip time.Duration) (site, *forwarder.F
 	return far, forwarder.Start(t, filepath.Join(far.dir, socket), filepath.Join(s.dir, socket), roundTrip)
 }
 
-// buildHolder compiles testdata/holder within the module in dir, and returns the program.
-func buildHolder(t *testing.T, dir string) string {
+// buildHolder compiles testdata/holder, and returns the program.
+func buildHolder(t *testing.T) string {
 	t.Helper()
-	source, err := filepath.Abs("testdata/holder/main.go")
-	require.NoError(t, err)
 	program := filepath.Join(t.TempDir(), "holder")
-	out, err := exec.Command("go", "build", "-C", dir, "-o", program, source).CombinedOutput()
+	out, err := exec.Command("go", "build", "-o", program, "./testdata/holder").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program
 }

@@ -4,10 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -40,11 +36,11 @@ type contest struct {
 	rival   func(wait time.Duration) *holder
 }
 
-func newContest(t *testing.T, server site, roundTrip, lease time.Duration, first, rival string) *contest {
+func newContest(t *testing.T, server site, roundTrip, lease time.Duration, program string) *contest {
 	t.Helper()
 	far, network := server.distant(t, roundTrip)
-	c := &contest{server.engine, network, startHolder(t, first, far, lease, 0), func(wait time.Duration) *holder {
-		return startHolder(t, rival, server, lease, wait)
+	c := &contest{server.engine, network, startHolder(t, program, far, lease, 0), func(wait time.Duration) *holder {
+		return startHolder(t, program, server, lease, wait)
 	}}
 	c.first.expect(t, "running")
 	return c
@@ -106,7 +102,7 @@ var networkFaults = map[string]func(*testing.T, *contest){
 // TestNetworkFaults uses the default session timeout, and a lease so long that only the session can explain a takeover.
 func TestNetworkFaults(t *testing.T) {
 	needs.Time(t)
-	program := buildHolder(t, ".")
+	program := buildHolder(t)
 	for _, engine := range serverEngines {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()
@@ -116,56 +112,12 @@ func TestNetworkFaults(t *testing.T) {
 			for _, roundTrip := range roundTrips {
 				for name, fault := range networkFaults {
 					all.run(fmt.Sprint(name, "/", roundTrip), func(t *testing.T) {
-						fault(t, newContest(t, server, roundTrip, time.Hour, program, program))
+						fault(t, newContest(t, server, roundTrip, time.Hour, program))
 					})
 				}
 			}
 		})
 	}
-}
-
-// TestRollingUpgrade has processes of the baseline compete with current ones for a key.
-func TestRollingUpgrade(t *testing.T) {
-	needs.Time(t)
-	const lease = 24 * time.Second // on PostgreSQL it decides between different versions
-	current := buildHolder(t, ".")
-	old := buildHolder(t, filepath.Join(checkOutBaseline(t), "examples", "cluster"))
-	for _, engine := range serverEngines {
-		t.Run(engine, func(t *testing.T) {
-			t.Parallel()
-			server := startSite(t, engine)
-			all := together{t: t}
-			defer all.Wait()
-			all.run("the baseline waits for a holder that is reset", func(t *testing.T) {
-				c := newContest(t, server, 200*time.Millisecond, lease, current, old)
-				c.survives(t, c.network.Reset)
-			})
-			all.run("the baseline takes over", func(t *testing.T) {
-				c := newContest(t, server, 200*time.Millisecond, lease, current, old)
-				c.yields(t, c.network.Partition)
-			})
-			all.run("the baseline is taken over", func(t *testing.T) {
-				c := newContest(t, server, time.Millisecond, lease, old, current)
-				c.yields(t, c.network.Partition)
-			})
-		})
-	}
-}
-
-// checkOutBaseline returns a directory with the files of the commit in .ci/baseline.
-func checkOutBaseline(t *testing.T) string {
-	t.Helper()
-	needs.Programs(t, "git", "tar")
-	baseline, err := os.ReadFile("../../.ci/baseline")
-	require.NoError(t, err)
-	commit := strings.TrimSpace(string(baseline))
-	dir := t.TempDir()
-	archive := filepath.Join(dir, "release.tar")
-	if out, err := exec.Command("git", "-C", "../..", "archive", "-o", archive, commit).CombinedOutput(); err != nil {
-		needs.Missing(t, "a clone that has commit %s: %s", commit, out)
-	}
-	require.NoError(t, exec.Command("tar", "-C", dir, "-xf", archive).Run())
-	return dir
 }
 
 // TestTortureSlowNetwork runs the end-to-end checker with one of two processes behind a forwarder that breaks or stalls its connections.

@@ -74,7 +74,8 @@ func TestEachBlockDiffersAlone(t *testing.T) {
 }
 
 func TestEveryExampleOfTheBaselineIsFound(t *testing.T) {
-	baseline := unpackNewestRelease(t)
+	baseline, err := unpackBaseline("../..")
+	require.NoError(t, err)
 	programs, err := findPrograms(os.DirFS(baseline))
 	require.NoError(t, err)
 	declared, err := output(baseline, "grep", "-rh", "--include=*_test.go", "--exclude-dir=internal", "--exclude-dir=tests", "^func Example")

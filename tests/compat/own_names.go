@@ -10,11 +10,11 @@ import (
 // Neither the guides nor the Examples show them, so they and their members are not in the contract.
 var ownNames = map[string][]string{
 	"": {
-		"StandsForWork", "IsPart", "ParseState", "CheckAreas", "StoreCause", "UnmarshalRecordHead",
-		"BoltStore.Transfer", "BoltStore.WatchBucket", "Tx.BelongsTo",
+		"StoreCause", "UnmarshalRecordHead",
+		"BoltStore.WatchBucket", "Tx.BelongsTo",
 		"Attempt.Detach", "Attempt.KeepRoom", "Attempt.NextStep", "Attempt.RememberError", "Attempt.RecallError",
 	},
-	"/admin":  {"Judge", "NewJudge", "Found", "Filter", "Part", "Search", "Client.Search", "Client.Transfer", "NewRecord", "OutboxesOf"},
+	"/admin":  {"Client.Search", "Client.Transfer", "NewRecord", "OutboxesOf"},
 	"/fsm":    {"Describe"},
 	"/lock":   {"Describe"},
 	"/table":  {"Describe"},

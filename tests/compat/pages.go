@@ -33,7 +33,7 @@ var executedPages = []page{
 	{file: "docs/jobs.md"},
 	{file: "docs/jobs-reference.md"},
 	{file: "docs/recipes.md"},
-	{file: "docs/concepts.md"},
+	{file: "docs/files.md"},
 	{file: "docs/recovery.md"},
 	{file: "docs/deploying.md"},
 }
