@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -16,14 +17,16 @@ import (
 // batchesAndImports returns the cases of batches, imported keys, webhooks and marked jobs.
 func (c idemctl) batchesAndImports() stored.Cases {
 	return stored.Cases{
-		"each":          c.each,
-		"each-braces":   c.resumedWithBraces,
-		"each-resumed":  c.resumed,
-		"import-list":   c.importedList,
-		"import-table":  c.importedTable,
-		"proxy-webhook": c.webhooks,
-		"run-directory": c.run(`echo $EFFECT`, "--input", "."),
-		"run-on-change": c.run(`echo $EFFECT`, "--on-change", "rerun", "--input", "in.csv"),
+		"each":              c.each,
+		"each-braces":       c.resumedWithBraces,
+		"each-resumed":      c.resumed,
+		"import-list":       c.importedList,
+		"import-table":      c.importedTable,
+		"proxy-webhook":     c.webhooks,
+		"run-directory":     c.run(`echo $EFFECT`, "--input", "."),
+		"run-on-change":     c.run(`echo $EFFECT`, "--on-change", "rerun", "--input", "in.csv"),
+		"run-input-changed": c.run(`echo $EFFECT; [ $EFFECT != original ] || echo 3,4 >>in.csv`, "--on-change", "rerun", "--input", "in.csv"),
+		"run-own-expiry":    c.ownExpiry,
 		"run-marked": func(r *stored.Run) {
 			if r.Writing {
 				c.run(`echo $EFFECT`, "--mark-done")(r)
@@ -31,6 +34,20 @@ func (c idemctl) batchesAndImports() stored.Cases {
 			c.run(`echo $EFFECT`)(r)
 		},
 	}
+}
+
+// ownExpiry stores an expiry that run has set. Unlike any other, a shorter --retention shortens it.
+func (c idemctl) ownExpiry(r *stored.Run) {
+	run := func(retention string) {
+		c.observe(r, "", "run", "--scope", r.Key.ID, "--key", "job", "--retention", retention, "--", "sh", "-c", "echo $EFFECT")
+	}
+	if r.Writing {
+		run("100d")
+		return
+	}
+	before := c.expiry(r, "job")
+	run("10d")
+	r.Observe("shortened:", before.Sub(c.expiry(r, "job")) > 80*24*time.Hour) // by how much depends on the store's clock
 }
 
 // observe runs a command and adds its exit code and output to the answers.

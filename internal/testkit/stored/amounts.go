@@ -141,7 +141,7 @@ func retried[T any](in T, choice ...idem.CallOption) func(*Run) {
 		call := func(opts ...idem.CallOption) idem.Record {
 			res, err := idem.Do(r.Context(), r.Guard, r.Key, in, func(context.Context, *idem.Attempt) (string, error) {
 				return r.Effect(), work.perform("pay")
-			}, append(opts, choice...)...)
+			}, r.admit(append(opts, choice...)...)...)
 			if err != nil || res.Value != "original" {
 				r.Errorf("%s returned %q and %v, want the original result", r.Key, res.Value, err)
 			}
@@ -185,12 +185,13 @@ func amountResults() Cases {
 // hiddenResults covers the results, steps and rows in which 08be07ad stored the output of a skipped
 // method, and those that it stored without their hidden values.
 func hiddenResults() Cases {
-	ten := *big.NewInt(10)
+	ten, text := *big.NewInt(10), amountResult("text", weight{"kg", 10})
+	text["row-text"] = retired(text["row-text"]) // a table now rejects a row that it cannot read back
 	return Join(
 		amountResult("int-field", transfer[big.Int]{"shop", ten}),
 		Cases{ // the map's old type is rejected, except for a replay, but its rows are read by pointers
-			"result-int-map": func(r *Run) { readResult(r, map[string]big.Int{"net": ten}) },
-			"step-int-map":   func(r *Run) { readStep(r, map[string]big.Int{"net": ten}) },
+			"result-int-map": retired(func(r *Run) { readResult(r, map[string]big.Int{"net": ten}) }),
+			"step-int-map":   retired(func(r *Run) { readStep(r, map[string]big.Int{"net": ten}) }),
 			"row-int-map": func(r *Run) {
 				r.Corrected(`{"net":{}}`, `{"net":10}`) // the answer itself skipped the method
 				readRow(r, map[string]*big.Int{"net": &ten})
@@ -198,7 +199,7 @@ func hiddenResults() Cases {
 		},
 		amountResult("int-any", transfer[any]{"shop", ten}),
 		amountResult("large-number", transfer[any]{"shop", int64(1<<53 + 1)}),
-		amountResult("text", weight{"kg", 10}),
+		text,
 		amountResult("dated", dated{leapDay(), 10}),
 		amountResult("competing", competing{price{10}, fee{1}, "shop"}),
 		amountResult("unexported", private{"EUR", 10}),
@@ -239,7 +240,7 @@ func readResult[T any](r *Run, value T) {
 	work := &effects{run: r}
 	res, err := idem.Do(r.Context(), r.Guard, r.Key, nil, func(context.Context, *idem.Attempt) (T, error) {
 		return value, work.perform("charge")
-	})
+	}, r.admit()...)
 	observeRead(r, res.Value, err)
 	work.expectOnce("charge")
 }
@@ -256,7 +257,7 @@ func readStep[T any](r *Run, value T) {
 			return "", idem.Unknown(errWork)
 		}
 		return "resumed", nil
-	}, idem.WithPolicy(rerun()))
+	}, r.admit(idem.WithPolicy(rerun()))...)
 	r.Observe("failed:", err != nil)
 	work.expectOnce("charge")
 }

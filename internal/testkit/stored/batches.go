@@ -1,12 +1,15 @@
 package stored
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 // batchScript logs its arguments. While the store is being written, it fails for the item "failed"
@@ -20,7 +23,10 @@ func Batches(program, db string) Cases {
 	const csv = "id,name\na,Ada\nfailed,Grace\n007,\"Turing, Alan\"\n"
 	const jsonl = `{"id":"a","n":1.0}` + "\n" + `{"id":"failed","n":9007199254740993}` + "\n"
 	rows := func(format string) []string { return []string{"--format", format, "--key", "{id}"} }
-	cases := Cases{}
+	cases := Cases{
+		"batch-backoff":           func(r *Run) { waitingBatch(r, program, db) },
+		"batch-remembered-inputs": func(r *Run) { rememberedInputs(r, program, db) },
+	}
 	for name, b := range map[string]batch{
 		"completed": {list: "a\nb c\n", args: []string{"{}"}, first: []string{"a", "b c"}},
 		"appended":  {list: "a\nfailed\n", first: []string{"a", "failed"}, rest: []string{"failed"}},
@@ -83,8 +89,9 @@ func Batches(program, db string) Cases {
 type batch struct {
 	list        string
 	flags, args []string
-	firstFlags  []string // only the call that writes the store has them
-	first, rest []string // logged by that call, and by the first retry
+	firstFlags  []string      // only the call that writes the store has them
+	first, rest []string      // logged by that call, and by the first retry
+	age         time.Duration // of the list's file when the call starts
 }
 
 func (b batch) run(r *Run, program, db string) {
@@ -103,12 +110,63 @@ func (b batch) run(r *Run, program, db string) {
 	work.expect()
 }
 
+// waitingBatch leaves an item that has failed often enough to wait for most of a day.
+func waitingBatch(r *Run, program, db string) {
+	b, work := batch{list: "a\nfailed\n"}, &effects{run: r}
+	call := func(flags ...string) { work.done = b.call(r, program, append([]string{"each", "--db", db}, flags...)) }
+	if r.Writing {
+		for range failuresForADay - 1 {
+			call()
+		}
+		call("--backoff", "24h")
+		work.expect("failed")
+		return
+	}
+	call("--backoff", "24h")
+	work.expect()
+	call()
+	work.expect("failed")
+}
+
+// rememberedInputs stores the hash of an --input file. No replay has that file's inode and times,
+// so it must compare the content: the same one is skipped, and another of the same size is a change.
+func rememberedInputs(r *Run, program, db string) {
+	work, args := &effects{run: r}, []string{"each", "--db", db, "--input", "list", "--on-change", "rerun"}
+	if r.Writing {
+		work.done = batch{list: "a\nb\n", age: 3 * time.Second}.call(r, program, args) // a newer file is not remembered
+		work.expect("a", "b")
+	}
+	expect(r, "records that remember inputs", countRemembering(r, program, db), 2)
+	if r.Writing {
+		return
+	}
+	work.done = batch{list: "a\nb\n"}.call(r, program, args)
+	work.expect()
+	work.done = batch{list: "b\na\n"}.call(r, program, args)
+	work.expect("b", "a")
+}
+
+// countRemembering returns how many records of the case's scope have the hashes of inputs.
+func countRemembering(r *Run, program, db string) (count int) {
+	export, err := exec.CommandContext(r.Context(), program, "export", "--db", db, "--scope", r.Key.ID).Output()
+	Check(r.T, err)
+	for line := range bytes.Lines(export) {
+		var record struct{ Stored []byte }
+		Check(r.T, json.Unmarshal(line, &record))
+		if bytes.Contains(record.Stored, []byte(`"inputs":[`)) {
+			count++
+		}
+	}
+	return count
+}
+
 // call observes the exit code, and returns the logged lines.
 func (b batch) call(r *Run, program string, args []string) []string {
 	dir := r.TempDir()
 	log := filepath.Join(dir, "ran")
 	Check(r.T, os.WriteFile(log, nil, 0o600))
 	Check(r.T, os.WriteFile(filepath.Join(dir, "list"), []byte(b.list), 0o600))
+	time.Sleep(b.age)
 	args = append(args, "--scope", r.Key.ID, "--file", "list", "--", "sh", "-c", batchScript, "sh")
 	cmd := exec.CommandContext(r.Context(), program, append(args, b.args...)...)
 	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "EFFECT=" + r.Effect()}

@@ -38,7 +38,12 @@ func derivedKeys() Cases {
 			byID, idemhttp.CompareFields("pay.cents")),
 		"webhook-query": webhook(request{method: http.MethodGet, target: "/hook?order=7&cents=1999&sent=NOW"},
 			idemhttp.Methods(http.MethodGet), idemhttp.KeyFields("query:order"), unsent),
-		"webhook-rejected": webhook(request{target: "/hook?status=400", media: formType, body: "id=rejected"}, byID),
+		"webhook-rejected":          webhook(request{target: "/hook?status=400", media: formType, body: "id=rejected"}, byID),
+		"webhook-no-compared-field": webhook(withID("none"), byID, unsent, idemhttp.CompareFields("absent")),
+		"webhook-compared-query": webhook(request{target: "/hook?cents=1999", media: formType, body: "id=query&sent=NOW"},
+			byID, idemhttp.CompareFields("id")),
+		"webhook-batch": webhook(request{media: jsonType, body: `{"events":[{"id":"a:b"},{"id":2}],"cents":1999,"sent":"NOW"}`},
+			idemhttp.KeyFields("events[*].id"), unsent),
 
 		"fields-compared": fields(idem.WithCompareFields("data.cents", "absent")),
 		"fields-ignored":  fields(idem.WithIgnoreFields("sent")),

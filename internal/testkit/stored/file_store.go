@@ -14,10 +14,10 @@ import (
 // FileStore returns the cases that need a file store. The writer must be killed afterwards: it leaves an attempt
 // running and a lock held.
 func FileStore() Cases {
-	return Cases{
+	own := func(r *Run) (*idem.Guard, func()) { return r.Guard, func() {} }
+	return Join(abandonedSteps("running", lease, own), Cases{
 		"bucket": bucket, "inbox": messages, "outbox": events, "running": running, "running-lock": heldLock,
-		"running-steps": abandoned(lease, func(r *Run) (*idem.Guard, func()) { return r.Guard, func() {} }),
-	}
+	})
 }
 
 // Shared returns the cases for a shared journal: enough writes to begin one, and too few to fill it.

@@ -11,17 +11,25 @@ import (
 // Sessions returns the cases that leave an attempt in progress on a server. Their leases outlast the replay, so only the
 // session decides. The writer must exit afterwards, and ExpireSession must run before the server is dumped.
 func Sessions(connect Connect) Cases {
-	return Cases{
-		"session-open":    session{timeout: time.Hour}.attempt(connect),
-		"session-closed":  session{timeout: time.Hour, closed: true}.attempt(connect),
-		"session-expired": session{timeout: 2 * time.Second, wait: 30 * time.Second}.attempt(connect),
-		"session-steps": abandoned(time.Hour, func(r *Run) (*idem.Guard, func()) {
-			store := connect(r.T, time.Hour)
-			g, err := idem.New(store)
-			Check(r.T, err)
-			return g, func() { Check(r.T, store.Close()) }
-		}),
+	closing := func(r *Run) (*idem.Guard, func()) {
+		store := connect(r.T, time.Hour)
+		g, err := idem.New(store)
+		Check(r.T, err)
+		return g, func() { Check(r.T, store.Close()) }
 	}
+	closed := session{timeout: time.Hour, closed: true}.attempt(connect)
+	return Join(abandonedSteps("session", time.Hour, closing), Cases{
+		"session-open":    session{timeout: time.Hour}.attempt(connect),
+		"session-closed":  closed,
+		"session-expired": session{timeout: 2 * time.Second, wait: 30 * time.Second}.attempt(connect),
+		"session-unresolved": func(r *Run) {
+			if r.Writing {
+				closed(r)
+				return
+			}
+			r.resolve(time.Hour + idem.Payments.Retention) // a claim's retention counts from the end of its lease
+		},
+	})
 }
 
 type session struct {

@@ -49,6 +49,7 @@ type Run struct {
 	// Writing is true while the store is being written, and false during a replay.
 	Writing bool
 
+	verifying bool // the store and its answers are an existing fixture
 	answers   []string
 	corrected map[string]string
 }
@@ -59,6 +60,25 @@ func (r *Run) Corrected(released, current string) {
 		r.corrected = map[string]string{}
 	}
 	r.corrected[released] = current
+}
+
+// retired marks a case whose records only earlier releases could write. New stores omit it.
+func retired(c func(*Run)) func(*Run) {
+	return func(r *Run) {
+		if !r.verifying {
+			r.Skip("only earlier releases could write this case")
+		}
+		c(r)
+	}
+}
+
+// admit adds WithLossyJSON while the store is being written. Only that option lets a type with
+// hidden values start a key, but its record must replay without it.
+func (r *Run) admit(opts ...idem.CallOption) []idem.CallOption {
+	if r.Writing {
+		return append(slices.Clone(opts), idem.WithLossyJSON())
+	}
+	return opts
 }
 
 // Effect is the result of work. It reveals whether the work ran during the replay.
@@ -82,6 +102,15 @@ func (r *Run) Observe(values ...any) {
 		}
 	}
 	r.answers = append(r.answers, strings.ToValidUTF8(strings.Join(words, " "), "?"))
+}
+
+// expect is Observe for a value that is known in advance, so it also rejects a wrong answer of the release.
+func expect[T comparable](r *Run, what string, got, want T) {
+	r.Helper()
+	r.Observe(what+":", got)
+	if got != want {
+		r.Errorf("%s: %s: got %v, want %v", r.Key, what, got, want)
+	}
 }
 
 var errWork = errors.New("declined")
@@ -158,6 +187,7 @@ func (c Cases) Verify(t *testing.T, g *idem.Guard, file string) {
 			if c[name] == nil {
 				r.Fatalf("%s has answers for this case, which no longer exists", file)
 			}
+			r.verifying = true
 			c[name](r)
 			if len(lines) == 0 || !slices.EqualFunc(lines, r.answers, r.sameAnswer) {
 				r.Errorf("the release answered:\n%s\nthe current code answers:\n%s", strings.Join(lines, "\n"), strings.Join(r.answers, "\n"))

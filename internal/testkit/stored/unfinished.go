@@ -46,7 +46,7 @@ func unfinished() Cases {
 		"another-name": {steps: []string{"charge", "charge", "ship", "ship"}, finished: 2},
 	} {
 		op.input, op.renames = 1, name == "ahead"
-		cases["repeated-"+name] = parts(op.endings())
+		cases["repeated-"+name] = retired(parts(op.endings()))
 	}
 	return cases
 }
@@ -147,7 +147,7 @@ func (op operation) call(ctx context.Context, g *idem.Guard, work *effects, stop
 			return all(s.Attempt(), func(name string, fn step) (string, error) { return saga.Step(ctx, s, name, fn, undo) })
 		})
 	}
-	return idem.Do(ctx, g, work.run.Key, op.input, fn, op.options...)
+	return idem.Do(ctx, g, work.run.Key, op.input, fn, work.run.admit(op.options...)...)
 }
 
 // stop runs the operation until its first unfinished step returns failure.
@@ -239,13 +239,23 @@ func (op operation) undoes(undone int) func(*Run) {
 	}
 }
 
-// abandoned returns a case whose writer stays in a step, after two steps of one name, until its
-// process ends. guard returns the writer's guard, and a function that runs once it is in that step.
-func abandoned(lease time.Duration, guard func(*Run) (g *idem.Guard, reached func())) func(*Run) {
+// writer returns the guard of an abandoned operation, and a function that runs once that has
+// reached its last step.
+type writer func(*Run) (g *idem.Guard, reached func())
+
+// abandonedSteps returns the cases of an operation whose process ends in its third step.
+func abandonedSteps(prefix string, lease time.Duration, guard writer) Cases {
+	return Cases{
+		prefix + "-steps":        retired(abandoned(lease, guard, "charge", "charge", "ship")),
+		prefix + "-unique-steps": abandoned(lease, guard, "reserve", "charge", "ship"),
+	}
+}
+
+func abandoned(lease time.Duration, guard writer, steps ...string) func(*Run) {
 	policy := rerun()
 	policy.Lease = lease
 	op := operation{
-		input: transfer[big.Int]{"shop", *big.NewInt(10)}, steps: []string{"charge", "charge", "ship"}, finished: 2,
+		input: transfer[big.Int]{"shop", *big.NewInt(10)}, steps: steps, finished: 2,
 		options: []idem.CallOption{idem.WithPolicy(policy), idem.WithWait(time.Minute)},
 	}
 	return func(r *Run) {
