@@ -17,7 +17,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
-// TestBatchesOfAService reads a batch from this service, and from an older one whose summary lacks a field.
+// TestBatchesOfAService reads a batch from the summary of a service, and from its records if that is unusable.
 func TestBatchesOfAService(t *testing.T) {
 	t.Parallel()
 	store, now := idem.NewMemoryStore(idem.MemoryConfig{}), time.Now().UTC().Truncate(time.Second)
