@@ -40,6 +40,8 @@ type spooled struct {
 	unreadable io.Reader
 	// lenient means that the key was read with protocol.ParseBodyLeniently, so the compared fields are too.
 	lenient bool
+	// naming is the rule that names the parts of a multipart body.
+	naming protocol.PartNaming
 }
 
 // mayHaveBody reports whether the body must be read. A ContentLength of 0 does not show that it is empty:

@@ -32,7 +32,11 @@ func (b loadedBody) parse(boundary string) (*fields.Field, error) {
 // withDocument calls f with the fields of the body.
 func (m *middleware) withDocument(ctx context.Context, h http.Header, body *spooled, f func(*fields.Field) error) error {
 	return m.withLoaded(ctx, h, body, func(loaded loadedBody) error {
-		doc, err := loaded.parse(contentOf(h).boundary)
+		parse := loaded.parse
+		if body.naming != protocol.NamedByRFC7578 {
+			parse = func(boundary string) (*fields.Field, error) { return body.naming.ParseBody(loaded.plain, boundary) }
+		}
+		doc, err := parse(contentOf(h).boundary)
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,8 @@ import (
 	"mime"
 	"net/http"
 	"strings"
+
+	"github.com/idembolt/idem/internal/input/runes"
 )
 
 // form is how a body is compared.
@@ -37,14 +39,14 @@ func contentOf(h http.Header) content {
 	name, params, err := mime.ParseMediaType(c.raw)
 	if err == nil && len(types) == 1 {
 		if charset, ok := params["charset"]; ok {
-			params["charset"] = strings.ToLower(charset)
+			params["charset"] = runes.ToLower(charset)
 		}
 		if formatted := mime.FormatMediaType(name, params); formatted != "" {
 			c.raw = formatted
 		}
 		c.parse(name, params)
 	}
-	if encoding := strings.ToLower(strings.Join(encodings, "\n")); encoding != "" {
+	if encoding := runes.ToLower(strings.Join(encodings, "\n")); encoding != "" {
 		c.form, c.raw = asBytes, c.raw+"\n\n"+encoding
 	}
 	return c

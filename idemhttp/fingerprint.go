@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/input/runes"
 	"github.com/idembolt/idem/internal/protocol"
 )
 
@@ -44,7 +45,7 @@ func hostName(host string) string {
 	if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
 		name = host[:i]
 	}
-	return strings.ToLower(strings.TrimSuffix(name, "."))
+	return runes.ToLower(strings.TrimSuffix(name, "."))
 }
 
 // canonicalQuery orders the parameters by name; the order of equal names has a

@@ -8,10 +8,10 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/input/canonjson"
+	"github.com/idembolt/idem/internal/input/runes"
 	"github.com/idembolt/idem/internal/protocol"
 )
 
@@ -158,14 +158,18 @@ func appendNamed(parts idem.Parts, prefix string, held map[string][]byte) idem.P
 // partName is the name of the part for a member or field. It is stored, logged and told
 // to clients, so that one which may be content, such as an address, is replaced by a hash.
 func partName(prefix, name string) string {
-	if shown := prefix + name; isIdentifier(name) && len(shown) <= maxPartNameBytes {
+	if shown := prefix + name; isIdentifier(name, runes.Unicode17) && len(shown) <= maxPartNameBytes {
 		return shown
 	}
+	return hashedName(prefix, name)
+}
+
+func hashedName(prefix, name string) string {
 	sum := sha256.Sum256([]byte(name))
 	return prefix + "sha256:" + hex.EncodeToString(sum[:16])
 }
 
-func isIdentifier(name string) bool {
+func isIdentifier(name string, unicode runes.Version) bool {
 	for i, c := range name {
 		if !unicode.IsLetter(c) && !strings.ContainsRune("_$", c) && (i == 0 || !unicode.IsDigit(c) && !strings.ContainsRune("-.[]", c)) {
 			return false

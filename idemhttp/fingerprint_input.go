@@ -54,12 +54,13 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 		if x.m.webhook && !trusted && rec.Kind == kind && rec.State != idem.Completed && rec.State != idem.Failed {
 			return true
 		}
-		return x.matches(ctx, rec, func(form idem.Parts) bool {
+		sameWithExtra := func(form idem.Parts) bool {
 			if form != nil {
 				form = append(form, extra...)
 			}
 			return same(form)
-		})
+		}
+		return x.matchesUnderGo126(ctx, rec, sameWithExtra) || x.matches(ctx, rec, sameWithExtra)
 	}
 	if x.body.consumed && slices.ContainsFunc(parts, isConsumedPart) {
 		in.Admit = rejectConsumed

@@ -58,7 +58,7 @@ func readMultipart(body *spooled, boundary string) (held map[string][]byte, orde
 			protocol.TooManyParameters(p, "Content-Disposition"), protocol.TooManyParameters(p, "Content-Type"):
 			return nil, nil, errNotMultipart
 		}
-		name := p.FormName()
+		name, _ := body.naming.Names(p)
 		if name == "" {
 			name = fmt.Sprintf("unnamed.%d", len(order)+1)
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/input/runes"
 )
 
 // This file reads the records of eda1c37. Its rules are a stored format: do not correct them.
@@ -43,7 +44,7 @@ func (x *exchange) firstParts(rec idem.Record) idem.Parts {
 }
 
 func firstMediaType(h http.Header) (media string, isJSON bool) {
-	raw, encoding := h.Get("Content-Type"), strings.ToLower(h.Get("Content-Encoding"))
+	raw, encoding := h.Get("Content-Type"), runes.ToLower(h.Get("Content-Encoding"))
 	name, params, err := mime.ParseMediaType(raw)
 	if err != nil {
 		name, params = raw, nil
@@ -51,7 +52,7 @@ func firstMediaType(h http.Header) (media string, isJSON bool) {
 		return name, true
 	}
 	if charset, ok := params["charset"]; ok {
-		params["charset"] = strings.ToLower(charset)
+		params["charset"] = runes.ToLower(charset)
 	}
 	if formatted := mime.FormatMediaType(name, params); formatted != "" {
 		name = formatted

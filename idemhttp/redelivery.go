@@ -9,6 +9,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/input/fields"
+	"github.com/idembolt/idem/internal/input/runes"
 	"github.com/idembolt/idem/internal/protocol"
 )
 
@@ -67,7 +68,7 @@ func fieldOf(part string) (name string, ok bool) {
 	if name, ok = strings.CutPrefix(part, "/"); !ok {
 		name, ok = strings.CutPrefix(part, "field ")
 	}
-	return name, ok && isIdentifier(name)
+	return name, ok && isIdentifier(name, runes.Unicode17)
 }
 
 // matchesDelivery tries the forms of the request that match the record of an earlier delivery.

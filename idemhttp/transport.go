@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/idembolt/idem/internal/input/runes"
 	"github.com/idembolt/idem/internal/protocol"
 )
 
@@ -102,7 +103,7 @@ func (t *Transport) value(req *http.Request) (string, error) {
 	if value == "" || !away {
 		return value, nil
 	}
-	return t.serialize(protocol.DerivedKey(value, strings.ToLower(req.URL.Host))), nil
+	return t.serialize(protocol.DerivedKey(value, runes.ToLower(req.URL.Host))), nil
 }
 
 // chosen is the header value for a request that came without one.

@@ -20,23 +20,23 @@ const space = " \t\r\n"
 // ParseBody recognizes the format by content. Signatures do not cover Content-Type, so trusting it would let a relabeled
 // copy of a signed event yield another key. The boundary is that of a multipart body, otherwise "".
 func ParseBody(data []byte, boundary string) (*fields.Field, error) {
-	return parse(data, boundary, false)
+	return NamedByRFC7578.ParseBody(data, boundary)
 }
 
 // ParseBodyLeniently is ParseBody, except that XML values keep the characters that XML forbids, such as the
 // control characters that WeChat passes on. Parse must go on rejecting those, because stored keys
 // and fingerprints were derived from such a body's being unreadable.
 func ParseBodyLeniently(data []byte, boundary string) (*fields.Field, error) {
-	return parse(data, boundary, true)
+	return parse(data, boundary, true, NamedByRFC7578)
 }
 
-func parse(data []byte, boundary string, lenient bool) (*fields.Field, error) {
+func parse(data []byte, boundary string, lenient bool, naming PartNaming) (*fields.Field, error) {
 	format := BodyFormatOf(data, boundary)
 	switch data = trim(data); {
 	case len(data) == 0:
 		return &fields.Field{}, nil
 	case boundary != "" && bytes.HasPrefix(data, []byte("--"+boundary)):
-		return parseMultipart(data, boundary)
+		return parseMultipart(data, boundary, naming)
 	case boundary != "": // a preamble could be a document with another id
 		return nil, errMultipart
 	case format == AsJSON:
@@ -75,13 +75,13 @@ func unescape(s string) string {
 
 var errMultipart = errors.New("the multipart body is malformed")
 
-// TooManyParameters reports whether a header of a part must not be parsed. mime.ParseMediaType, which Part.FormName
-// calls, builds a map that is many times the size of the header.
+// TooManyParameters reports whether a header of a part must not be parsed. mime.ParseMediaType
+// builds a map that is many times the size of the header.
 func TooManyParameters(part *multipart.Part, header string) bool {
 	return strings.Count(part.Header.Get(header), ";") > fields.MaxFields
 }
 
-func parseMultipart(data []byte, boundary string) (*fields.Field, error) {
+func parseMultipart(data []byte, boundary string, naming PartNaming) (*fields.Field, error) {
 	doc, r := &fields.Field{}, multipart.NewReader(bytes.NewReader(data), boundary)
 	values := bytes.NewBuffer(make([]byte, 0, len(data)+bytes.MinRead)) // of all parts
 	for len(doc.Fields) <= fields.MaxFields {
@@ -99,9 +99,10 @@ func parseMultipart(data []byte, boundary string) (*fields.Field, error) {
 		if _, err := values.ReadFrom(part); err != nil {
 			return nil, errMultipart
 		}
-		f := fields.Field{Name: part.FormName(), Value: slices.Clip(values.Bytes()[start:])}
-		if name := part.FileName(); name != "" {
-			f.Fields = []fields.Field{{Name: "@filename", Value: []byte(name)}}
+		name, file := naming.Names(part)
+		f := fields.Field{Name: name, Value: slices.Clip(values.Bytes()[start:])}
+		if file != "" {
+			f.Fields = []fields.Field{{Name: "@filename", Value: []byte(file)}}
 		}
 		doc.Fields = append(doc.Fields, f)
 	}
