@@ -2,7 +2,6 @@ package guard_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"path/filepath"
 	"testing"
@@ -65,8 +64,8 @@ func TestHistory(t *testing.T) {
 			all.Add(c)
 		}
 		require.Equal(t, []idem.HourCounts{
-			{Hour: begin, CallCounts: all, Events: all.Events, Rejected: all.Rejected, Scopes: map[string]idem.CallCounts{"charge": charge, "mail": mail, idem.OtherScopes: other}},
-			{Hour: begin.Add(time.Hour), CallCounts: later, Events: later.Events, Rejected: later.Rejected, Scopes: map[string]idem.CallCounts{"mail": later}},
+			{Hour: begin, CallCounts: all, Scopes: map[string]idem.CallCounts{"charge": charge, "mail": mail, idem.OtherScopes: other}},
+			{Hour: begin.Add(time.Hour), CallCounts: later, Scopes: map[string]idem.CallCounts{"mail": later}},
 		}, hours)
 		first := hours[0]
 		require.EqualValues(t, 8, first.Calls())
@@ -74,26 +73,4 @@ func TestHistory(t *testing.T) {
 		require.InDelta(t, 1./4, first.HitRate(), 1e-9)
 		require.Equal(t, 31500*time.Millisecond, first.Ran.Percentile(0.99))
 	})
-}
-
-// TestHourCountsFields: counts set in either place reach both, through Add and through JSON.
-func TestHourCountsFields(t *testing.T) {
-	t.Parallel()
-	counts := func(n uint64) idem.CallCounts {
-		return idem.CallCounts{Events: map[idem.EventKind]uint64{idem.EventRejected: n}, Rejected: map[idem.RejectReason]uint64{"key": n}}
-	}
-	both := func(n uint64) idem.HourCounts {
-		return idem.HourCounts{CallCounts: counts(n), Events: counts(n).Events, Rejected: counts(n).Rejected}
-	}
-	var added idem.HourCounts
-	added.Add(counts(1))
-	for _, h := range []idem.HourCounts{added, {CallCounts: counts(1)}, {Events: counts(1).Events, Rejected: counts(1).Rejected}} {
-		text, err := json.Marshal(h)
-		require.NoError(t, err)
-		var decoded idem.HourCounts
-		require.NoError(t, json.Unmarshal(text, &decoded))
-		require.Equal(t, both(1), decoded)
-		h.Add(counts(2))
-		require.Equal(t, both(3), h)
-	}
 }
