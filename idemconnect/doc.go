@@ -22,10 +22,11 @@
 //
 // Two clients that choose the same key must not get each other's replies, so Config needs Scope or
 // Credentials. Prefer a Scope that returns the account or the tenant. Without one, keys belong to
-// the method, and the headers in Credentials must be the same on a repeat. Connect does not tell an
-// interceptor which certificate a client has shown: where that is what tells clients apart, a Scope
-// is needed. Choose before the first deployment: setting or changing Scope later makes earlier keys
-// new, so their retries run again.
+// the method, and the headers in Credentials must be the same on a repeat. A call without any of
+// them is rejected, unless the list has "none". Connect does not tell an interceptor which
+// certificate a client has shown: where that is what tells clients apart, a Scope is needed. Choose
+// before the first deployment: setting or changing Scope later makes earlier keys new, so their
+// retries run again.
 //
 // Authentication goes outside: a repeat is answered without the handler, and without interceptors behind this one.
 //
@@ -39,6 +40,7 @@
 //	repeat after a crash         interrupted   failed_precondition, until the policy or a person settles it
 //	repeat, reply not kept       replayed      already_exists
 //	no key, or a bad one         ignored       invalid_argument
+//	none of Credentials          ignored       unauthenticated
 //	store cannot be used         ignored       unavailable with RetryInfo
 //
 // The middle column is the header Idempotency-Status; of a stream that ran it is a trailer. Answers that are not the handler's

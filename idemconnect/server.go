@@ -14,7 +14,7 @@ import (
 	"github.com/idembolt/idem/idemrpc"
 )
 
-// Config says how calls are guarded. The zero value guards every unary method that is not declared idempotent.
+// Config says how calls are guarded. It needs Scope or Credentials, and by default guards every unary method that is not declared idempotent.
 type Config = idemrpc.Config
 
 // Server is a connect.Interceptor for handlers. It is safe for concurrent use.

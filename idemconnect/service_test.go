@@ -69,7 +69,7 @@ func protect(t testing.TB, c idemconnect.Config) *idemconnect.Server {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, guard.Close()) })
 	if c.Scope == nil && c.Credentials == nil {
-		c.Credentials = []string{"Authorization", "Cookie"}
+		c.Credentials = []string{"Authorization", "Cookie", "none"}
 	}
 	s, err := idemconnect.NewServer(guard, c)
 	require.NoError(t, err)

@@ -25,7 +25,8 @@
 // Two clients that choose the same key must not get each other's replies, so Config needs Scope or
 // Credentials. Prefer a Scope that returns the account or the tenant. Without one, keys belong to
 // the method and to the caller that a client certificate names, and the metadata in Credentials
-// must be the same on a repeat. Choose before the first deployment: setting or changing Scope later
+// must be the same on a repeat. A call with neither a certificate nor that metadata is rejected,
+// unless the list has "none". Choose before the first deployment: setting or changing Scope later
 // makes earlier keys new, so their retries run again.
 //
 // Authentication goes outside: a repeat is answered without the handler, and without interceptors behind this one.
@@ -40,6 +41,7 @@
 //	repeat after a crash         interrupted   FAILED_PRECONDITION, until the policy or a person settles it
 //	repeat, reply not kept       replayed      ALREADY_EXISTS
 //	no key, or a bad one         ignored       INVALID_ARGUMENT
+//	none of Credentials          ignored       UNAUTHENTICATED
 //	store cannot be used         ignored       UNAVAILABLE with RetryInfo
 //
 // The middle column is the metadata idempotency-status: a header, or a trailer if the handler has sent its header. An error has it

@@ -79,7 +79,7 @@ func boltGuard(t testing.TB, opts ...idem.Option) *idem.Guard {
 func protect(t testing.TB, guard *idem.Guard, c idemgrpc.Config) *idemgrpc.Server {
 	t.Helper()
 	if c.Scope == nil && c.Credentials == nil {
-		c.Credentials = []string{"Authorization", "Cookie"}
+		c.Credentials = []string{"Authorization", "Cookie", "none"}
 	}
 	s, err := idemgrpc.NewServer(guard, c)
 	require.NoError(t, err)

@@ -76,7 +76,7 @@ func TestCallersByCertificate(t *testing.T) {
 	ca := newAuthority(t)
 	server := credentials.NewTLS(&tls.Config{Certificates: []tls.Certificate{ca.issue(t, "server", "")}, ClientCAs: ca.pool, ClientAuth: tls.RequireAndVerifyClientCert})
 	p := new(payments)
-	s := protect(t, boltGuard(t), idemgrpc.Config{})
+	s := protect(t, boltGuard(t), idemgrpc.Config{Credentials: []string{"Authorization"}})
 	address := start(t, p, grpc.Creds(server), grpc.UnaryInterceptor(s.Unary))
 	callers := []tls.Certificate{ca.issue(t, "shop", ""), ca.issue(t, "office", ""), ca.issue(t, "job", "spiffe://example.org/job"), ca.issue(t, "job", "spiffe://example.org/other")}
 	for i, certificate := range callers {

@@ -33,7 +33,9 @@ type config struct {
 	compareHost    bool
 	ignoreHost     bool // it is recorded all the same, like an ignored query
 	ignoreQuery    bool
-	credentials    []string
+	headers        headerChoice
+	callerHeaders  []string
+	credentials    protocol.Credentials // parsed from callerHeaders
 	traceID        func(*http.Request) string
 	maxWait        time.Duration
 	bodyMemory     int64
@@ -124,7 +126,7 @@ func (c *config) validateLists() error {
 		}
 	}
 	var err error
-	if c.credentials, err = protocol.CredentialNames(c.credentials); err != nil {
+	if c.credentials, err = protocol.ParseCredentials(c.callerHeaders); err != nil {
 		return fmt.Errorf("Credentials: %w", err)
 	}
 	return nil

@@ -8,12 +8,11 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/input/runes"
-	"github.com/idembolt/idem/internal/protocol"
 )
 
-// requestParts splits a request into what must not change between repeats. The
-// other headers are left out: proxies and clients change them. So is the port of the
-// host: a service that was started again may have another one.
+// requestParts splits a request into what must not change between repeats, except for
+// its caller and its headers, which exchange.input adds. The port of the
+// host is left out: a service that was started again may have another one.
 //
 // It returns an error that matches errSpool if the body cannot be read back.
 func (m *middleware) requestParts(ctx context.Context, r *http.Request, route string, body *spooled, c choice) (idem.Parts, error) {
@@ -30,9 +29,6 @@ func (m *middleware) requestParts(ctx context.Context, r *http.Request, route st
 	}
 	if m.compareHost {
 		add("host", hostName(r.Host))
-	}
-	if len(m.credentials) > 0 {
-		parts = append(parts, idem.Part{Name: protocol.CredentialsPart, Data: protocol.Credentials(r.Header, m.credentials)})
 	}
 	add("path", r.URL.EscapedPath())
 	add("query", chosenQuery(r.URL.RawQuery, c.queryChoice))

@@ -54,13 +54,17 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 		if x.m.webhook && !trusted && rec.Kind == kind && rec.State != idem.Completed && rec.State != idem.Failed {
 			return true
 		}
-		sameWithExtra := func(form idem.Parts) bool {
+		sameWith := func(form idem.Parts, headers headerChoice) bool {
 			if form != nil {
-				form = append(form, extra...)
+				form = x.complete(form, headers, extra)
 			}
 			return same(form)
 		}
-		return x.matchesUnderGo126(ctx, rec, sameWithExtra) || x.matches(ctx, rec, sameWithExtra)
+		if x.m.headers.chosen() && sameWith(x.wholeParts(ctx, rec), headerChoice{}) {
+			return true // a record written before headers were chosen
+		}
+		sameRequest := func(form idem.Parts) bool { return sameWith(form, x.m.headers) }
+		return x.matchesUnderGo126(ctx, rec, sameRequest) || x.matches(ctx, rec, sameRequest)
 	}
 	if x.body.consumed && slices.ContainsFunc(parts, isConsumedPart) {
 		in.Admit = rejectConsumed
@@ -69,7 +73,12 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 		in.DefaultRetention = expiry.WebhookRetention
 		in.Supersedes = func(rec idem.Record, _ bool) bool { return rec.Imported() && x.m.importedFailure(rec) }
 	}
-	return append(parts, extra...), in, nil
+	return x.complete(parts, x.m.headers, extra), in, nil
+}
+
+// complete adds the parts that do not depend on how the URL and the body are split.
+func (x *exchange) complete(form idem.Parts, headers headerChoice, extra idem.Parts) idem.Parts {
+	return append(append(x.caller.AppendTo(form), headers.part(x.r.Header)), extra...)
 }
 
 // matches tries the forms in which an earlier request may have been recorded. A mismatch names the parts of the last one.
@@ -161,9 +170,13 @@ func (x *exchange) asWritten(ctx context.Context, rec idem.Record) idem.Parts {
 // uncompared reports whether a part is left out of the comparison with rec. Bodies are, if either was consumed.
 func (x *exchange) uncompared(rec idem.Record, part string, c choice) bool {
 	switch part {
-	case "method", "route", "host", protocol.CredentialsPart, "path", "query":
+	case "method", "route", "host", "path", "query":
 		return x.m.excludes(part) || x.m.webhook && x.mayChange(&rec, part, c)
-	case overridesPart:
+	case protocol.CredentialsPart:
+		return fromFirstRelease(&rec) && !hasPart(rec, part) || x.m.webhook && x.mayChange(&rec, part, c)
+	case protocol.CertificatePart:
+		return !hasPart(rec, part) || x.m.webhook && x.mayChange(&rec, part, c)
+	case overridesPart, headersPart:
 		return !hasPart(rec, part)
 	case allFieldsPart, spelledPart, fields.AbsentPart:
 		return true

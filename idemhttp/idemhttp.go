@@ -25,12 +25,12 @@
 // Authentication goes outside, around the middleware: a repeat is answered without
 // the handler, so nobody may get as far as a key without having been let in. Where
 // the scope cannot name the client, Credentials has the middleware compare what it
-// sent.
+// sent, and reject a request that has no credentials.
 //
 // # What repeats are compared by
 //
-// Method, route, host (without the port), path, query (names in any order), media type and body, so
-// that a mismatch names what differs:
+// Method, route, host (without the port), path, query (names in any order), media type, body and
+// the headers Content-Range, Destination and Upload-*, so that a mismatch names what differs:
 //
 //	JSON       "/name" of a top-level member: their order, white space and the spelling of numbers do not matter
 //	form       "field name": names in any order, the values of one name in theirs
@@ -55,6 +55,7 @@
 //	repeat, response not kept    replayed      409 with what is known of the response
 //	repeat, coding not accepted  replayed      406, if the coding cannot be undone either
 //	no key, or a bad one         ignored       400
+//	none of Credentials          ignored       401
 //	store cannot be used         ignored       503 with Retry-After
 //
 // The middle column is the Idempotency-Status header. Refusals are problem
@@ -65,8 +66,8 @@
 //
 // Responses with 2xx, 3xx and 4xx, with their status, body and the handler's headers: see
 // StoreHeaders for the exceptions. 401, 403, 407, 425 and 429 free the key: a request with a bad
-// signature must not block the genuine one. So do 408 and 503 with a Retry-After
-// header; without one they leave the outcome unknown, as 504 does, since a timeout
+// signature must not block the genuine one. So do any 4xx and 503 with a Retry-After
+// header; without one, 408 and 503 leave the outcome unknown, as 504 does, since a timeout
 // answers so for a handler that goes on working. FreeOn has the list. Any other 5xx is
 // stored by a policy that fails closed; under Rerun and Reconcile it is an unknown
 // outcome, see Policy.
@@ -275,7 +276,13 @@ func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, key idem.Key
 
 // protect runs the request under its key and answers it.
 func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.Handler, key idem.Key, body *spooled) {
-	x := &exchange{m: m, w: w, r: r, key: key, next: next, body: body, route: m.route(r), proxied: protocol.ProxiedFrom(r.Context())}
+	caller, admitted := m.credentials.Identify(r.Header, func() string { return protocol.ClientName(r.TLS) })
+	if !admitted {
+		m.guard.Reject(kind, &idem.KeyError{Reason: idem.RejectNoScope, Detail: protocol.ErrAnonymous.Error()})
+		m.refuse(w, r, key, problemOf(protocol.RefuseAnonymous()), protocol.ErrAnonymous)
+		return
+	}
+	x := &exchange{m: m, w: w, r: r, key: key, next: next, body: body, route: m.route(r), caller: caller, proxied: protocol.ProxiedFrom(r.Context())}
 	if m.missing == Allow || m.webhook {
 		m.countKeyed(x.route)
 	}

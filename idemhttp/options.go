@@ -104,18 +104,24 @@ func CompareRoute(on bool) Option { return func(c *config) { c.compareRoute = on
 func CompareHost(on bool) Option { return func(c *config) { c.compareHost = on } }
 
 // Credentials names request headers that repeats are compared by, for a scope that
-// does not say which client is asking: a repeat without them, or with others, is a
+// does not say which client is asking: a repeat with other values is a
 // mismatch in "credentials" and does not get the stored response. Only a keyed hash
 // of them is kept. Credentials that are renewed between two tries make a mismatch of
 // an honest retry, so a scope that names the client is better. Cookies often are: the
 // name "Cookie" counts only where the request has none of the other headers, and
-// "Cookie:sid" is the one cookie of that name. The default is none.
+// "Cookie:sid" is the one cookie of that name. By default, no credentials are compared.
 //
-// Callers who send none of the named headers count as one caller, so check the spelling.
+// A protected request that has no value for any of the names gets 401, unless the server has
+// verified its client certificate. The name in that certificate is then compared instead, so all
+// such requests that a gateway forwards under its own certificate count as one caller.
+//
+// Add "none" to the list to admit anonymous callers. They count as one, so each can get another's
+// response. A client that sends its credentials only after the handler's challenge needs it too.
+//
 // Changing the list, even its order, can make retries of earlier requests mismatch until their
-// records expire. A later Credentials replaces the whole list.
+// records expire. Adding "none" does not. A later Credentials replaces the whole list.
 func Credentials(headers ...string) Option {
-	return func(c *config) { c.credentials = slices.Clone(headers) }
+	return func(c *config) { c.callerHeaders = slices.Clone(headers) }
 }
 
 // TraceID takes the trace id of a record from the request. The default is that

@@ -44,23 +44,32 @@ func KeyFields(names ...string) Option {
 // CompareFields compares only the named fields of the body, written as for KeyFields; items[*].price and
 // items.price mean every element. The query is compared whole, unless the list names parameters:
 // then only those are. Without names, neither body nor query is compared. Method, host, route, path
-// and credentials are unaffected.
+// and credentials are unaffected, and so are the headers Content-Range, Destination and Upload-*.
 //
-// A request that has none of the names is compared whole, less IgnoreFields, so that a misspelled
+// "header:X-Operation" compares that header too, and "header:X-Amz-*" all with that prefix. A list
+// that names only headers leaves the body and the query compared whole.
+//
+// A request that has none of the named fields is compared whole, less IgnoreFields, so that a misspelled
 // name cannot make all requests match. If some requests lack the fields, also name one that all have.
 //
 // After the list is changed or removed, retries of earlier requests can get 422. A later
 // CompareFields replaces the whole list.
 func CompareFields(names ...string) Option {
 	return func(c *config) {
-		c.bodyChoice.Limited, c.queryChoice.Limited = true, true
-		c.bodyChoice.Only, c.queryChoice.Only = splitFields(names)
+		headers, others := cutHeaders(names)
+		limited := len(others) > 0 || len(headers) == 0
+		c.headers.added = headers
+		c.bodyChoice.Limited, c.queryChoice.Limited = limited, limited
+		c.bodyChoice.Only, c.queryChoice.Only = splitFields(others)
 	}
 }
 
 // IgnoreFields excludes the named body fields and query parameters, written as for KeyFields, from comparison. Use it
 // for those that a retry changes, such as a timestamp or signature. It takes precedence over CompareFields.
 // New rejects a body field if every key includes "body:sha256", which covers that field too.
+//
+// "header:Upload-Checksum" or "header:Upload-*" excludes headers that are compared by default or by
+// CompareFields. It does not affect the media type or Credentials.
 //
 // For a URL that has moved, "host:*" excludes the host and "query:*" the whole query. Unlike a single parameter, these two
 // also apply to existing records.
@@ -71,6 +80,7 @@ func IgnoreFields(names ...string) Option {
 	return func(c *config) {
 		c.ignoreHost, c.ignoreQuery = slices.Contains(names, wholeHost), slices.Contains(names, wholeQuery)
 		single := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == wholeHost || name == wholeQuery })
+		c.headers.ignored, single = cutHeaders(single)
 		c.bodyChoice.Ignore, c.queryChoice.Ignore = splitFields(single)
 	}
 }
@@ -103,15 +113,13 @@ func (c *config) parseFields() (err error) {
 	}
 	c.compared = choice{bodyChoice: c.bodyChoice.Spelled(), queryChoice: c.queryChoice}
 	return errors.Join(
+		c.headers.added.check("CompareFields"), c.headers.ignored.check("IgnoreFields"),
 		checkCompared("CompareFields", c.bodyChoice.Only, c.queryChoice.Only),
 		checkCompared("IgnoreFields", c.bodyChoice.Ignore, c.queryChoice.Ignore))
 }
 
 func checkCompared(option string, body, query []string) error {
 	for i, path := range slices.Concat(body, query) {
-		if strings.HasPrefix(path, inHeader) {
-			return fmt.Errorf("%s: %q: headers are not compared; name a body field or a query parameter, or ignore the host as %s", option, path, wholeHost)
-		}
 		err := fields.CheckPath(path)
 		if i < len(body) {
 			_, err = fields.SpellEach(path)

@@ -11,24 +11,25 @@ import (
 // Types of the problems (RFC 9457) this package answers with. They are names,
 // not addresses, and do not change.
 const (
-	ProblemKeyMissing      = "urn:idem:problem:key-missing"       // 400, no key where one is required
-	ProblemKeyInvalid      = "urn:idem:problem:key-invalid"       // 400, the key breaks a rule
-	ProblemScope           = "urn:idem:problem:scope"             // 400, the scope function refused the request
-	ProblemBodyUnreadable  = "urn:idem:problem:body-unreadable"   // 400, the body broke off
-	ProblemBodyTimeout     = "urn:idem:problem:body-timeout"      // 408, the body came too slowly
-	ProblemBodyTooLarge    = "urn:idem:problem:body-too-large"    // 413, the body is over MaxBody
-	ProblemInProgress      = "urn:idem:problem:in-progress"       // 409, the first request is still being worked on
-	ProblemMismatch        = "urn:idem:problem:mismatch"          // 422, the key was used with another request
-	ProblemInterrupted     = "urn:idem:problem:interrupted"       // 409, nobody knows whether the work was done
-	ProblemResponseNotKept = "urn:idem:problem:response-not-kept" // 409, done, but the response cannot be repeated
-	ProblemNotAcceptable   = "urn:idem:problem:not-acceptable"    // 406, the stored response has a coding the request does not accept
-	ProblemFailed          = "urn:idem:problem:failed"            // 409, settled as failed by hand
-	ProblemUnreadable      = "urn:idem:problem:unreadable"        // 500, the record holds something else than a response
-	ProblemUnavailable     = "urn:idem:problem:unavailable"       // 503, the store cannot be used now
-	ProblemUnreachable     = "urn:idem:problem:unreachable"       // 502, NewProxy: the service could not be sent the request
-	ProblemUpstreamBroken  = "urn:idem:problem:upstream-broken"   // 502, NewProxy: the service gave no complete response
-	ProblemUpstreamTimeout = "urn:idem:problem:upstream-timeout"  // 504, NewProxy: the service gave no response in time
-	ProblemInternal        = "urn:idem:problem:internal"          // 500, the service is set up wrongly
+	ProblemKeyMissing      = "urn:idem:problem:key-missing"         // 400, no key where one is required
+	ProblemKeyInvalid      = "urn:idem:problem:key-invalid"         // 400, the key breaks a rule
+	ProblemScope           = "urn:idem:problem:scope"               // 400, the scope function refused the request
+	ProblemAnonymous       = "urn:idem:problem:credentials-missing" // 401, the request has none of Credentials
+	ProblemBodyUnreadable  = "urn:idem:problem:body-unreadable"     // 400, the body broke off
+	ProblemBodyTimeout     = "urn:idem:problem:body-timeout"        // 408, the body came too slowly
+	ProblemBodyTooLarge    = "urn:idem:problem:body-too-large"      // 413, the body is over MaxBody
+	ProblemInProgress      = "urn:idem:problem:in-progress"         // 409, the first request is still being worked on
+	ProblemMismatch        = "urn:idem:problem:mismatch"            // 422, the key was used with another request
+	ProblemInterrupted     = "urn:idem:problem:interrupted"         // 409, nobody knows whether the work was done
+	ProblemResponseNotKept = "urn:idem:problem:response-not-kept"   // 409, done, but the response cannot be repeated
+	ProblemNotAcceptable   = "urn:idem:problem:not-acceptable"      // 406, the stored response has a coding the request does not accept
+	ProblemFailed          = "urn:idem:problem:failed"              // 409, settled as failed by hand
+	ProblemUnreadable      = "urn:idem:problem:unreadable"          // 500, the record holds something else than a response
+	ProblemUnavailable     = "urn:idem:problem:unavailable"         // 503, the store cannot be used now
+	ProblemUnreachable     = "urn:idem:problem:unreachable"         // 502, NewProxy: the service could not be sent the request
+	ProblemUpstreamBroken  = "urn:idem:problem:upstream-broken"     // 502, NewProxy: the service gave no complete response
+	ProblemUpstreamTimeout = "urn:idem:problem:upstream-timeout"    // 504, NewProxy: the service gave no response in time
+	ProblemInternal        = "urn:idem:problem:internal"            // 500, the service is set up wrongly
 )
 
 // problemType is what all types begin with. The rest is a protocol.Code where other protocols refuse for the same reason.
@@ -46,7 +47,7 @@ type Problem struct {
 	// answer later without somebody's help.
 	Retryable bool `json:"retryable"`
 	// Parts names what differs, for ProblemMismatch: "method", "route", "host",
-	// "credentials", "path", "query", "media type", "body"; "/name" for a member of
+	// "credentials", "path", "query", "headers", "media type", "body"; "/name" for a member of
 	// a JSON body, "field name" for a form, "part name" and "order of parts" for a
 	// multipart body.
 	Parts []string `json:"parts,omitempty"`

@@ -189,7 +189,7 @@ func TestOtherCredentials(t *testing.T) {
 			t.Parallel()
 			guard := newGuard(t)
 			server := serve(t, guard, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "for the first only") },
-				idemhttp.Credentials("authorization", "X-API-Key", "cookie"))
+				idemhttp.Credentials("authorization", "X-API-Key", "cookie", "none"))
 			post(t, server, "/", "k", "{}", tt.first...)
 			again := post(t, server, "/", "k", "{}", tt.second...)
 			if tt.same {
@@ -202,7 +202,7 @@ func TestOtherCredentials(t *testing.T) {
 			require.NotContains(t, again.body, "for the first only")
 		})
 	}
-	server := serve(t, newGuard(t), func(http.ResponseWriter, *http.Request) {}, idemhttp.Credentials("Cookie:sid"))
+	server := serve(t, newGuard(t), func(http.ResponseWriter, *http.Request) {}, idemhttp.Credentials("Cookie:sid", "none"))
 	post(t, server, "/", "k", "{}", "Cookie", "sid=1; _ga=1")
 	require.Equal(t, idemhttp.StatusReplayed, post(t, server, "/", "k", "{}", "Cookie", "_ga=2; sid=1").said())
 	for _, cookies := range []string{"sid=2; _ga=1", "_ga=1", "sid=1; sid=2"} {

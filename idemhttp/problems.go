@@ -20,6 +20,8 @@ func httpStatusOf(code protocol.Code) int {
 	switch code {
 	case protocol.CodeKeyMissing, protocol.CodeKeyInvalid, protocol.CodeScope:
 		return http.StatusBadRequest
+	case protocol.CodeAnonymous:
+		return http.StatusUnauthorized
 	case protocol.CodeInProgress, protocol.CodeInterrupted, protocol.CodeNotKept, protocol.CodeFailed:
 		return http.StatusConflict
 	case protocol.CodeMismatch:

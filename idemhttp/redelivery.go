@@ -35,8 +35,8 @@ func (x *exchange) mayChange(rec *idem.Record, part string, c choice) bool {
 		return false
 	case "route", "host":
 		return !hasPart(*rec, part)
-	case protocol.CredentialsPart:
-		return route.AnyCredentials || len(m.credentials) == 0 || !hasPart(*rec, part)
+	case protocol.CredentialsPart, protocol.CertificatePart:
+		return route.AnyCredentials || !m.credentials.Compared() || !hasPart(*rec, part)
 	case "path":
 		return route.AnyPath && !x.isDetour(rec)
 	case "query":

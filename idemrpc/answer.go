@@ -76,5 +76,6 @@ func (r *Reply) fits(call *Call) bool {
 
 func (s *Server) refuse(ctx context.Context, call *Call, why protocol.Refusal) Answer {
 	status := idemhttp.Status(why.Code.KeyStatus())
-	return Answer{Reply: &Reply{Status: statusOf(why)}, Final: !why.Retryable, About: s.answered(ctx, call, status, nil)}
+	final := !why.Retryable && why.Code != protocol.CodeAnonymous // a client may add credentials and keep its key
+	return Answer{Reply: &Reply{Status: statusOf(why)}, Final: final, About: s.answered(ctx, call, status, nil)}
 }

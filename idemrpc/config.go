@@ -12,7 +12,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
-	"github.com/idembolt/idem/internal/protocol"
 )
 
 // Mode says how the calls of a method are guarded.
@@ -67,6 +66,10 @@ type Config struct {
 	// client is asking: see idemhttp.Credentials. Without a Scope it must not be nil. An empty list
 	// is for a service with one caller, or one whose callers all have a Call.Caller. Changing the
 	// list can make retries of earlier calls mismatch until their records expire.
+	//
+	// A guarded call that has none of the listed metadata gets UNAUTHENTICATED, unless it has a
+	// Call.Caller, which is then compared instead. Add "none" to admit anonymous callers, who count
+	// as one and can get each other's replies. Stored calls still match after you add it.
 	Credentials []string
 	// RequireUUID rejects keys that are not UUIDs, and stores the others in lower case. Turning it
 	// on or off therefore makes earlier keys with capitals new, and their retries run again.
@@ -101,7 +104,7 @@ const maxReplyLimit = idem.MaxValueBytes - 1<<20
 
 var errNoCaller = errors.New(`no caller identity specified, so one caller could get another's reply: set Config.Scope, ` +
 	`or Config.Credentials to the metadata that identifies a caller, or to []string{} for one caller or gRPC client certificates; ` +
-	`[]string{"Authorization", "Cookie"} matches the calls that earlier versions stored`)
+	`[]string{"Authorization", "Cookie", "none"} matches the calls that earlier versions stored`)
 
 // complete returns the configuration with its defaults written out, or an error that names the field.
 func (c Config) complete() (Config, error) {
@@ -115,10 +118,6 @@ func (c Config) complete() (Config, error) {
 	}
 	if c.Credentials == nil && c.Scope == nil {
 		return c, errNoCaller
-	}
-	var err error
-	if c.Credentials, err = protocol.CredentialNames(c.Credentials); err != nil {
-		return c, fmt.Errorf("Credentials: %w", err)
 	}
 	c.StoreHeaders = slices.Clone(c.StoreHeaders)
 	for i, name := range c.StoreHeaders {

@@ -31,7 +31,7 @@ func TestRetryAfterConfigChanges(t *testing.T) {
 		"Scope set":       {plain, idemrpc.Config{Scope: tenant}, idemhttp.StatusExecuted},
 		"RequireUUID on":  {plain, uuids, idemhttp.StatusExecuted},
 		"RequireUUID off": {uuids, plain, idemhttp.StatusExecuted},
-		"Credentials":     {plain, credentials("Cookie:sid"), idemhttp.StatusMismatch},
+		"Credentials":     {plain, credentials("Authorization", "Cookie:sid"), idemhttp.StatusMismatch},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/code"
@@ -14,6 +15,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/protocol"
 )
 
@@ -22,11 +24,12 @@ const kind = "rpc"
 
 // Server guards the calls that a protocol's adapter brings it. It is safe for concurrent use.
 type Server struct {
-	config   Config
-	guard    *idem.Guard
-	statusOf func(error) *statuspb.Status
-	call     []idem.CallOption
-	pace     *protocol.Pace
+	config      Config
+	credentials protocol.Credentials
+	guard       *idem.Guard
+	statusOf    func(error) *statuspb.Status
+	call        []idem.CallOption
+	pace        *protocol.Pace
 	// failsClosed: an internal error of a handler is stored like any other reply.
 	failsClosed bool
 }
@@ -41,13 +44,25 @@ func NewServer(g *idem.Guard, c Config, statusOf func(error) *statuspb.Status) (
 	if err != nil {
 		return nil, err
 	}
+	credentials, err := protocol.ParseCredentials(c.Credentials)
+	if err != nil {
+		return nil, fmt.Errorf("Credentials: %w", err)
+	}
 	policy := g.Policy()
 	if c.Policy != nil {
 		policy = *c.Policy
 	}
-	s := &Server{config: c, guard: g, statusOf: statusOf, pace: protocol.NewPace(), failsClosed: policy.OnInterrupted.FailsClosed()}
+	s := &Server{config: c, credentials: credentials, guard: g, statusOf: statusOf, pace: protocol.NewPace(), failsClosed: policy.OnInterrupted.FailsClosed()}
 	s.call = []idem.CallOption{idem.WithKind(kind), idem.WithPolicy(policy), idem.WithClassifier(s.classify)}
+	if credentials.Compared() {
+		s.call = append(s.call, private.With(private.Rules{Uncompared: lacksCertificate}))
+	}
 	return s, nil
+}
+
+// lacksCertificate reports whether part is protocol.CertificatePart, and rec does not have it.
+func lacksCertificate(rec idem.Record, part string) bool {
+	return part == protocol.CertificatePart && !slices.Contains(rec.Fingerprint.Names(), part)
 }
 
 // Answer is what a call gets.
@@ -108,6 +123,11 @@ func (s *Server) serve(ctx context.Context, call *Call, request func() (proto.Me
 		s.guard.Reject(kind, &idem.KeyError{Reason: idem.RejectNoScope, Detail: err.Error()})
 		return s.refuse(ctx, call, protocol.RefuseScope())
 	}
+	caller, admitted := s.credentials.Identify(call.Header, func() string { return call.Caller })
+	if !admitted {
+		s.guard.Reject(kind, &idem.KeyError{Reason: idem.RejectNoScope, Detail: protocol.ErrAnonymous.Error()})
+		return s.refuse(ctx, call, protocol.RefuseAnonymous())
+	}
 	message, err := request()
 	switch {
 	case errors.Is(err, errSetup):
@@ -115,7 +135,8 @@ func (s *Server) serve(ctx context.Context, call *Call, request func() (proto.Me
 	case err != nil:
 		return Answer{Reply: &Reply{Status: s.statusOf(err)}}
 	}
-	return s.protect(ctx, call, key, s.parts(call, message), handler)
+	parts := append(Parts(message), idem.Part{Name: "method", Data: []byte(call.Method)})
+	return s.protect(ctx, call, key, caller.AppendTo(parts), handler)
 }
 
 func (s *Server) scope(ctx context.Context, call *Call) (string, error) {
@@ -123,15 +144,6 @@ func (s *Server) scope(ctx context.Context, call *Call) (string, error) {
 		return s.config.Scope(ctx, call)
 	}
 	return callScope(ctx, call)
-}
-
-// parts is what must not change between repeats.
-func (s *Server) parts(call *Call, message proto.Message) idem.Parts {
-	parts := append(Parts(message), idem.Part{Name: "method", Data: []byte(call.Method)})
-	if len(s.config.Credentials) > 0 {
-		parts = append(parts, idem.Part{Name: protocol.CredentialsPart, Data: protocol.Credentials(call.Header, s.config.Credentials)})
-	}
-	return parts
 }
 
 // protect runs the call under its key, with a context that follows the client's until the handler begins.

@@ -20,24 +20,27 @@ const Domain = "idem"
 
 // Reasons in the google.rpc.ErrorInfo. They are names and do not change.
 const (
-	ReasonKeyMissing  = "KEY_MISSING"       // INVALID_ARGUMENT: no key where one is required
-	ReasonKeyInvalid  = "KEY_INVALID"       // INVALID_ARGUMENT: the key breaks a rule
-	ReasonScope       = "SCOPE"             // INVALID_ARGUMENT: the scope function refused the call
-	ReasonMismatch    = "MISMATCH"          // INVALID_ARGUMENT, with BadRequest: the key was used with another request
-	ReasonInProgress  = "IN_PROGRESS"       // ABORTED, with RetryInfo: the first call is still being worked on
-	ReasonInterrupted = "INTERRUPTED"       // FAILED_PRECONDITION, or ABORTED if a retry may get another answer
-	ReasonFailed      = "FAILED"            // FAILED_PRECONDITION: settled as failed by hand
-	ReasonNotKept     = "RESPONSE_NOT_KEPT" // ALREADY_EXISTS: done, but the reply cannot be repeated
-	ReasonUnavailable = "UNAVAILABLE"       // UNAVAILABLE, with RetryInfo: the store cannot be used now
-	ReasonStream      = "STREAM"            // UNIMPLEMENTED: the method is a stream that keys do not guard
-	ReasonUnreadable  = "UNREADABLE"        // INTERNAL: the record holds something else than a reply
-	ReasonInternal    = "INTERNAL"          // INTERNAL: the service is set up wrongly
+	ReasonKeyMissing  = "KEY_MISSING"         // INVALID_ARGUMENT: no key where one is required
+	ReasonKeyInvalid  = "KEY_INVALID"         // INVALID_ARGUMENT: the key breaks a rule
+	ReasonScope       = "SCOPE"               // INVALID_ARGUMENT: the scope function refused the call
+	ReasonAnonymous   = "CREDENTIALS_MISSING" // UNAUTHENTICATED: the call has none of Config.Credentials
+	ReasonMismatch    = "MISMATCH"            // INVALID_ARGUMENT, with BadRequest: the key was used with another request
+	ReasonInProgress  = "IN_PROGRESS"         // ABORTED, with RetryInfo: the first call is still being worked on
+	ReasonInterrupted = "INTERRUPTED"         // FAILED_PRECONDITION, or ABORTED if a retry may get another answer
+	ReasonFailed      = "FAILED"              // FAILED_PRECONDITION: settled as failed by hand
+	ReasonNotKept     = "RESPONSE_NOT_KEPT"   // ALREADY_EXISTS: done, but the reply cannot be repeated
+	ReasonUnavailable = "UNAVAILABLE"         // UNAVAILABLE, with RetryInfo: the store cannot be used now
+	ReasonStream      = "STREAM"              // UNIMPLEMENTED: the method is a stream that keys do not guard
+	ReasonUnreadable  = "UNREADABLE"          // INTERNAL: the record holds something else than a reply
+	ReasonInternal    = "INTERNAL"            // INTERNAL: the service is set up wrongly
 )
 
 func codeOf(why protocol.Refusal) code.Code {
 	switch why.Code {
 	case protocol.CodeKeyMissing, protocol.CodeKeyInvalid, protocol.CodeScope, protocol.CodeMismatch:
 		return code.Code_INVALID_ARGUMENT
+	case protocol.CodeAnonymous:
+		return code.Code_UNAUTHENTICATED
 	case protocol.CodeInProgress:
 		return code.Code_ABORTED
 	case protocol.CodeInterrupted:

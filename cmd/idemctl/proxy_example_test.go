@@ -61,7 +61,7 @@ func (e *example) curls(t *testing.T) map[answer]int {
 	for range cap(answers) {
 		wg.Go(func() {
 			out, err := exec.CommandContext(t.Context(), "curl", "-sS", "-i", e.url+"/charges", "-H", "Idempotency-Key: order-1042",
-				"-H", "Prefer: wait=10", "-H", "Content-Type: application/json", "-d", `{"amount": 120}`).CombinedOutput()
+				"-H", "Prefer: wait=10", "--oauth2-bearer", "ada-token", "-H", "Content-Type: application/json", "-d", `{"amount": 120}`).CombinedOutput()
 			if err != nil {
 				answers <- answer{status: err.Error(), body: string(out)}
 				return

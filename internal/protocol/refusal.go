@@ -16,18 +16,19 @@ type Code string
 
 // The reasons that adapters share.
 const (
-	CodeKeyMissing  Code = "key-missing"       // no key where one is required
-	CodeKeyInvalid  Code = "key-invalid"       // the key breaks a rule
-	CodeScope       Code = "scope"             // the scope function refused the request
-	CodeInProgress  Code = "in-progress"       // the first request is still being worked on
-	CodeMismatch    Code = "mismatch"          // the key was used with another request
-	CodeInterrupted Code = "interrupted"       // nobody knows whether the work was done
-	CodeNotKept     Code = "response-not-kept" // done, but the response cannot be repeated
-	CodeFailed      Code = "failed"            // settled as failed by hand
-	CodeUnreadable  Code = "unreadable"        // the record holds something else than a response
-	CodeUnavailable Code = "unavailable"       // the store cannot be used now
-	CodeInternal    Code = "internal"          // the service is set up wrongly
-	CodeStream      Code = "stream"            // RPC: the method is a stream that keys do not guard
+	CodeKeyMissing  Code = "key-missing"         // no key where one is required
+	CodeKeyInvalid  Code = "key-invalid"         // the key breaks a rule
+	CodeScope       Code = "scope"               // the scope function refused the request
+	CodeAnonymous   Code = "credentials-missing" // nothing identifies the caller
+	CodeInProgress  Code = "in-progress"         // the first request is still being worked on
+	CodeMismatch    Code = "mismatch"            // the key was used with another request
+	CodeInterrupted Code = "interrupted"         // nobody knows whether the work was done
+	CodeNotKept     Code = "response-not-kept"   // done, but the response cannot be repeated
+	CodeFailed      Code = "failed"              // settled as failed by hand
+	CodeUnreadable  Code = "unreadable"          // the record holds something else than a response
+	CodeUnavailable Code = "unavailable"         // the store cannot be used now
+	CodeInternal    Code = "internal"            // the service is set up wrongly
+	CodeStream      Code = "stream"              // RPC: the method is a stream that keys do not guard
 )
 
 // KeyStatus is what the reason says of the key: the value of the Idempotency-Status header.
@@ -57,6 +58,10 @@ type Refusal struct {
 // CredentialsPart is the part of a fingerprint that says who is asking.
 const CredentialsPart = "credentials"
 
+// CertificatePart names the client certificate of a caller without credentials. The records of
+// 056a2512 and earlier lack this part, so it is compared only with a record that has it.
+const CertificatePart = "certificate"
+
 // storeRetryAfter is when to try again while the store cannot be used: nobody knows when it will be back.
 const storeRetryAfter = 5 * time.Second
 
@@ -74,7 +79,7 @@ func Refuse(err error, p *Pace, operation string, failsClosed bool) Refusal {
 		}
 	case errors.As(err, &mismatch):
 		parts := mismatch.Parts
-		if slices.Contains(parts, CredentialsPart) {
+		if slices.Contains(parts, CredentialsPart) || slices.Contains(parts, CertificatePart) {
 			parts = []string{CredentialsPart} // somebody else learns nothing about the request
 		}
 		return Refusal{
@@ -112,6 +117,14 @@ func RefuseScope() Refusal {
 	return Refusal{
 		Code: CodeScope, Title: "Sender unknown",
 		Detail: "The request does not identify its sender. Nothing was done.",
+	}
+}
+
+// RefuseAnonymous rejects a request that Credentials.Identify does not admit.
+func RefuseAnonymous() Refusal {
+	return Refusal{
+		Code: CodeAnonymous, Title: "Credentials missing",
+		Detail: "The request has none of the credentials by which this service identifies its callers. Nothing was done.",
 	}
 }
 

@@ -3,6 +3,7 @@ package stored
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
@@ -15,6 +16,10 @@ func credentialsAndOutcomes() Cases {
 	return Cases{
 		"http-credentials": func(r *Run) {
 			requests()["cookie"].retry(r, protect(r, idemhttp.Credentials("Authorization", "Cookie:sid")))
+		},
+		"http-headers": func(r *Run) {
+			q := request{header: http.Header{"Upload-Concat": {"partial"}, "Content-Range": {"bytes 0-7/16"}}}
+			q.retry(r, protect(r))
 		},
 		// This record has the same parts as one of the first release, which ignored the parameter.
 		"http-any-host": func(r *Run) {

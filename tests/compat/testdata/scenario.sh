@@ -145,7 +145,7 @@ for command in check 'purge --expired --yes'; do
 done
 
 section=proxy IDEM_DB=idem.db
-idemctl proxy --listen 127.0.0.1:0 --to "$service" --scope shop --credentials Authorization >proxy.log 2>&1 &
+idemctl proxy --listen 127.0.0.1:0 --to "$service" --scope shop --credentials usual >proxy.log 2>&1 &
 proxy_pid=$! proxy=$(url proxy.log)
 step 0 'curl -sf $proxy -H "Idempotency-Key: order-0123456789abcdef" -d amount=5'
 step 0 'curl -s $proxy -H "Idempotency-Key: order-0123456789abcdef" -d amount=500'

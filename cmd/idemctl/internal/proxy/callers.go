@@ -8,20 +8,19 @@ import (
 
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/protocol"
 )
 
 // usual is the value of credentials that stands for usualCredentials.
 const usual = "usual"
 
-// parseCredentials reads the names of headers, "none" or "usual".
+// parseCredentials reads the names of headers, which may include "none", or "usual".
 func parseCredentials(text string) ([]string, error) {
 	names := human.SplitList(text)
 	isUsual := func(name string) bool { return strings.EqualFold(name, usual) }
 	switch {
 	case text == "none":
 		return []string{}, nil
-	case slices.Contains(names, "none"):
-		return nil, errors.New("none cannot be combined with other headers")
 	case !slices.ContainsFunc(names, isUsual):
 		return names, accepted(idemhttp.Credentials(names...))
 	case len(names) > 1:
@@ -47,14 +46,17 @@ func (c *Config) namesCredentials(r Route) bool {
 // credentials returns the request headers that duplicates are compared by, so that a key alone does
 // not retrieve another caller's response. A scope header separates the keys already. A signed route
 // records the usual headers, as its stored events do, but lets them change.
+// Only an unsigned route with its own list rejects a request that has none of them.
 func (c *Config) credentials(r Route) []string {
-	switch {
-	case c.namesCredentials(r):
+	switch named := c.namesCredentials(r); {
+	case named && r.verified():
+		return append(slices.Clip(c.writtenCredentials(r)), protocol.Anonymous)
+	case named:
 		return c.writtenCredentials(r)
 	case c.ScopeHeaderOf(r) != "":
 		return nil
 	}
-	return usualCredentials()
+	return append(usualCredentials(), protocol.Anonymous)
 }
 
 // usualCredentials are the headers by which clients of many services identify themselves,

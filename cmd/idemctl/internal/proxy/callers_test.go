@@ -58,3 +58,19 @@ func TestUsualCredentials(t *testing.T) {
 		require.Equal(t, want, as("bob"), route)
 	}
 }
+
+func TestWhichRoutesRejectAnonymousCallers(t *testing.T) {
+	t.Parallel()
+	for route, want := range map[string]string{
+		"POST /a":                       "200 executed",
+		"POST /a credentials=X-Api-Key": "401 ignored",
+		"POST /a credentials=X-Api-Key webhook=true":                   "401 ignored",
+		"POST /a credentials=X-Api-Key scope-header=X-T":               "401 ignored",
+		"POST /a credentials=X-Api-Key signature=stripe SECRETS":       "200 executed",
+		"POST /a credentials=X-Api-Key key=optional key-header=X-Id":   "200 ignored",
+		"POST /a credentials=X-Api-Key key=optional key-fields=absent": "200 ignored",
+	} {
+		header := map[string]string{"Idempotency-Key": "k", "X-T": "t"}
+		require.Equal(t, want, newRig(t, nil, "/unused").deliver(t, delivery{routes: route, target: "/a", header: header}), route)
+	}
+}

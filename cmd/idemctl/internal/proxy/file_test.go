@@ -169,7 +169,7 @@ func TestParseErrors(t *testing.T) {
 		{"route timeout", route("timeout: 0s"), "route /x: timeout: must be positive, it is 0s"},
 		{"route policy", route("policy: payment"), `route /x: unknown policy "payment": did you mean payments?`},
 		{"credentials name", "credentials: [Authorization, X Y]", `credentials: "X Y" is not the name of a header`},
-		{"credentials none and others", "credentials: [none, Authorization]", "credentials: none cannot be combined with other headers"},
+		{"credentials usual and others", "credentials: [none, usual]", "credentials: usual cannot be combined with other headers: name those that identify your callers"},
 		{"credentials colon", "credentials: X-Api-Key:a", `credentials: "X-Api-Key:a" is not the name of a header`},
 		{"credentials cookie", `credentials: "Cookie:"`, `credentials: "Cookie:" is not the name of a header`},
 		{"origin path", "cors-origin: https://a.example/", `cors-origin: "https://a.example/" is not an origin: write one as browsers send it, such as https://shop.example`},

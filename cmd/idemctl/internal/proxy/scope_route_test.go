@@ -65,7 +65,7 @@ func TestRouteScopeValidation(t *testing.T) {
 		"scope: " + long + "\nroutes: {/a: {scope-header: X-A}}":                   "at most 88",
 		"scope: s\nroutes: {/a: {scope-header: Host}}":                             "does not identify the caller",
 		"scope: s\nroutes: {/a: {credentials: [X-A, 'Cookie:sid']}}":               "",
-		"scope: s\nroutes: {/a: {credentials: [none, Authorization]}}":             "none cannot be combined",
+		"scope: s\nroutes: {/a: {credentials: [none, Authorization]}}":             "",
 		"scope: s\nroutes: ['POST /a scope-header=X-A credentials=Authorization']": "",
 	} {
 		c, err := Parse("f", strings.NewReader("<<: {to: 'http://127.0.0.1:3000', credentials: none}\n"+file))

@@ -22,12 +22,16 @@ api (24 hours), or one defined in the file. All three presets fail closed: they
 never rerun a request whose outcome is unknown. A webhook route keeps its events
 for 35 days, unless it has a preset or a policy that sets retention.
 
-Every route needs --credentials, --scope-header or a signature, so that no
-caller gets another's response. --credentials names the headers that identify a
-caller, such as Authorization or Cookie:sid, and a duplicate must have the same
-values. none is for a service with one caller, or with anonymous callers who may
-share responses. usual stands for 25 common headers, and misses any other; it
-has no effect on a route with a scope header or a signature.
+Every route needs --credentials, --scope-header or a signature, because a replay
+skips the service's authentication. --credentials names the headers that
+identify a caller, such as Authorization or Cookie:sid, and a duplicate must
+have the same values. A protected request that has none of them gets 401, unless
+its route has a signature.
+
+With none in the list, callers without those headers count as one, and can get
+each other's responses. none alone treats all callers so. usual stands for 25
+common headers and none, so it misses any other header; it has no effect on a
+route with a scope header or a signature.
 
 Scopes separate keys: --scope applies to all requests, --scope-header gives each
 header value a separate scope, and the two can be combined. A trusted gateway
