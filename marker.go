@@ -91,6 +91,9 @@ func runMarked[T any](ctx context.Context, a *Attempt, m *markedCall, fn func(co
 	})
 	returned = true
 	switch {
+	case err != nil && mismatch != nil && m.input.incomparable != nil:
+		rec, err := a.fail(nil, m.input.incomparable, OutcomeNothing)
+		return Result[T]{Record: rec}, err
 	case err != nil && mismatch != nil:
 		return Result[T]{Record: mismatch.Record}, a.rejectMarked(mismatch)
 	case err != nil:

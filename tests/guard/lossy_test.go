@@ -66,6 +66,13 @@ type (
 		DecodeOnly
 		Amount int
 	}
+	withExtra struct {
+		Extra map[string]int `json:",embed"` //nolint:staticcheck // an option of Go 1.27
+	}
+	vanishing   struct{ Cents int }
+	withDropped struct {
+		vanishing `json:"price,omitzero"`
+	}
 	chain struct {
 		Next  *chain
 		Note  string
@@ -75,6 +82,7 @@ type (
 
 func (o ownMethods) MarshalJSON() ([]byte, error)     { return json.Marshal(o.Amount) }
 func (o *ownMethods) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, &o.Amount) }
+func (v vanishing) IsZero() bool                      { return v.Cents == 0 }
 func (*message) ProtoReflect()                        {}
 func (*opaqueMessage) ProtoReflect()                  {}
 func (e encodeOnly) MarshalJSON() ([]byte, error)     { return json.Marshal(e.cents) }
@@ -112,6 +120,15 @@ func TestTypesAreWholeOrRejected(t *testing.T) {
 	judged(t, map[string]big.Int{}, pointer, "encoded without it: "+pointer)
 	judged(t, map[grams]int{}, "", "encoded without it")
 
+	judged(t, struct {
+		DecodeOnly
+		Amount int
+	}{}, "", "give that field a name")
+	judged(t, withExtra{}, "has the option embed", "has the option embed")
+	judged(t, withDropped{}, "cannot call its methods", "cannot call its methods")
+	judged(t, map[besideText]int{}, hidden, hidden)
+
+	judged(t, map[json.Number]int{"1": 1}, "", "")
 	judged(t, &withLocks{Amount: 1}, "", "")
 	judged(t, &message{Amount: 1}, "", "")
 	judged(t, ownMethods{Amount: 1}, "", "")

@@ -25,15 +25,17 @@ type Omissions struct {
 	HashedAll bool
 	// MayBeHashed reports that this is so for some value of the same type.
 	MayBeHashed bool
+	// Changed is jsontype.Summary.Changed for the value, including those in its interfaces.
+	Changed error
 }
 
-// inspect returns the omissions of a value that json.Marshal has encoded, and follows only what that
+// inspect returns the omissions of a value that the codec has encoded, and follows only what that
 // has followed. It looks at strings only if withStrings is set.
-func (c Choice) inspect(value any, withStrings bool) Omissions {
+func (c Choice) inspect(codec jsontype.Codec, value any, withStrings bool) Omissions {
 	if !withStrings && isGeneric(value) {
 		return Omissions{}
 	}
-	in := inspection{withStrings: withStrings}
+	in := inspection{codec: codec, withStrings: withStrings}
 	in.visit(reflect.ValueOf(value), c, position{isRoot: true})
 	slices.Sort(in.Invalid)
 	return in.Omissions
@@ -41,16 +43,16 @@ func (c Choice) inspect(value any, withStrings bool) Omissions {
 
 // Inspect is inspect for an input. One whose tags omit every field is lost too, because all of
 // its values would match.
-func (c Choice) Inspect(input any, withStrings bool) Omissions {
-	o := c.inspect(input, withStrings)
-	if v := reflect.Indirect(reflect.ValueOf(input)); o.Lost == nil && v.Kind() == reflect.Struct && shapeOf(v).Blank {
+func (c Choice) Inspect(codec jsontype.Codec, input any, withStrings bool) Omissions {
+	o := c.inspect(codec, input, withStrings)
+	if v := reflect.Indirect(reflect.ValueOf(input)); o.Lost == nil && v.Kind() == reflect.Struct && shapeOf(codec, v).Blank {
 		o.Lost = fmt.Errorf("every field of %s has the tag `json:\"-\"`: pass the values that identify the request, or nil", v.Type())
 	}
 	return o
 }
 
-func shapeOf(v reflect.Value) *jsontype.Shape {
-	return jsontype.ShapeOf(jsontype.Place{Type: v.Type(), Addressable: v.CanAddr()})
+func shapeOf(codec jsontype.Codec, v reflect.Value) *jsontype.Shape {
+	return jsontype.ShapeOf(jsontype.Place{Type: v.Type(), Addressable: v.CanAddr(), Codec: codec})
 }
 
 // Marshal encodes a result or a row. Unless lossy is set, lost reports a value in an interface that
@@ -58,13 +60,14 @@ func shapeOf(v reflect.Value) *jsontype.Shape {
 func Marshal[T any](value T, lossy bool) (data []byte, lost, err error) {
 	data, err = json.Marshal(&value)
 	if sum := jsontype.Stored(reflect.TypeFor[T]()); err == nil && !lossy && sum.Open && sum.Lost == nil {
-		lost = Choice{}.inspect(&value, false).Lost
+		lost = Choice{}.inspect(jsontype.Current, &value, false).Lost
 	}
 	return data, lost, err
 }
 
 type inspection struct {
 	Omissions
+	codec       jsontype.Codec
 	withStrings bool
 }
 
@@ -95,8 +98,9 @@ func (in *inspection) visit(v reflect.Value, c Choice, at position) {
 	if !v.IsValid() || c.None() {
 		return
 	}
-	shape := shapeOf(v)
+	shape := shapeOf(in.codec, v)
 	sum := shape.Summary()
+	in.Changed = cmp.Or(in.Changed, sum.Changed)
 	if c.All() && sum.Lost != nil { // the type decides, so that a nil pointer delays no error
 		in.lose(sum.Lost, at)
 		in.MayBeHashed = in.MayBeHashed || sum.Hashed

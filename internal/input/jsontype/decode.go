@@ -3,6 +3,7 @@ package jsontype
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"math"
 	"reflect"
 	"slices"
@@ -14,18 +15,39 @@ func Stored(t reflect.Type) Summary {
 	return ShapeOf(Place{Type: t, Addressable: true, Stored: true}).Summary()
 }
 
-// Unmarshal is json.Unmarshal, except that an integer in an interface becomes a json.Number if a
-// float64 would be encoded with other digits.
+// Unmarshal is json.Unmarshal, except that it also reads what Go126 wrote, and that an integer in an
+// interface becomes a json.Number if a float64 would be encoded with other digits.
 func Unmarshal[T any](data []byte, v *T) error {
-	err := json.Unmarshal(data, v)
-	if !Stored(reflect.TypeFor[T]()).Open || !hasLongNumber(data) || err != nil || !hasLargeFloat(reflect.ValueOf(v)) {
+	err := decode(data, reflect.ValueOf(v).Elem())
+	if err == nil {
+		return nil
+	}
+	if change := Stored(reflect.TypeFor[T]()).Changed; change != nil {
+		return fmt.Errorf("%w. If Go 1.26 stored the value, %w", err, change)
+	}
+	return err
+}
+
+// decode is Unmarshal for an addressable zero value.
+func decode(data []byte, v reflect.Value) error {
+	sum := Stored(v.Type())
+	if sum.Changed != nil || !v.CanInterface() {
+		return decodeEither(data, v)
+	}
+	return decodeCurrent(data, v, sum)
+}
+
+func decodeCurrent(data []byte, v reflect.Value, sum Summary) error {
+	p := v.Addr()
+	err := json.Unmarshal(data, p.Interface())
+	if !sum.Open || !hasLongNumber(data) || err != nil || !hasLargeFloat(p) {
 		return err
 	}
-	*v = *new(T)
+	v.SetZero()
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
-	err = decoder.Decode(v)
-	restoreFloats(reflect.ValueOf(v))
+	err = decoder.Decode(p.Interface())
+	restoreFloats(p)
 	return err
 }
 

@@ -3,7 +3,9 @@ package jsontype
 import (
 	"encoding"
 	"encoding/json"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -16,15 +18,16 @@ type Tag struct {
 	Omitted  bool   // the field is never encoded
 	Embeds   bool   // the fields of a struct or map take the place of this field
 	Rejected bool   // a struct with this field cannot be encoded
+
+	omitEmpty, omitZero, quoted bool
 }
 
 var tags sync.Map // from reflect.StructTag to Tag
 
 // TagOf returns the meaning of a field's tag.
 func TagOf(f reflect.StructField) Tag {
-	name, plain := plainName(f.Tag)
-	if plain {
-		return Tag{Name: name}
+	if tag, plain := plainTag(f.Tag); plain {
+		return tag
 	}
 	cached, _ := tags.Load(f.Tag)
 	tag, ok := cached.(Tag)
@@ -35,43 +38,54 @@ func TagOf(f reflect.StructField) Tag {
 	return tag
 }
 
-// plainName returns the name in a tag that every encoder reads alike. Such a tag needs no trial,
+// plainTag returns the meaning of a tag that every encoder reads alike. Such a tag needs no trial,
 // which costs as much as encoding a new type.
-func plainName(tag reflect.StructTag) (name string, plain bool) {
+func plainTag(tag reflect.StructTag) (_ Tag, plain bool) {
 	const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 	text := tag.Get("json")
 	rest := strings.TrimLeft(text, nameCharacters)
 	switch rest {
 	case "", ",omitempty", ",omitzero":
-		return strings.TrimSuffix(text, rest), true
+		return Tag{Name: strings.TrimSuffix(text, rest), omitEmpty: rest == ",omitempty", omitZero: rest == ",omitzero"}, true
 	}
-	return "", false
+	return Tag{}, false
 }
 
 func tryTag(tag reflect.StructTag) Tag {
-	content := reflect.ValueOf(struct{ Inner bool }{true})
+	type content struct{ Inner bool }
 	goName := strings.Repeat("X", len(tag)+1) // longer than any name in the tag
-	sample := reflect.New(reflect.StructOf([]reflect.StructField{{Name: goName, Type: content.Type(), Tag: tag}}))
-	sample.Elem().Field(0).Set(content)
-
-	var encoded map[string]json.RawMessage
-	data, err := json.Marshal(sample.Interface())
-	if err == nil {
-		err = json.Unmarshal(data, &encoded)
-	}
-	if err != nil {
+	encoded, err := encodeField(goName, tag, content{true})
+	switch {
+	case err != nil:
 		name, _, _ := strings.Cut(tag.Get("json"), ",")
 		return Tag{Name: name, Rejected: true}
-	}
-	if string(encoded["Inner"]) == "true" {
+	case string(encoded["Inner"]) == "true":
 		return Tag{Embeds: true}
+	case len(encoded) == 0:
+		return Tag{Omitted: true}
 	}
-	for name := range encoded {
-		if name != goName {
-			return Tag{Name: name}
-		}
+	name := slices.Collect(maps.Keys(encoded))[0]
+	written := func(members map[string]json.RawMessage, _ error) string { return string(members[name]) }
+	meaning := Tag{
+		omitEmpty: written(encodeField(goName, tag, []int{})) == "",
+		omitZero:  written(encodeField(goName, tag, content{})) == "",
+		quoted:    written(encodeField(goName, tag, 1)) == `"1"`,
 	}
-	return Tag{Omitted: len(encoded) == 0}
+	if name != goName {
+		meaning.Name = name
+	}
+	return meaning
+}
+
+// encodeField returns the members of the JSON of a struct that has one field.
+func encodeField[T any](goName string, tag reflect.StructTag, content T) (members map[string]json.RawMessage, _ error) {
+	sample := reflect.New(reflect.StructOf([]reflect.StructField{{Name: goName, Type: reflect.TypeFor[T](), Tag: tag}}))
+	sample.Elem().Field(0).Set(reflect.ValueOf(content))
+	data, err := json.Marshal(sample.Interface())
+	if err == nil {
+		err = json.Unmarshal(data, &members)
+	}
+	return members, err
 }
 
 // IsText reports whether a method of the type encodes its values as strings.
@@ -91,16 +105,6 @@ var callsAppendText = sync.OnceValue(func() bool {
 type appender int
 
 func (appender) AppendText(b []byte) ([]byte, error) { return b, nil }
-
-// callsMethodOfStringKey reports whether the encoder calls the MarshalText of a key that is a string.
-var callsMethodOfStringKey = sync.OnceValue(func() bool {
-	data, err := json.Marshal(map[emptyText]int{"key": 0})
-	return err == nil && string(data) == `{"":0}`
-})
-
-type emptyText string
-
-func (emptyText) MarshalText() ([]byte, error) { return []byte{}, nil }
 
 // unquotesForMethods reports whether the decoder applies the option "string" before it calls a
 // field's method, as it does with GOEXPERIMENT=nojsonv2.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 )
 
@@ -16,8 +15,7 @@ type Field struct {
 	JSONName string
 
 	role          role
-	tagged        bool // its tag gives the name
-	options       []string
+	tag           Tag
 	behindPointer bool // an embedded pointer leads to it
 }
 
@@ -28,41 +26,59 @@ const (
 	named      role = iota // writes it, unless another field has its name
 	flattened              // writes its fields in its place
 	unexported             // skips it
+	cyclic                 // skips it, because it embeds a struct that encloses it
 )
 
 // NamedFields returns the fields that have a name in the JSON object of a struct.
 func NamedFields(t reflect.Type) []Field {
-	return slices.DeleteFunc(fieldsOf(t, nil), func(f Field) bool { return f.role != named })
+	return slices.DeleteFunc(Current.fieldsOf(t, nil), func(f Field) bool { return f.role != named })
+}
+
+type structReading struct {
+	codec Codec
+	of    reflect.Type
+}
+
+var writtenFields sync.Map // from structReading to []Field
+
+// written returns the named fields of a struct that win their name. The caller must not change them.
+func (c Codec) written(t reflect.Type) []Field {
+	known, ok := writtenFields.Load(structReading{c, t})
+	if !ok {
+		all := c.fieldsOf(t, nil)
+		loses := func(f Field) bool { return f.role != named || slices.ContainsFunc(all, f.yieldsTo) }
+		known, _ = writtenFields.LoadOrStore(structReading{c, t}, slices.DeleteFunc(slices.Clone(all), loses))
+	}
+	return known.([]Field)
 }
 
 // fieldsOf returns the fields of t that no tag omits. outer lists the structs that embed t, which
 // can form a cycle.
-func fieldsOf(t reflect.Type, outer []reflect.Type) (all []Field) {
-	if slices.Contains(outer, t) || isLock(t) {
+func (c Codec) fieldsOf(t reflect.Type, outer []reflect.Type) (all []Field) {
+	if isLock(t) {
 		return nil
 	}
 	for i := range t.NumField() {
 		declared := t.Field(i)
-		tag, inner := TagOf(declared), StructOf(declared)
+		tag, inner := c.tagOf(declared), StructOf(declared)
 		if tag.Omitted {
 			continue
 		}
-		f := Field{
-			StructField: declared, Owner: t, JSONName: cmp.Or(tag.Name, declared.Name),
-			tagged: tag.Name != "", options: strings.Split(declared.Tag.Get("json"), ",")[1:],
-		}
+		f := Field{StructField: declared, Owner: t, JSONName: cmp.Or(tag.Name, declared.Name), tag: tag}
 		embedded := f.Anonymous && inner != nil
 		switch {
 		case !f.IsExported() && !embedded:
 			f.role = unexported
-		case embedded && !f.tagged, tag.Embeds && inner != nil:
-			f.role = flattened
+		case embedded && tag.Name == "", tag.Embeds && inner != nil:
+			if f.role = flattened; inner == t || slices.Contains(outer, inner) {
+				f.role = cyclic
+			}
 		}
 		all = append(all, f)
 		if f.role != flattened {
 			continue
 		}
-		for _, promoted := range fieldsOf(inner, append(outer, t)) {
+		for _, promoted := range c.fieldsOf(inner, append(outer, t)) {
 			promoted.Index = append([]int{i}, promoted.Index...)
 			promoted.behindPointer = promoted.behindPointer || f.Type.Kind() == reflect.Pointer
 			all = append(all, promoted)
@@ -107,33 +123,35 @@ func (f Field) yieldsTo(other Field) bool {
 		return false
 	}
 	depth, otherDepth := len(f.Index), len(other.Index)
-	return otherDepth < depth || otherDepth == depth && (other.tagged || !f.tagged)
+	return otherDepth < depth || otherDepth == depth && (other.tag.Name != "" || f.tag.Name == "")
 }
 
 // maskedBy reports whether outer is a field of another type that takes the name of f in order to
 // omit it.
 func (f Field) maskedBy(outer Field) bool {
-	optional := slices.Contains(outer.options, "omitempty") || slices.Contains(outer.options, "omitzero")
+	optional := outer.tag.omitEmpty || outer.tag.omitZero
 	return f.yieldsTo(outer) && optional && outer.Type != f.Type && len(outer.Index) < len(f.Index)
 }
 
 // isQuoted reports whether the field has the option string, and a kind to which that applies.
 func (f Field) isQuoted() bool {
-	return slices.Contains(f.options, "string") && (f.Type.Kind() <= reflect.Float64 || f.Type.Kind() == reflect.String)
+	kind := pointee(f.Type).Kind()
+	return f.tag.quoted && (kind <= reflect.Float64 || kind == reflect.String)
 }
 
 // In returns the field's value in the struct v, or the zero Value if the encoder does not look at it.
 func (f Field) In(v reflect.Value) reflect.Value {
 	value, err := v.FieldByIndexErr(f.Index)
-	if err != nil || slices.Contains(f.options, "omitzero") && isZero(value) {
+	if err != nil || f.tag.omitZero && isZero(value) {
 		return reflect.Value{}
 	}
 	return value
 }
 
+type zeroer interface{ IsZero() bool }
+
 // isZero is the test of the option omitzero.
 func isZero(v reflect.Value) bool {
-	type zeroer interface{ IsZero() bool }
 	if v.Kind() == reflect.Interface && !v.IsNil() && v.Type().Implements(reflect.TypeFor[zeroer]()) {
 		v = v.Elem()
 	}

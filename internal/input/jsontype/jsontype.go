@@ -18,7 +18,7 @@ var ErrUnusable = errors.New("JSON cannot hold it")
 // A pointer, slice or map is judged by its elements, except in a field, which may stay empty.
 func Check(t reflect.Type) error {
 	c := checker{seen: make(map[checked]bool)}
-	for t != nil && !c.seen[checked{t, true}] && !encodesItself(t) {
+	for t != nil && !c.seen[checked{t, true}] && !Current.encodesItself(t) {
 		if err := c.check(t, true); err != nil {
 			return fmt.Errorf("%w: %w", ErrUnusable, err)
 		}
@@ -54,7 +54,7 @@ type checked struct {
 // check looks at a type. always says that every value of the type that Check was asked
 // about has a value of this one in it: a nil pointer to a function can be encoded.
 func (c checker) check(t reflect.Type, always bool) error {
-	if t == nil || c.seen[checked{t, always}] || encodesItself(t) {
+	if t == nil || c.seen[checked{t, always}] || Current.encodesItself(t) {
 		return nil
 	}
 	c.seen[checked{t, always}] = true

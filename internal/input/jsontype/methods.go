@@ -17,35 +17,62 @@ const (
 	jsonMethod
 )
 
-func methodOf(t reflect.Type) method {
-	if t.NumMethod() == 0 {
-		return noMethod
-	}
-	_, streams := t.MethodByName("MarshalJSONTo") // GOEXPERIMENT=nojsonv2 lacks the interface
+func (c Codec) methodOf(t reflect.Type) method {
 	switch {
-	case streams, t.Implements(reflect.TypeFor[json.Marshaler]()):
+	case t.NumMethod() == 0:
+		return noMethod
+	case implements[json.Marshaler](t), c == Current && streams(t, "MarshalJSONTo", "Encoder"):
 		return jsonMethod
-	case IsText(t), t.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
+	case implements[encoding.TextMarshaler](t), c == Current && IsText(t):
 		return textMethod
 	}
 	return noMethod
 }
 
+func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
+
+// streams reports whether t has a method of encoding/json/v2, which takes a pointer to the coder.
+// GOEXPERIMENT=nojsonv2 lacks that package and its interfaces.
+func streams(t reflect.Type, name, coder string) bool {
+	m, ok := t.MethodByName(name)
+	if !ok || t.Kind() == reflect.Interface {
+		return ok
+	}
+	if m.Type.NumIn() != 2 || m.Type.NumOut() != 1 || m.Type.Out(0) != reflect.TypeFor[error]() {
+		return false
+	}
+	in := m.Type.In(1)
+	return in == reflect.PointerTo(pointee(in)) && in.Elem().PkgPath() == "encoding/json/jsontext" && in.Elem().Name() == coder
+}
+
 // encodesItself reports whether the type, or a pointer to it, has a method that encodes it.
-func encodesItself(t reflect.Type) bool {
-	return max(methodOf(t), methodOf(reflect.PointerTo(t))) > noMethod
+func (c Codec) encodesItself(t reflect.Type) bool {
+	return max(c.methodOf(t), c.methodOf(reflect.PointerTo(t))) > noMethod
 }
 
 // needsPointer reports whether the encoder prefers a method that only a pointer to t has.
-func needsPointer(t reflect.Type) bool { return methodOf(reflect.PointerTo(t)) > methodOf(t) }
+func (c Codec) needsPointer(t reflect.Type) bool {
+	return c.methodOf(reflect.PointerTo(t)) > c.methodOf(t)
+}
 
-func decodesItself(t reflect.Type) bool {
-	if t.Name() == "" { // the decoder does not look for the methods of such a field
+// hasDecoder reports whether a pointer to t has a method that decodes it.
+func (c Codec) hasDecoder(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return implements[json.Unmarshaler](p) || implements[encoding.TextUnmarshaler](p) ||
+		c == Current && streams(p, "UnmarshalJSONFrom", "Decoder")
+}
+
+// decodesItself reports whether Unmarshal leaves a value to its method.
+func (c Codec) decodesItself(t reflect.Type) bool { return c.hasDecoder(t) && !c.borrowsDecoder(t) }
+
+// borrowsDecoder reports whether t is a struct without a name that is encoded by its fields, but has
+// the decoding method of one of them, which cannot read the whole.
+func (c Codec) borrowsDecoder(t reflect.Type) bool {
+	if t.Name() != "" || t.Kind() != reflect.Struct || !c.hasDecoder(t) || c.encodesItself(t) {
 		return false
 	}
-	p := reflect.PointerTo(t)
-	_, streams := p.MethodByName("UnmarshalJSONFrom")
-	return streams || p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+	first := t.Field(0)
+	return t.NumField() > 1 || first.Type.Kind() != reflect.Struct || first.Tag.Get("json") != ""
 }
 
 // Reflection cannot tell a method that a struct declares from one that it gets from an embedded
@@ -101,14 +128,14 @@ func fill(v reflect.Value, depth, except int) {
 
 // encodesLike reports whether a sample of the struct t is encoded like its embedded field alone.
 // If the samples cannot tell, the answer is true.
-func encodesLike(t reflect.Type, embedded reflect.StructField, filled bool) bool {
+func (c Codec) encodesLike(t reflect.Type, embedded reflect.StructField, filled bool) bool {
 	sample := newSample(t, embedded, filled)
 	if !sample.IsValid() {
 		return true
 	}
-	alone := func() []byte { return encodeSample(reflect.New(pointee(embedded.Type))) }
+	alone := func() []byte { return c.encodeSample(reflect.New(pointee(embedded.Type))) }
 	inner := alone()
-	return bytes.Equal(encodeSample(sample), inner) || !bytes.Equal(alone(), inner)
+	return bytes.Equal(c.encodeSample(sample), inner) || !bytes.Equal(alone(), inner)
 }
 
 // decodesOnly reports whether decoding a sample of the struct t sets no field but the embedded one.
@@ -117,9 +144,10 @@ func decodesOnly(t reflect.Type, embedded reflect.StructField) bool {
 	if !sample.IsValid() {
 		return true
 	}
-	data := encodeSample(sample)
-	if try(func() error { return json.Unmarshal(data, back.Interface()) }) != nil {
-		return false
+	data := Current.encodeSample(sample)
+	if err := decodeSample(data, back); err != nil { // the embedded method may reject its zero value
+		alone := decodeSample(data, reflect.New(pointee(embedded.Type)))
+		return data != nil && alone != nil && alone.Error() == err.Error() && t.NumField() > 1
 	}
 	filled := false
 	for i := range t.NumField() {
@@ -134,20 +162,48 @@ func decodesOnly(t reflect.Type, embedded reflect.StructField) bool {
 	return filled
 }
 
+// readsBack reports whether a sample of t that has been decoded is encoded as before.
+func readsBack(t reflect.Type) bool {
+	sample, back := reflect.New(t), reflect.New(t)
+	fill(sample.Elem(), sampleDepth+1, -1)
+	data := Current.encodeSample(sample)
+	return data == nil || decodeSample(data, back) == nil && bytes.Equal(Current.encodeSample(back), data)
+}
+
+// decodesThroughNil reports whether the method that decodes the struct t needs an embedded pointer to be set.
+func decodesThroughNil(t reflect.Type) bool {
+	for f := range t.Fields() {
+		if !f.Anonymous || f.Type.Kind() != reflect.Pointer || !f.IsExported() || !Current.hasDecoder(f.Type.Elem()) {
+			continue
+		}
+		data := Current.encodeSample(newSample(t, f, true))
+		if errors.Is(decodeSample(data, reflect.New(t)), errPanicked) != errors.Is(decodeSample(data, newSample(t, f, false)), errPanicked) {
+			return true
+		}
+	}
+	return false
+}
+
+func decodeSample(data []byte, into reflect.Value) error {
+	return try(func() error { return json.Unmarshal(data, into.Interface()) })
+}
+
 // encodeSample returns nil if a method fails.
-func encodeSample(sample reflect.Value) (data []byte) {
+func (c Codec) encodeSample(sample reflect.Value) (data []byte) {
 	_ = try(func() (err error) {
-		data, err = json.Marshal(sample.Interface())
+		data, err = c.Marshal(sample.Interface())
 		return err
 	})
 	return data
 }
 
+var errPanicked = errors.New("the method panicked")
+
 // try turns a panic into an error, because a program's method need not expect a sample.
 func try(call func() error) (err error) {
 	defer func() {
 		if recover() != nil {
-			err = errors.New("the method panicked")
+			err = errPanicked
 		}
 	}()
 	return call()

@@ -21,6 +21,14 @@ type Place struct {
 	Addressable bool
 	// Stored means that the value is decoded again, as a result or a row is.
 	Stored bool
+	// Codec is the encoder. Only Current has stored places.
+	Codec Codec
+}
+
+// within returns the place of a child.
+func (p Place) within(t reflect.Type, addressable bool) *Place {
+	p.Type, p.Addressable = t, addressable
+	return &p
 }
 
 // Shape is what the encoder does with a value in one place.
@@ -34,7 +42,8 @@ type Shape struct {
 	// Summary covers the children too. They can form a cycle, so it is computed on first use.
 	Summary func() Summary
 
-	decodes bool // a method decodes the value
+	decodes bool  // a method decodes the value
+	changed error // see Summary.Changed
 }
 
 // Child is a field that the encoder writes. It has no JSONName if its method encodes the whole struct.
@@ -60,6 +69,9 @@ type Summary struct {
 	Lost   error // one of the losses; it matches ErrGarbled if any does
 	Hashed bool  // a loss is Hashed
 	Open   bool  // it has an interface, whose value needs a separate look
+	// Changed names something that Go126 encodes differently, or in a stored place decodes
+	// differently, and the change that removes the difference.
+	Changed error
 }
 
 var shapes sync.Map // from Place to *Shape
@@ -76,16 +88,17 @@ func ShapeOf(p Place) *Shape {
 func newShape(p Place) *Shape {
 	s := &Shape{Plain: true, Summary: sync.OnceValue(func() Summary { return summarize(p, map[Place]bool{}) })}
 	t := p.Type
-	s.decodes = decodesItself(t)
+	s.decodes, s.changed = p.Codec.decodesItself(t), changeIn(p)
 	switch {
 	case t.Kind() == reflect.Interface:
 		return s
 	case t.Kind() == reflect.Pointer:
-		s.Elem = &Place{t.Elem(), true, p.Stored}
+		s.Elem = p.within(t.Elem(), true)
 		return s
 	}
-	s.Plain = methodOf(t) == noMethod && (!needsPointer(t) || !p.Addressable)
+	s.Plain = p.Codec.methodOf(t) == noMethod && (!p.Codec.needsPointer(t) || !p.Addressable)
 	s.judgePointerMethod(p)
+	s.require(acceptMethods(p))
 	if t.Kind() == reflect.Struct && s.judgeEmbeddedMethods(p) {
 		return s
 	}
@@ -97,10 +110,10 @@ func newShape(p Place) *Shape {
 		s.addFields(p)
 		s.Blank = len(s.Fields) == 0 && slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return TagOf(f).Omitted })
 	case reflect.Slice, reflect.Array:
-		s.Elem = &Place{t.Elem(), p.Addressable || t.Kind() == reflect.Slice, p.Stored}
+		s.Elem = p.within(t.Elem(), p.Addressable || t.Kind() == reflect.Slice)
 	case reflect.Map:
-		s.Elem = &Place{t.Elem(), false, p.Stored}
-		s.judgeKeys(p)
+		s.Elem = p.within(t.Elem(), false)
+		s.require(acceptKey(p))
 	}
 	return s
 }
@@ -109,7 +122,7 @@ func (s *Shape) lose(l Loss) { s.Losses = append(s.Losses, l) }
 
 func (s *Shape) judgePointerMethod(p Place) {
 	switch t := p.Type; {
-	case !needsPointer(t):
+	case !p.Codec.needsPointer(t):
 	case p.Stored && !s.decodes:
 		s.lose(Loss{Err: fmt.Errorf("only a pointer to %s encodes itself, and nothing decodes it: give it an UnmarshalJSON method", t)})
 	case p.Addressable:
@@ -120,49 +133,44 @@ func (s *Shape) judgePointerMethod(p Place) {
 	}
 }
 
-// judgeKeys looks at the keys of a map. The decoder always calls their UnmarshalText, but the encoder
-// calls MarshalText neither for a string nor through a pointer.
-func (s *Shape) judgeKeys(p Place) {
-	switch key := p.Type.Key(); {
-	case !p.Stored, !decodesItself(key):
-	case needsPointer(key):
-		s.lose(Loss{Err: fmt.Errorf("the key %s %w: give its MarshalText a value receiver, or use string keys", key, ErrGarbled)})
-	case key.Kind() == reflect.String && methodOf(key) > noMethod && !callsMethodOfStringKey():
-		s.lose(Loss{Err: fmt.Errorf("the encoder skips the MarshalText of the key %s: use string keys", key)})
+// require records the error of a rule in accepted.go, if there is one.
+func (s *Shape) require(err error) {
+	if err != nil {
+		s.lose(Loss{Err: err})
 	}
 }
 
 // judgeEmbeddedMethods reports whether a struct is encoded or decoded by the method of an embedded
 // field, which hides the other fields.
 func (s *Shape) judgeEmbeddedMethods(p Place) (promoted bool) {
-	t := p.Type
+	t, c := p.Type, p.Codec
 	for i := range t.NumField() {
 		embedded := t.Field(i)
-		encodes := !s.Plain && encodesItself(embedded.Type)
-		decodes := p.Stored && s.decodes && decodesItself(pointee(embedded.Type))
+		encodes := !s.Plain && c.encodesItself(embedded.Type)
+		decodes := p.Stored && s.decodes && c.decodesItself(pointee(embedded.Type))
 		if !embedded.Anonymous || !encodes && !decodes {
 			continue
 		}
-		others := slices.DeleteFunc(fieldsOf(t, nil), func(f Field) bool { return f.Index[0] == i })
-		if encodes && encodesLike(t, embedded, true) || decodes && decodesOnly(t, embedded) {
-			inner := Child{Field{StructField: embedded, Owner: t}, Place{embedded.Type, p.Addressable, p.Stored}}
+		others := slices.DeleteFunc(c.fieldsOf(t, nil), func(f Field) bool { return f.Index[0] == i })
+		if encodes && c.encodesLike(t, embedded, true) || decodes && decodesOnly(t, embedded) {
+			inner := Child{Field{StructField: embedded, Owner: t}, *p.within(embedded.Type, p.Addressable)}
 			s.Fields = append(s.Fields, inner)
-			s.loseBeside(inner.Field, others)
+			s.loseBeside(c, inner.Field, others)
 			return true
 		}
-		if encodes && len(others) > 0 && encodesLike(t, embedded, false) {
+		if encodes && len(others) > 0 && c.encodesLike(t, embedded, false) {
 			s.lose(Loss{Hashed: true, OnlyIfZero: others}) // the struct's own method looked like a promoted one
 		}
 	}
 	return false
 }
 
-func (s *Shape) loseBeside(embedded Field, others []Field) {
+func (s *Shape) loseBeside(c Codec, embedded Field, others []Field) {
 	for _, f := range others {
 		l := Loss{Field: f.JSONName, Hashed: f.role == named}
 		switch {
-		case f.role == flattened:
-			s.noteUncalled(f)
+		case f.role == flattened, f.role == cyclic:
+			s.noteUncalled(c, f)
 			continue
 		case f.holdsData():
 			l.Err = fmt.Errorf("%s is hidden by the JSON method of the embedded %s: give that field a name", f, embedded.Type)
@@ -172,30 +180,36 @@ func (s *Shape) loseBeside(embedded Field, others []Field) {
 }
 
 // noteUncalled looks at an embedded struct whose method, if it has one, is not called.
-func (s *Shape) noteUncalled(f Field) {
-	if encodesItself(f.Type) && hasState(pointee(f.Type), nil) {
+func (s *Shape) noteUncalled(c Codec, f Field) {
+	if c.encodesItself(f.Type) && hasState(pointee(f.Type), nil) {
 		s.lose(Loss{Hashed: true})
 	}
 }
 
 func (s *Shape) addFields(p Place) {
-	all := fieldsOf(p.Type, nil)
+	all := p.Codec.fieldsOf(p.Type, nil)
 	for _, f := range all {
 		l, rival := Loss{Field: f.JSONName}, slices.IndexFunc(all, f.yieldsTo)
 		switch {
 		case f.role == flattened:
-			s.noteUncalled(f)
+			s.noteUncalled(p.Codec, f)
+			s.require(acceptEmbedding(p, f))
 			continue
+		case f.role == cyclic:
+			s.noteUncalled(p.Codec, f)
+			l.Err = fmt.Errorf("%s embeds a struct that encloses it: give it a name with a tag", f)
 		case f.role == unexported:
 			l.Err = fmt.Errorf("%s is unexported: export it, or tag it `json:\"-\"` if it does not matter", f)
 		case rival >= 0:
 			l.Err = fmt.Errorf("%s competes with %s for its JSON name: give it another with a tag, or the tag `json:\"-\"`", f, all[rival])
 			l.Hashed = !slices.ContainsFunc(all, f.maskedBy)
-		case p.Stored && f.isQuoted() && needsPointer(f.Type) && unquotesForMethods():
+		case p.Stored && f.isQuoted() && Current.needsPointer(f.Type) && unquotesForMethods():
 			l.Err = fmt.Errorf("%s has the option string, which only the decoder applies to a type with methods: remove it", f)
 		default:
-			s.Fields = append(s.Fields, Child{f, Place{f.Type, p.Addressable || f.behindPointer, p.Stored}})
-			continue
+			s.Fields = append(s.Fields, Child{f, *p.within(f.Type, p.Addressable || f.behindPointer)})
+			if l.Err = acceptField(p, f); l.Err == nil {
+				continue
+			}
 		}
 		if !f.holdsData() {
 			l.Err = nil
@@ -207,7 +221,7 @@ func (s *Shape) addFields(p Place) {
 // hasState reports whether t holds a field that only a method can show, other than in a value that
 // encodes itself. seen is nil for the outermost type.
 func hasState(t reflect.Type, seen map[reflect.Type]bool) bool {
-	if seen[t] || seen != nil && t.Kind() != reflect.Pointer && methodOf(t) > noMethod {
+	if seen[t] || seen != nil && t.Kind() != reflect.Pointer && Current.methodOf(t) > noMethod {
 		return false
 	}
 	if seen == nil {
@@ -232,7 +246,7 @@ func summarize(p Place, seen map[Place]bool) (sum Summary) {
 	}
 	seen[p] = true
 	s := ShapeOf(p)
-	sum.Open = p.Type.Kind() == reflect.Interface
+	sum.Open, sum.Changed = p.Type.Kind() == reflect.Interface, s.changed
 	for _, l := range s.Losses {
 		sum.add(Summary{Lost: l.Err, Hashed: l.Hashed})
 	}
@@ -254,4 +268,5 @@ func (s *Summary) add(other Summary) {
 		s.Lost = nil
 	}
 	s.Lost, s.Hashed, s.Open = cmp.Or(s.Lost, other.Lost), s.Hashed || other.Hashed, s.Open || other.Open
+	s.Changed = cmp.Or(s.Changed, other.Changed)
 }
