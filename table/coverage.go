@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 
 	"github.com/idembolt/idem"
@@ -20,17 +19,13 @@ import (
 // index record, so a crash only repeats the scan. A table without a column removes the marker
 // before its first write. Each table reads the marker once.
 type coverage struct {
-	store idem.Store // outside any transaction, because a transaction cannot scan
-	ready atomic.Bool
-
-	mu       sync.Mutex
-	indexing *indexing // the run that is under way, or nil
+	store    idem.Store // outside any transaction, because a transaction cannot scan
+	identity idem.Store // stands for store among the runs
+	ready    atomic.Bool
 }
 
-// indexing is one run of indexRows.
-type indexing struct {
-	ended chan struct{}
-	err   error
+func newCoverage(store idem.Store) *coverage {
+	return &coverage{store: store, identity: comparableStore(store)}
 }
 
 // coverageOn returns the coverage of a table on the store. A transaction shares that of the
@@ -38,18 +33,18 @@ type indexing struct {
 func coverageOn(store idem.Store, own *coverage) *coverage {
 	records, inTx := capability.As[private.TxRecords](store)
 	if !inTx {
-		return &coverage{store: store}
+		return newCoverage(store)
 	}
 	file, usable := records.File()
 	if !usable {
-		return &coverage{store: store}
+		return newCoverage(store)
 	}
 	if own != nil {
 		if ownFile, _ := capability.As[*idem.BoltStore](own.store); ownFile == file {
 			return own
 		}
 	}
-	return &coverage{store: file}
+	return newCoverage(file)
 }
 
 // prepare must succeed before a call writes a row's value or looks one up.
@@ -58,11 +53,8 @@ func (t *Table[T]) prepare(ctx context.Context) error {
 	if c.ready.Load() {
 		return nil
 	}
-	marker, err := c.store.Get(ctx, t.markerKey())
-	switch {
-	case errors.Is(err, idem.ErrNotFound), errors.Is(err, idem.ErrCorrupt):
-		marker, err = idem.Record{}, nil
-	case err != nil:
+	marker, err := t.readMarker(ctx)
+	if err != nil {
 		return err
 	}
 	switch {
@@ -70,7 +62,7 @@ func (t *Table[T]) prepare(ctx context.Context) error {
 	case t.of == nil:
 		err = removeMarker(ctx, c.store, marker)
 	default:
-		err = t.awaitIndex(ctx, marker)
+		err = t.awaitIndex(ctx)
 	}
 	if err == nil {
 		c.ready.Store(true)
@@ -96,47 +88,13 @@ func removeMarker(ctx context.Context, store idem.Store, marker idem.Record) err
 	return nil
 }
 
-// awaitIndex starts a run unless one is under way, and waits for it. The run outlives ctx, or
-// callers with short deadlines would never get a large table indexed. old is the marker of another
-// column, or zero.
-func (t *Table[T]) awaitIndex(ctx context.Context, old idem.Record) error {
-	c := t.coverage
-	c.mu.Lock()
-	if c.ready.Load() { // a run has ended since the marker was read
-		c.mu.Unlock()
-		return nil
+// readMarker returns the zero record if there is no readable marker.
+func (t *Table[T]) readMarker(ctx context.Context) (idem.Record, error) {
+	marker, err := t.coverage.store.Get(ctx, t.markerKey())
+	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrCorrupt) {
+		return idem.Record{}, nil
 	}
-	if c.indexing == nil {
-		c.indexing = &indexing{ended: make(chan struct{})}
-		go t.runIndexing(context.WithoutCancel(ctx), c.indexing, old)
-	}
-	run := c.indexing
-	c.mu.Unlock()
-
-	var err error
-	select {
-	case <-run.ended:
-		err = run.err
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	if err != nil {
-		return fmt.Errorf("index the existing rows by their %s: %w", t.column, err)
-	}
-	return nil
-}
-
-func (t *Table[T]) runIndexing(ctx context.Context, run *indexing, old idem.Record) {
-	c := t.coverage
-	defer close(run.ended)
-	run.err = t.indexer().indexRows(ctx)
-	if run.err == nil {
-		t.writeMarker(ctx, old)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.ready.Store(run.err == nil)
-	c.indexing = nil
+	return marker, err
 }
 
 // writeMarker ignores a failure, as in a read-only or full store: the next process then scans again.

@@ -38,9 +38,10 @@
 // one or two seconds.
 //
 // A column may be added to a table that has rows. The first Insert, Update, Import or GetBy
-// indexes them, and other such calls wait. The indexing continues if their contexts end, and a
-// rollback does not undo it. Rows that already share a value keep it and can be updated. GetBy
-// for that value, and a write that gives it to another row, fail with [ErrDuplicate] and name them.
+// indexes them, and other such calls wait. The indexing continues if their contexts end, until the
+// store is closed, and a rollback does not undo it. It skips a row whose decoding fails or panics.
+// Rows that already share a value keep it and can be updated. GetBy for that value, and a write
+// that gives it to another row, fail with [ErrDuplicate] and name them.
 //
 // A table without the column, or with another one, makes the next process that has it index the
 // rows again. While processes with and without the column run side by side, as in a rolling

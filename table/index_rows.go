@@ -14,15 +14,9 @@ import (
 // indexWriters is how many index records are written concurrently, so that they share commits.
 const indexWriters = 16
 
-// indexer returns the table that runs indexRows. A row on which the column's function panics has no
-// value for it, because one old row must not end the process.
+// indexer returns the table that runs indexRows.
 func (t *Table[T]) indexer() *Table[T] {
-	indexer := &Table[T]{store: t.coverage.store, settings: t.settings}
-	indexer.of = func(value T) string {
-		defer func() { _ = recover() }() // a call for that row still panics
-		return t.of(value)
-	}
-	return indexer
+	return &Table[T]{store: t.coverage.store, settings: t.settings, isIndexer: true}
 }
 
 // indexRows adds every row to the index record of its value. It changes no row, and is safe
@@ -36,10 +30,14 @@ func (t *Table[T]) indexRows(ctx context.Context) error {
 	// Each write reads all rows that its record names, so the repeats of a value share one write.
 	seen, repeats := make(map[pair]bool), make(map[string]group)
 	w := t.newIndexWriter(ctx)
+	defer w.running.Wait() // after a panic
 	defer w.fail(nil)
 	for rec, err := range t.store.Scan(w.ctx, idem.Query{Prefix: t.scope + "/"}) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			w.fail(err)
+			break
+		}
+		if w.ctx.Err() != nil {
 			break
 		}
 		row, readErr := t.read(rec)
@@ -97,9 +95,11 @@ func (w *indexWriter[T]) start(value string, rows group) {
 	w.slots <- struct{}{}
 	w.running.Go(func() {
 		defer func() { <-w.slots }()
-		if err := w.table.indexGroup(w.ctx, value, rows); err != nil && !unreadable(err) {
-			w.fail(err)
-		}
+		contain(func() error { return w.table.indexGroup(w.ctx, value, rows) }, func(err error) {
+			if err != nil && !unreadable(err) {
+				w.fail(err)
+			}
+		})
 	})
 }
 

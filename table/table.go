@@ -20,6 +20,9 @@ const MaxValueBytes = idem.MaxValueBytes - 1<<10
 type Table[T any] struct {
 	store    idem.Store
 	coverage *coverage
+	// isIndexer makes a row unreadable if its decoder or the column's function panics, so that one
+	// old row does not block the others. A call for that row still panics.
+	isIndexer bool
 	settings[T]
 }
 
