@@ -21,7 +21,8 @@ import (
 // Open returns ErrUnsafe for a server that evicts records, is a writable replica, or can lose
 // acknowledged writes in a crash. Every node needs appendonly yes, appendfsync always and
 // no-appendfsync-on-rewrite no: see Config.AcceptCrashLoss. The last two stay unchecked if the
-// server denies CONFIG GET, or if it does not answer, which is logged.
+// server refuses CONFIG GET. Unless Config.AcceptLoss is set, Open fails if a primary does not
+// answer these checks or denies INFO. A replica that cannot be checked is logged.
 //
 // Open returns ErrLost for a store that has lost some of its partitions. It does not notice a flush
 // or a return to an older copy: see ErrLost. It opens an existing store on a server that is full or
@@ -37,8 +38,12 @@ func Open(ctx context.Context, client rueidis.Client, c Config) (*Store, error) 
 	if client.Mode() == rueidis.ClientModeCluster {
 		s.publish = "SPUBLISH" // the other one tells every node
 	}
-	if err := s.checkSettings(ctx); err != nil && !s.readsDespite(err) {
-		return nil, openError(c, err)
+	if err := s.checkSettings(ctx); err != nil {
+		_, denied := errors.AsType[*rueidis.RedisError](err)
+		lasting := errors.Is(err, ErrUnsafe) || denied && !errors.Is(err, idem.ErrUnavailable)
+		if !lasting || !s.readsDespite(err) {
+			return nil, openError(c, err)
+		}
 	}
 	readOnly, err := s.checkRole(ctx)
 	if err != nil {

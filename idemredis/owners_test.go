@@ -14,8 +14,9 @@ import (
 
 func TestOwnerWithoutHeartbeat(t *testing.T) {
 	t.Parallel()
-	server := startServer(t, "--rename-command", "INFO", "") // a server that has just started would report nobody dead
+	server := startServer(t)
 	leases, beats := open(t, server.client(), idemredis.Config{SessionTimeout: -1}), open(t, server.client(), idemredis.Config{})
+	server.must("ACL", "SETUSER", "default", "-info") // a server that has just started would report nobody dead
 	require.True(t, beats.Alive(leases.Owner()))
 	require.True(t, leases.Alive(beats.Owner()))
 	require.False(t, beats.Alive("redis:0123"))

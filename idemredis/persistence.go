@@ -15,14 +15,14 @@ var durableSettings = []struct{ name, value string }{
 }
 
 // crashLoss describes the settings with which a crash loses acknowledged writes, and how to change
-// them. It returns "" if the server reveals none.
-func (s *Store) crashLoss(ctx context.Context, node rueidis.Client, info string) string {
+// them. It returns "" if the server reveals none. After an error, it describes what INFO shows.
+func (s *Store) crashLoss(ctx context.Context, node rueidis.Client, info string) (string, error) {
 	var names, wrong, right []string
 	for _, durable := range durableSettings {
 		names = append(names, durable.name)
 		right = append(right, durable.name, durable.value)
 	}
-	values := s.settings(ctx, node, names...)
+	values, err := s.settings(ctx, node, names...)
 	if values["appendonly"] == "" && lacksAppendOnlyFile(info) {
 		wrong = append(wrong, "appendonly no")
 	}
@@ -32,11 +32,11 @@ func (s *Store) crashLoss(ctx context.Context, node rueidis.Client, info string)
 		}
 	}
 	if len(wrong) == 0 {
-		return ""
+		return "", err
 	}
 	return fmt.Sprintf("has %s: after a crash, the latest keys run again. Run `CONFIG SET %s` on every node, "+
 		"and only then add these settings to its configuration file, because turning on appendonly by a restart discards the data",
-		strings.Join(wrong, " and "), strings.Join(right, " "))
+		strings.Join(wrong, " and "), strings.Join(right, " ")), err
 }
 
 // lacksAppendOnlyFile judges by INFO, which reports the file as off while a server loads its data.
@@ -46,13 +46,13 @@ func lacksAppendOnlyFile(info string) bool {
 }
 
 // unacceptedCrashLoss is crashLoss, unless the configuration accepts that loss.
-func (s *Store) unacceptedCrashLoss(ctx context.Context, node rueidis.Client, info string) string {
+func (s *Store) unacceptedCrashLoss(ctx context.Context, node rueidis.Client, info string) (string, error) {
 	if s.config.AcceptLoss || s.config.AcceptCrashLoss {
-		return ""
+		return "", nil
 	}
-	loss := s.crashLoss(ctx, node, info)
+	loss, err := s.crashLoss(ctx, node, info)
 	if loss == "" {
-		return ""
+		return "", err
 	}
-	return loss + ". To accept the risk instead, set Config.AcceptCrashLoss (accept_crash_loss=true in the URL of idemctl-cluster)"
+	return loss + ". To accept the risk instead, set Config.AcceptCrashLoss (accept_crash_loss=true in the URL of idemctl-cluster)", err
 }

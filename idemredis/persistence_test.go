@@ -1,13 +1,10 @@
 package idemredis_test
 
 import (
-	"context"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/redis/rueidis"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
@@ -75,41 +72,6 @@ func TestPersistenceWithoutConfigGet(t *testing.T) {
 	_, err := idemredis.Open(t.Context(), client, idemredis.Config{})
 	require.ErrorIs(t, err, idemredis.ErrUnsafe)
 	require.ErrorContains(t, err, "has appendonly no:")
-}
-
-// deafToConfig is the client of a single server that answers everything but CONFIG.
-type deafToConfig struct{ rueidis.Client }
-
-func (c deafToConfig) Nodes() map[string]rueidis.Client {
-	return map[string]rueidis.Client{"deaf": c}
-}
-
-func (c deafToConfig) Do(ctx context.Context, command rueidis.Completed) rueidis.RedisResult {
-	if command.Commands()[0] == "CONFIG" {
-		<-ctx.Done()
-	}
-	return c.Client.Do(ctx, command)
-}
-
-// A server that ignores CONFIG GET is judged like one that denies it, but with a warning.
-func TestUnansweredConfigGet(t *testing.T) {
-	t.Parallel()
-	t.Run("opens with a warning", func(t *testing.T) {
-		t.Parallel()
-		var log strings.Builder
-		config := idemredis.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}
-		store, err := idemredis.Open(t.Context(), deafToConfig{startServer(t).client()}, config)
-		require.NoError(t, err)
-		require.NoError(t, store.Close())
-		require.Contains(t, log.String(), "the settings of a server could not be checked")
-	})
-	t.Run("still needs an append-only file", func(t *testing.T) {
-		t.Parallel()
-		client := deafToConfig{startServer(t, "--appendonly", "no").client()}
-		_, err := idemredis.Open(t.Context(), client, idemredis.Config{})
-		require.ErrorIs(t, err, idemredis.ErrUnsafe)
-		require.ErrorContains(t, err, "has appendonly no:")
-	})
 }
 
 // While a server loads its append-only file, INFO reports that it has none.

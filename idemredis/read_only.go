@@ -18,7 +18,9 @@ return 1
 // checkRole reports whether the server only answers reads for now, and warns if it is a replica. It rejects a writable replica, whose
 // claims the primary would never see.
 func (s *Store) checkRole(ctx context.Context) (readOnly bool, err error) {
-	switch replica, writable := s.role(ctx); {
+	switch replica, writable, err := s.role(ctx); {
+	case err != nil && !s.config.AcceptLoss && s.unfit == nil:
+		return false, fmt.Errorf("check the role of the server with INFO: %w", withRemedy(err))
 	case !replica, writable && s.config.AcceptLoss:
 		return s.rejectsWrites(ctx), nil
 	case writable:
@@ -32,18 +34,14 @@ func (s *Store) checkRole(ctx context.Context) (readOnly bool, err error) {
 	return true, nil
 }
 
-// role describes the server that receives the store's commands. One that withholds its role counts as a primary, and so does a Cluster,
-// whose replicas redirect them.
-func (s *Store) role(ctx context.Context) (replica, writable bool) {
+// role describes the server that receives the store's commands. A Cluster counts as a primary, because
+// its replicas redirect them.
+func (s *Store) role(ctx context.Context) (replica, writable bool, _ error) {
 	if s.client.Mode() == rueidis.ClientModeCluster {
-		return false, false
+		return false, false, nil
 	}
-	var info string
-	_, _ = s.within(ctx, func(ctx context.Context) (err error) {
-		info, err = s.client.Do(ctx, s.client.B().Arbitrary("INFO", "replication").Build()).ToString() // Arbitrary: see read
-		return err
-	})
-	return infoField(info, "role") == "slave", infoField(info, "slave_read_only") == "0"
+	info, err := s.textOf(ctx, s.client, "INFO", "replication")
+	return infoField(info, "role") == "slave", infoField(info, "slave_read_only") == "0", err
 }
 
 // rejectsWrites reports whether a primary cannot write to its disk, or lacks the replicas that it requires.

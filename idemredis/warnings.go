@@ -28,7 +28,7 @@ func (s *Store) Warnings(ctx context.Context) []string {
 			found = append(found, fmt.Sprintf("redis %s %s", address, warning))
 		}
 	}
-	if replica, _ := s.role(ctx); replica {
+	if replica, _, _ := s.role(ctx); replica { // an error is reported above
 		found = append(found, "redis "+replicaWarning)
 	}
 	if answered {
@@ -72,7 +72,7 @@ func (s *Store) Notes(ctx context.Context) (found []string) {
 			continue // Warnings reports it
 		}
 		if s.config.AcceptCrashLoss {
-			if loss := s.crashLoss(ctx, node, info); loss != "" {
+			if loss, _ := s.crashLoss(ctx, node, info); loss != "" { // the loss is accepted, whatever the settings are
 				found = append(found, fmt.Sprintf("Redis %s %s", address, loss))
 			}
 		}
@@ -89,8 +89,10 @@ func (s *Store) warningsOf(ctx context.Context, node rueidis.Client, info string
 	if policy := infoField(info, "maxmemory_policy"); policy != "" && policy != "noeviction" {
 		found = append(found, "has maxmemory-policy "+policy+": keys in use run again when its memory is full. Set it to noeviction")
 	}
-	if warning := s.unacceptedCrashLoss(ctx, node, info); warning != "" {
+	if warning, err := s.unacceptedCrashLoss(ctx, node, info); warning != "" {
 		found = append(found, warning)
+	} else if err != nil {
+		found = append(found, fmt.Sprintf("does not answer CONFIG GET: %v", err))
 	}
 	if infoField(info, "aof_last_write_status") == "err" || infoField(info, "rdb_last_bgsave_status") == "err" {
 		found = append(found, "cannot write its file: see its log, and the space on its disk")
@@ -109,8 +111,8 @@ func (s *Store) warningsOf(ctx context.Context, node rueidis.Client, info string
 		found = append(found, fmt.Sprintf("had fewer than %d replicas that confirm writes: calls fail. Restore the replicas", s.replicas))
 	}
 	if good := infoField(info, "min_slaves_good_slaves"); good != "" { // present only with min-replicas-to-write
-		value := s.settings(ctx, node, "min-replicas-to-write")["min-replicas-to-write"]
-		if needed, _ := strconv.ParseInt(value, 10, 64); infoNumber(info, "min_slaves_good_slaves") < max(needed, 1) {
+		values, _ := s.settings(ctx, node, "min-replicas-to-write") // it is at least 1
+		if needed, _ := strconv.ParseInt(values["min-replicas-to-write"], 10, 64); infoNumber(info, "min_slaves_good_slaves") < max(needed, 1) {
 			found = append(found, "has "+good+" usable replicas, fewer than min-replicas-to-write: writes fail. Restore the replicas")
 		}
 	}
