@@ -41,14 +41,18 @@ const (
 var (
 	errEnded = errors.New("the function ended its transaction with a statement, so its work may be partly or wholly committed: " +
 		"remove its COMMIT or ROLLBACK, check the data, and resolve the key")
+	errUntraced = errors.New("the function has hidden whether its transaction is still open, so its work may be partly or wholly committed: " +
+		"remove its RESET ALL, close its rows and batches, check the data, and resolve the key")
+	errUnread  = errors.New("the function has left the rows of a query open: close them before it returns")
 	errAborted = fmt.Errorf("the transaction is aborted, because the function ignored the error of a statement: %w", pgx.ErrTxCommitRollback)
 )
 
 // callersTx is the transaction as the function of DoTx or Inbox.Handle sees it.
 type callersTx struct {
 	pgx.Tx
-	ended    bool // a statement has committed or rolled back
-	panicked any  // the value of a panic that followed
+	rows     pgx.Rows // of the latest query, which the function may have left open
+	ended    error    // why the transaction has or may have ended: errEnded, errUntraced or nil
+	panicked any      // the value of a panic that followed
 }
 
 // Commit implements pgx.Tx.
@@ -62,28 +66,43 @@ func (*callersTx) Rollback(context.Context) error {
 }
 
 // Exec implements pgx.Tx. It notices an end before a new BEGIN can hide it: a pooler may continue
-// on another server connection, which lacks the trace.
+// on another server connection, which lacks the trace, and a later request may lose the connection.
 func (c *callersTx) Exec(ctx context.Context, sql string, arguments ...any) (pgconn.CommandTag, error) {
 	c.noticeIdle()
-	return c.Tx.Exec(ctx, sql, arguments...)
+	tag, err := c.Tx.Exec(ctx, sql, arguments...)
+	if tag.String() == "COMMIT" {
+		c.ended = errEnded
+	}
+	return tag, err
+}
+
+// Query implements pgx.Tx. It keeps the rows, because open ones would block the check.
+func (c *callersTx) Query(ctx context.Context, sql string, arguments ...any) (pgx.Rows, error) {
+	rows, err := c.Tx.Query(ctx, sql, arguments...)
+	if err == nil {
+		c.rows = rows
+	}
+	return rows, err
 }
 
 func (c *callersTx) noticeIdle() {
-	c.ended = c.ended || c.Conn().PgConn().TxStatus() == statusIdle
+	if c.Conn().PgConn().TxStatus() == statusIdle {
+		c.ended = errEnded
+	}
 }
 
 // run calls fn in tx, which began with traced, and returns nil only if tx can be committed. If fn
-// has ended tx, the error is marked with idem.Unknown, and a panic is held back for resumePanic.
+// may have ended tx, the error is marked with idem.Unknown, and a panic is held back for resumePanic.
 func (c *callersTx) run(tx pgx.Tx, limit time.Duration, fn func(pgx.Tx) error) (err error) {
 	c.Tx = tx
 	defer func() {
 		unusable := c.inspect(limit)
 		switch {
-		case c.ended:
+		case c.ended != nil:
 			if c.panicked = recover(); c.panicked != nil {
 				err = fmt.Errorf("panic: %v", c.panicked)
 			}
-			err = endedWith(err)
+			err = endedWith(c.ended, err)
 		case err == nil:
 			err = unusable
 		}
@@ -92,11 +111,11 @@ func (c *callersTx) run(tx pgx.Tx, limit time.Duration, fn func(pgx.Tx) error) (
 }
 
 // endedWith returns the error of a function that has ended its transaction, and then returned err.
-func endedWith(err error) error {
+func endedWith(ended, err error) error {
 	if err == nil {
-		return idem.Unknown(errEnded)
+		return idem.Unknown(ended)
 	}
-	return idem.Unknown(fmt.Errorf("%w; it then failed: %w", errEnded, err))
+	return idem.Unknown(fmt.Errorf("%w; it then failed: %w", ended, err))
 }
 
 // resumePanic continues a panic that run has held back. Call it once the key is interrupted.
@@ -106,22 +125,36 @@ func (c *callersTx) resumePanic() {
 	}
 }
 
-// inspect sets ended, and returns any other reason why the transaction cannot be committed. An
-// empty setting proves no end, because RESET ALL clears it.
+// inspect sets ended unless the trace shows that nothing was committed, and returns any other
+// reason why the transaction cannot be committed.
+//
+// A lost connection is the exception. It is treated like a crash, or every query that timed out
+// would interrupt its key: pgx closes the connection when a statement's context ends.
 func (c *callersTx) inspect(limit time.Duration) error {
-	if c.noticeIdle(); c.ended {
+	var unread error
+	if c.rows != nil && c.Conn().PgConn().IsBusy() {
+		c.rows.Close()
+		unread = errUnread
+	}
+	if c.noticeIdle(); c.ended != nil {
 		return nil
 	}
-	if c.Conn().PgConn().TxStatus() != statusAborted {
-		trace, err := c.readTrace(limit, "")
-		c.ended = trace == traceKept || trace == traceUndone
-		return err
+	var aborted error
+	before, intact := "", traceOpen
+	if c.Conn().PgConn().TxStatus() == statusAborted {
+		// A failed transaction answers nothing until it is rolled back, so only a commit leaves a trace.
+		// The chained transaction is left to the caller's rollback.
+		aborted, before, intact = errAborted, "ROLLBACK AND CHAIN; ", traceUndone
 	}
-	// A failed transaction answers nothing until it is rolled back, so only a commit leaves a trace.
-	// The chained transaction is left to the caller's rollback.
-	trace, err := c.readTrace(limit, "ROLLBACK AND CHAIN; ")
-	c.ended = trace == traceKept
-	return errors.Join(errAborted, err)
+	switch trace, err := c.readTrace(limit, before); {
+	case trace == intact, err != nil && c.Conn().IsClosed():
+		return errors.Join(unread, aborted, err)
+	case trace == traceKept, trace == traceUndone:
+		c.ended = errEnded
+	default:
+		c.ended = errUntraced
+	}
+	return nil
 }
 
 // readTrace returns the value of the setting after the given statements.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -86,20 +87,22 @@ var (
 func TestStatementThatEndsTheTransactionInterruptsTheKey(t *testing.T) {
 	onEachLender(t, func(t *testing.T, l lender) {
 		for requests, committed := range map[string]int{
-			"ADD; COMMIT":                             1,
-			"ADD; COMMIT; BEGIN; ADD":                 1,
-			"ADD; COMMIT AND CHAIN; ADD":              1,
-			"BEGIN; ADD; COMMIT; BEGIN; FAIL; COMMIT": 1,
-			"ADD; COMMIT; BEGIN; SAVEPOINT s; FAIL":   1,
-			"ADD; COMMIT; BEGIN; ROLLBACK AND CHAIN":  1,
-			"ADD | COMMIT | BEGIN | FAIL":             1,
-			"ADD; ROLLBACK":                           0,
-			"ADD; ROLLBACK; BEGIN; ADD":               0,
-			"ADD; ROLLBACK AND CHAIN; ADD":            0,
-			"ADD; FAIL | COMMIT AND CHAIN":            0,
-			"ROLLBACK; BEGIN; ADD; COMMIT; BEGIN":     1,
-			"ROLLBACK | ADD | BEGIN | FAIL":           1,
-			"ADD; COMMIT | RESET ALL | BEGIN":         1,
+			"ADD; COMMIT":                                        1,
+			"ADD; COMMIT; BEGIN; ADD":                            1,
+			"ADD; COMMIT AND CHAIN; ADD":                         1,
+			"BEGIN; ADD; COMMIT; BEGIN; FAIL; COMMIT":            1,
+			"ADD; COMMIT; BEGIN; SAVEPOINT s; FAIL":              1,
+			"ADD; COMMIT; BEGIN; ROLLBACK AND CHAIN":             1,
+			"ADD | COMMIT | BEGIN | FAIL":                        1,
+			"ADD; ROLLBACK":                                      0,
+			"ADD; ROLLBACK; BEGIN; ADD":                          0,
+			"ADD; ROLLBACK AND CHAIN; ADD":                       0,
+			"ADD; FAIL | COMMIT AND CHAIN":                       0,
+			"ROLLBACK; BEGIN; ADD; COMMIT; BEGIN":                1,
+			"ROLLBACK | ADD | BEGIN | FAIL":                      1,
+			"ADD | COMMIT AND CHAIN | RESET ALL":                 1,
+			"ROLLBACK AND CHAIN | ADD | COMMIT AND CHAIN | FAIL": 1,
+			"ADD; COMMIT | RESET ALL | BEGIN":                    1,
 		} {
 			for ending, last := range endings {
 				id, before := requests+" "+ending, l.amount(t, "a")
@@ -128,9 +131,44 @@ func TestStatementThatEndsTheTransactionInterruptsTheKey(t *testing.T) {
 	})
 }
 
+func leaveRows(ctx context.Context, tx pgx.Tx) error {
+	_, err := tx.Query(ctx, "SELECT 1")
+	return err
+}
+
+func TestHiddenCommitInterruptsTheKey(t *testing.T) {
+	onEachLender(t, func(t *testing.T, l lender) {
+		const commit = "ADD; COMMIT AND CHAIN; SELECT 1"
+		for name, hide := range map[string]txWork{
+			"RESET ALL":         l.script("RESET ALL", endings["nil"]),
+			"a committed reset": l.script("RESET ALL; COMMIT AND CHAIN; FAIL", endings["nil"]),
+			"open rows":         leaveRows,
+			"an unread row":     func(ctx context.Context, tx pgx.Tx) error { tx.QueryRow(ctx, "SELECT 1"); return nil },
+			"an unread batch": func(ctx context.Context, tx pgx.Tx) error {
+				var batch pgx.Batch
+				batch.Queue("SELECT 1")
+				tx.SendBatch(ctx, &batch)
+				return nil
+			},
+		} {
+			for _, ending := range []string{"nil", "error"} {
+				before := l.amount(t, "a")
+				for range 2 {
+					err := l.do(name+ending, func(ctx context.Context, tx pgx.Tx) error {
+						require.NoError(t, l.script(commit, func(err error) error { return err })(ctx, tx))
+						return endings[ending](hide(ctx, tx))
+					})
+					require.ErrorIs(t, err, idem.ErrInterrupted, name)
+				}
+				require.Equal(t, before+1, l.amount(t, "a"), name)
+			}
+		}
+	})
+}
+
 func TestStatementsThatKeepTheTransaction(t *testing.T) {
 	onEachLender(t, func(t *testing.T, l lender) {
-		healthy := []string{"ADD", "BEGIN; ADD", "RESET ALL; ADD", "SAVEPOINT s; FAIL | ROLLBACK TO s; ADD", "SAVEPOINT s; ADD; RELEASE s"}
+		healthy := []string{"ADD", "BEGIN; ADD", "SAVEPOINT s; FAIL | ROLLBACK TO s; ADD", "SAVEPOINT s; ADD; RELEASE s"}
 		if l.scope == "test" { // in Handle, the mark is the first query
 			healthy = append(healthy, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE | ADD")
 		}
@@ -140,6 +178,14 @@ func TestStatementsThatKeepTheTransaction(t *testing.T) {
 				l.script(requests, endings["error"]),
 				l.script(requests+"; FAIL", endings["error"]),
 				l.script(requests+"; FAIL", endings["nil"]),
+				func(ctx context.Context, tx pgx.Tx) error {
+					return errors.Join(l.add(ctx, tx, "a"), leaveRows(ctx, tx))
+				},
+				func(ctx context.Context, tx pgx.Tx) error { // the query times out, so pgx closes the connection
+					brief, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
+					defer cancel()
+					return l.script("SELECT pg_sleep(0.2); FAIL", endings["error"])(brief, tx)
+				},
 				func(ctx context.Context, tx pgx.Tx) error { return errors.Join(l.add(ctx, tx, "a"), tx.Commit(ctx)) },
 			} {
 				err := l.do(requests, failing)

@@ -8,12 +8,12 @@ import (
 	"github.com/idembolt/idem/internal/convention/expiry"
 )
 
-// interrupt leaves a message to an operator, after its handler has ended the transaction. The
-// record replaces a mark that the handler has committed. It returns the error for the caller.
-func (in *Inbox) interrupt(ctx context.Context, messageID string, cause error) error {
+// interrupt leaves a message to an operator, after its handler may have ended the transaction.
+// The record replaces a mark that the handler has committed. It returns the error for the caller.
+func (in *Inbox) interrupt(ctx context.Context, messageID string, ended, cause error) error {
 	ctx = context.WithoutCancel(ctx) // Config.Timeout bounds each write
 	rec := in.markOf(messageID)
-	rec.State, rec.Value, rec.Error = idem.Interrupted, nil, errEnded.Error()
+	rec.State, rec.Value, rec.Error = idem.Interrupted, nil, ended.Error()
 	rec.OnInterrupted = idem.RecoveryFailClosed
 	if expiry := expiry.Plain(rec.ExpiresAt); expiry.Raise(rec.UpdatedAt, in.retention) {
 		rec.ExpiresAt, rec.ErrorNames = expiry.At, expiry.Names(rec.UpdatedAt)
