@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/idemrpc"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/protocol"
 )
 
@@ -36,7 +37,7 @@ func WithKey(ctx context.Context, key string) context.Context { return idemrpc.W
 //
 // If the key is random, CodeDeadlineExceeded and CodeCanceled also match the corresponding context errors. A guarded
 // function that returns one is then interrupted, because running it again would send another key.
-// For the same reason, any error matches io.ErrUnexpectedEOF once a try has broken off or timed out.
+// For the same reason, any error matches io.ErrUnexpectedEOF once a try may have lost its answer.
 func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 	return func(ctx context.Context, request connect.AnyRequest) (reply connect.AnyResponse, err error) {
 		if !request.Spec().IsClient {
@@ -63,16 +64,20 @@ func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		lost := false
 		err = c.rpc.Try(ctx, func() error {
 			reply, err = next(ctx, request)
-			lost = lost || err != nil && ctx.Err() == nil && idem.Classify(err) == idem.OutcomeUnknown
+			lost = lost || err != nil && ctx.Err() == nil && idem.Classify(retry.DisregardInternal(err)) == idem.OutcomeUnknown
 			return withSingleMeta(err)
 		})
-		if key := addedKeyOf(request.Header()); key != nil {
+		key := addedKeyOf(request.Header())
+		if key != nil {
 			key.finish(request, err)
-			if !given {
-				if err = withContextError(err); err != nil && lost {
-					err = alsoMatching(err, io.ErrUnexpectedEOF)
-				}
-			}
+		}
+		random := key != nil && !given
+		if random {
+			err = withContextError(err)
+		}
+		// Under the caller's own key, only the server's answer resolves an earlier try.
+		if err != nil && lost && (random || !connect.IsWireError(err)) {
+			err = alsoMatching(err, io.ErrUnexpectedEOF)
 		}
 		return reply, err
 	}

@@ -7,8 +7,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// withContextError makes a status that reports an ended context match that context's error, which idem.Classify takes for an
-// unknown outcome. It returns every other error unchanged.
+// withContextError makes a status that reports an ended context match that context's error.
+// It returns every other error unchanged.
 func withContextError(err error) error {
 	switch status.Code(err) {
 	case codes.DeadlineExceeded:

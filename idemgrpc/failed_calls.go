@@ -25,11 +25,12 @@ type failedCall struct {
 	method  string
 	request proto.Message
 	header  http.Header
+	tries   progress
 	cleanup runtime.Cleanup
 }
 
 // add records the header of a failed call.
-func (f *failedCalls) add(method string, request, reply any, header http.Header) {
+func (f *failedCalls) add(method string, request, reply any, header http.Header, tries progress) {
 	message, ok := request.(proto.Message)
 	address := addressOf(reply)
 	if !ok || address == nil {
@@ -37,20 +38,20 @@ func (f *failedCalls) add(method string, request, reply any, header http.Header)
 	}
 	id := weak.Make(address)
 	cleanup := runtime.AddCleanup(address, func(id weak.Pointer[byte]) { f.byReply.Delete(id) }, id)
-	f.byReply.Store(id, failedCall{method, proto.Clone(message), header, cleanup})
+	f.byReply.Store(id, failedCall{method, proto.Clone(message), header, tries, cleanup})
 	runtime.KeepAlive(reply) // the cleanup must not run before the entry exists
 }
 
-// take removes the entry of reply, and returns its header if that call had the same method and content.
-func (f *failedCalls) take(method string, request, reply any) (http.Header, bool) {
+// take removes the entry of reply, and reports whether that call had the same method and content.
+func (f *failedCalls) take(method string, request, reply any) (failedCall, bool) {
 	entry, _ := f.byReply.LoadAndDelete(weak.Make(addressOf(reply)))
 	call, found := entry.(failedCall)
 	if !found {
-		return nil, false
+		return call, false
 	}
 	call.cleanup.Stop()
 	message, _ := request.(proto.Message)
-	return call.header, call.method == method && proto.Equal(call.request, message)
+	return call, call.method == method && proto.Equal(call.request, message)
 }
 
 // addressOf returns nil for a reply that has no unique address. The result is never dereferenced: weak.Make needs a typed

@@ -281,7 +281,7 @@ func (s *Server) classify(err error) idem.Outcome {
 	case code.Code_CANCELLED, code.Code_DEADLINE_EXCEEDED:
 		return idem.OutcomeUnknown
 	case code.Code_UNKNOWN, code.Code_INTERNAL, code.Code_DATA_LOSS:
-		if !s.failsClosed || idem.Classify(err) == idem.OutcomeUnknown {
+		if !s.failsClosed || idem.Classify(retry.DisregardInternal(err)) == idem.OutcomeUnknown {
 			return idem.OutcomeUnknown
 		}
 	}

@@ -15,7 +15,12 @@ import (
 	"github.com/idembolt/idem"
 )
 
-func startGRPC(t *testing.T, s *site) func() outcome {
+// overGRPC describes how a function treats the errors of gRPC.
+type overGRPC struct {
+	plain bool // it returns them without a mark
+}
+
+func (o overGRPC) start(t *testing.T, s *site) func() outcome {
 	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		if err := stream.RecvMsg(new(emptypb.Empty)); err != nil {
 			return err
@@ -39,10 +44,14 @@ func startGRPC(t *testing.T, s *site) func() outcome {
 			return err
 		}
 		defer func() { _ = conn.Close() }()
+		charge := func() error { return conn.Invoke(ctx, "/shop.Payments/Charge", new(emptypb.Empty), new(emptypb.Empty)) }
+		if o.plain {
+			return charge()
+		}
 		if err := connectGRPC(ctx, conn); err != nil {
 			return idem.Retryable(err)
 		}
-		return idem.Unknown(conn.Invoke(ctx, "/shop.Payments/Charge", new(emptypb.Empty), new(emptypb.Empty)))
+		return idem.Unknown(charge())
 	})
 }
 

@@ -102,7 +102,7 @@ func ofCommand(f fault) bool { return f.cause == nil }
 // evident selects the faults that idem recognizes in an unmarked error of net/http. The others look
 // like an answer, a refused connection or the function's own error, and need idemhttp.Send.
 func evident(f fault) bool {
-	return f.cause == nil && f.garbage == "" && f.keep == 0 && (anyProtocol(f) || f.inBody || f.name == "aborted handler")
+	return f.cause == nil && (anyProtocol(f) || f.inBody || f.name == "aborted handler")
 }
 
 func evidentAfterEffect(f fault) bool { return evident(f) && afterEffect(f) }
@@ -124,7 +124,9 @@ func TestNoEffectHappensTwice(t *testing.T) {
 		// A plain proxy receives the request even if the server is down.
 		{name: "forward proxy", start: overHTTP{scheme: "http", proxy: serveProxy}.start, meets: all, retries: none},
 		{name: "CONNECT proxy", start: overHTTP{scheme: "https", proxy: serveTunnel}.start, meets: all, retries: beforeEffect},
-		{name: "gRPC", start: startGRPC, meets: anyProtocol, retries: beforeEffect},
+		{name: "gRPC", start: overGRPC{}.start, meets: anyProtocol, retries: beforeEffect},
+		// gRPC reports a failed dial like a lost answer.
+		{name: "plain gRPC", start: overGRPC{plain: true}.start, meets: anyProtocol, retries: none},
 		{name: "SMTP", start: startSMTP, meets: anyProtocol, retries: beforeEffect},
 	} {
 		t.Run(c.name, c.crossWithFaults)

@@ -1,7 +1,6 @@
 package retry
 
 import (
-	"errors"
 	"io"
 	"reflect"
 	"slices"
@@ -21,9 +20,10 @@ type NetError interface {
 	Temporary() bool
 }
 
-// BrokenExchange reports whether err, or an error within it, is a reset or closed connection, a truncated
-// answer or a command that a signal ended. It does not look at or into an error that satisfies skip.
-func BrokenExchange(err error, skip func(error) bool) bool { return search(err, skip, false) }
+// BrokenExchange reports whether err, or an error within it, is a reset or closed connection, a
+// truncated answer, a command that a signal ended, or a client's error that does not prove that
+// nothing was sent. It does not look at or into an error that satisfies skip.
+func BrokenExchange(err error, skip func(error) bool) bool { return search{skip: skip}.finds(err) }
 
 // DisregardBroken returns an error in which BrokenExchange finds nothing. Its text and what it matches are
 // those of err.
@@ -33,31 +33,53 @@ type disregarded struct{ error }
 
 func (e *disregarded) Unwrap() error { return e.error }
 
+// DisregardInternal returns an error in which the status INTERNAL alone is no broken exchange. It
+// is for the error of an RPC handler, which reports its own failures with that code.
+func DisregardInternal(err error) error { return &internalDisregarded{err} }
+
+type internalDisregarded struct{ error }
+
+func (e *internalDisregarded) Unwrap() error { return e.error }
+
+// search is what the errors that enclose an error have shown.
+type search struct {
+	skip            func(error) bool
+	inNetError      bool
+	needsProof      bool // a client has failed, so only a proof that nothing was sent clears it
+	ignoresInternal bool
+}
+
 //nolint:errorlint // one link at a time
-func search(err error, skip func(error) bool, inNetError bool) bool {
-	if _, ignored := err.(*disregarded); err == nil || ignored || skip(err) {
+func (s search) finds(err error) bool {
+	if err == nil {
+		return s.needsProof
+	}
+	if _, ignored := err.(*disregarded); ignored || s.skip(err) || provesUnsent(err) {
 		return false
 	}
-	if _, ok := err.(NetError); ok {
-		inNetError = true
-		switch operation(err) {
-		case "dial", "proxyconnect": // no request was sent
-			return false
-		case "read", "write":
-			return !errors.Is(err, syscall.ECONNREFUSED) // UDP reports a refusal only now
+	switch err.(type) {
+	case *internalDisregarded:
+		s.ignoresInternal = true
+	case NetError:
+		if op := operation(err); op == "read" || op == "write" {
+			return true
 		}
+		s.inNetError = true
 	}
 	// Outside a network error, io.EOF is the ordinary end of any input.
-	if inNetError && err == io.EOF || isCut(err) || isKilled(err) || isAbortedHTTP2(err) {
+	if s.inNetError && err == io.EOF || isCut(err) || isKilled(err) || isAbortedHTTP2(err) {
 		return true
+	}
+	if st := statusOf(err); isRequestError(err) || st.leavesOpen() && (st.code != codeInternal || !s.ignoresInternal) {
+		s.needsProof = true
 	}
 	switch e := err.(type) {
 	case interface{ Unwrap() error }:
-		return search(e.Unwrap(), skip, inNetError)
+		return s.finds(e.Unwrap())
 	case interface{ Unwrap() []error }:
-		return slices.ContainsFunc(e.Unwrap(), func(part error) bool { return search(part, skip, inNetError) })
+		return slices.ContainsFunc(e.Unwrap(), s.finds)
 	}
-	return false
+	return s.needsProof
 }
 
 // operation returns the Op of a *net.OpError or a *url.Error, and otherwise "".
@@ -88,14 +110,19 @@ func isKilled(err error) bool {
 // request. See section 8.7 of RFC 9113.
 const refusedStream = 7
 
+func isRefusedStream(err error) bool {
+	return isStreamError(err) && field(err, "Code").Uint() == refusedStream
+}
+
+func isStreamError(err error) bool {
+	return field(err, "Code").CanUint() && field(err, "StreamID").CanUint()
+}
+
 // isAbortedHTTP2 recognizes the StreamError and GoAwayError of golang.org/x/net/http2, and the
 // unexported copies of these types in net/http. A request gets a GoAwayError only if the server
 // accepted it, and then closed the connection.
 func isAbortedHTTP2(err error) bool {
-	if code := field(err, "Code"); code.CanUint() && field(err, "StreamID").CanUint() {
-		return code.Uint() != refusedStream
-	}
-	return field(err, "LastStreamID").CanUint() && field(err, "ErrCode").CanUint()
+	return isStreamError(err) || field(err, "LastStreamID").CanUint() && field(err, "ErrCode").CanUint()
 }
 
 // field returns a field that the struct of err declares itself, or the zero Value.

@@ -80,13 +80,15 @@ func TestHTTP2(t *testing.T) {
 		text     string
 		requests int32
 	}{
-		"closed":                    {nil, "unexpected EOF", 1},
-		"stream reset":              {reset(2), "INTERNAL_ERROR", 1},
-		"stream reset in the body":  {slices.Concat(status200, reset(8)), "CANCEL", 1},
-		"GOAWAY":                    {goAway(1, 0), "GOAWAY and closed", 1},
-		"GOAWAY in the body":        {slices.Concat(status200, goAway(1, 2)), "GOAWAY and closed", 1},
-		"GOAWAY before the request": {goAway(0, 11), "GOAWAY", 2},
-		"refused stream":            {reset(7), "REFUSED_STREAM", 2},
+		"closed":                   {nil, "unexpected EOF", 1},
+		"stream reset":             {reset(2), "INTERNAL_ERROR", 1},
+		"stream reset in the body": {slices.Concat(status200, reset(8)), "CANCEL", 1},
+		"GOAWAY":                   {goAway(1, 0), "GOAWAY and closed", 1},
+		"GOAWAY in the body":       {slices.Concat(status200, goAway(1, 2)), "GOAWAY and closed", 1},
+
+		// These requests were not processed, but net/http keeps only the text of that proof.
+		"GOAWAY before the request": {goAway(0, 11), "GOAWAY", 1},
+		"refused stream":            {reset(7), "REFUSED_STREAM", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			address, requests := serveFrames(t, c.answer)

@@ -2,18 +2,23 @@ package retry_test
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
@@ -71,7 +76,15 @@ func TestOutcomes(t *testing.T) {
 		"reset while dialing":      {err: failedTo("dial", syscall.ECONNRESET), do: nothing, tx: nothing},
 		"reset by the name server": {err: failedTo("dial", &net.DNSError{UnwrapErr: errReset}), do: nothing, tx: nothing},
 		"no handshake with proxy":  {err: failedTo("proxyconnect", io.EOF), do: nothing, tx: nothing},
-		"TLS alert":                {err: failedTo("remote error", plain), do: nothing, tx: nothing},
+		"no SOCKS proxy":           {err: failedTo("socks connect", io.EOF), do: nothing, tx: nothing},
+		"unknown host":             {err: posted(&net.DNSError{IsNotFound: true}), do: nothing, tx: nothing},
+		"malformed URL":            {err: &url.Error{Op: "parse", Err: plain}, do: nothing, tx: nothing},
+		"rejected certificate":     {err: posted(&tls.CertificateVerificationError{Err: plain}), do: nothing, tx: nothing},
+		"mark of a transport":      {err: posted(idem.Retryable(plain)), do: nothing, tx: nothing},
+
+		"malformed answer":       {err: fmt.Errorf("charge: %w", posted(plain)), do: unknown, tx: nothing},
+		"TLS alert":              {err: failedTo("remote error", plain), do: unknown, tx: nothing},
+		"only one try is unsent": {err: posted(errors.Join(plain, &net.OpError{Op: "dial", Err: plain})), do: unknown, tx: nothing},
 
 		"store of a nested call": {err: ofStore, do: nothing, tx: nothing},
 		"unavailable store":      {err: unavailable, do: nothing, tx: nothing},
@@ -105,5 +118,28 @@ func TestOutcomes(t *testing.T) {
 				require.Equal(t, map[idem.Outcome]idem.State{permanent: idem.Failed, unknown: idem.Interrupted}[want], rec.State, key)
 			}
 		})
+	}
+}
+
+func TestAnswerThatIsCutAtAnyByteIsUnknown(t *testing.T) {
+	const answer = "HTTP/1.1 201 Created\r\nLocation: /charges/1\r\nContent-Length: 2\r\n\r\nok"
+	var keep atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if conn, _, err := http.NewResponseController(w).Hijack(); assert.NoError(t, err) {
+			_, _ = io.WriteString(conn, answer[:keep.Load()])
+			_ = conn.Close()
+		}
+	}))
+	defer server.Close()
+	for n := range int64(len(answer)) {
+		keep.Store(n)
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL, nil)
+		require.NoError(t, err)
+		response, err := server.Client().Do(request)
+		if err == nil {
+			_, err = io.ReadAll(response.Body)
+			require.NoError(t, response.Body.Close())
+		}
+		require.Equal(t, unknown, idem.Classify(err), "after %d bytes: %v", n, err)
 	}
 }
