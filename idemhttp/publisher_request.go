@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -28,6 +29,8 @@ type eventTarget struct {
 	url     string
 	header  http.Header
 	secrets []string // the parts of both that may be credentials
+
+	loopback bool // no captive portal can answer
 }
 
 func newEventTarget(address string, header http.Header) (*eventTarget, error) {
@@ -39,6 +42,8 @@ func newEventTarget(address string, header http.Header) (*eventTarget, error) {
 		return nil, errors.New("the publisher's URL has a user: put an Authorization header into Header instead")
 	}
 	t := &eventTarget{url: address, header: http.Header{}, secrets: []string{u.RawQuery, u.EscapedPath()}}
+	ip, _ := netip.ParseAddr(u.Hostname()) // a name gives the zero Addr
+	t.loopback = ip.IsLoopback() || strings.EqualFold(u.Hostname(), "localhost")
 	for name, values := range header {
 		if strings.EqualFold(name, HeaderKey) || strings.EqualFold(name, "id") {
 			return nil, fmt.Errorf("the header %q identifies each event: remove it from Header", name)

@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -119,6 +121,49 @@ func TestPublisherJudgesAnswers(t *testing.T) {
 		}))
 		require.Equal(t, tt.want, send(saleEvent("1")), "%d %s", tt.code, tt.status)
 	}
+}
+
+func TestPublisherTrustsLoopback(t *testing.T) {
+	accept := eventLink(func(*http.Request) (*http.Response, error) { return httptest.NewRecorder().Result(), nil })
+	for host, want := range map[string]string{
+		"127.0.0.1:8086": "delivered", "127.1.2.3": "delivered", "[::1]:80": "delivered", "LocalHost": "delivered",
+		"192.0.2.1": "waits", "localhost.test": "waits", "127.0.0.1.test": "waits",
+	} {
+		send := eventSender(t, idemhttp.PublisherConfig{URL: "http://" + host, Transport: accept})
+		require.Equal(t, want, send(saleEvent("1")), host)
+	}
+}
+
+// Three aggregate types have 24 workers, which here share 64 kbit/s.
+func TestPublisherLetsManyUploadsShareASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const uploads, size, bytesPerSecond = 24, 100_000, 8000
+		send := eventSender(t, trustedLink(func(r *http.Request) (*http.Response, error) {
+			select {
+			case <-time.After(uploads * size / bytesPerSecond * time.Second):
+				return httptest.NewRecorder().Result(), nil
+			case <-r.Context().Done():
+				return nil, r.Context().Err()
+			}
+		}))
+		var workers sync.WaitGroup
+		var delivered atomic.Int32
+		end := time.Now().Add(time.Hour)
+		for i := range uploads {
+			workers.Go(func() {
+				e := saleEvent(strconv.Itoa(i))
+				e.Payload = make([]byte, size)
+				for ; time.Now().Before(end); time.Sleep(time.Second) {
+					if send(e) == "delivered" {
+						delivered.Add(1)
+						return
+					}
+				}
+			})
+		}
+		workers.Wait()
+		require.EqualValues(t, uploads, delivered.Load())
+	})
 }
 
 func TestPublisherTrustsOnlyAVerifiedCertificate(t *testing.T) {

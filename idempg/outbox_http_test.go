@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -58,7 +59,11 @@ func TestOutboxOverHTTP(t *testing.T) {
 	server.Start()
 	t.Cleanup(server.Close)
 
-	publish, err := idemhttp.Publisher(idemhttp.PublisherConfig{URL: server.URL})
+	// The receiver has a remote name, because no captive portal answers on loopback.
+	link := &http.Transport{DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, server.Listener.Addr().String())
+	}}
+	publish, err := idemhttp.Publisher(idemhttp.PublisherConfig{URL: "http://receiver.test", Transport: link})
 	require.NoError(t, err)
 	// A single failure that counted against an event would park it.
 	stop := startRelay(t, o, publish, outbox.WithMaxAttempts(1), outbox.WithBackoff(10*time.Millisecond, 100*time.Millisecond))

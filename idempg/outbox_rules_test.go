@@ -13,17 +13,33 @@ import (
 	"github.com/idembolt/idem/outbox"
 )
 
+func underTest(t *testing.T, o *idempg.Outbox) relaytest.Outbox {
+	t.Helper()
+	return relaytest.Outbox{
+		Inspector: o,
+		Append:    func(events ...outbox.Event) { appendEvents(t, o, events...) },
+		Start: func(publish relaytest.Publish, opts ...outbox.RelayOption) func() {
+			return startRelay(t, o, publish, opts...)
+		},
+	}
+}
+
 func TestRelayRules(t *testing.T) {
 	relaytest.Run(t, func(t *testing.T) relaytest.Outbox {
 		t.Helper()
-		o := freshOutbox(t)
-		return relaytest.Outbox{
-			Inspector: o,
-			Append:    func(events ...outbox.Event) { appendEvents(t, o, events...) },
-			Start: func(publish relaytest.Publish, opts ...outbox.RelayOption) func() {
-				return startRelay(t, o, publish, opts...)
-			},
-		}
+		return underTest(t, freshOutbox(t))
+	})
+}
+
+func TestDeliveryWakesTheBacklog(t *testing.T) {
+	o, pool := freshOutbox(t), sharedPool(t)
+	table := tableOf(o, "outbox")
+	relaytest.DeliveryWakesBacklog(t, underTest(t, o), func() {
+		require.Eventually(t, func() bool {
+			short, err := pool.Exec(t.Context(), "UPDATE "+table+` SET outages = 40 WHERE number IN (
+				SELECT min(number) FROM `+table+` GROUP BY aggregateid) AND coalesce(retry_at < now() + interval '1 hour', true)`)
+			return err == nil && short.RowsAffected() == 0
+		}, time.Minute, 10*time.Millisecond)
 	})
 }
 

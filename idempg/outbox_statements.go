@@ -4,7 +4,7 @@ package idempg
 type outboxStatements struct {
 	add, list, listParked, stats, used, lockParked, retry, drop  string
 	lockWaiting, dropWaiting                                     string
-	register, sweep, leave, listen                               string
+	register, sweep, leave, listen, kinds                        string
 	heads, take, load, suspect, remove, keep, fail, free, expire string
 }
 
@@ -83,20 +83,30 @@ ON CONFLICT (id) DO UPDATE SET published = r.published + EXCLUDED.published, fai
 
 		listen: `SELECT pg_try_advisory_lock(` + listening + `), ` + listening,
 
-		// The first event of each aggregate, from one on. It jumps from aggregate to aggregate, however many events they have.
-		heads: `WITH RECURSIVE heads AS (
-	(SELECT aggregatetype, aggregateid, retry_at FROM idem.outbox
-	WHERE` + waiting + `AND (aggregatetype, aggregateid) > ($1::text, $2::text)
-	ORDER BY aggregatetype, aggregateid, number LIMIT 1)
+		// The aggregate types that have events. It jumps from type to type.
+		kinds: `WITH RECURSIVE kinds AS (
+	(SELECT aggregatetype FROM idem.outbox WHERE` + waiting + `ORDER BY aggregatetype LIMIT 1)
 	UNION ALL
-	SELECT next.* FROM heads AS h CROSS JOIN LATERAL (
-		SELECT aggregatetype, aggregateid, retry_at FROM idem.outbox
-		WHERE` + waiting + `AND (aggregatetype, aggregateid) > (h.aggregatetype, h.aggregateid)
-		ORDER BY aggregatetype, aggregateid, number LIMIT 1
+	SELECT next.* FROM kinds AS k CROSS JOIN LATERAL (
+		SELECT aggregatetype FROM idem.outbox WHERE` + waiting + `AND aggregatetype > k.aggregatetype ORDER BY aggregatetype LIMIT 1
 	) AS next
 )
-SELECT aggregatetype, aggregateid, ` + aggregateLock("outbox_relays") + `,
-	coalesce(extract(epoch FROM retry_at - clock_timestamp()), 0)::float8
+SELECT aggregatetype FROM kinds`,
+
+		// The first event of each aggregate of a type, from one on. It jumps from aggregate to aggregate, however many events they have.
+		heads: `WITH RECURSIVE heads AS (
+	(SELECT aggregatetype, aggregateid, retry_at, attempts FROM idem.outbox
+	WHERE` + waiting + `AND aggregatetype = $1::text AND aggregateid >= $2::text
+	ORDER BY aggregateid, number LIMIT 1)
+	UNION ALL
+	SELECT next.* FROM heads AS h CROSS JOIN LATERAL (
+		SELECT aggregatetype, aggregateid, retry_at, attempts FROM idem.outbox
+		WHERE` + waiting + `AND aggregatetype = $1::text AND aggregateid > h.aggregateid
+		ORDER BY aggregateid, number LIMIT 1
+	) AS next
+)
+SELECT aggregateid, ` + aggregateLock("outbox_relays") + `,
+	coalesce(extract(epoch FROM retry_at - clock_timestamp()), 0)::float8, attempts
 FROM heads LIMIT $3::bigint`,
 
 		take: `SELECT key FROM unnest($1::bigint[]) AS key WHERE pg_try_advisory_lock(key)`,
@@ -140,7 +150,7 @@ WHERE o.number = f.number AND` + waiting,
 	}
 	for _, text := range []*string{
 		&s.add, &s.list, &s.listParked, &s.stats, &s.used, &s.lockParked, &s.retry, &s.drop, &s.register, &s.sweep, &s.leave, &s.listen,
-		&s.lockWaiting, &s.dropWaiting, &s.heads, &s.take, &s.load, &s.suspect, &s.remove, &s.keep, &s.fail, &s.free, &s.expire,
+		&s.kinds, &s.lockWaiting, &s.dropWaiting, &s.heads, &s.take, &s.load, &s.suspect, &s.remove, &s.keep, &s.fail, &s.free, &s.expire,
 	} {
 		*text = inSchema(schema, *text)
 	}

@@ -30,7 +30,7 @@ func (r *relayRun) connect(ctx context.Context) error {
 	}
 	before := r.id
 	r.conn, r.lost, r.id = conn, make(chan struct{}), rand.Int64()
-	r.search = search{ended: true, found: true}
+	r.search = search{lanes: make(map[string]*lane), found: true}
 	if encoding := conn.PgConn().ParameterStatus("server_encoding"); encoding != "UTF8" {
 		return fmt.Errorf("%w, not %s", errEncoding, encoding)
 	}
@@ -69,6 +69,7 @@ func (r *relayRun) disconnect() {
 	close(r.lost)
 	for _, a := range r.ready {
 		delete(r.held, a.lock)
+		r.heldOf.add(a.kind, -1)
 	}
 	r.ready, r.freed = nil, nil
 }

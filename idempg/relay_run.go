@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/core/relaying"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -30,12 +31,26 @@ type relayRun struct {
 	busy    int                  // workers
 	suspect *aggregate           // whose event a process has died of, perhaps; a worker has it
 
+	heldOf, busyOf typeCounts
+
+	waker   *relaying.Waker
+	wakeUps map[string]time.Time // by aggregate type: from when a pass disregards back-offs
+
 	lastResult time.Time
 	failing    bool // the last publish has failed
 
 	unsaid
 	search
 	nextExpiry time.Time
+}
+
+// typeCounts counts aggregates by their type.
+type typeCounts map[string]int
+
+func (c typeCounts) add(kind string, n int) {
+	if c[kind] += n; c[kind] == 0 {
+		delete(c, kind)
+	}
 }
 
 // unsaid is what has happened and is not yet in the database.
@@ -70,7 +85,10 @@ type result struct {
 }
 
 func newRelayRun(r *Relay, stopping <-chan struct{}) *relayRun {
-	return &relayRun{Relay: r, stopping: stopping, held: make(map[int64]*aggregate)}
+	return &relayRun{
+		Relay: r, stopping: stopping, held: make(map[int64]*aggregate), heldOf: typeCounts{}, busyOf: typeCounts{},
+		waker: relaying.NewWaker(r.settings.Backoff, r.settings.MaxBackoff), wakeUps: make(map[string]time.Time),
+	}
 }
 
 // round writes down what has happened, looks for events, has them published and waits for something to happen.
@@ -97,8 +115,10 @@ func (r *relayRun) round(ctx context.Context) error {
 
 // dispatch keeps the workers busy.
 func (r *relayRun) dispatch() error {
-	for r.busy < r.settings.Workers {
-		i := slices.IndexFunc(r.ready, func(a *aggregate) bool { return r.suspect == nil || !a.events[0].suspect })
+	for r.busy < relaying.TotalWorkers(r.settings.Workers) {
+		i := slices.IndexFunc(r.ready, func(a *aggregate) bool {
+			return r.busyOf[a.kind] < r.settings.Workers && (r.suspect == nil || !a.events[0].suspect)
+		})
 		if i < 0 {
 			return nil
 		}
@@ -112,6 +132,7 @@ func (r *relayRun) dispatch() error {
 		}
 		r.ready = slices.Delete(r.ready, i, i+1)
 		r.busy++
+		r.busyOf.add(a.kind, 1)
 		go r.publishAll(a, a.events)
 	}
 	return nil
@@ -145,6 +166,7 @@ func (r *relayRun) takeResults() {
 		switch {
 		case res.failure == nil:
 			r.published = append(r.published, f.number)
+			r.wakeBacklog(a.kind)
 		case r.publishing.Err() != nil: // it was told to give up
 			r.failures = append(r.failures, f)
 		case res.failure.Unavailable:
@@ -165,6 +187,7 @@ func (r *relayRun) takeResults() {
 		a.events = a.events[1:]
 		if res.last {
 			r.busy--
+			r.busyOf.add(a.kind, -1)
 			r.letGo(a)
 		}
 	}
@@ -184,6 +207,7 @@ func (r *relayRun) letGo(a *aggregate) {
 	}
 	a.events = nil
 	delete(r.held, a.lock)
+	r.heldOf.add(a.kind, -1)
 	r.found = true
 	if !isClosed(a.lost) {
 		r.freed = append(r.freed, a.lock)

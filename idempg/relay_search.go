@@ -3,18 +3,19 @@ package idempg
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/idembolt/idem/internal/core/relaying"
 )
 
 const (
 	// headsAtOnce is how many aggregates are looked at with one statement.
 	headsAtOnce = 256
-	// eventsAtOnce is how many events are read of an aggregate, and bytesAtOnce what those of all aggregates may take that a
-	// relay has. One event is read in any case.
+	// eventsAtOnce is how many events are read of an aggregate, and bytesAtOnce what those of all aggregates of one type may take
+	// that a relay has. One event is read in any case.
 	eventsAtOnce = 32
 	bytesAtOnce  = 32 << 20
 	// shortestPause and longestPause are between two searches that find nothing. The longest is also how long events wait whose
@@ -23,14 +24,13 @@ const (
 	longestPause  = time.Second
 )
 
-// search is how a relay finds events: it goes through all aggregates that have some, by name, and begins again. When it has
+// search is how a relay finds events: it goes through the aggregates of each type that has some, and begins again. When it has
 // found none it asks to be told of new ones, and looks once more.
 type search struct {
-	after      head   // where the next page begins
-	candidates []head // what is left of the last one
-	ended      bool   // there is no next page
-	found      bool   // something, or there may be something new
-	due        time.Time
+	lanes    map[string]*lane // by aggregate type
+	surveyed time.Time
+	found    bool // something, or there may be something new
+	due      time.Time
 
 	listening  bool
 	listenLock int64
@@ -41,77 +41,53 @@ type search struct {
 type head struct {
 	kind, id string
 	lock     int64
-	wait     float64 // seconds until its first event may be tried again
 }
 
-// limit is how many aggregates the relay may have: more than workers as long as these get on, so that none of them has to
+// room is how many more aggregates of a type the relay may have. It is negative if there are too many.
+func (r *relayRun) room(kind string) int {
+	return min(r.limit(r.settings.Workers)-r.heldOf[kind], r.totalRoom())
+}
+
+func (r *relayRun) totalRoom() int {
+	return r.limit(relaying.TotalWorkers(r.settings.Workers)) - len(r.held)
+}
+
+// limit is how many aggregates the relay may have for so many workers: more as long as these get on, so that none of them has to
 // wait for the next one.
-func (r *relayRun) limit() int {
+func (r *relayRun) limit(workers int) int {
 	if time.Since(r.lastResult) < longestPause {
-		return 2 * r.settings.Workers
+		return 2 * workers
 	}
-	return r.settings.Workers
+	return workers
 }
 
 // giveBack leaves aggregates to other relays that would have to wait here.
 func (r *relayRun) giveBack() {
-	for len(r.held) > r.limit() && len(r.ready) > 0 {
-		last := len(r.ready) - 1
-		a := r.ready[last]
-		r.ready = r.ready[:last]
-		r.letGo(a)
+	for i, a := range slices.Backward(r.ready) {
+		if r.room(a.kind) < 0 {
+			r.ready = slices.Delete(r.ready, i, i+1)
+			r.letGo(a)
+		}
 	}
 }
 
 // claim takes aggregates that no other relay has, until it has enough or there are no more.
 func (r *relayRun) claim() error {
-	for room := r.limit() - len(r.held); room > 0 && !r.anyUnsaid(); room = r.limit() - len(r.held) {
-		if len(r.candidates) == 0 {
-			if r.ended && !r.found {
-				return nil
-			}
-			if err := r.look(); err != nil {
+	for surveyed := false; ; surveyed = true {
+		for _, l := range r.lanes {
+			if err := r.follow(l); err != nil {
 				return err
 			}
 		}
-		if r.failing { // or every short run would be spent on the same aggregates
-			rand.Shuffle(len(r.candidates), func(i, j int) {
-				r.candidates[i], r.candidates[j] = r.candidates[j], r.candidates[i]
-			})
+		// A lane that remains waits for workers, and a survey for each of its results would slow it.
+		busy := len(r.lanes) > 0 && (surveyed || time.Since(r.surveyed) < shortestPause)
+		if !r.found || busy || r.anyUnsaid() || r.totalRoom() <= 0 {
+			return nil
 		}
-		n := min(room, len(r.candidates))
-		some := r.candidates[:n]
-		r.candidates = r.candidates[n:]
-		if err := r.take(some); err != nil {
+		if err := r.survey(); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-// look reads the next page of aggregates.
-func (r *relayRun) look() error {
-	if r.ended {
-		r.ended, r.found, r.due, r.after = false, false, time.Time{}, head{}
-		if err := r.exec(r.outbox.sql.sweep, r.id); err != nil {
-			return err
-		}
-	}
-	rows := 0
-	err := r.query(r.outbox.sql.heads, func(row pgx.CollectableRow) error {
-		var h head
-		err := row.Scan(&h.kind, &h.id, &h.lock, &h.wait)
-		rows++
-		r.after = h
-		if h.wait <= 0 {
-			r.candidates = append(r.candidates, h)
-		} else if due := time.Now().Add(time.Duration(h.wait * float64(time.Second))); r.due.IsZero() || due.Before(r.due) {
-			r.due = due
-		}
-		return err
-	}, r.after.kind, r.after.id, headsAtOnce)
-	r.ended = rows < headsAtOnce
-	return err
 }
 
 // take locks aggregates and reads their events.
@@ -133,6 +109,7 @@ func (r *relayRun) take(some []head) error {
 		a := &aggregate{lost: r.lost}
 		err := row.Scan(&a.lock)
 		h := free[a.lock]
+		a.kind, a.id = h.kind, h.id
 		taken[[2]string{h.kind, h.id}] = a
 		kinds, ids = append(kinds, h.kind), append(ids, h.id)
 		return err
@@ -158,6 +135,7 @@ func (r *relayRun) take(some []head) error {
 // add has the events of an aggregate published that was taken. An event that a process may have died of is published alone.
 func (r *relayRun) add(a *aggregate) {
 	r.held[a.lock] = a
+	r.heldOf.add(a.kind, 1)
 	if len(a.events) == 0 { // another relay was faster
 		r.letGo(a)
 		return
@@ -190,15 +168,20 @@ func (r *relayRun) wait(ctx context.Context) error {
 		return nil
 	}
 	pause := longestPause
-	if len(r.held) < r.limit() {
-		if !r.listening {
+	if r.totalRoom() > 0 {
+		if !r.listening && len(r.lanes) == 0 { // while there is a backlog, writers need not tell
 			if err := r.listen(); err != nil || r.listening {
 				return err
 			}
+		}
+		if !r.listening {
 			r.pause = min(max(2*r.pause, shortestPause), longestPause)
 			pause = r.pause
 		}
-		if !r.due.IsZero() {
+		switch {
+		case r.found: // a survey was postponed
+			pause = shortestPause
+		case !r.due.IsZero():
 			pause = min(pause, time.Until(r.due))
 		}
 	}

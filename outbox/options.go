@@ -24,7 +24,7 @@ const (
 // limits bound the memory of a relay. Bytes are those in the file.
 type limits struct {
 	windowEvents, windowBytes int // that were read ahead
-	waiting                   int // aggregates in back-off, of which little is kept
+	waiting                   int // aggregates in back-off or stalled, of which little is kept
 	readEvents, readBytes     int // at a time
 	commitBytes               int // of the parked events of one commit
 }
@@ -36,8 +36,11 @@ var defaultLimits = limits{
 // RelayOption configures a Relay.
 type RelayOption func(*Relay)
 
-// WithWorkers sets how many events are published at a time: 1 to 512. The default
-// is DefaultWorkers.
+// WithWorkers sets how many events of one aggregate type are published at a time: 1 to 512. The
+// default is DefaultWorkers. Each type has its own workers, so a receiver that hangs delays no other
+// type. All types together have at most 16 times as many, and at most 1024.
+//
+// With 1, the relay publishes one event at a time, whatever its type.
 func WithWorkers(n int) RelayOption { return func(r *Relay) { r.settings.Workers = n } }
 
 // WithBackoff sets how long an aggregate waits after its event has failed: about
@@ -45,6 +48,9 @@ func WithWorkers(n int) RelayOption { return func(r *Relay) { r.settings.Workers
 // longest, and each time a random part of up to half of it less. At least a
 // millisecond. The defaults are DefaultMinBackoff and DefaultMaxBackoff, with which
 // ten attempts take some five minutes.
+//
+// A delivery cuts the wait of events without counted failures to about shortest. If they keep
+// failing, such wake-ups back off in the same way.
 func WithBackoff(shortest, longest time.Duration) RelayOption {
 	return func(r *Relay) { r.settings.MinBackoff, r.settings.MaxBackoff = shortest, longest }
 }
@@ -74,8 +80,8 @@ type Relay struct {
 // NewRelay returns a relay that hands events to publish. For publish, nil means
 // that the event has reached the broker for good; an error, a panic or
 // runtime.Goexit that it is to be tried again. It is called for up to WithWorkers
-// events at a time, never for two of one aggregate, and must not change the event's
-// payload or headers. Its context has the values of Run's and ends when Run has to
+// events of each aggregate type at a time, never for two of one aggregate, and must not change
+// the event's payload or headers. Its context has the values of Run's and ends when Run has to
 // stop and the grace period is over. Errors match ErrInvalidConfig.
 //
 // An error marked with [idem.Permanent] parks the event instead, and its aggregate continues

@@ -13,7 +13,7 @@ func (s *session) recount() {
 	if len(s.aggregates) > mostRecounted {
 		return
 	}
-	type counts struct{ held, bytes, loaded int }
+	type counts struct{ held, bytes, loaded, vacated int }
 	want := counts{loaded: len(s.removed)}
 	for _, a := range s.aggregates {
 		bytes := 0
@@ -24,13 +24,15 @@ func (s *session) recount() {
 			panic(fmt.Sprintf("an aggregate counts %d bytes of %d, and %d unmarked events", a.bytes, bytes, a.unmarked))
 		}
 		want.held += a.unmarked
-		if !a.bare {
+		if a.bare {
+			want.vacated++
+		} else {
 			want.held += len(a.queue)
 		}
 		want.bytes += bytes
 		want.loaded += a.unmarked + len(a.queue)
 	}
-	if got := (counts{s.held, s.heldBytes, len(s.loaded)}); got != want {
+	if got := (counts{s.held, s.heldBytes, len(s.loaded), s.vacated}); got != want {
 		panic(fmt.Sprintf("the window counts %+v, but has %+v", got, want))
 	}
 }

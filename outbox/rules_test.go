@@ -1,8 +1,10 @@
 package outbox_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,21 +16,61 @@ import (
 	"github.com/idembolt/idem/outbox"
 )
 
+func underTest(t *testing.T) relaytest.Outbox {
+	t.Helper()
+	s, o := newOutbox(t)
+	operator, err := outbox.New(s) // as the admin API has its own
+	require.NoError(t, err)
+	return relaytest.Outbox{
+		Inspector: operator,
+		Append:    func(events ...outbox.Event) { appendEvents(t, s, o, events...) },
+		Start: func(publish relaytest.Publish, opts ...outbox.RelayOption) func() {
+			r := start(t, o, publish, opts...)
+			return func() { r.stop(t) }
+		},
+	}
+}
+
 func TestRelayRules(t *testing.T) {
 	t.Parallel()
-	relaytest.Run(t, func(t *testing.T) relaytest.Outbox {
-		t.Helper()
-		s, o := newOutbox(t)
-		operator, err := outbox.New(s) // as the admin API has its own
-		require.NoError(t, err)
-		return relaytest.Outbox{
-			Inspector: operator,
-			Append:    func(events ...outbox.Event) { appendEvents(t, s, o, events...) },
-			Start: func(publish relaytest.Publish, opts ...outbox.RelayOption) func() {
-				r := start(t, o, publish, opts...)
-				return func() { r.stop(t) }
-			},
+	relaytest.Run(t, underTest)
+}
+
+func TestDeliveryWakesTheBacklog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		relaytest.DeliveryWakesBacklog(t, underTest(t), func() { time.Sleep(48 * time.Hour) })
+	})
+}
+
+func TestBusyReceiverDoesNotFloodOneThatIsDown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o := underTest(t)
+		var up atomic.Bool
+		var attempts, delivered atomic.Int32
+		defer o.Start(func(_ context.Context, e outbox.Event) error {
+			switch {
+			case e.AggregateType == "graphs":
+			case up.Load():
+				delivered.Add(1)
+			default:
+				attempts.Add(1)
+				return outbox.Unavailable(errors.New("not connected"))
+			}
+			return nil
+		})()
+		o.Append(event("a", 1))
+		for range 300 {
+			o.Append(outbox.Event{AggregateType: "graphs", AggregateID: "1", Type: "Measured"})
+			time.Sleep(2 * time.Second)
 		}
+		require.Less(t, attempts.Load(), int32(36), "the back-off alone allows up to 18")
+
+		up.Store(true)
+		o.Append(event("b", 1))
+		time.Sleep(2 * outbox.DefaultMinBackoff)
+		require.EqualValues(t, 2, delivered.Load(), "the receiver's own delivery wakes its backlog")
 	})
 }
 

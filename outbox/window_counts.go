@@ -46,10 +46,14 @@ func (w *window) vacate(a *aggregate) {
 	first := a.queue[0]
 	first.size, first.Event, first.dropped = 0, Event{}, true
 	a.bytes, a.queue, a.bare = 0, []*Entry{first}, true
+	w.vacated++
 }
 
 // readmit holds the first event of a vacated aggregate again. Its payload stays dropped.
 func (w *window) readmit(a *aggregate) {
-	a.bare = false
-	w.held++
+	if a.bare {
+		a.bare = false
+		w.held++
+		w.vacated--
+	}
 }

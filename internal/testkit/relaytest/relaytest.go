@@ -35,6 +35,10 @@ func Run(t *testing.T, open func(*testing.T) Outbox) {
 	for _, c := range parkingCases() {
 		t.Run(c.name, func(t *testing.T) { c.run(t, open(t)) })
 	}
+	for _, c := range hungCases {
+		t.Run(c.name, func(t *testing.T) { c.run(t, open(t)) })
+	}
+	t.Run("one worker serves all types", func(t *testing.T) { oneWorker(t, open(t)) })
 	t.Run("drop without a relay", func(t *testing.T) { dropWithoutRelay(t, open(t)) })
 	t.Run("drop during the back-off", func(t *testing.T) { dropDuringBackoff(t, open(t)) })
 	t.Run("drop takes only the named event", func(t *testing.T) { dropOnlyNamed(t, open(t)) })
