@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -172,11 +173,15 @@ func TestPublisherTrustsOnlyAVerifiedCertificate(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	verified := server.Client().Transport.(*http.Transport)
+	// The URL has the certificate's remote name, because loopback needs no certificate.
+	verified.DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, server.Listener.Addr().String())
+	}
 	unchecked, wrongClock := verified.Clone(), verified.Clone()
 	unchecked.TLSClientConfig.InsecureSkipVerify = true
 	wrongClock.TLSClientConfig.Time = func() time.Time { return time.Now().AddDate(200, 0, 0) }
 	for transport, want := range map[*http.Transport]string{verified: "delivered", unchecked: "waits", wrongClock: "waits"} {
-		send := eventSender(t, idemhttp.PublisherConfig{URL: server.URL, Transport: transport})
+		send := eventSender(t, idemhttp.PublisherConfig{URL: "https://example.com", Transport: transport})
 		require.Equal(t, want, send(saleEvent("1")))
 	}
 }
