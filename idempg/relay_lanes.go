@@ -22,7 +22,7 @@ type lane struct {
 // survey begins a pass for each type that has events and no pass.
 func (r *relayRun) survey() error {
 	now := time.Now()
-	r.found, r.due, r.surveyed = false, time.Time{}, now
+	r.found, r.due, r.nextSurvey = false, time.Time{}, now.Add(surveyGap)
 	if err := r.exec(r.outbox.sql.sweep, r.id); err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (r *relayRun) follow(l *lane) error {
 		if len(l.candidates) == 0 {
 			if l.ended {
 				delete(r.lanes, l.kind)
-				r.found = r.found || l.again
+				r.found, r.nextSurvey = r.found || l.again, time.Time{}
 				return nil
 			}
 			if err := r.look(l); err != nil {

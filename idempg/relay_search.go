@@ -22,15 +22,17 @@ const (
 	// relay has died, or whose writer has told nobody.
 	shortestPause = 10 * time.Millisecond
 	longestPause  = time.Second
+	// surveyGap is how long the events of a new type may stay unnoticed while others have a backlog.
+	surveyGap = 100 * time.Millisecond
 )
 
 // search is how a relay finds events: it goes through the aggregates of each type that has some, and begins again. When it has
 // found none it asks to be told of new ones, and looks once more.
 type search struct {
-	lanes    map[string]*lane // by aggregate type
-	surveyed time.Time
-	found    bool // something, or there may be something new
-	due      time.Time
+	lanes      map[string]*lane // by aggregate type
+	nextSurvey time.Time        // while lanes remain; zero once one has ended
+	found      bool             // something, or there may be something new
+	due        time.Time
 
 	listening  bool
 	listenLock int64
@@ -80,7 +82,7 @@ func (r *relayRun) claim() error {
 			}
 		}
 		// A lane that remains waits for workers, and a survey for each of its results would slow it.
-		busy := len(r.lanes) > 0 && (surveyed || time.Since(r.surveyed) < shortestPause)
+		busy := len(r.lanes) > 0 && (surveyed || time.Now().Before(r.nextSurvey))
 		if !r.found || busy || r.anyUnsaid() || r.totalRoom() <= 0 {
 			return nil
 		}
@@ -180,7 +182,7 @@ func (r *relayRun) wait(ctx context.Context) error {
 		}
 		switch {
 		case r.found: // a survey was postponed
-			pause = shortestPause
+			pause = max(time.Until(r.nextSurvey), shortestPause)
 		case !r.due.IsZero():
 			pause = min(pause, time.Until(r.due))
 		}
