@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 )
@@ -91,13 +89,18 @@ func Run(t *testing.T, a Adapter) {
 		}
 		t.Run(name, func(t *testing.T) {
 			g, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
-			require.NoError(t, err)
-			t.Cleanup(func() { require.NoError(t, g.Close()) })
+			if err != nil {
+				t.Fatal(err)
+			}
 			for i, c := range tries {
 				var ran atomic.Bool
-				r := c.request(func() { ran.Store(true) })
-				require.Equal(t, c.want, a.Send(t, g, r), "try %d", i)
-				require.Equal(t, c.want == "executed", ran.Load(), "try %d", i)
+				got := a.Send(t, g, c.request(func() { ran.Store(true) }))
+				if got != c.want || ran.Load() != (c.want == "executed") {
+					t.Errorf("try %d: got %q, want %q; the handler ran: %t", i, got, c.want, ran.Load())
+				}
+			}
+			if err := g.Close(); err != nil {
+				t.Error(err)
 			}
 		})
 	}
