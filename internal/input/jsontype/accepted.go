@@ -20,6 +20,8 @@ func acceptMethods(p Place) error {
 	case !p.Stored:
 	case Current.borrowsDecoder(t):
 		return fmt.Errorf("%s would be decoded by the method of an embedded field alone: give that field a name", t)
+	case t.Name() == "" && Current.hasDecoder(t) && Current.encodesItself(t) && !decodesUnnamed():
+		return fmt.Errorf("%s would be encoded by a method but decoded without it: give the type a name", t)
 	case t.Kind() == reflect.Struct && Current.hasDecoder(t) && decodesThroughNil(t):
 		return fmt.Errorf("%s would be decoded by the method of an embedded pointer that is nil: embed it by value", t)
 	case Current.hasDecoder(t) && !Current.encodesItself(t) && t.Kind() == reflect.Struct:

@@ -116,6 +116,13 @@ var unquotesForMethods = sync.OnceValue(func() bool {
 	return err == nil && sample.Field == 1
 })
 
+// decodesUnnamed reports whether the decoder calls the method of a struct without a name, which it does
+// not with GOEXPERIMENT=nojsonv2.
+var decodesUnnamed = sync.OnceValue(func() bool {
+	var sample []struct{ textLength }
+	return json.Unmarshal([]byte(`[1]`), &sample) == nil
+})
+
 type textLength int
 
 func (n *textLength) UnmarshalJSON(data []byte) error {

@@ -88,7 +88,7 @@ func changeInFields(p Place) error {
 			return fmt.Errorf("remove from the tag of %s the name or option that Go 1.26 ignored", f)
 		case f.role == named && f.needsExport():
 			return fmt.Errorf("give %s an exported name", f)
-		case !f.isQuoted() || Current.encodesItself(t):
+		case !f.isQuoted(), Current.encodesItself(t), t == reflect.TypeFor[json.Number]():
 		case p.Stored && Current.hasDecoder(t), !p.Stored && t.Kind() == reflect.String:
 			return fmt.Errorf("remove the option string from %s", f)
 		}
