@@ -443,3 +443,36 @@ func (a *Attempt) RecallError(remembered string) error {
 	e.named = a.guard.settings.errors.named(e.Names)
 	return e
 }
+
+// StoreCause returns, for logs, what the store has said in an error of a call: without the
+// key that the guard wrapped around it, and without the function's error. Errors about
+// one record quote its key, so of them only the kind is kept.
+func StoreCause(err error) error {
+	var lost *NotRecordedError
+	var failed *storeCallError
+	switch {
+	case errors.As(err, &lost):
+		err = lost.Store
+	case errors.As(err, &failed):
+		err = failed.err
+	}
+	if errors.Is(err, ErrPoisoned) {
+		return err
+	}
+	for _, kind := range []error{ErrCorrupt, ErrFormat, ErrInvalidRecord} {
+		if errors.Is(err, kind) {
+			return kind
+		}
+	}
+	return err
+}
+
+// storeCallError is a failure of the store in a call with a key.
+type storeCallError struct {
+	op  string
+	key Key
+	err error
+}
+
+func (e *storeCallError) Error() string { return fmt.Sprintf("%s %q: %v", e.op, e.key.String(), e.err) }
+func (e *storeCallError) Unwrap() error { return e.err }
