@@ -130,7 +130,7 @@ func (c *call) imposeWait(end *Record) {
 // is 0 if the key is due.
 func (g *Guard) remainingWait(c *call, rec *Record, action Action) time.Duration {
 	h := rec.Failures
-	if h == nil || c.force || c.rules.Retry || !action.Retries() && action != verdict.Reconcile {
+	if h == nil || c.force || c.rules.Retry || !action.Retries() && action != ActionReconcile {
 		return 0
 	}
 	until, now := verdict.BackoffUntil(rec.Key.String(), h.Count, h.LastAt, h.RetryAt, c.backoff), g.now()

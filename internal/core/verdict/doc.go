@@ -1,4 +1,4 @@
 // Package verdict holds what the guard and the tools share to agree on the next call for a key: the
-// possible actions, the back-off that delays a rerun, and the surviving processes that prevent one.
-// idem.Record.Predict chooses the action.
+// back-off that delays a rerun, and the surviving processes that prevent one. idem.Record.Predict
+// chooses the action.
 package verdict

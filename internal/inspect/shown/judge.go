@@ -88,7 +88,7 @@ func (f *Found) NextCall() string {
 	case !kind.StandsForWork(f.BuiltinKind()): // a lock
 		return "takes it"
 	default:
-		return action.Words()
+		return ActionWords(action)
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
@@ -93,7 +92,7 @@ func (c *extendCommand) count(plan *extendPlan, e *records.Entry) bool {
 
 // mayFinish reports whether an attempt is running or only stalled. Any write to its record would take the key away from it.
 func mayFinish(f *shown.Found) bool {
-	return f.Action() == verdict.Wait || f.OwnerAlive != nil && *f.OwnerAlive
+	return f.Action() == idem.ActionWait || f.OwnerAlive != nil && *f.OwnerAlive
 }
 
 // lasts reports whether a record, and any outcome that ends it, is kept for long enough.

@@ -17,7 +17,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/stepstest"
 	"github.com/idembolt/idem/internal/convention/expiry"
-	"github.com/idembolt/idem/internal/core/verdict"
+	appearance "github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -78,9 +78,9 @@ func TestEveryCommandSeesTheGracePeriod(t *testing.T) {
 				require.Regexp(t, `pay/open\s+interrupted`, p.out)
 				require.NotContains(t, p.out, "run/job")
 				require.Contains(t, p.err, "2 records were past the expiry but kept for a grace period")
-				for key, action := range map[string]verdict.Action{"pay/done": verdict.Replay, "pay/open": verdict.Reject} {
+				for key, action := range map[string]idem.Action{"pay/done": idem.ActionReplay, "pay/open": idem.ActionReject} {
 					p = succeed(nil, "get", key)
-					require.Regexp(t, `Next call:?\s+`+action.Words()+" "+until, p.out)
+					require.Regexp(t, `Next call:?\s+`+appearance.ActionWords(action)+" "+until, p.out)
 					require.Regexp(t, `Grace:?\s+kept past its expiry, because the service was down`, p.out)
 					s := decode[shown](t, succeed(nil, "get", key, "-o", "json").out)
 					require.Equal(t, action, s.NextCall)
@@ -90,7 +90,7 @@ func TestEveryCommandSeesTheGracePeriod(t *testing.T) {
 
 				require.Equal(t, app.ExitNotFound, m.idemctl(nil, "", "get", "run/job").code)
 				if route == "file" { // a service's janitor may have removed it
-					require.Equal(t, map[string]shown{"run/job": {Key: "run/job", State: admin.StateExpired, NextCall: verdict.Run}},
+					require.Equal(t, map[string]shown{"run/job": {Key: "run/job", State: admin.StateExpired, NextCall: idem.ActionRun}},
 						m.listed(nil, "--state", "expired"))
 				}
 
@@ -109,7 +109,7 @@ func TestEveryCommandSeesTheGracePeriod(t *testing.T) {
 
 				succeed(writeThrough, "resolve", "pay/open", "--failed", "declined", "--reason", "checked", "--yes")
 				require.Equal(t, plan{Deleted: 1}, decode[plan](t, succeed(writeThrough, "purge", "pay/done", "--yes", "-o", "json").out))
-				require.Equal(t, map[string]shown{"pay/open": {Key: "pay/open", State: "failed", NextCall: verdict.Fail}}, m.listed(nil))
+				require.Equal(t, map[string]shown{"pay/open": {Key: "pay/open", State: "failed", NextCall: idem.ActionFail}}, m.listed(nil))
 			})
 		})
 	}
@@ -127,7 +127,7 @@ func TestAPIAndPageSeeTheGracePeriod(t *testing.T) {
 			require.Equal(t, status, w.Code, "%s: %s", target, w.Body)
 			return w.Body.String()
 		}
-		kept := []shown{{"pay/done", "completed", verdict.Replay, ends}, {"pay/open", "interrupted", verdict.Reject, ends}}
+		kept := []shown{{"pay/done", "completed", idem.ActionReplay, ends}, {"pay/open", "interrupted", idem.ActionReject, ends}}
 
 		m.sleep(defaultGrace - time.Second)
 		require.Equal(t, kept, decode[struct{ Records []shown }](t, fetch(api, "/v1/records", http.StatusOK)).Records)

@@ -18,7 +18,6 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
-	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/engine/clock"
 )
 
@@ -148,10 +147,10 @@ func (m *machine) idemctl(api *idem.Guard, stdin string, args ...string) printed
 
 // shown is a record in the JSON of get, ls and the admin API.
 type shown struct {
-	Key        string         `json:"key"`
-	State      string         `json:"state"`
-	NextCall   verdict.Action `json:"next_call"`
-	GraceUntil time.Time      `json:"grace_until"`
+	Key        string      `json:"key"`
+	State      string      `json:"state"`
+	NextCall   idem.Action `json:"next_call"`
+	GraceUntil time.Time   `json:"grace_until"`
 }
 
 func decode[T any](t *testing.T, text string) (v T) {

@@ -16,7 +16,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/torture"
 )
@@ -44,23 +43,23 @@ type modelKey struct {
 	recovery  idem.RecoveryKind
 	steps     bool
 
-	next      verdict.Action // until ends; Run if there is no record
+	next      idem.Action // until ends; Run if there is no record
 	ends      time.Time
 	leaseEnds time.Time // of a killed attempt whose process, this one, still exists
 	viaOpen   bool      // how it was last claimed
 }
 
 // interrupted returns the verdict on an attempt without an outcome.
-func (k *modelKey) interrupted() verdict.Action {
+func (k *modelKey) interrupted() idem.Action {
 	switch {
 	case k.recovery == idem.RecoveryRerun && k.steps:
-		return verdict.Continue
+		return idem.ActionContinue
 	case k.recovery == idem.RecoveryRerun:
-		return verdict.Rerun
+		return idem.ActionRerun
 	case k.recovery == idem.RecoveryReconcile:
-		return verdict.Reconcile
+		return idem.ActionReconcile
 	}
-	return verdict.Reject
+	return idem.ActionReject
 }
 
 // downtime is a time without a service, in a file that has had one. The current one has no end.
@@ -113,7 +112,7 @@ func newVerdictModel(t *testing.T, random *rand.Rand, reached map[string]int) *v
 	m := &verdictModel{machine: newMachine(t), random: random, reached: reached, grace: pick(random, 0, 0, 0, 25*time.Minute, 5*time.Minute, -1)}
 	key := func(scope, id string, recovery idem.RecoveryKind, steps bool) *modelKey {
 		retention := pick[time.Duration](random, 1, 3, 9)*tick + 3*time.Minute
-		return &modelKey{Key: idem.Key{Scope: scope, ID: id}, retention: retention, recovery: recovery, steps: steps, next: verdict.Run}
+		return &modelKey{Key: idem.Key{Scope: scope, ID: id}, retention: retention, recovery: recovery, steps: steps, next: idem.ActionRun}
 	}
 	m.library = []*modelKey{
 		key("lib", "closed", idem.RecoveryFailClosed, false), key("lib", "closed-steps", idem.RecoveryFailClosed, true),
@@ -254,8 +253,8 @@ func (m *verdictModel) ask(k *modelKey) shown {
 		s = decode[shown](m.t, p.out)
 	}
 	m.log("%s %s %s: %+v", command, k, route, s)
-	if s.NextCall == "" || s.NextCall == verdict.Rerun && k.next == verdict.Run { // a released key may keep a record of the reason
-		s = shown{NextCall: verdict.Run}
+	if s.NextCall == "" || s.NextCall == idem.ActionRerun && k.next == idem.ActionRun { // a released key may keep a record of the reason
+		s = shown{NextCall: idem.ActionRun}
 	}
 	if !s.GraceUntil.IsZero() {
 		m.reached["grace "+route]++
@@ -274,10 +273,10 @@ func (m *verdictModel) check(k *modelKey, s shown) {
 		}
 	}
 	switch {
-	case k.next == verdict.Run:
-		require.Equal(m.t, verdict.Run, s.NextCall, "%s has no record", k)
+	case k.next == idem.ActionRun:
+		require.Equal(m.t, idem.ActionRun, s.NextCall, "%s has no record", k)
 	case m.now.Before(k.leaseEnds):
-		require.Equal(m.t, verdict.Wait, s.NextCall, "the lease of %s runs", k)
+		require.Equal(m.t, idem.ActionWait, s.NextCall, "the lease of %s runs", k)
 	case m.now.Before(k.ends):
 		require.Equal(m.t, k.next, s.NextCall, "the retention of %s ends at %s", k, k.ends)
 		require.False(m.t, inGrace, "%s is in a grace period before its expiry", k)
@@ -292,7 +291,7 @@ func (m *verdictModel) check(k *modelKey, s shown) {
 		}
 		require.WithinRange(m.t, s.GraceUntil, m.now, latest.Add(grace+time.Minute), "the grace period of %s", k)
 	default:
-		require.Equal(m.t, verdict.Run, s.NextCall, "%s expired at %s and shows no grace period", k, k.ends)
+		require.Equal(m.t, idem.ActionRun, s.NextCall, "%s expired at %s and shows no grace period", k, k.ends)
 		require.False(m.t, owed, "%s expired at %s, while the service was down, but has no grace period", k, k.ends)
 		if k.viaOpen && !m.served {
 			m.reached["expired without a service"]++
@@ -303,11 +302,11 @@ func (m *verdictModel) check(k *modelKey, s shown) {
 }
 
 // agree compares a verdict with what a call did. The work cannot tell a rerun from a run.
-func (m *verdictModel) agree(k *modelKey, caller string, said, did verdict.Action) {
+func (m *verdictModel) agree(k *modelKey, caller string, said, did idem.Action) {
 	m.log("%s %s: %s", caller, k, did)
 	m.reached[caller+" "+string(said)]++
-	if said == verdict.Rerun {
-		said = verdict.Run
+	if said == idem.ActionRerun {
+		said = idem.ActionRun
 	}
 	require.Equal(m.t, said, did, "idemctl and %s disagree about %s", caller, k)
 }
@@ -318,17 +317,17 @@ func (m *verdictModel) ran(k *modelKey, end ending, viaOpen bool) {
 	k.ends, k.leaseEnds, k.viaOpen = m.now.Add(k.retention), time.Time{}, viaOpen
 	switch {
 	case end == succeeds:
-		k.next = verdict.Replay
+		k.next = idem.ActionReplay
 	case end == fails:
-		k.next = verdict.Fail
+		k.next = idem.ActionFail
 	case end == releases && k.steps:
-		k.next = verdict.Continue
+		k.next = idem.ActionContinue
 	case end == releases:
-		k.next = verdict.Run
+		k.next = idem.ActionRun
 	default:
 		k.next = k.interrupted()
 	}
-	if k.next == verdict.Continue || k.next == verdict.Reconcile || k.next == verdict.Reject {
+	if k.next == idem.ActionContinue || k.next == idem.ActionReconcile || k.next == idem.ActionReject {
 		k.ends = m.now.Add(90 * fullDay) // no history lasts that long
 	}
 }
@@ -341,7 +340,7 @@ func (m *verdictModel) call(k *modelKey, end ending) (died bool) {
 	}
 	if !s.GraceUntil.IsZero() {
 		if m.reached["grace for "+caller]++; !m.holds {
-			s.NextCall = verdict.Run // the one permitted difference
+			s.NextCall = idem.ActionRun // the one permitted difference
 		}
 	}
 	var asked, ran, stepped bool
@@ -361,7 +360,7 @@ func (m *verdictModel) call(k *modelKey, end ending) (died bool) {
 		_, err := idem.Do(m.t.Context(), m.guard, k.Key, "input", fn, idem.WithPolicy(policy), idem.WithWait(0))
 		return err
 	}
-	predict := func() verdict.Action {
+	predict := func() idem.Action {
 		action, _, err := m.guard.Predict(m.t.Context(), k.Key, "input", idem.WithPolicy(policy))
 		require.NoError(m.t, err)
 		return action
@@ -374,7 +373,7 @@ func (m *verdictModel) call(k *modelKey, end ending) (died bool) {
 		}
 		if m.random.IntN(4) == 0 {
 			running := *k
-			running.next, running.leaseEnds = verdict.Wait, m.now.Add(modelLease)
+			running.next, running.leaseEnds = idem.ActionWait, m.now.Add(modelLease)
 			said := m.ask(&running).NextCall
 			require.Equal(m.t, said, predict())
 			m.agree(k, caller, said, m.answer(do(func(context.Context, *idem.Attempt) (int, error) { return 0, errors.New("ran twice") })))
@@ -384,15 +383,15 @@ func (m *verdictModel) call(k *modelKey, end ending) (died bool) {
 		}
 		return 1, map[ending]error{fails: idem.Permanent(failure), releases: failure, uncertain: idem.Unknown(failure)}[end]
 	})
-	did := verdict.Run
+	did := idem.ActionRun
 	switch {
 	case asked:
-		did = verdict.Reconcile
+		did = idem.ActionReconcile
 		require.Equal(m.t, !wasDone, ran)
 	case !ran:
 		did = m.answer(err)
 	case k.steps && !stepped:
-		did = verdict.Continue
+		did = idem.ActionContinue
 	}
 	m.agree(k, caller, s.NextCall, did)
 	m.agree(k, "Predict", predicted, did)
@@ -410,18 +409,18 @@ func (m *verdictModel) call(k *modelKey, end ending) (died bool) {
 }
 
 // answer names the result of a call that ran nothing.
-func (m *verdictModel) answer(err error) verdict.Action {
+func (m *verdictModel) answer(err error) idem.Action {
 	var failed *idem.FailedError
 	switch {
 	case errors.Is(err, idem.ErrInProgress):
-		return verdict.Wait
+		return idem.ActionWait
 	case errors.Is(err, idem.ErrInterrupted):
-		return verdict.Reject
+		return idem.ActionReject
 	case errors.As(err, &failed):
-		return verdict.Fail
+		return idem.ActionFail
 	}
 	require.NoError(m.t, err)
-	return verdict.Replay
+	return idem.ActionReplay
 }
 
 // job asks about a key and calls it with the command that its scope names.
@@ -445,12 +444,12 @@ func (m *verdictModel) job(k *modelKey, end ending) {
 	} else {
 		p, ran = invoke(k.ID, "--dry-run")
 		require.False(m.t, ran)
-		require.Equal(m.t, said == verdict.Run || said == verdict.Rerun, p.out != "", "each --dry-run disagrees with %q: %+v", said, p)
+		require.Equal(m.t, said == idem.ActionRun || said == idem.ActionRerun, p.out != "", "each --dry-run disagrees with %q: %+v", said, p)
 		p, ran = invoke(k.ID)
 	}
-	did := verdict.Run
+	did := idem.ActionRun
 	if !ran {
-		did = map[int]verdict.Action{0: verdict.Replay, 1: verdict.Fail, 75: verdict.Wait, 76: verdict.Reject}[p.code]
+		did = map[int]idem.Action{0: idem.ActionReplay, 1: idem.ActionFail, 75: idem.ActionWait, 76: idem.ActionReject}[p.code]
 		require.NotEmpty(m.t, did, "%+v", p)
 	}
 	if m.agree(k, k.Scope, said, did); ran {
@@ -472,7 +471,7 @@ func (m *verdictModel) operate() {
 		suffix = " in grace"
 	}
 	switch n := m.random.IntN(4); {
-	case s.NextCall == verdict.Run || s.NextCall == verdict.Wait || n == 0:
+	case s.NextCall == idem.ActionRun || s.NextCall == idem.ActionWait || n == 0:
 		write("purge", "--expired")
 		require.Equal(m.t, s.NextCall, m.ask(k).NextCall, "purge --expired has changed the verdict on %s", k)
 		return
@@ -481,7 +480,7 @@ func (m *verdictModel) operate() {
 		resolve := []string{"resolve", k.String(), "--reason", "checked"}
 		if !k.steps && m.random.IntN(3) == 0 {
 			write(append(resolve, "--retry")...)
-			k.next = verdict.Run
+			k.next = idem.ActionRun
 			break
 		}
 		resolve = append(resolve, "--retention", k.retention.String())
@@ -499,7 +498,7 @@ func (m *verdictModel) operate() {
 	case n == 1:
 		m.reached["purge"+suffix]++
 		write("purge", k.String())
-		k.next = verdict.Run
+		k.next = idem.ActionRun
 	}
 	m.ask(k)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
-	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -72,6 +71,6 @@ func leaveToOperator(ctx context.Context, s idem.Store, key idem.Key, owner stri
 	return idem.Amend(ctx, s, rec, func(next *idem.Record) bool {
 		next.OnInterrupted = idem.RecoveryFailClosed
 		private.MakeDue(next) // no time ends its wait now
-		return next.Owner == owner && ActionOn(s, next) == verdict.Reject
+		return next.Owner == owner && ActionOn(s, next) == idem.ActionReject
 	})
 }

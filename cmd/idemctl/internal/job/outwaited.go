@@ -8,7 +8,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/internal/core/rules"
-	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/private"
 )
@@ -42,7 +41,7 @@ func (r *Call) Attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, cal
 
 // outwaited returns the error for a record that the call would have replaced within its period.
 func (r *Call) outwaited(rec *idem.Record) error {
-	if ActionOn(r.Store, rec) == verdict.Reject {
+	if ActionOn(r.Store, rec) == idem.ActionReject {
 		return &idem.InterruptedError{Record: *rec}
 	}
 	if reason := summary.PublicError(rec); reason != "" {

@@ -3,11 +3,11 @@ package records
 import (
 	"time"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/period"
-	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/shown"
@@ -22,15 +22,15 @@ func (e *Entry) ValidUntil() time.Time { return shown.ValidUntil(&e.Record) }
 // nextCallText states what the next call does, and until when. It is "" for data such as a table row, which has no calls.
 func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	action := e.Action()
-	does, until, after := action.Words(), pr.Moment(e.ValidUntil(), now), verdict.Run.Words()
+	does, until, after := shown.ActionWords(action), pr.Moment(e.ValidUntil(), now), shown.ActionWords(idem.ActionRun)
 	switch builtin := e.BuiltinKind(); {
 	case !kind.IsKey(builtin) || kind.Unlisted(builtin):
 		return e.NextCall()
-	case action == verdict.Wait:
+	case action == idem.ActionWait:
 		return does + ", until the attempt ends or its lease expires"
-	case action == verdict.Run, action == verdict.Rerun:
+	case action == idem.ActionRun, action == idem.ActionRerun:
 		return shown.NextCall(&e.Record, does) + resolve.StillRunning(&e.Record)
-	case action == verdict.Replay && e.ValueOmitted > 0:
+	case action == idem.ActionReplay && e.ValueOmitted > 0:
 		does = "reports " + shown.WithoutResult + ","
 	}
 	if shown.Periodic(&e.Record) {

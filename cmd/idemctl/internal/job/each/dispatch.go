@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/internal/core/retry"
-	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/private"
 )
@@ -208,7 +208,7 @@ func (d *dispatcher) mayFailFast(it item) bool {
 	}
 	action := job.ActionOn(d.store, &rec)
 	mayWait := !private.RetryAt(&rec, d.flags.Backoff).IsZero()
-	return mayWait || action != verdict.Replay && !action.Retries()
+	return mayWait || action != idem.ActionReplay && !action.Retries()
 }
 
 // work runs a task in a slot.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
-	"github.com/idembolt/idem/internal/core/verdict"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -108,7 +107,7 @@ func (x *scopeIndex) hasDue(id string) bool {
 // addDone lists a record if it skips its item and there is room. It reports whether the id alone then finds the record.
 func (x *scopeIndex) addDone(rec idem.Record) (byID bool) {
 	// The verdict must still hold when the index is last used.
-	replays := rec.Predict(x.now.Add(2*indexLife), false, 0) == verdict.Replay
+	replays := rec.Predict(x.now.Add(2*indexLife), false, 0) == idem.ActionReplay
 	if !replays || x.Extend(&rec) || len(x.entries) == maxIndexed {
 		return false
 	}
