@@ -18,20 +18,19 @@ func (a *Attempt) keepParts(end *Record) {
 	}
 }
 
-// Amend edits a stored record, which must have been read with its value. It is for tools that
-// maintain a store. It calls change with a copy, and stores that if change returns true. After a
-// conflict it repeats this with the current record. It leaves a running attempt alone, never
-// shortens a record or its grace period, and extends the chunks of a large value first, so that no
-// record outlives its result.
+// Amend edits a stored record, which must have been read with its value. It calls change with a
+// copy, and stores that if change returns true. After a conflict it repeats this with the current
+// record. It leaves a running attempt alone, never shortens a record or its grace period, and
+// extends the chunks of a large value first, so that no record outlives its result.
 //
 // Amend returns the record as it is now, with version 0 if it has expired or was removed.
-func Amend(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error) {
+func (door) Amend(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error) {
 	return amend(ctx, s, rec, false, change)
 }
 
 // AmendRecordOnly is Amend, except that the chunks of a large value keep their expiry. Whoever
 // replays the record must be able to do without them.
-func AmendRecordOnly(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error) {
+func (door) AmendRecordOnly(ctx context.Context, s Store, rec Record, change func(*Record) bool) (Record, error) {
 	return amend(ctx, s, rec, true, change)
 }
 
@@ -84,7 +83,7 @@ func extendParts(ctx context.Context, s Store, rec *Record) error {
 		}
 		key := part.Key.String()
 		if err == nil {
-			part, err = Amend(ctx, s, part, func(next *Record) bool {
+			part, err = amend(ctx, s, part, false, func(next *Record) bool {
 				short := next.ExpiresAt.Before(until)
 				next.ExpiresAt = until
 				return short

@@ -12,7 +12,7 @@ type applier interface {
 	Apply(context.Context, engine.Op) (version uint64, current []byte, err error)
 }
 
-// batchedStore is described at BoltStore.Batched.
+// batchedStore is described at door.Batched.
 type batchedStore struct {
 	*BoltStore
 	batch  *engine.Batch
@@ -20,13 +20,12 @@ type batchedStore struct {
 }
 
 // Batched returns a view of the store whose Get, Create, Swap and Delete go to a batch of its
-// engine. Get omits the counts of a record, and Scan does not see the batch. Like Engine, it is for
-// idemctl and not for applications.
+// engine. Get omits the counts of a record, and Scan does not see the batch.
 //
 // If the batch fills up among the chunks of a value, Amend returns engine.ErrBatchFull and leaves
 // its position in chunks. Once that batch has committed, the same call continues in another one,
 // even on another opening of the file.
-func (s *BoltStore) Batched(batch *engine.Batch, chunks *rules.ChunkProgress) Store {
+func (door) Batched(s *BoltStore, batch *engine.Batch, chunks *rules.ChunkProgress) Store {
 	return &batchedStore{s, batch, chunks}
 }
 

@@ -62,9 +62,9 @@ type BoltInfo struct {
 // Info describes the store. See BoltInfo.
 func (s *BoltStore) Info(ctx context.Context) (BoltInfo, error) { return s.info(ctx, s.db.Info) }
 
-// BriefInfo is Info for a caller that does not need Records, RecordBytes and UsedBytes. They are
+// BriefInfo is s.Info for a caller that does not need Records, RecordBytes and UsedBytes. They are
 // math.MaxInt64 if the store would have to read the file to sum them.
-func (s *BoltStore) BriefInfo(ctx context.Context) (BoltInfo, error) {
+func (door) BriefInfo(ctx context.Context, s *BoltStore) (BoltInfo, error) {
 	return s.info(ctx, s.db.BriefInfo)
 }
 

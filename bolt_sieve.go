@@ -7,15 +7,16 @@ import (
 	"github.com/idembolt/idem/internal/core/rules"
 )
 
-// Sift is Scan, except that it may omit the records that the sieve rejects. It serves the filters
-// of idemctl and package admin, and is not for applications.
-func (s *BoltStore) Sift(ctx context.Context, q Query, by *rules.Sieve[Record]) iter.Seq2[Record, error] {
-	return s.scan(ctx, q, &sieve{Sieve: by})
-}
-
-// Sift is like BoltStore.Sift, and is not for applications either.
-func (t *TransientStore) Sift(ctx context.Context, q Query, by *rules.Sieve[Record]) iter.Seq2[Record, error] {
-	return t.scan(ctx, q, &sieve{Sieve: by})
+// Sift is s.Scan, except that a file store may omit the records that the sieve rejects. A store
+// that wraps or embeds one omits nothing, because a record that it has not seen could hide another.
+func (door) Sift(ctx context.Context, s Store, q Query, by *rules.Sieve[Record]) iter.Seq2[Record, error] {
+	switch file := s.(type) {
+	case *BoltStore:
+		return file.scan(ctx, q, &sieve{Sieve: by})
+	case *TransientStore:
+		return file.scan(ctx, q, &sieve{Sieve: by})
+	}
+	return s.Scan(ctx, q)
 }
 
 // sieve applies a rules.Sieve to the stored records of one scan.

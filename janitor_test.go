@@ -38,14 +38,14 @@ func TestExpiryAfterSharedWritesIsHousekeeping(t *testing.T) {
 						require.NoError(t, err)
 					}
 				}
-				service, err := OpenBoltStore(ctx, path, BoltConfig{SegmentBytes: minSegmentBytes, Internal: engine.Opening{Hooks: engine.Hooks{LogAfter: -1}}})
+				service, err := OpenBoltStore(ctx, path, BoltConfig{SegmentBytes: minSegmentBytes, opening: engine.Opening{Hooks: engine.Hooks{LogAfter: -1}}})
 				require.NoError(t, err)
 				create(service, "brief", 1, time.Hour)
 				create(service, "lasting", lasting, month)
 				require.NoError(t, service.db.Flush(ctx))
 				require.NoError(t, service.Close())
 
-				visitor, err := OpenBoltStore(ctx, path, BoltConfig{Visitor: true})
+				visitor, err := OpenBoltStore(ctx, path, Internal.Visitor(BoltConfig{}))
 				require.NoError(t, err)
 				defer func() { require.NoError(t, visitor.Close()) }()
 				time.Sleep(time.Hour + tt.expiredFor)

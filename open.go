@@ -203,7 +203,7 @@ func (w *fileWatch) look(ctx context.Context) error {
 	err := w.read(ctx, func(s *BoltStore) (err error) {
 		now = fileState{s.path, s.db.Reader().LossWarning(), s.db.Clock().Observe()}
 		if first {
-			info, err = s.BriefInfo(ctx)
+			info, err = Internal.BriefInfo(ctx, s)
 		}
 		return err
 	})

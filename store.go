@@ -136,7 +136,7 @@ type LeaseJudge interface {
 // Clock is implemented by stores that keep their own time. Others are used with
 // time.Now.
 type Clock interface {
-	// Now returns the store's time. It never goes back, except through ResetClock.
+	// Now returns the store's time. It never goes back, except through idemctl reset-clock.
 	Now() time.Time
 }
 

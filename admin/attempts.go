@@ -76,7 +76,7 @@ func (h *Handler) attempts(r *http.Request) (any, error) {
 			rec = now // with the lease as it was last renewed
 		}
 		f := judge.Look(r.Context(), rec, nil)
-		a.List = append(a.List, NewRecord(&f))
+		a.List = append(a.List, Internal.NewRecord(&f))
 	}
 	return a, nil
 }

@@ -51,7 +51,7 @@ func TestBatchesOfAService(t *testing.T) {
 		require.NoError(t, err)
 		sum := summary.New(now, 3, nil)
 		for !sum.Done {
-			require.NoError(t, client.Summarize(t.Context(), sum))
+			require.NoError(t, admin.Internal.Searcher(client).Summarize(t.Context(), sum))
 		}
 		require.Len(t, sum.Batches.First, 1)
 		require.Len(t, sum.Attention.Scopes.First, 1)
@@ -61,10 +61,10 @@ func TestBatchesOfAService(t *testing.T) {
 		require.Equal(t, []*summary.ErrorGroup{{State: "failed", Error: "exit 1", Count: 1, Retryable: 1, Example: "job/2"}}, sum.Batches.First[0].Errors)
 		sum = summary.New(now, 3, nil)
 		for sum.LastLines = true; !sum.Done; {
-			require.NoError(t, client.Summarize(t.Context(), sum))
+			require.NoError(t, admin.Internal.Searcher(client).Summarize(t.Context(), sum))
 		}
 		require.Equal(t, "exit 1: private", sum.Errors[0].Text())
-		part, err := client.Search(t.Context(), idem.Query{}, selector.InStates("failed", "retryable"), 10)
+		part, err := admin.Internal.Searcher(client).Search(t.Context(), idem.Query{}, selector.InStates("failed", "retryable"), 10)
 		require.NoError(t, err)
 		require.Len(t, part.Found, 1)
 	}

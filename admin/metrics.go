@@ -225,7 +225,7 @@ func (h *Handler) Metrics(ctx context.Context) Metrics {
 			m.Info = &info
 		}
 	}
-	if o, ok := OutboxesOf(h.guard.Store()); ok {
+	if o, ok := Internal.OutboxesOf(h.guard.Store()); ok {
 		if stats, err := o.OutboxStats(ctx); err == nil {
 			m.Outboxes = stats
 		}

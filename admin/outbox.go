@@ -81,7 +81,7 @@ type OutboxPage struct {
 
 // OutboxesOf returns the outboxes of a store, if one of its kind can have some: a *idem.BoltStore, a *idempg.Store, or one that is
 // an Outboxes itself, such as a Client. It looks behind tiered and into both stores of a migration.
-func OutboxesOf(s idem.Store) (o Outboxes, ok bool) {
+func (door) OutboxesOf(s idem.Store) (o Outboxes, ok bool) {
 	if o, ok = capability.As[Outboxes](s); ok {
 		return o, true
 	}

@@ -10,7 +10,7 @@ import (
 // ofOutboxes makes a call of one on the outboxes of the store.
 func (h *Handler) ofOutboxes(f func(*http.Request, Outboxes) (any, error)) call {
 	return func(r *http.Request) (any, error) {
-		o, ok := OutboxesOf(h.guard.Store())
+		o, ok := Internal.OutboxesOf(h.guard.Store())
 		if !ok {
 			return nil, errUnsupported
 		}

@@ -75,7 +75,7 @@ func newOutboxService(t *testing.T, c admin.Config) (*idem.Guard, *admin.Client)
 func TestOutboxes(t *testing.T) {
 	t.Parallel()
 	g, client := newOutboxService(t, admin.Config{})
-	file, ok := admin.OutboxesOf(g.Store())
+	file, ok := admin.Internal.OutboxesOf(g.Store())
 	require.True(t, ok)
 	for i, o := range []admin.Outboxes{file, client} {
 		bucket := "mails" + strconv.Itoa(i)
@@ -183,7 +183,7 @@ func TestOutboxKeepsNoPayloads(t *testing.T) { // alone: it looks at the memory 
 		runtime.ReadMemStats(&m)
 		return m.HeapAlloc
 	}
-	outboxes, ok := admin.OutboxesOf(store)
+	outboxes, ok := admin.Internal.OutboxesOf(store)
 	require.True(t, ok)
 	before, seen := heap(), []admin.OutboxEvent{}
 	for q := (admin.OutboxQuery{}); len(seen) < events; {

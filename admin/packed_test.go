@@ -71,7 +71,7 @@ func TestLists(t *testing.T) {
 		require.NotEmpty(t, got)
 		require.Equal(t, want, got)
 	}
-	part, err := c.Search(t.Context(), idem.Query{}, selector.InStates("interrupted"), 10)
+	part, err := admin.Internal.Searcher(c).Search(t.Context(), idem.Query{}, selector.InStates("interrupted"), 10)
 	require.NoError(t, err)
 	require.Len(t, part.Found, 2)
 	require.False(t, *part.Found[1].OwnerAlive)

@@ -49,9 +49,8 @@ type Record struct {
 	Failures *FailureHistory `json:"failures"`
 }
 
-// NewRecord is not for applications: the type of its argument is internal. It returns the JSON form
-// of what idemctl has found.
-func NewRecord(f *shown.Found) Record {
+// NewRecord returns the JSON form of a record that was found.
+func (door) NewRecord(f *shown.Found) Record {
 	r := Record{
 		Key: f.Key.String(), Scope: f.Key.Scope, ID: f.Key.ID, State: f.State, FingerprintParts: []string{}, Steps: []string{}, ErrorNames: []string{},
 	}

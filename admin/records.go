@@ -129,7 +129,7 @@ func isSet(form url.Values, name string) bool {
 }
 
 func newItem(f shown.Found, stored bool) (item, error) {
-	i := item{Record: NewRecord(&f), GraceUntil: Time(f.GraceUntil), NextCall: optional(string(f.Action()))}
+	i := item{Record: Internal.NewRecord(&f), GraceUntil: Time(f.GraceUntil), NextCall: optional(string(f.Action()))}
 	if f.Damage != nil {
 		problem, _ := problemOf(f.Damage)
 		i.Problem = &problem

@@ -19,7 +19,7 @@ func TestSearch(t *testing.T) {
 	require.NoError(t, err)
 	near, err := selector.Search(t.Context(), shown.NewJudge(a.guard.Store()), idem.Query{}, selector.InStates("interrupted"), 10)
 	require.NoError(t, err)
-	far, err := c.Search(t.Context(), idem.Query{}, selector.InStates("interrupted"), 10)
+	far, err := admin.Internal.Searcher(c).Search(t.Context(), idem.Query{}, selector.InStates("interrupted"), 10)
 	require.NoError(t, err)
 	for _, part := range []selector.Part{near, far} {
 		require.Len(t, part.Found, 1)
@@ -29,13 +29,13 @@ func TestSearch(t *testing.T) {
 		require.Equal(t, map[string]int{"func": 3}, part.Kinds)
 		require.Empty(t, part.Next)
 	}
-	first, err := c.Search(t.Context(), idem.Query{}, selector.InStates("completed"), 1)
+	first, err := admin.Internal.Searcher(c).Search(t.Context(), idem.Query{}, selector.InStates("completed"), 1)
 	require.NoError(t, err)
 	require.Equal(t, "order/1", first.Next)
-	rest, err := c.Search(t.Context(), idem.Query{After: first.Next}, selector.InStates("completed"), 10)
+	rest, err := admin.Internal.Searcher(c).Search(t.Context(), idem.Query{After: first.Next}, selector.InStates("completed"), 10)
 	require.NoError(t, err)
 	require.Equal(t, "order/3", rest.Found[0].Key.String())
-	none, err := c.Search(t.Context(), idem.Query{}, selector.OfKind("http"), 10)
+	none, err := admin.Internal.Searcher(c).Search(t.Context(), idem.Query{}, selector.OfKind("http"), 10)
 	require.NoError(t, err)
 	require.Empty(t, none.Found)
 }

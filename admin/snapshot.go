@@ -42,7 +42,7 @@ func (h *Handler) snapshot(w http.ResponseWriter, r *http.Request) {
 	defer h.snapshots.Unlock()
 	control := http.NewResponseController(w)
 	_ = errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})) // the client says how long it waits
-	made, err := takeSnapshot(r.Context(), s, r.URL.Query().Get("scratch"))
+	made, err := Internal.Snapshot(r.Context(), s, r.URL.Query().Get("scratch"))
 	if err != nil {
 		_ = control.SetWriteDeadline(time.Now().Add(callTime))
 		answer(w, nil, err)
@@ -54,11 +54,14 @@ func (h *Handler) snapshot(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(&patientWriter{w, control}, made)
 }
 
-// takeSnapshot offers the spare directory only to the file itself. A store that embeds it may have
-// a Snapshot of its own.
-func takeSnapshot(ctx context.Context, s capability.Snapshotter, spare string) (*idem.Snapshot, error) {
-	if file, ok := s.(*idem.BoltStore); ok {
-		return file.SnapshotWithSpare(ctx, spare)
+// Snapshot offers a spare directory, on the store's machine, only to a file or a service itself. A
+// store that embeds one may have a Snapshot of its own. See idem.Internal.Snapshot.
+func (door) Snapshot(ctx context.Context, s capability.Snapshotter, spare string) (*idem.Snapshot, error) {
+	switch s := s.(type) {
+	case *idem.BoltStore:
+		return idem.Internal.Snapshot(ctx, s, spare)
+	case *Client:
+		return s.snapshot(ctx, spare)
 	}
 	return s.Snapshot(ctx)
 }
@@ -90,13 +93,11 @@ func (h *Handler) skipVersions(r *http.Request) (any, error) {
 // Snapshot returns a copy of the store at one moment. See idem.BoltStore.Snapshot. The service keeps it until it is read
 // or closed. Meanwhile another Snapshot returns idem.ErrBusy.
 func (c *Client) Snapshot(ctx context.Context) (*idem.Snapshot, error) {
-	return c.SnapshotWithSpare(ctx, "")
+	return c.snapshot(ctx, "")
 }
 
-// SnapshotWithSpare is Snapshot with a directory of the service's machine. See
-// idem.BoltStore.SnapshotWithSpare.
-func (c *Client) SnapshotWithSpare(ctx context.Context, dir string) (*idem.Snapshot, error) {
-	resp, err := c.send(ctx, http.MethodGet, "v1/snapshot", url.Values{"scratch": {dir}}, nil)
+func (c *Client) snapshot(ctx context.Context, spare string) (*idem.Snapshot, error) {
+	resp, err := c.send(ctx, http.MethodGet, "v1/snapshot", url.Values{"scratch": {spare}}, nil)
 	if err != nil {
 		return nil, err
 	}

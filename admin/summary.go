@@ -44,29 +44,26 @@ func (h *Handler) summary(r *http.Request) (any, error) {
 	return sum, sum.Scan(ctx, h.judge(), func() bool { return !sum.Overdue() })
 }
 
-// Summarize is not for applications, which use GET /v1/summary: its types are internal. idemctl and
-// package ui call it until sum.Done.
-//
-// It has the service count. With a selector, for the LastLines of failed commands, or if that fails,
-// as after a gateway timeout, it fetches the records instead.
-func (c *Client) Summarize(ctx context.Context, sum *summary.Summary) error {
+// Summarize implements searcher. It has the service count. With a selector, for the LastLines of
+// failed commands, or if that fails, as after a gateway timeout, it fetches the records instead.
+func (s serviceView) Summarize(ctx context.Context, sum *summary.Summary) error {
 	if limit := sum.Largest.Limit; sum.Next == "" && limit <= pageRecords && sum.Only == nil {
 		query, told := url.Values{"limit": {strconv.Itoa(limit)}}, summary.Summary{Done: true}
 		if !sum.Deadline.IsZero() {
 			query.Set("within", time.Until(sum.Deadline).String())
 		}
-		err := c.call(ctx, http.MethodGet, "v1/summary", query, nil, &told)
+		err := s.client.call(ctx, http.MethodGet, "v1/summary", query, nil, &told)
 		if err == nil && told.Attention != nil && (!sum.LastLines || !mayHaveLastLines(&told)) {
 			told.LastLines = sum.LastLines
 			*sum = told
 			return nil
 		}
 	}
-	if ready, err := sum.Prepare(ctx, c); !ready {
+	if ready, err := sum.Prepare(ctx, s.client); !ready {
 		return err
 	}
 	for began := time.Now(); !sum.Done && time.Since(began) < selector.PartTime; {
-		part, err := c.Search(ctx, sum.Query(), sum.Only, pageRecords)
+		part, err := s.Search(ctx, sum.Query(), sum.Only, pageRecords)
 		if err != nil {
 			return err
 		}

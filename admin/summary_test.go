@@ -42,7 +42,7 @@ func TestSummary(t *testing.T) {
 		sum := summary.New(now, 3, nil)
 		for sum.Deadline = deadline; !sum.Done; {
 			if client, ok := s.(*admin.Client); ok {
-				require.NoError(t, client.Summarize(t.Context(), sum))
+				require.NoError(t, admin.Internal.Searcher(client).Summarize(t.Context(), sum))
 			} else {
 				require.NoError(t, sum.Read(t.Context(), shown.NewJudge(s)))
 			}

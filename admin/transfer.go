@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/transfer"
 	"github.com/idembolt/idem/internal/inspect/dump"
 )
@@ -89,29 +90,32 @@ func (h *Handler) dump(w http.ResponseWriter, r *http.Request) {
 	_ = lines.Encode(last)
 }
 
-// Transfer gives idemctl the buckets and lost ranges of a service. It is not for applications.
-func (c *Client) Transfer() transfer.Service { return transferClient{c} }
-
-type transferClient struct{ client *Client }
+// Transfer returns the buckets and lost ranges of a store.
+func (door) Transfer(s idem.Store) transfer.Store {
+	if c, ok := s.(*Client); ok {
+		return c.view()
+	}
+	return dump.Files{Store: s}
+}
 
 // Inventory implements transfer.Store.
-func (t transferClient) Inventory(ctx context.Context) (has transfer.Inventory, err error) {
-	err = t.client.call(ctx, http.MethodGet, "v1/transfer", url.Values{"partial": {"true"}}, nil, &has)
+func (s serviceView) Inventory(ctx context.Context) (has transfer.Inventory, err error) {
+	err = s.client.call(ctx, http.MethodGet, "v1/transfer", url.Values{"partial": {"true"}}, nil, &has)
 	return has, err
 }
 
 // Merge implements transfer.Store.
-func (t transferClient) Merge(ctx context.Context, b transfer.Batch) (found []transfer.Found, err error) {
-	err = t.client.call(ctx, http.MethodPost, "v1/transfer", nil, b, &found)
+func (s serviceView) Merge(ctx context.Context, b transfer.Batch) (found []transfer.Found, err error) {
+	err = s.client.call(ctx, http.MethodPost, "v1/transfer", nil, b, &found)
 	if err == nil && len(found) != len(b.Entries) {
 		err = errors.New("the service did not report on every entry")
 	}
 	return found, err
 }
 
-// Dump implements transfer.Service.
-func (t transferClient) Dump(ctx context.Context, each func(transfer.Frame) error) error {
-	resp, err := t.client.send(ctx, http.MethodGet, "v1/transfer/dump", nil, nil)
+// Dump is dump.Read for the store of a service.
+func (door) Dump(ctx context.Context, c *Client, each func(transfer.Frame) error) error {
+	resp, err := c.send(ctx, http.MethodGet, "v1/transfer/dump", nil, nil)
 	if err != nil {
 		return err
 	}

@@ -31,8 +31,8 @@ func TestTransferWhileAppending(t *testing.T) {
 	require.ErrorContains(t, err, "a bucket changed during the export")
 	require.NoError(t, dump.Read(ctx, s, func() {}, func(transfer.Frame) error { return nil }))
 
-	_, err = s.Engine().Merge(ctx, transfer.Batch{Unused: [][]byte{[]byte("log")}})
+	_, err = idem.Internal.Engine(s).Merge(ctx, transfer.Batch{Unused: [][]byte{[]byte("log")}})
 	require.ErrorIs(t, err, idem.ErrConflict)
-	_, err = s.Engine().Merge(ctx, transfer.Batch{Entries: []transfer.Entry{{Bucket: []byte("idem.meta"), Key: []byte("a")}}})
+	_, err = idem.Internal.Engine(s).Merge(ctx, transfer.Batch{Entries: []transfer.Entry{{Bucket: []byte("idem.meta"), Key: []byte("a")}}})
 	require.ErrorIs(t, err, idem.ErrInvalidInput)
 }

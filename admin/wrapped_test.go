@@ -137,7 +137,7 @@ func TestOutboxesOfBothStores(t *testing.T) {
 	_, err = migrate.Move(t.Context(), cached(t, to), from)
 	require.ErrorContains(t, err, "orders", "a wrapper must not hide rows that cannot move")
 
-	o, ok := admin.OutboxesOf(moving(t, from, to, migrate.Before))
+	o, ok := admin.Internal.OutboxesOf(moving(t, from, to, migrate.Before))
 	require.True(t, ok)
 	stats, err := o.OutboxStats(t.Context())
 	require.NoError(t, err)

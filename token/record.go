@@ -66,7 +66,7 @@ func read(rec *idem.Record) (content, error) {
 	if err := json.Unmarshal(rec.Value, &c); err != nil {
 		return content{}, fmt.Errorf("the record of the token cannot be read: %w", err)
 	}
-	if moved := rec.CreatedAt.Sub(c.Issued); !c.Issued.IsZero() && moved != 0 { // by idem.ResetClock
+	if moved := rec.CreatedAt.Sub(c.Issued); !c.Issued.IsZero() && moved != 0 { // by idemctl reset-clock
 		c.Issued, c.Expires = rec.CreatedAt, c.Expires.Add(moved)
 		if !c.Used.IsZero() {
 			c.Used = c.Used.Add(moved)

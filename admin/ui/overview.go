@@ -57,12 +57,7 @@ func (h *Handler) count(ctx context.Context) (*tally, error) {
 	if last := h.counted; last != nil && last.took > quickCount && time.Since(last.at) < restFactor*last.took {
 		return last, nil
 	}
-	s, ok := h.guard.Store().(interface {
-		Summarize(context.Context, *summary.Summary) error
-	})
-	if !ok {
-		s = ownStore{h.judge()}
-	}
+	s := admin.Internal.Searcher(h.guard.Store())
 	began, sum := time.Now(), summary.New(idem.StoreNow(h.guard.Store()), urgentShown, nil)
 	for sum.Deadline = began.Add(countTime); !sum.Done; {
 		if err := s.Summarize(ctx, sum); err != nil {

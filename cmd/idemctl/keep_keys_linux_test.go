@@ -80,7 +80,7 @@ func TestKilledErasure(t *testing.T) {
 
 func storeResult(t *testing.T, path string, key idem.Key, text string) {
 	t.Helper()
-	store, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{Visitor: true})
+	store, err := idem.OpenBoltStore(t.Context(), path, idem.Internal.Visitor(idem.BoltConfig{}))
 	require.NoError(t, err)
 	now := store.Now()
 	_, err = store.Create(t.Context(), idem.Record{

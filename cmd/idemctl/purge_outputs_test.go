@@ -29,7 +29,7 @@ func (s *shop) storeChunked(name string, count int) {
 	}
 	require.NoError(s.t, err)
 	chunkKind, _ := kind.PartsOf(name, value)
-	store, err := idem.OpenBoltStore(s.t.Context(), filepath.Join(s.dir, "idem.db"), idem.BoltConfig{Visitor: true})
+	store, err := idem.OpenBoltStore(s.t.Context(), filepath.Join(s.dir, "idem.db"), idem.Internal.Visitor(idem.BoltConfig{}))
 	require.NoError(s.t, err)
 	errs := make([]error, count)
 	var all sync.WaitGroup
@@ -71,7 +71,7 @@ func TestPurgeOfAKeySweepsOnlyItsChunks(t *testing.T) {
 	for _, name := range []string{kind.Run, kind.HTTP} {
 		s := newShop(t)
 		s.storeChunked(name, 3)
-		store, err := idem.OpenBoltStore(t.Context(), filepath.Join(s.dir, "idem.db"), idem.BoltConfig{Visitor: true})
+		store, err := idem.OpenBoltStore(t.Context(), filepath.Join(s.dir, "idem.db"), idem.Internal.Visitor(idem.BoltConfig{}))
 		require.NoError(t, err)
 		orphaned, err := store.Get(t.Context(), idem.Key{Scope: name, ID: "1"})
 		require.NoError(t, err)

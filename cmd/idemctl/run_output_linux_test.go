@@ -215,7 +215,7 @@ func TestRunLeavesNoTemporaryFile(t *testing.T) {
 func TestRunRemovesExpiredOutput(t *testing.T) {
 	needs.Time(t)
 	s := newShop(t)
-	file, err := idem.OpenBoltStore(t.Context(), filepath.Join(s.dir, "idem.db"), idem.BoltConfig{Visitor: true})
+	file, err := idem.OpenBoltStore(t.Context(), filepath.Join(s.dir, "idem.db"), idem.Internal.Visitor(idem.BoltConfig{}))
 	require.NoError(t, err)
 	const parts = 200 // 50 MiB: all at once would show
 	began := file.Now().Add(-time.Hour)

@@ -59,7 +59,7 @@ func pattern(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("unknown package %q", args[1])
 	}
 	ctx := context.Background()
-	s, err := idem.OpenBoltStore(ctx, ts.MkAbs(args[0]), idem.BoltConfig{Visitor: true})
+	s, err := idem.OpenBoltStore(ctx, ts.MkAbs(args[0]), idem.Internal.Visitor(idem.BoltConfig{}))
 	ts.Check(err)
 	ts.Check(errors.Join(write(ctx, s, args[2:]), s.Close()))
 }

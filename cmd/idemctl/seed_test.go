@@ -38,7 +38,7 @@ func seed(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: seed FILE [KEY STATE [NAME=VALUE…]]")
 	}
 	ctx := context.Background()
-	s, err := idem.OpenBoltStore(ctx, ts.MkAbs(args[0]), idem.BoltConfig{Visitor: true})
+	s, err := idem.OpenBoltStore(ctx, ts.MkAbs(args[0]), idem.Internal.Visitor(idem.BoltConfig{}))
 	ts.Check(err)
 	if len(args) == 1 {
 		ts.Check(s.Close())

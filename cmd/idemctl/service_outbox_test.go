@@ -67,7 +67,7 @@ func TestOutboxBesideAService(t *testing.T) {
 	require.Contains(t, errOut, "Requeued 1 event")
 	code, _, errOut = s.run("outbox", "drop", "e-2", "e-1", "--yes")
 	require.Equal(t, 5, code, errOut)
-	outboxes, ok := admin.OutboxesOf(g.Store())
+	outboxes, ok := admin.Internal.OutboxesOf(g.Store())
 	require.True(t, ok)
 	stats, err := outboxes.OutboxStats(t.Context(), "")
 	require.NoError(t, err)

@@ -81,7 +81,7 @@ func (s *site) use(fn func(context.Context, *idem.BoltStore) error) {
 	store := s.served
 	if store == nil {
 		var err error
-		store, err = idem.OpenBoltStore(s.t.Context(), s.path, idem.BoltConfig{Visitor: true})
+		store, err = idem.OpenBoltStore(s.t.Context(), s.path, idem.Internal.Visitor(idem.BoltConfig{}))
 		require.NoError(s.t, err)
 		defer func() { require.NoError(s.t, store.Close()) }()
 	}
@@ -391,7 +391,7 @@ func TestTransferLostRanges(t *testing.T) {
 		to.record(idem.Key{Scope: "b", ID: "own"}, "")
 		from.use(func(ctx context.Context, store *idem.BoltStore) error {
 			until := store.Now().Add(time.Hour)
-			_, err := store.Engine().Merge(ctx, transfer.Batch{Lost: format.Losses.Encode([]format.LostRange{
+			_, err := idem.Internal.Engine(store).Merge(ctx, transfer.Batch{Lost: format.Losses.Encode([]format.LostRange{
 				{To: "a/5", Until: until}, {From: "b/1", To: "c/", Until: until}, {Keys: []string{"d/1"}, Until: until},
 			})})
 			return err

@@ -7,40 +7,18 @@ import (
 	"strings"
 )
 
-// notForUsers lists the exported names that only idem's own packages use. Their comments say so.
-var notForUsers = []string{
-	"github.com/idembolt/idem.BoltConfig.Internal",
-	"github.com/idembolt/idem.BoltStore.Batched",
-	"github.com/idembolt/idem.BoltStore.Engine",
-	"github.com/idembolt/idem.BoltStore.Sift",
-	"github.com/idembolt/idem.TransientStore.Sift",
-	"github.com/idembolt/idem/admin.Client.Transfer",
-	"github.com/idembolt/idem/admin.Client.Search",
-	"github.com/idembolt/idem/admin.Client.Summarize",
-	"github.com/idembolt/idem/admin.NewRecord",
-}
+// doors lists the exported names through which idem's own packages reach internal types.
+var doors = []string{"github.com/idembolt/idem.Internal", "github.com/idembolt/idem/admin.Internal"}
 
-// unnameable returns the places where the API exposes a type of an internal package that has no public alias.
+// unnameable returns the places where the API, apart from its doors, exposes a type of an internal
+// package. An alias is such a place too, because go doc does not show the members of its type.
 func (a api) unnameable() []string {
-	w := exposure{aliased: make(map[string]bool), seen: make(map[string]bool)}
-	var exported []types.Object
+	w := exposure{seen: make(map[string]bool)}
 	for _, p := range a {
 		for _, name := range p.Scope().Names() {
-			o := p.Scope().Lookup(name)
-			if !o.Exported() {
-				continue
+			if o := p.Scope().Lookup(name); o.Exported() && !slices.Contains(doors, qualified(o)) {
+				w.visit(qualified(o), o.Type())
 			}
-			exported = append(exported, o)
-			if t, ok := o.(*types.TypeName); ok && t.IsAlias() {
-				if named, ok := types.Unalias(t.Type()).(*types.Named); ok {
-					w.aliased[qualified(named.Obj())] = true
-				}
-			}
-		}
-	}
-	for _, o := range exported {
-		if !slices.Contains(notForUsers, qualified(o)) {
-			w.visit(qualified(o), o.Type())
 		}
 	}
 	slices.Sort(w.problems)
@@ -49,7 +27,6 @@ func (a api) unnameable() []string {
 
 // exposure visits every type that a program can reach from an exported name.
 type exposure struct {
-	aliased  map[string]bool // by qualified name, because each module is loaded with its own copy of a type
 	seen     map[string]bool
 	problems []string
 }
@@ -90,8 +67,8 @@ func (w *exposure) visitNamed(place string, t *types.Named) {
 	if name.Pkg() == nil || !strings.HasPrefix(name.Pkg().Path(), "github.com/idembolt/idem") {
 		return
 	}
-	if internalPath.MatchString(name.Pkg().Path()+"/") && !w.aliased[qualified(name)] {
-		w.problems = append(w.problems, fmt.Sprintf("%s exposes %s, which users cannot name: declare a public alias", place, t))
+	if internalPath.MatchString(name.Pkg().Path() + "/") {
+		w.problems = append(w.problems, fmt.Sprintf("%s exposes %s, which users can neither name nor read about: declare it in a public package", place, t))
 		return
 	}
 	place = qualified(name)
@@ -106,8 +83,8 @@ func (w *exposure) visitNamed(place string, t *types.Named) {
 }
 
 func (w *exposure) visitMember(owner string, member types.Object) {
-	if place := owner + "." + member.Name(); member.Exported() && !slices.Contains(notForUsers, place) {
-		w.visit(place, member.Type())
+	if member.Exported() {
+		w.visit(owner+"."+member.Name(), member.Type())
 	}
 }
 

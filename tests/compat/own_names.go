@@ -11,10 +11,11 @@ import (
 var ownNames = map[string][]string{
 	"": {
 		"StoreCause", "UnmarshalRecordHead",
+		"BoltConfig.Internal", "BoltStore.Batched", "BoltStore.Engine", "BoltStore.Sift", "TransientStore.Sift",
 		"BoltStore.WatchBucket", "Tx.BelongsTo",
 		"Attempt.Detach", "Attempt.KeepRoom", "Attempt.NextStep", "Attempt.RememberError", "Attempt.RecallError",
 	},
-	"/admin":  {"Client.Search", "Client.Transfer", "NewRecord", "OutboxesOf"},
+	"/admin":  {"Client.Search", "Client.Summarize", "Client.Transfer", "NewRecord", "OutboxesOf"},
 	"/fsm":    {"Describe"},
 	"/lock":   {"Describe"},
 	"/table":  {"Describe"},

@@ -99,7 +99,7 @@ func TestCompact(t *testing.T) {
 		n      int
 	}{
 		"service": {idem.BoltConfig{}, 30_000},
-		"tools":   {idem.BoltConfig{Visitor: true}, 10_000},
+		"tools":   {idem.Internal.Visitor(idem.BoltConfig{}), 10_000},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -33,9 +33,9 @@ func (ch change) keys(yield func([]byte) bool) {
 // afterBatch makes the changes that corruption does not prevent in one batch, and returns the contents that the store must then have.
 func (c *contents) afterBatch(t *testing.T, s *idem.BoltStore, changes ...change) *contents {
 	t.Helper()
-	ctx, batch, next := t.Context(), s.Engine().NewBatch(0), *c
+	ctx, batch, next := t.Context(), idem.Internal.Engine(s).NewBatch(0), *c
 	next.keys, next.records = slices.Clone(c.keys), maps.Clone(c.records)
-	to := s.Batched(batch, new(rules.ChunkProgress))
+	to := idem.Internal.Batched(s, batch, new(rules.ChunkProgress))
 	for _, ch := range changes {
 		batch.Load(ctx, ch.keys)
 		for i := ch.from; i < ch.from+ch.n; i++ {
@@ -82,7 +82,7 @@ func (c *contents) note(k idem.Key, rec idem.Record) {
 func importedStore(t *testing.T) image {
 	t.Helper()
 	path, visitor := filepath.Join(hook.MemoryDir(t), "idem.db"), config()
-	visitor.Visitor = true
+	idem.Internal.Opening(&visitor).Visitor = true
 	s, err := idem.OpenBoltStore(t.Context(), path, visitor)
 	require.NoError(t, err)
 	c := &contents{records: map[idem.Key]idem.Record{}, secret: s.Secret()}
@@ -112,7 +112,7 @@ func TestTortureBatches(t *testing.T) {
 		want := m.contents
 		for _, writes := range []bool{true, false} {
 			c := d.config(t)
-			c.Visitor, c.ReadOnly = writes, !writes
+			idem.Internal.Opening(&c).Visitor, c.ReadOnly = writes, !writes
 			s, err := idem.OpenBoltStore(t.Context(), path, c)
 			requireDetected(t, "open", err)
 			if err != nil {

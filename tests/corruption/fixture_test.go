@@ -140,7 +140,7 @@ func usedStore(t *testing.T) (killed, closed image) {
 	require.Len(t, c.records, len(c.keys)-11)
 	c.events, err = box.List(ctx, 0, 100)
 	require.NoError(t, err)
-	info, err := s.Engine().Info(ctx)
+	info, err := idem.Internal.Engine(s).Info(ctx)
 	require.NoError(t, err)
 	require.Equal(t, 2, info.Runs)
 

@@ -25,7 +25,7 @@ func TestFlushReplacesItemWithCorruptKey(t *testing.T) {
 					require.NoError(t, err)
 					defer func() { require.NoError(t, s.Close()) }()
 					require.Empty(t, m.failedKeys(t, s))
-					info, err := s.Engine().Info(t.Context())
+					info, err := idem.Internal.Engine(s).Info(t.Context())
 					require.NoError(t, err)
 					require.Equal(t, runs, info.Runs, "the flush has another target")
 					report, err := s.Check(t.Context())

@@ -36,7 +36,7 @@ func TestSalvageEarlierFormats(t *testing.T) {
 		old, err := idem.OpenBoltStore(t.Context(), m.writeEarlier(t), c)
 		require.NoError(t, err)
 		want, secret := make(map[string][]byte), old.Secret()
-		require.NoError(t, old.Engine().Scan(t.Context(), nil, nil, func(key, value, _ []byte) bool {
+		require.NoError(t, idem.Internal.Engine(old).Scan(t.Context(), nil, nil, func(key, value, _ []byte) bool {
 			want[string(key)] = bytes.Clone(value)
 			return true
 		}))
@@ -63,7 +63,7 @@ func TestSalvageEarlierFormats(t *testing.T) {
 				}
 				for key, value := range want {
 					expired := item.Expires(value) < s.Now().UnixMicro() // and so has its lost range
-					requireDetected(t, "get", s.Engine().Get(t.Context(), []byte(key), func(got, _ []byte) error {
+					requireDetected(t, "get", idem.Internal.Engine(s).Get(t.Context(), []byte(key), func(got, _ []byte) error {
 						require.True(t, bytes.Equal(value, got) || zeroed >= 2 && expired, key)
 						return nil
 					}))

@@ -106,7 +106,7 @@ func TestTortureSeveralPages(t *testing.T) {
 		}
 		dir, c := hook.MemoryDir(t), config()
 		path := damaged.write(t, dir)
-		c.Visitor = random.IntN(4) > 0 // a service merges in the background, which meets the damage too
+		idem.Internal.Opening(&c).Visitor = random.IntN(4) > 0 // a service merges in the background, which meets the damage too
 		s, err := idem.OpenBoltStore(ctx, path, c)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, s.Close()) }()
@@ -164,7 +164,7 @@ func TestMergeDropsCorruptTable(t *testing.T) {
 		}
 	}
 	c := config()
-	c.Visitor = true
+	idem.Internal.Opening(&c).Visitor = true
 	s, err := idem.OpenBoltStore(t.Context(), m.write(t, hook.MemoryDir(t)), c)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()

@@ -77,7 +77,7 @@ func zeroOne(t *testing.T, file []byte, pages []region, random *rand.Rand) {
 func (c *contents) useDamaged(t *testing.T, path string, random *rand.Rand) {
 	t.Helper()
 	ctx, opening := t.Context(), config()
-	opening.Visitor = random.IntN(2) == 0 // writes to the tree, where a service writes runs
+	idem.Internal.Opening(&opening).Visitor = random.IntN(2) == 0 // writes to the tree, where a service writes runs
 	s, err := idem.OpenBoltStore(ctx, path, opening)
 	require.NoError(t, err)
 	if random.IntN(4) > 0 { // else a write meets the corruption

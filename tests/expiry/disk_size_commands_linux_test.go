@@ -30,7 +30,7 @@ func TestDiskSizeOfSingleWrites(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			path, result := newPath(t), 120+c.output*4/3
 			add := func(first int) (used int64) {
-				s := open(t, path, idem.BoltConfig{Visitor: true})
+				s := open(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
 				for i := first; i < first+keys; i++ {
 					now := time.Now()
 					rec, err := s.Create(t.Context(), idem.Record{

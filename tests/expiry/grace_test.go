@@ -65,7 +65,9 @@ func TestOnlyAServiceHasDowntime(t *testing.T) {
 					time.Sleep(7 * 24 * time.Hour)
 
 					// A tool does not know the service's configuration.
-					for _, tool := range []idem.BoltConfig{{ReadOnly: true}, {Visitor: true, ObserveGrace: true}} {
+					operator := idem.Internal.Visitor(idem.BoltConfig{})
+					idem.Internal.Opening(&operator).ObserveGrace = true
+					for _, tool := range []idem.BoltConfig{{ReadOnly: true}, operator} {
 						s, err := idem.OpenBoltStore(t.Context(), path, tool)
 						require.NoError(t, err)
 						rec, err := s.Get(t.Context(), idem.Key{Scope: "job", ID: "A"})

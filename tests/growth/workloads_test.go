@@ -131,7 +131,7 @@ func importBucket(s site) {
 	for i := range s.rows {
 		in.Entries = append(in.Entries, transfer.Entry{Bucket: []byte("b"), Key: []byte(id(i)), Value: price})
 	}
-	_, err := s.store.Engine().Merge(s.Context(), in)
+	_, err := idem.Internal.Engine(s.store).Merge(s.Context(), in)
 	require.NoError(s, err)
 }
 

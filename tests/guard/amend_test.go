@@ -34,8 +34,8 @@ func TestRenewalSparesChunksOnlyIfAsked(t *testing.T) {
 		renew  renewal
 		spares bool
 	}{
-		"Amend":              {byTool(idem.Amend), false},
-		"AmendRecordOnly":    {byTool(idem.AmendRecordOnly), true},
+		"Amend":              {byTool(idem.Internal.Amend), false},
+		"AmendRecordOnly":    {byTool(idem.Internal.AmendRecordOnly), true},
 		"a call":             {byCall(private.Rules{}), false},
 		"a record-only call": {byCall(private.Rules{RecordOnly: true}), true},
 	} {

@@ -90,7 +90,7 @@ func TestBackoffEndsEarly(t *testing.T) {
 		retried := failOrder(t, g, errDeclined, private.With(private.Rules{Retry: true}))
 		require.Equal(t, 1, retried.Failures.Count)
 
-		_, err := idem.Amend(t.Context(), g.Store(), retried, private.MakeDue)
+		_, err := idem.Internal.Amend(t.Context(), g.Store(), retried, private.MakeDue)
 		require.NoError(t, err)
 		failOrder(t, g, errDeclined)
 

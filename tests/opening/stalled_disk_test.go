@@ -47,7 +47,7 @@ func onStalledDisks(t *testing.T, test func(*testing.T, *stalledDisk)) {
 		t.Run(w.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := new(stalledDisk)
-				config := hook.With(idem.BoltConfig{LockTimeout: time.Hour, Visitor: true}, engine.Hooks{LogAfter: 1000, Commit: func(commit func() error) error {
+				config := hook.With(idem.Internal.Visitor(idem.BoltConfig{LockTimeout: time.Hour}), engine.Hooks{LogAfter: 1000, Commit: func(commit func() error) error {
 					time.Sleep(time.Duration(d.delay.Swap(0)))
 					return commit()
 				}})

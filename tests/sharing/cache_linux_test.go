@@ -108,7 +108,7 @@ func TestCachedReplaysSeeEveryChange(t *testing.T) {
 		},
 	}
 	visitor, sharer := config, hook.WithJournal(config)
-	visitor.Visitor, sharer.KeepOpen = true, true
+	idem.Internal.Opening(&visitor).Visitor, sharer.KeepOpen = true, true
 	resident := must(idem.OpenTransient(ctx, path, sharer))
 	defer func() { require.NoError(t, resident.Close()) }()
 	closing := func(s interface {

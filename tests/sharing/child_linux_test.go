@@ -66,7 +66,7 @@ func must[T any](value T, err error) T {
 
 func (t task) run(ctx context.Context) {
 	visitor := config
-	visitor.Visitor, visitor.ReadOnly = true, t.Role != "compact"
+	idem.Internal.Opening(&visitor).Visitor, visitor.ReadOnly = true, t.Role != "compact"
 	if t.Seed%2 == 0 { // start a journal at the first write
 		options = []idem.Option{idem.WithBolt(hook.With(config, engine.Hooks{LogAfter: -1})), policy}
 	}

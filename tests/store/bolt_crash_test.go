@@ -156,7 +156,7 @@ func (c *crashes) verify(t *testing.T, effects map[string]bool, acks map[string]
 	require.NoError(t, err)
 	require.Empty(t, left, "leftovers of a creation were not cleared away")
 
-	about, err := s.Engine().Info(t.Context())
+	about, err := idem.Internal.Engine(s).Info(t.Context())
 	require.NoError(t, err)
 	merged := about.Flushed
 	report, err := s.Check(t.Context())

@@ -42,7 +42,7 @@ func TestDamagedBucketPages(t *testing.T) {
 			damaged := bytes.Clone(whole)
 			binary.NativeEndian.PutUint64(damaged[at:], to)
 			require.NoError(t, os.WriteFile(path, damaged, 0o600))
-			for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, {Visitor: true}} {
+			for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, idem.Internal.Visitor(idem.BoltConfig{})} {
 				_, err := idem.OpenBoltStore(t.Context(), path, c)
 				require.ErrorIs(t, err, idem.ErrCorrupt, "page %d points at %s", page, name)
 			}
@@ -57,7 +57,7 @@ func TestDamagedBucketPages(t *testing.T) {
 func branchOfRecords(t *testing.T) (path string, whole []byte, at int) {
 	t.Helper()
 	path = faultPath(t)
-	s := openFault(t, path, idem.BoltConfig{Visitor: true})
+	s := openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
 	for i := range 100 {
 		_, err := s.Create(t.Context(), completed(fmt.Sprintf("k%d", i), faultValue(i, 1000)))
 		require.NoError(t, err)
@@ -75,7 +75,7 @@ func TestDamagedFirstPages(t *testing.T) {
 	t.Parallel()
 	path, whole, at := branchOfRecords(t)
 	binary.NativeEndian.PutUint64(whole[at+16+8:], uint64(at/os.Getpagesize()))
-	for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, {Visitor: true}} {
+	for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, idem.Internal.Visitor(idem.BoltConfig{})} {
 		require.NoError(t, os.WriteFile(path, whole, 0o600))
 		s := openFault(t, path, c)
 		get := func(id string) error { _, err := s.Get(t.Context(), completed(id, "").Key); return err }

@@ -181,7 +181,7 @@ func TestUnknownFileFormat(t *testing.T) {
 		return tx.Bucket(bucketMeta).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, 5))
 	})
 	same := untouched(t, path)
-	for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, {Visitor: true}} {
+	for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, idem.Internal.Visitor(idem.BoltConfig{})} {
 		_, err := idem.OpenBoltStore(t.Context(), path, c)
 		require.ErrorIs(t, err, idem.ErrFormat)
 		require.ErrorContains(t, err, path)
@@ -217,7 +217,7 @@ func TestBothMetaPagesDamaged(t *testing.T) {
 			tt.damage(whole[page : 2*page])
 			require.NoError(t, os.WriteFile(path, whole, 0o600))
 			same := untouched(t, path)
-			for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, {Visitor: true}} {
+			for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, idem.Internal.Visitor(idem.BoltConfig{})} {
 				_, err := idem.OpenBoltStore(t.Context(), path, c)
 				require.ErrorIs(t, err, idem.ErrCorrupt)
 				require.ErrorContains(t, err, path)

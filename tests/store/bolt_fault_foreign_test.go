@@ -17,7 +17,7 @@ import (
 
 // openings are the ways to open a path.
 func openings() []idem.BoltConfig {
-	return []idem.BoltConfig{{}, {ReadOnly: true}, {Visitor: true}, {RequirePrivate: true}}
+	return []idem.BoltConfig{{}, {ReadOnly: true}, idem.Internal.Visitor(idem.BoltConfig{}), {RequirePrivate: true}}
 }
 
 // TestForeignFile puts files of others at the path. Every way to open it must be

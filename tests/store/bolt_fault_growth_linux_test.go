@@ -95,7 +95,7 @@ func TestSlowReaderWhileGrowing(t *testing.T) {
 func TestFailedGrowthIsNotAFullStore(t *testing.T) {
 	t.Parallel()
 	path := faultPath(t)
-	s := openFault(t, path, idem.BoltConfig{Visitor: true})
+	s := openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
 	readOnly, err := os.Open(path)
 	require.NoError(t, err)
 	require.NoError(t, unix.Dup3(int(readOnly.Fd()), handleOf(t, databaseOf(s)), unix.O_CLOEXEC))

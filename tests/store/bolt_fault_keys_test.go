@@ -14,7 +14,7 @@ import (
 func TestWritesDoNotHideACorruptKey(t *testing.T) {
 	t.Parallel()
 	ctx, path := t.Context(), faultPath(t)
-	s := openFault(t, path, idem.BoltConfig{Visitor: true})
+	s := openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
 	for _, id := range []string{"k50", "k55", "k59"} {
 		_, err := s.Create(ctx, completed(id, "value"))
 		require.NoError(t, err)

@@ -121,7 +121,7 @@ func TestNoAddressSpace(t *testing.T) {
 	require.NoError(t, os.Truncate(path, info.Size()))
 	requireSound(t, path)
 
-	s = openFault(t, path, idem.BoltConfig{Visitor: true}) // maps what the file needs
+	s = openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{})) // maps what the file needs
 	value := faultValue(0, 1<<20)
 	reserveHeap()
 	for i := range 14 {

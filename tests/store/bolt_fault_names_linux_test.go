@@ -41,11 +41,11 @@ func TestCreatingAStoreSyncsItsParents(t *testing.T) {
 	dir := filepath.Join(top, "state", "idem")
 	require.NoError(t, os.MkdirAll(dir, 0o700))
 	first, second := watchOpening(t, top), watchOpening(t, filepath.Dir(dir))
-	require.NoError(t, openFault(t, filepath.Join(dir, "idem.db"), idem.BoltConfig{Visitor: true}).Close())
+	require.NoError(t, openFault(t, filepath.Join(dir, "idem.db"), idem.Internal.Visitor(idem.BoltConfig{})).Close())
 	require.True(t, first())
 	require.True(t, second())
 
-	require.NoError(t, openFault(t, filepath.Join(dir, "idem.db"), idem.BoltConfig{Visitor: true}).Close())
+	require.NoError(t, openFault(t, filepath.Join(dir, "idem.db"), idem.Internal.Visitor(idem.BoltConfig{})).Close())
 	require.False(t, first() || second(), "only the creation pays for it")
 }
 
@@ -59,7 +59,7 @@ func TestVisitorSyncsTheNameOfAnUnsealedFile(t *testing.T) {
 	require.NoError(t, db.Close())
 	opened := watchOpening(t, filepath.Dir(path))
 	for _, want := range []bool{true, false} {
-		require.NoError(t, openFault(t, path, idem.BoltConfig{Visitor: true}).Close())
+		require.NoError(t, openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{})).Close())
 		require.Equal(t, want, opened())
 	}
 }

@@ -257,7 +257,7 @@ func diskFull(t *testing.T, c idem.BoltConfig) {
 	requireAll(t, s, 0, full, 2000)
 	_, err = s.Expire(t.Context(), 10_000) // writes that found no space have removed most of them
 	require.NoError(t, err)
-	require.NoError(t, s.Engine().Scan(t.Context(), nil, nil, func(key, _, _ []byte) bool {
+	require.NoError(t, idem.Internal.Engine(s).Scan(t.Context(), nil, nil, func(key, _, _ []byte) bool {
 		require.NotContains(t, string(key), "-old")
 		return true
 	}))

@@ -34,11 +34,11 @@ func TestSnapshotOfUnwritableDisk(t *testing.T) {
 	t.Setenv("TMPDIR", dir)
 	_, err := s.Snapshot(t.Context())
 	require.ErrorIs(t, err, idem.ErrFull)
-	complete(s.SnapshotWithSpare(t.Context(), spare))
+	complete(idem.Internal.Snapshot(t.Context(), s, spare))
 
 	_ = s.Close() // it may have to leave the journal
 	require.NoError(t, unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
-	complete(openFault(t, path, idem.BoltConfig{ReadOnly: true}).SnapshotWithSpare(t.Context(), spare))
+	complete(idem.Internal.Snapshot(t.Context(), openFault(t, path, idem.BoltConfig{ReadOnly: true}), spare))
 }
 
 func TestCompactErasesOnFullDisk(t *testing.T) {

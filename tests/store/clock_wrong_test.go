@@ -100,7 +100,7 @@ func TestAttemptSurvivesSuspendAndStep(t *testing.T) {
 					rec, err := s.Get(t.Context(), faultKey("k"))
 					require.True(t, idem.Running(s, rec))
 					if !held {
-						_, err := idem.ResetClock(t.Context(), b.path, b.config())
+						_, err := idem.Internal.ResetClock(t.Context(), b.path, b.config())
 						require.ErrorIs(t, err, idem.ErrInProgress)
 					}
 					return 1, err
@@ -201,12 +201,12 @@ func TestResetClock(t *testing.T) {
 					}
 					return next()
 				}
-				moved, err := idem.ResetClock(t.Context(), b.path, c)
+				moved, err := idem.Internal.ResetClock(t.Context(), b.path, c)
 				slack := time.Duration(0)
 				if failed = err != nil; failed {
 					require.ErrorIs(t, err, syscall.EIO)
 					require.True(t, isThere(t, b.shared(), rec.Key))
-					_, err = idem.ResetClock(t.Context(), b.path, b.config())
+					_, err = idem.Internal.ResetClock(t.Context(), b.path, b.config())
 					require.NoError(t, err)
 					slack = time.Hour // the age of the record
 				} else {

@@ -57,7 +57,7 @@ func writeSmallValues(t *testing.T, path string) {
 
 // writeLargeValues leaves large records in the tree, and large values of a bucket between small ones.
 func writeLargeValues(t *testing.T, path string) {
-	s, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{Visitor: true})
+	s, err := idem.OpenBoltStore(t.Context(), path, idem.Internal.Visitor(idem.BoltConfig{}))
 	require.NoError(t, err)
 	value := make([]byte, coldLargeBytes)
 	for i := range coldLargeValues {
@@ -145,7 +145,7 @@ func TestColdStore(t *testing.T) {
 		"large values":            {large, values("photo")},
 	} {
 		t.Run("reads ahead for "+name, func(t *testing.T) {
-			waits, bytes := readCold(t, c.path, idem.BoltConfig{Visitor: true}, c.use)
+			waits, bytes := readCold(t, c.path, idem.Internal.Visitor(idem.BoltConfig{}), c.use)
 			require.Greater(t, bytes, int64(1<<20))
 			require.Less(t, 4*waits, bytes/int64(os.Getpagesize()))
 		})
@@ -155,8 +155,8 @@ func TestColdStore(t *testing.T) {
 		use    func(*idem.BoltStore) error
 	}{
 		"a start":      {idem.BoltConfig{}, func(*idem.BoltStore) error { return nil }},
-		"misses":       {idem.BoltConfig{Visitor: true}, records("new", idem.ErrNotFound)},
-		"small values": {idem.BoltConfig{Visitor: true}, values("label")},
+		"misses":       {idem.Internal.Visitor(idem.BoltConfig{}), records("new", idem.ErrNotFound)},
+		"small values": {idem.Internal.Visitor(idem.BoltConfig{}), values("label")},
 	} {
 		t.Run("reads no large value for "+name, func(t *testing.T) {
 			_, bytes := readCold(t, large, c.config, c.use)

@@ -26,8 +26,8 @@ import (
 )
 
 func beginBatch(s *idem.BoltStore) (*engine.Batch, idem.Store) {
-	batch := s.Engine().NewBatch(0)
-	return batch, s.Batched(batch, new(rules.ChunkProgress))
+	batch := idem.Internal.Engine(s).NewBatch(0)
+	return batch, idem.Internal.Batched(s, batch, new(rules.ChunkProgress))
 }
 
 // crashesAroundCommits calls fn for every write of a header, for the end, and for about as many other moments as asked.
@@ -102,7 +102,7 @@ func (w *bulkWork) commit(t *testing.T, shape batchShape, added int) {
 }
 
 func (w *bulkWork) mergeStep(t *testing.T) (more bool) {
-	more, err := w.store.Engine().MergeRuns(t.Context())
+	more, err := idem.Internal.Engine(w.store).MergeRuns(t.Context())
 	require.NoError(t, err)
 	return more
 }
@@ -128,8 +128,8 @@ func TestTortureBatchCrashStates(t *testing.T) {
 	torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) {
 		const oneTable, twoTables = 9, 75 // records
 		path := filepath.Join(hook.MemoryDir(t), "idem.db")
-		require.NoError(t, openFault(t, path, idem.BoltConfig{Visitor: true}).Close())
-		log, config := recordDisk(t, path, idem.BoltConfig{Visitor: true})
+		require.NoError(t, openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{})).Close())
+		log, config := recordDisk(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
 		w := &bulkWork{
 			crashWork: crashWork{log: log, writes: make(map[string][]crashWrite)},
 			store:     openFault(t, path, config), random: random, commits: []map[string]uint64{{}},
@@ -174,7 +174,7 @@ func TestTortureChunksOutliveTheirRecord(t *testing.T) {
 	torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) {
 		const chunks, chunkBytes = 18, engine.BulkBytes / 16
 		path := filepath.Join(hook.MemoryDir(t), "idem.db")
-		s, job := openFault(t, path, idem.BoltConfig{Visitor: true}), completed("job", `{"stored":1}`)
+		s, job := openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{})), completed("job", `{"stored":1}`)
 		job.Kind = kind.Run
 		job, err := s.Create(t.Context(), job)
 		require.NoError(t, err)
@@ -186,12 +186,12 @@ func TestTortureChunksOutliveTheirRecord(t *testing.T) {
 		}
 		require.NoError(t, s.Close())
 
-		log, config := recordDisk(t, path, idem.BoltConfig{Visitor: true})
+		log, config := recordDisk(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
 		var progress rules.ChunkProgress
 		for turn, want := range []error{engine.ErrBatchFull, engine.ErrBatchFull, nil} {
 			s := openFault(t, path, config)
-			batch := s.Engine().NewBatch(1)
-			_, err := idem.Amend(t.Context(), s.Batched(batch, &progress), job, func(next *idem.Record) bool {
+			batch := idem.Internal.Engine(s).NewBatch(1)
+			_, err := idem.Internal.Amend(t.Context(), idem.Internal.Batched(s, batch, &progress), job, func(next *idem.Record) bool {
 				next.ExpiresAt = job.ExpiresAt.AddDate(0, 0, 1+turn)
 				return true
 			})
@@ -246,7 +246,7 @@ func TestCrashAfterFailedSyncOfBatch(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	for name, padding := range map[string]int{"tree": runPadding / 2, "run": runPadding} {
-		first := syncRole{name: name, config: idem.BoltConfig{Visitor: true}}
+		first := syncRole{name: name, config: idem.Internal.Visitor(idem.BoltConfig{})}
 		first.wrap = func(s *idem.BoltStore) idem.Store { return batchingStore{s, padding} }
 		for _, next := range torture.Size([]syncRole{first, syncService, syncReader}, []syncRole{first}) {
 			t.Run(name+", then "+next.name, func(t *testing.T) {
@@ -264,7 +264,7 @@ func TestBatchConvertsAnEarlierFormat(t *testing.T) {
 	for _, name := range []string{"../upgrade/testdata/eda1c37/killed.db", "../upgrade/testdata/ad5e184/killed.db", format2Runs} {
 		t.Run(name, func(t *testing.T) {
 			ctx, path := t.Context(), stored.Unpack(t, name)
-			config := hook.With(idem.BoltConfig{Visitor: true}, engine.Hooks{Wall: func() time.Time { return killedOpened }})
+			config := hook.With(idem.Internal.Visitor(idem.BoltConfig{}), engine.Hooks{Wall: func() time.Time { return killedOpened }})
 			s := openFault(t, path, config)
 			var want []idem.Record
 			for rec, err := range s.Scan(ctx, idem.Query{}) {

@@ -78,7 +78,7 @@ type syncCut struct {
 // failNthSync reports whether there was such a sync. A lasting fault also fails the following ones, until the store is reopened.
 func failNthSync(t *testing.T, first, next syncRole, n int, lasting bool) (fired bool) {
 	path := filepath.Join(hook.MemoryDir(t), "idem.db")
-	require.NoError(t, openFault(t, path, idem.BoltConfig{Visitor: true}).Close())
+	require.NoError(t, openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{})).Close())
 	s := &syncScript{t: t, cache: newPageCache(t, path), possible: map[string][]string{"k0": {""}, "k1": {""}, "k2": {""}}}
 	syncs, random := 0, rand.New(rand.NewPCG(uint64(n), 0))
 	s.cache.syncing = func() bool {

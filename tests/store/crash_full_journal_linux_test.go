@@ -54,7 +54,7 @@ func TestCrashAfterAFullJournal(t *testing.T) {
 
 func newOverwriteScript(t *testing.T, role string) *overwriteScript {
 	path := filepath.Join(hook.MemoryDir(t), "idem.db")
-	first := openFault(t, path, idem.BoltConfig{Visitor: true})
+	first := openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
 	_, err := first.Create(t.Context(), completed("k", "first"))
 	require.NoError(t, errors.Join(err, first.Close()))
 	s := &overwriteScript{

@@ -43,7 +43,7 @@ func TestTortureSharedCrashStates(t *testing.T) {
 	overlapping := 0
 	torture.Rounds(t, 2, func(t *testing.T, random *rand.Rand) {
 		path := filepath.Join(hook.MemoryDir(t), "idem.db")
-		require.NoError(t, openFault(t, path, idem.BoltConfig{Visitor: true}).Close())
+		require.NoError(t, openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{})).Close())
 		log, config := recordDisk(t, path, idem.BoltConfig{LockTimeout: time.Minute, SegmentBytes: hook.MinSegmentBytes})
 		hook.Of(&config).Tap = log.tapShared
 		work := &crashWork{log: log, writes: make(map[string][]crashWrite)}

@@ -54,7 +54,7 @@ func TestTortureCrashStates(t *testing.T) {
 
 func crashRound(t *testing.T, random *rand.Rand, count *crashCount) {
 	path := filepath.Join(hook.MemoryDir(t), "idem.db")
-	require.NoError(t, openFault(t, path, idem.BoltConfig{Visitor: true}).Close())
+	require.NoError(t, openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{})).Close())
 	log, config := recordDisk(t, path, hook.With(idem.BoltConfig{
 		Grace: -1, CacheBytes: -1, SegmentBytes: hook.MinSegmentBytes,
 	}, engine.Hooks{LogAfter: -1 + 2*random.IntN(2)*random.IntN(40)})) // the journal starts immediately, or later

@@ -351,7 +351,7 @@ func TestFullDiskMaintenance(t *testing.T) {
 		require.NoError(t, os.Remove(d.path+".other"))
 		time.Sleep(time.Second)
 		require.Equal(t, 50, d.add(50, time.Hour))
-		info, err := d.held.Engine().Info(t.Context())
+		info, err := idem.Internal.Engine(d.held).Info(t.Context())
 		require.NoError(t, err)
 		require.Empty(t, info.NoLog)
 		d.kill()

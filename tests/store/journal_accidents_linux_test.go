@@ -254,7 +254,7 @@ func TestStoreVanishesDuringTheWaitForItsLock(t *testing.T) {
 					path := faultPath(t)
 					s, err := idem.OpenTransient(t.Context(), path, idem.BoltConfig{KeepOpen: keepOpen})
 					require.NoError(t, err)
-					holder := openFault(t, path, idem.BoltConfig{Visitor: true})
+					holder := openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
 					failed := make(chan error)
 					go func() { failed <- call(t.Context(), s) }()
 					synctest.Wait()

@@ -49,7 +49,7 @@ func TestCheckWhileMerging(t *testing.T) {
 			require.EqualValues(t, records.Load(), report.Records)
 		}
 	}
-	about, err := s.Engine().Info(t.Context())
+	about, err := idem.Internal.Engine(s).Info(t.Context())
 	require.NoError(t, err)
 	require.Greater(t, about.Flushed, uint64(3))
 	require.NoError(t, s.Close())

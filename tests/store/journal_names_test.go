@@ -75,7 +75,7 @@ func requireBothKeys(t *testing.T, path string, c idem.BoltConfig) {
 
 func requireJournalError(t *testing.T, path, text string, configs ...idem.BoltConfig) {
 	t.Helper()
-	for _, c := range append(configs, idem.BoltConfig{}, idem.BoltConfig{ReadOnly: true}, idem.BoltConfig{Visitor: true}) {
+	for _, c := range append(configs, idem.BoltConfig{}, idem.BoltConfig{ReadOnly: true}, idem.Internal.Visitor(idem.BoltConfig{})) {
 		_, err := idem.OpenBoltStore(t.Context(), path, c)
 		require.ErrorIs(t, err, idem.ErrJournal)
 		require.ErrorContains(t, err, text)

@@ -85,7 +85,9 @@ func TestOthersRecover(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(t *testing.T, path string) idem.Store{
 		"service": func(t *testing.T, path string) idem.Store { return openFault(t, path, idem.BoltConfig{}) },
-		"visitor": func(t *testing.T, path string) idem.Store { return openFault(t, path, idem.BoltConfig{Visitor: true}) },
+		"visitor": func(t *testing.T, path string) idem.Store {
+			return openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
+		},
 		"transient": func(t *testing.T, path string) idem.Store {
 			s, err := idem.OpenTransient(t.Context(), path, idem.BoltConfig{})
 			require.NoError(t, err)
@@ -131,7 +133,7 @@ func TestRecoveryRefuses(t *testing.T) {
 	require.NoError(t, err)
 	other := faultFile(t, 1, 10)
 	old := faultPath(t)
-	require.NoError(t, openFault(t, old, idem.BoltConfig{Visitor: true}).Close())
+	require.NoError(t, openFault(t, old, idem.Internal.Visitor(idem.BoltConfig{})).Close())
 	tests := []struct {
 		name string
 		file func() []byte
@@ -159,7 +161,7 @@ func TestRecoveryRefuses(t *testing.T) {
 			}
 			require.NoError(t, os.WriteFile(path, file, 0o600))
 			require.NoError(t, os.WriteFile(path+wal.Suffix, log, 0o600))
-			for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, {Visitor: true}} {
+			for _, c := range []idem.BoltConfig{{}, {ReadOnly: true}, idem.Internal.Visitor(idem.BoltConfig{})} {
 				_, err := idem.OpenBoltStore(t.Context(), path, c)
 				require.ErrorIs(t, err, tt.want)
 				require.ErrorContains(t, err, path+wal.Suffix)

@@ -42,7 +42,7 @@ func TestPatternsRejectLostKeys(t *testing.T) {
 	require.NoError(t, err)
 	protect, err := idemhttp.New(g, func(*http.Request) (string, error) { return "pay", nil }, idemhttp.FailOpen(true))
 	require.NoError(t, err)
-	require.NoError(t, s.Engine().Lose(ctx, format.LostRange{Until: s.Now().Add(time.Hour)}))
+	require.NoError(t, idem.Internal.Engine(s).Lose(ctx, format.LostRange{Until: s.Now().Add(time.Hour)}))
 
 	runs := 0
 	rejected := func(_ any, err error) { t.Helper(); require.ErrorIs(t, err, idem.ErrCorrupt) }
@@ -84,9 +84,9 @@ func TestSweepKeepsChunksOfLostKeys(t *testing.T) {
 		require.NoError(t, err)
 		keys = append(keys, rec.Key.String())
 	}
-	require.NoError(t, s.Engine().Lose(ctx, format.LostRange{Keys: keys[:2], Until: s.Now().Add(time.Hour)}))
+	require.NoError(t, idem.Internal.Engine(s).Lose(ctx, format.LostRange{Keys: keys[:2], Until: s.Now().Add(time.Hour)}))
 	require.NoError(t, result.SweepChunks(ctx, s, value.Kind, func(idem.Record) (uint64, bool) { return 1, true }))
-	loss, err := idem.ParseKey(s.Engine().Reader().Loss())
+	loss, err := idem.ParseKey(idem.Internal.Engine(s).Reader().Loss())
 	require.NoError(t, err)
 	require.NoError(t, s.Discard(ctx, loss))
 	n, err := value.Count(ctx, s)

@@ -218,7 +218,7 @@ func failNthTakeover(t *testing.T, n int, made bool) (failed bool) {
 	t.Helper()
 	path, service, records := killedStore(t)
 	visitor := service
-	visitor.Visitor = true // which commits nothing in the background
+	idem.Internal.Opening(&visitor).Visitor = true // which commits nothing in the background
 	hook.Of(&visitor).Commit = func(commit func() error) error {
 		if n--; n != 0 {
 			return commit()

@@ -16,12 +16,12 @@ func TestCloseHasNoPatience(t *testing.T) {
 	for _, keepOpen := range []bool{false, true} {
 		path, asked := filepath.Join(t.TempDir(), "idem.db"), false
 		c := idem.BoltConfig{LockTimeout: -1, KeepOpen: keepOpen}
-		c.Internal.Patience = func(time.Duration) bool { asked = true; return false }
+		idem.Internal.Opening(&c).Patience = func(time.Duration) bool { asked = true; return false }
 		s, err := idem.OpenTransient(t.Context(), path, c)
 		require.NoError(t, err)
 		key := idem.Key{Scope: "job", ID: "1"}
 		s.RecordEvent(idem.Event{Kind: idem.EventReplayed, Key: key})
-		openFault(t, path, idem.BoltConfig{Visitor: true})
+		openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{}))
 
 		asked = false
 		require.NoError(t, s.Close())

@@ -16,8 +16,8 @@ func TestCompactionKeepsAppendedCounts(t *testing.T) {
 	r := newReplayedStore(t)
 	for range 2 { // the second time, the appendix makes the file longer
 		r.replay()
-		s := r.open(idem.BoltConfig{Visitor: true})
-		require.NoError(t, s.Engine().Shrink(t.Context(), func(_, _ int64) {}))
+		s := r.open(idem.Internal.Visitor(idem.BoltConfig{}))
+		require.NoError(t, idem.Internal.Engine(s).Shrink(t.Context(), func(_, _ int64) {}))
 		r.requireCounts(s)
 		require.NoError(t, s.Close())
 	}
@@ -30,7 +30,7 @@ func TestFailureToFoldCounts(t *testing.T) {
 		r := newReplayedStore(t)
 		r.replay()
 		commits := 0
-		s := r.open(hook.With(idem.BoltConfig{Visitor: true}, engine.Hooks{Commit: func(next func() error) error {
+		s := r.open(hook.With(idem.Internal.Visitor(idem.BoltConfig{}), engine.Hooks{Commit: func(next func() error) error {
 			if commits++; commits == 1 {
 				return failure
 			}

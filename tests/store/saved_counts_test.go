@@ -97,7 +97,7 @@ func (r *replayedStore) openTransient(c idem.BoltConfig) *idem.TransientStore {
 func (r *replayedStore) openHeld() *idem.BoltStore {
 	r.open(idem.BoltConfig{})
 	c := idem.BoltConfig{ReadOnly: true, LockTimeout: -1}
-	c.Internal.Session = new(live.Session)
+	idem.Internal.Opening(&c).Session = new(live.Session)
 	s, err := idem.OpenBoltStore(r.Context(), r.path, c)
 	require.NoError(r, err)
 	r.Cleanup(func() { require.NoError(r, s.Close()) })
@@ -105,7 +105,7 @@ func (r *replayedStore) openHeld() *idem.BoltStore {
 }
 
 func (r *replayedStore) openSnapshot(of *idem.BoltStore) *idem.BoltStore {
-	snapshot, err := of.Engine().Snapshot(r.Context())
+	snapshot, err := idem.Internal.Engine(of).Snapshot(r.Context())
 	require.NoError(r, err)
 	data, err := io.ReadAll(snapshot)
 	require.NoError(r, err)

@@ -121,7 +121,7 @@ func TestSharerFollowsAServiceAndARestore(t *testing.T) {
 	createIDs(t, service, "b")
 	_, err := s.Get(t.Context(), faultKey("b"))
 	require.ErrorIs(t, err, idem.ErrLocked)
-	require.NoError(t, service.Engine().Shrink(t.Context(), func(int64, int64) {}))
+	require.NoError(t, idem.Internal.Engine(service).Shrink(t.Context(), func(int64, int64) {}))
 	require.NoError(t, service.Close())
 	createIDs(t, s, "c")
 	_, err = backup.Restore{From: path, To: path + ".copy"}.Run(t.Context())
@@ -187,12 +187,12 @@ func TestReplaysAreCountedWithoutACommit(t *testing.T) {
 	requireReplays(path, 3)
 
 	require.NoError(t, writer.Use(t.Context(), func(s *idem.BoltStore) error {
-		snapshot, err := s.Engine().Snapshot(t.Context())
+		snapshot, err := idem.Internal.Engine(s).Snapshot(t.Context())
 		require.NoError(t, err)
 		f, err := os.Create(path + ".copy")
 		require.NoError(t, err)
 		_, err = f.ReadFrom(snapshot)
-		return errors.Join(err, f.Close(), snapshot.Close(), s.Engine().Shrink(t.Context(), func(int64, int64) {}))
+		return errors.Join(err, f.Close(), snapshot.Close(), idem.Internal.Engine(s).Shrink(t.Context(), func(int64, int64) {}))
 	}))
 	requireReplays(path, 3)
 	requireReplays(path+".copy", 3)

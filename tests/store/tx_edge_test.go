@@ -246,7 +246,7 @@ func TestTxAndClose(t *testing.T) {
 			require.ErrorIs(t, err, idem.ErrNotFound)
 			ctx.at, ctx.do = ctx.calls+calls, func() {
 				go func() { closed <- s.Close() }()
-				for s.Engine().Reader().Health.Ready() == nil { // until Close waits, or has ended
+				for idem.Internal.Engine(s).Reader().Health.Ready() == nil { // until Close waits, or has ended
 					runtime.Gosched()
 				}
 			}

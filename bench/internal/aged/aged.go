@@ -88,7 +88,7 @@ func (s Store) create(ctx context.Context, store *idem.BoltStore, n int) error {
 // Merge finishes the merges that are due in a closed file, as a store that grew slowly would have done.
 func Merge(ctx context.Context, path string) error {
 	// A visitor has no background work. Its Expire merges until nothing is due or the limit is reached.
-	store, err := idem.OpenBoltStore(ctx, path, idem.BoltConfig{Visitor: true})
+	store, err := idem.OpenBoltStore(ctx, path, idem.Internal.Visitor(idem.BoltConfig{}))
 	if err != nil {
 		return err
 	}

@@ -17,13 +17,6 @@ type Store interface {
 	Merge(context.Context, Batch) ([]Found, error)
 }
 
-// Service is a Store in another process.
-type Service interface {
-	Store
-	// Dump visits the records, then the entries, then the buckets, all consistent with each other.
-	Dump(ctx context.Context, each func(Frame) error) error
-}
-
 // Inventory lists what a store has in addition to records.
 type Inventory struct {
 	File    bool     `json:"file"` // the store accepts a Batch

@@ -41,7 +41,7 @@ type Call[Parts, Record any] struct {
 	// DefaultRetention replaces the retention of the default policy, unless the guard or the call
 	// has idem.WithPolicy or idem.WithRetention.
 	DefaultRetention time.Duration
-	// RecordOnly means that the call renews a record as idem.AmendRecordOnly does.
+	// RecordOnly means that the call renews a record as idem.Internal.AmendRecordOnly does.
 	RecordOnly bool
 	// SilentReplay means that a completed record answers the call without an event, so that no replay is counted.
 	SilentReplay bool

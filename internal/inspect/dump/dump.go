@@ -19,7 +19,8 @@ import (
 	"github.com/idembolt/idem/internal/stores/capability"
 )
 
-// Read implements transfer.Service.Dump. It reads a temporary snapshot, and calls release as soon as it no longer needs the store.
+// Read visits the records, then the entries, then the buckets, all consistent with each other. It
+// reads a temporary snapshot, and calls release as soon as it no longer needs the store.
 // If no snapshot can be made, it reads the store itself and fails if a bucket changes meanwhile.
 func Read(ctx context.Context, s idem.Store, release func(), each func(transfer.Frame) error) error {
 	frozen, err := Freeze(ctx, s)

@@ -31,7 +31,7 @@ func (f Files) each(ctx context.Context, use func(*idem.BoltStore) error) (err e
 // Inventory implements transfer.Store.
 func (f Files) Inventory(ctx context.Context) (all transfer.Inventory, err error) {
 	err = f.each(ctx, func(s *idem.BoltStore) error {
-		one, err := s.Engine().Inventory(ctx)
+		one, err := idem.Internal.Engine(s).Inventory(ctx)
 		all.File, all.Buckets, all.Lost = !capability.Migrating(f.Store), append(all.Buckets, one.Buckets...), append(all.Lost, one.Lost...)
 		return err
 	})
@@ -42,7 +42,7 @@ func (f Files) Inventory(ctx context.Context) (all transfer.Inventory, err error
 func (f Files) Merge(ctx context.Context, b transfer.Batch) (found []transfer.Found, err error) {
 	if !capability.Migrating(f.Store) {
 		err = f.each(ctx, func(s *idem.BoltStore) (err error) {
-			found, err = s.Engine().Merge(ctx, b)
+			found, err = idem.Internal.Engine(s).Merge(ctx, b)
 			return err
 		})
 	}
@@ -56,7 +56,7 @@ func (f Files) Merge(ctx context.Context, b transfer.Batch) (found []transfer.Fo
 func (f Files) buckets(ctx context.Context, each func(transfer.Frame) error) error {
 	visited := false
 	return f.each(ctx, func(s *idem.BoltStore) error {
-		has, err := s.Engine().Inventory(ctx)
+		has, err := idem.Internal.Engine(s).Inventory(ctx)
 		if err != nil || len(has.Buckets) == 0 {
 			return err
 		}
@@ -65,7 +65,7 @@ func (f Files) buckets(ctx context.Context, each func(transfer.Frame) error) err
 		}
 		visited = true
 		for _, b := range has.Buckets {
-			if err := s.Engine().Entries(ctx, b.Name, func(e transfer.Entry) error { return each(transfer.Frame{Entry: &e}) }); err != nil {
+			if err := idem.Internal.Engine(s).Entries(ctx, b.Name, func(e transfer.Entry) error { return each(transfer.Frame{Entry: &e}) }); err != nil {
 				return fmt.Errorf("bucket %q: %w", b.Name, err)
 			}
 		}

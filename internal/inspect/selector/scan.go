@@ -34,17 +34,5 @@ func (m *Matcher) Scan(ctx context.Context, s idem.Store, q idem.Query, omitted 
 		state := head.State.String() // that of a finished record is effective until it expires
 		return !unlisted && (!m.selectsState(state) || !m.selectsHead(head, state) || byKey && !m.selectsKey(head.Key))
 	}
-	return sift(ctx, s, m.Narrow(q), &rules.Sieve[idem.Record]{Rejects: rejects, NeedsKey: byKey, Omitted: omitted})
-}
-
-// sift is s.Scan, except that a file store may omit the records that the sieve rejects. A store
-// that wraps or embeds one omits nothing, because a record that it has not seen could hide another.
-func sift(ctx context.Context, s idem.Store, q idem.Query, by *rules.Sieve[idem.Record]) iter.Seq2[idem.Record, error] {
-	switch file := s.(type) {
-	case *idem.BoltStore:
-		return file.Sift(ctx, q, by)
-	case *idem.TransientStore:
-		return file.Sift(ctx, q, by)
-	}
-	return s.Scan(ctx, q)
+	return idem.Internal.Sift(ctx, s, m.Narrow(q), &rules.Sieve[idem.Record]{Rejects: rejects, NeedsKey: byKey, Omitted: omitted})
 }

@@ -50,10 +50,13 @@ type (
 // for work. Its other warnings give the reason.
 const Unfit = "The records can be read, but no work can run on this server"
 
-// BriefInfo describes s, and lets a file omit its totals. See idem.BoltStore.BriefInfo.
+// BriefInfo describes s, and lets a file omit its totals. See idem.Internal.BriefInfo.
 func BriefInfo(ctx context.Context, s Informer) (idem.BoltInfo, error) {
-	if brief, ok := s.(briefInformer); ok {
-		return brief.BriefInfo(ctx)
+	switch s := s.(type) {
+	case *idem.BoltStore:
+		return idem.Internal.BriefInfo(ctx, s)
+	case briefInformer:
+		return s.BriefInfo(ctx)
 	}
 	return s.Info(ctx)
 }

@@ -37,17 +37,20 @@ func main() {
 		check(db.Close())
 		return
 	}
-	s := must(idem.OpenBoltStore(ctx, path, idem.BoltConfig{Visitor: true}))
-	if os.Args[1] == "serve" {
-		fmt.Println(httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(http.StatusCreated)
-		})).URL)
-		time.Sleep(time.Hour)
-	}
-	seedRecords(ctx, s)
-	seedPatterns(ctx, s)
-	seedOutbox(ctx, s)
-	check(s.Close())
+	file := must(idem.OpenTransient(ctx, path, idem.BoltConfig{}))
+	check(file.Use(ctx, func(s *idem.BoltStore) error {
+		if os.Args[1] == "serve" {
+			fmt.Println(httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(http.StatusCreated)
+			})).URL)
+			time.Sleep(time.Hour)
+		}
+		seedRecords(ctx, s)
+		seedPatterns(ctx, s)
+		seedOutbox(ctx, s)
+		return nil
+	}))
+	check(file.Close())
 }
 
 func seedRecords(ctx context.Context, s *idem.BoltStore) {

@@ -33,7 +33,7 @@ func field[F, S any](of *S, path ...string) *F {
 }
 
 // Of returns the engine hooks of a configuration.
-func Of(c *idem.BoltConfig) *engine.Hooks { return &c.Internal.Hooks }
+func Of(c *idem.BoltConfig) *engine.Hooks { return &idem.Internal.Opening(c).Hooks }
 
 // Config returns the configuration of a store.
 func Config(s *idem.BoltStore) idem.BoltConfig { return *field[idem.BoltConfig](s, "config") }
@@ -53,7 +53,7 @@ func CountsDue(s *idem.BoltStore) {
 
 // PauseCommits blocks commits of the file, including those of background work, until resume is called.
 func PauseCommits(s *idem.BoltStore) (resume func()) {
-	mu := field[sync.Mutex](s.Engine(), "w", "File", "writing")
+	mu := field[sync.Mutex](idem.Internal.Engine(s), "w", "File", "writing")
 	mu.Lock()
 	return mu.Unlock
 }
@@ -77,13 +77,15 @@ func WithClock(c idem.BoltConfig, step time.Duration) idem.BoltConfig {
 }
 
 // WaitForMerge waits until the file contains everything that is in the journal now.
-func WaitForMerge(s *idem.BoltStore) error { return s.Engine().Flush(context.Background()) }
+func WaitForMerge(s *idem.BoltStore) error {
+	return idem.Internal.Engine(s).Flush(context.Background())
+}
 
 // WaitForFirstRead waits until a store has read the keys of its tree, which it does in the
 // background after opening. Until then, commits cannot reuse the pages that they free.
 func WaitForFirstRead(t *testing.T, s *idem.BoltStore) {
 	t.Helper()
-	keys := (*field[*writer.Writer](s.Engine(), "w")).TreeKeys()
+	keys := (*field[*writer.Writer](idem.Internal.Engine(s), "w")).TreeKeys()
 	require.Eventually(t, keys.Learned.Load, time.Minute, time.Millisecond)
 }
 
@@ -100,15 +102,17 @@ func MemoryDir(t *testing.T) string {
 
 // MergeOneStep stops background merging, and leaves the runs from the given index on half merged.
 func MergeOneStep(s *idem.BoltStore, from int) (more bool, err error) {
-	m := *field[*merge.Merger](s.Engine(), "merger")
+	m := *field[*merge.Merger](idem.Internal.Engine(s), "merger")
 	m.Stop()
 	return m.Step(merge.NewJob(Runs(s)[from:]))
 }
 
 // Runs returns the runs of a store, the newest first.
-func Runs(s *idem.BoltStore) run.Set { return (*field[*writer.Writer](s.Engine(), "w")).Current().Runs }
+func Runs(s *idem.BoltStore) run.Set {
+	return (*field[*writer.Writer](idem.Internal.Engine(s), "w")).Current().Runs
+}
 
 // Repair repairs a store without the merge that follows in Compact.
 func Repair(ctx context.Context, s *idem.BoltStore) error {
-	return (*field[*writer.Writer](s.Engine(), "w")).Repair(ctx)
+	return (*field[*writer.Writer](idem.Internal.Engine(s), "w")).Repair(ctx)
 }

@@ -80,7 +80,7 @@ func findBackup(ctx context.Context, name string, t outfile.Target) (backupFile,
 			"%q may be a store: name another file, or remove it if its finished work may run again: %w", name, AboutFile(t.Path, err))
 	}
 	snapshot := backupFile{found: true, covers: Coverage{Keys: true, Buckets: true}, secretSHA256: archive.SecretSHA256(s.Secret())}
-	info, err := s.BriefInfo(ctx)
+	info, err := idem.Internal.BriefInfo(ctx, s)
 	if err = errors.Join(err, s.Close()); err == nil && info.SnapshotOf == "" {
 		return backupFile{}, Usage("%q is a store, not a snapshot: name another file, or remove it if its finished work may run again", name)
 	}

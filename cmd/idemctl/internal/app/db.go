@@ -105,7 +105,7 @@ type Store interface {
 	History(ctx context.Context) ([]idem.HourCounts, error)
 	Check(ctx context.Context) (idem.CheckReport, error)
 	Discard(ctx context.Context, key idem.Key) error
-	SnapshotWithSpare(ctx context.Context, dir string) (*idem.Snapshot, error)
+	Snapshot(ctx context.Context) (*idem.Snapshot, error)
 	SkipVersions(ctx context.Context, above uint64) error
 	Compact(ctx context.Context, progress func(done, all int64)) (idem.Compacted, error)
 	Close() error
@@ -113,7 +113,7 @@ type Store interface {
 
 // Outboxes returns the outboxes of a store that a command works on.
 func Outboxes(s Store) admin.Outboxes {
-	o, ok := admin.OutboxesOf(s)
+	o, ok := admin.Internal.OutboxesOf(s)
 	if !ok {
 		return noOutboxes{}
 	}

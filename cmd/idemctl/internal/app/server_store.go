@@ -51,8 +51,8 @@ func (*serverStore) Check(context.Context) (idem.CheckReport, error) {
 // Discard is unsupported.
 func (*serverStore) Discard(context.Context, idem.Key) error { return needsFile() }
 
-// SnapshotWithSpare is unsupported.
-func (*serverStore) SnapshotWithSpare(context.Context, string) (*idem.Snapshot, error) {
+// Snapshot is unsupported.
+func (*serverStore) Snapshot(context.Context) (*idem.Snapshot, error) {
 	return nil, needsFile()
 }
 

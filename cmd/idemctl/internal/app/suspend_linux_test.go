@@ -71,7 +71,7 @@ func TestCtrlZWaitsForTheFile(t *testing.T) {
 			}
 			for range tt.stops {
 				require.Equal(t, syscall.SIGTSTP, next().StopSignal())
-				other, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{LockTimeout: -1, Visitor: true})
+				other, err := idem.OpenBoltStore(t.Context(), path, idem.Internal.Visitor(idem.BoltConfig{LockTimeout: -1}))
 				require.NoError(t, err)
 				require.NoError(t, other.Close())
 				require.NoError(t, cmd.Process.Signal(syscall.SIGCONT))

@@ -93,7 +93,7 @@ func (p *extendPlan) extend(ctx context.Context, s idem.Store, key idem.Key) (bo
 		found := shown.NewJudge(s).Look(ctx, rec, nil)
 		return !mayFinish(&found)
 	}
-	rec, err = idem.Amend(ctx, s, rec, func(next *idem.Record) bool {
+	rec, err = idem.Internal.Amend(ctx, s, rec, func(next *idem.Record) bool {
 		if !idle(*next) {
 			return false
 		}

@@ -31,7 +31,7 @@ func newTestApp(t *testing.T, count int) (*app.App, *bytes.Buffer) {
 	errOut := &bytes.Buffer{}
 	a.Err = errOut
 	a.Flags.DB = filepath.Join(needs.SocketDir(t), "idem.db")
-	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true})
+	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.Internal.Visitor(idem.BoltConfig{}))
 	require.NoError(t, err)
 	errs := make([]error, count)
 	var writers sync.WaitGroup
@@ -112,7 +112,7 @@ func TestPurgeLeavesChangedRecords(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, plan.Matched)
 
-	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true})
+	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.Internal.Visitor(idem.BoltConfig{}))
 	require.NoError(t, err)
 	rec, err := s.Get(t.Context(), idem.Key{Scope: "charge", ID: "0001"})
 	require.NoError(t, err)
@@ -134,7 +134,7 @@ func TestPurgeLeavesChangedRecords(t *testing.T) {
 func TestPurgeLeavesWhatBecomesOld(t *testing.T) {
 	t.Parallel()
 	a, _ := newTestApp(t, 0)
-	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true})
+	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.Internal.Visitor(idem.BoltConfig{}))
 	require.NoError(t, err)
 	for id, age := range map[string]time.Duration{"old": time.Hour, "young": 2 * time.Minute} {
 		rec := testRecord(s, id)

@@ -25,7 +25,7 @@ func withLargeResult(t *testing.T, expired bool) *app.App {
 	a, _ := newTestApp(t, 0)
 	a.Flags.DB += "2"
 	synctest.Test(t, func(t *testing.T) {
-		s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true, Grace: -1})
+		s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.Internal.Visitor(idem.BoltConfig{Grace: -1}))
 		require.NoError(t, err)
 		rec := testRecord(s, "large")
 		if !expired {

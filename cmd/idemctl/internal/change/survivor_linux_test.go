@@ -21,7 +21,7 @@ type freeing func(t *testing.T, a *app.App, rec idem.Record) string
 
 func freeByLibrary(refusal error, free func(*testing.T, *idem.Guard, idem.Record) error) freeing {
 	return func(t *testing.T, a *app.App, rec idem.Record) string {
-		s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true})
+		s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.Internal.Visitor(idem.BoltConfig{}))
 		require.NoError(t, err)
 		defer func() { require.NoError(t, s.Close()) }()
 		g, err := idem.New(s)
@@ -105,7 +105,7 @@ func TestSurvivorKeepsItsKey(t *testing.T) {
 func withSurvivor(t *testing.T, state idem.State, note string) (*app.App, idem.Record, *exec.Cmd) {
 	t.Helper()
 	a, _ := newTestApp(t, 0)
-	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true})
+	s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.Internal.Visitor(idem.BoltConfig{}))
 	require.NoError(t, err)
 	rec := testRecord(s, t.TempDir()) // unique on the machine
 	rec.Kind, rec.State, rec.Note, rec.OnInterrupted = kind.Run, state, note, idem.RecoveryRerun

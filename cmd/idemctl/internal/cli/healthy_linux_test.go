@@ -88,7 +88,7 @@ func (m *machine) serveDay(g *idem.Guard, day int, retention time.Duration) {
 	_, err = forms.Issue(m.t.Context(), "visitor")
 	require.NoError(m.t, err)
 	// Among the orders in a run, the token is not worth a prompt removal.
-	require.NoError(m.t, g.Store().(*idem.BoltStore).Engine().Flush(m.t.Context()))
+	require.NoError(m.t, idem.Internal.Engine(g.Store().(*idem.BoltStore)).Flush(m.t.Context()))
 	m.sleep(6 * time.Hour)
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/summary"
@@ -84,12 +83,14 @@ func (s pageStore) History(ctx context.Context) ([]idem.HourCounts, error) {
 
 // Search has the service search, or reads the file.
 func (s pageStore) Search(ctx context.Context, q idem.Query, m *selector.Matcher, limit int) (selector.Part, error) {
-	return look(ctx, s, func(now app.Store) (selector.Part, error) { return records.Search(ctx, now, q, m, limit) })
+	return look(ctx, s, func(now app.Store) (selector.Part, error) {
+		return admin.Internal.Searcher(now).Search(ctx, q, m, limit)
+	})
 }
 
 // Summarize has the service count, or reads the file.
 func (s pageStore) Summarize(ctx context.Context, sum *summary.Summary) error {
-	return s.Read(ctx, func(now app.Store) error { return records.Summarize(ctx, now, sum) })
+	return s.Read(ctx, func(now app.Store) error { return admin.Internal.Searcher(now).Summarize(ctx, sum) })
 }
 
 // Turn keeps the file open for several calls, and then lets other processes have it.

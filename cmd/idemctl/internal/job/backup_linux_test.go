@@ -44,7 +44,9 @@ func callBeside(ctx context.Context, path string, explicit bool, work func(conte
 // holdFor locks the file now, and releases it in the background.
 func holdFor(t *testing.T, holders *sync.WaitGroup, path string, service bool, length time.Duration) {
 	t.Helper()
-	file, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{Visitor: !service})
+	var config idem.BoltConfig
+	idem.Internal.Opening(&config).Visitor = !service
+	file, err := idem.OpenBoltStore(t.Context(), path, config)
 	require.NoError(t, err)
 	holders.Go(func() {
 		time.Sleep(length)

@@ -68,7 +68,7 @@ func leaveToOperator(ctx context.Context, s idem.Store, key idem.Key, owner stri
 	if err != nil {
 		return rec, err
 	}
-	return idem.Amend(ctx, s, rec, func(next *idem.Record) bool {
+	return idem.Internal.Amend(ctx, s, rec, func(next *idem.Record) bool {
 		next.OnInterrupted = idem.RecoveryFailClosed
 		private.MakeDue(next) // no time ends its wait now
 		return next.Owner == owner && ActionOn(s, next) == idem.ActionReject

@@ -110,7 +110,7 @@ func memoKeys(secret []byte, s stamp) (tag, mask []byte) {
 	return keys[:memoTagBytes], keys[memoTagBytes : memoTagBytes+sha256.Size]
 }
 
-// AmendFunc is idem.Amend or Flags.Amend.
+// AmendFunc is idem.Internal.Amend or Flags.Amend.
 type AmendFunc func(context.Context, idem.Store, idem.Record, func(*idem.Record) bool) (idem.Record, error)
 
 // RememberInputs adds what a call has learned about its inputs to the finished record that has

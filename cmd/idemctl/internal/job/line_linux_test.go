@@ -65,7 +65,7 @@ func TestOutcomeInALongLine(t *testing.T) {
 }
 
 func hold(ctx context.Context, path string, length time.Duration) error {
-	file, err := idem.OpenBoltStore(ctx, path, idem.BoltConfig{Visitor: true, LockTimeout: time.Minute})
+	file, err := idem.OpenBoltStore(ctx, path, idem.Internal.Visitor(idem.BoltConfig{LockTimeout: time.Minute}))
 	if err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ func TestOutputIsLostWhereTheFileIsHeld(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var began time.Time
 				_, res := storing(t, func(ctx context.Context, r *Call, at *idem.Attempt) runner.Result {
-					holder, err := idem.OpenBoltStore(ctx, r.Store.Path, idem.BoltConfig{Visitor: true})
+					holder, err := idem.OpenBoltStore(ctx, r.Store.Path, idem.Internal.Visitor(idem.BoltConfig{}))
 					require.NoError(t, err)
 					time.AfterFunc(held, func() { _ = holder.Close() })
 					began = time.Now()

@@ -18,10 +18,10 @@ func (f *Flags) RetainByDefault(output time.Duration) {
 // RetainsByDefault reports whether RetainByDefault was called.
 func (f *Flags) RetainsByDefault() bool { return f.outputRetention > 0 }
 
-// Amend is idem.Amend for the records of the call. Without --retention, it renews no output.
+// Amend is idem.Internal.Amend for the records of the call. Without --retention, it renews no output.
 func (f *Flags) Amend(ctx context.Context, s idem.Store, rec idem.Record, change func(*idem.Record) bool) (idem.Record, error) {
 	if f.RetainsByDefault() {
-		return idem.AmendRecordOnly(ctx, s, rec, change)
+		return idem.Internal.AmendRecordOnly(ctx, s, rec, change)
 	}
-	return idem.Amend(ctx, s, rec, change)
+	return idem.Internal.Amend(ctx, s, rec, change)
 }

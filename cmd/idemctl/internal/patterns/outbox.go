@@ -45,7 +45,7 @@ func (c *outboxCommand) addFlags(cmd *cobra.Command) {
 
 func (c *outboxCommand) completeBuckets(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	return records.Complete(c.App, cmd, func(ctx context.Context, s app.Store) (buckets []string) {
-		if all, ok := admin.OutboxesOf(s); ok {
+		if all, ok := admin.Internal.OutboxesOf(s); ok {
 			found, _ := all.OutboxStats(ctx) //nolint:errcheck // then there is nothing to offer
 			for _, o := range found {
 				buckets = append(buckets, o.Bucket)

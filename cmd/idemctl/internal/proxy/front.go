@@ -67,7 +67,7 @@ func OnFile(path string, c idem.BoltConfig, opts ...idem.Option) func(...idem.Op
 		if err != nil {
 			return nil, err
 		}
-		c.Internal.MustExist = true
+		idem.Internal.Opening(&c).MustExist = true
 		guard, err := idem.Start(file, append(more, opts...)...)
 		if err != nil {
 			return nil, errors.Join(err, file.Close())

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
@@ -117,7 +118,7 @@ func Complete(a *app.App, cmd *cobra.Command, find func(context.Context, app.Sto
 // firstScopes returns the first scopes with the prefix, each with the slash that follows it in a key. It reads one record of each.
 func firstScopes(ctx context.Context, s app.Store, prefix string) (scopes []string) {
 	for q := (idem.Query{Prefix: prefix, OmitValues: true}); len(scopes) < CompletionNames; {
-		p, err := Search(ctx, s, q, nil, 1)
+		p, err := admin.Internal.Searcher(s).Search(ctx, q, nil, 1)
 		if err != nil || len(p.Found) == 0 {
 			break
 		}

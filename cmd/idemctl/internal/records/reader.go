@@ -67,7 +67,7 @@ func (r *Reader) Records() int64 { return r.Info.Records - r.parts }
 type Opening struct {
 	// Locked is for a command that goes on to write. It fails early if another process holds the file.
 	Locked bool
-	// Brief lets a file omit the totals from Reader.Info. See idem.BoltStore.BriefInfo.
+	// Brief lets a file omit the totals from Reader.Info. See idem.Internal.BriefInfo.
 	Brief bool
 }
 
@@ -244,7 +244,7 @@ func (r *Reader) pageOf(ctx context.Context, s *admin.Client, q idem.Query, want
 	if r.Page > 0 && counter == nil { // else the records that are only counted would fill the page
 		most = min(r.Page, largePage)
 	}
-	part, err := s.Search(ctx, q, counter.widen(r.Only), most)
+	part, err := admin.Internal.Searcher(s).Search(ctx, q, counter.widen(r.Only), most)
 	if err != nil {
 		return page, "", err
 	}

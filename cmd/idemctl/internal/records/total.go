@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/inspect/selector"
 )
@@ -33,7 +34,7 @@ func (r *Reader) Total(ctx context.Context) (n int64) {
 	for q := (idem.Query{OmitValues: true}); ; {
 		var part selector.Part
 		err := r.With(ctx, func(s app.Store) (err error) {
-			part, err = Search(ctx, s, q, nothing, 1)
+			part, err = admin.Internal.Searcher(s).Search(ctx, q, nothing, 1)
 			return err
 		})
 		if err != nil {

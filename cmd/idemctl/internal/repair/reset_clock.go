@@ -55,7 +55,7 @@ func resetClock(ctx context.Context, a *app.App, yes bool) error {
 			return err
 		}
 	}
-	moved, err := idem.ResetClock(ctx, store.Path, store.Config)
+	moved, err := idem.Internal.ResetClock(ctx, store.Path, store.Config)
 	switch {
 	case err != nil:
 		return err

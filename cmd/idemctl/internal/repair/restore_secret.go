@@ -31,6 +31,6 @@ func isEmpty(ctx context.Context, s *idem.BoltStore) bool {
 	if err != nil || info.Records > 0 || info.Loss != "" {
 		return false
 	}
-	has, err := s.Engine().Inventory(ctx)
+	has, err := idem.Internal.Engine(s).Inventory(ctx)
 	return err == nil && len(has.Buckets) == 0
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/exporter"
 	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/convention/transfer"
 	"github.com/idembolt/idem/internal/core/retry"
@@ -206,7 +205,7 @@ func (b *bucketImport) send(ctx context.Context, batch transfer.Batch) (found []
 		return slices.Repeat([]transfer.Found{transfer.Absent}, len(batch.Entries)), nil
 	}
 	err = b.Use(ctx, app.Write, func(s app.Store) (err error) {
-		found, err = exporter.TransferOf(s).Merge(ctx, batch)
+		found, err = admin.Internal.Transfer(s).Merge(ctx, batch)
 		return err
 	})
 	return found, err

@@ -41,7 +41,7 @@ func serve(t *testing.T, path string) *idem.BoltStore {
 
 func tryInspect(ctx context.Context, path string, session *live.Session) (*idem.BoltStore, error) {
 	c := idem.BoltConfig{ReadOnly: true, CacheBytes: -1}
-	c.Internal.Session = session
+	idem.Internal.Opening(&c).Session = session
 	return idem.OpenBoltStore(ctx, path, c)
 }
 
@@ -319,7 +319,7 @@ func TestOnlyTheHoldersAttemptsRun(t *testing.T) {
 	require.False(t, isRunning(t, path, left))
 	require.NoError(t, second.Close())
 
-	silent, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{Visitor: true}) // like an earlier release, it announces nothing
+	silent, err := idem.OpenBoltStore(t.Context(), path, idem.Internal.Visitor(idem.BoltConfig{})) // like an earlier release, it announces nothing
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, silent.Close()) }()
 	require.True(t, isRunning(t, path, claim(t, silent, 3)))

@@ -32,7 +32,7 @@ func TestSecondSignalEndsTheWaitForTheFile(t *testing.T) {
 		ended <- each(t.Context(), a, f, []string{"sh", "-c", `touch "$0"; exec sleep 100`, started, "{}"})
 	}()
 	require.Eventually(t, func() bool { _, err := os.Stat(started); return err == nil }, time.Minute, 10*time.Millisecond)
-	file, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.BoltConfig{Visitor: true, LockTimeout: time.Minute})
+	file, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.Internal.Visitor(idem.BoltConfig{LockTimeout: time.Minute}))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, file.Close()) }()
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGTERM))

@@ -37,7 +37,7 @@ func (r *onceRun) do() runOutcome {
 	}
 	o := r.report(res, err)
 	if r.Ran == nil && (res.Replayed || errors.As(err, new(*idem.FailedError))) {
-		job.RememberInputs(r.signals.Context(), r.Store, res.Record, r.Inputs, idem.Amend)
+		job.RememberInputs(r.signals.Context(), r.Store, res.Record, r.Inputs, idem.Internal.Amend)
 	}
 	r.blockers.Mark(r.Store)
 	r.Tidy()

@@ -125,7 +125,7 @@ func (w *Writer) Write(f *shown.Found) error {
 		return err
 	}
 	w.end.Records++
-	w.line = line{admin.NewRecord(f), stored}
+	w.line = line{admin.Internal.NewRecord(f), stored}
 	return render.WriteJSON(w.to, render.Terminal{}, &w.line)
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/archive"
 	"github.com/idembolt/idem/internal/convention/transfer"
 	"github.com/idembolt/idem/internal/human"
-	"github.com/idembolt/idem/internal/inspect/dump"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
@@ -42,14 +41,6 @@ func (c *Exporter) partial() bool { return c.Backup != nil || !c.Filter.Empty() 
 
 // Whole reports whether the export must have everything that the store has, or fail.
 func (c *Exporter) Whole() bool { return !c.partial() && !c.RecordsOnly }
-
-// TransferOf returns the buckets and lost ranges of a store.
-func TransferOf(s app.Store) transfer.Store {
-	if service, ok := s.(*admin.Client); ok {
-		return service.Transfer()
-	}
-	return dump.Files{Store: s}
-}
 
 // WriteBuffered writes the export to w and returns its counts.
 func (c *Exporter) WriteBuffered(ctx context.Context, w io.Writer) (archive.End, error) {
@@ -121,7 +112,7 @@ func (c *Exporter) describe(ctx context.Context, s app.Store, h *archive.Header)
 	if !c.Filter.Empty() {
 		h.Omits = append(h.Omits, "records that do not match its filter")
 	}
-	has, err := TransferOf(s).Inventory(ctx)
+	has, err := admin.Internal.Transfer(s).Inventory(ctx)
 	switch {
 	case errors.Is(err, idem.ErrCorrupt) && c.RecordsOnly:
 		h.Omits = append(h.Omits, "any outbox events and application buckets")

@@ -38,7 +38,7 @@ func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive
 		return record(&found)
 	}
 	if service, ok := s.(*admin.Client); ok {
-		return service.Transfer().Dump(ctx, each)
+		return admin.Internal.Dump(ctx, service, each)
 	}
 	return dump.Read(ctx, s, release, each)
 }
