@@ -2,8 +2,6 @@ package idem
 
 import (
 	"cmp"
-	"math"
-	"math/bits"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -164,23 +162,4 @@ func (c *counters) snapshot() Counters {
 	})
 	s.Suspects = s.Suspects[:min(len(s.Suspects), 10)]
 	return s
-}
-
-// mismatches counts the calls that came with other content and estimates how
-// many contents there were by linear counting in one word: 16 bytes a key, and
-// no fingerprint is kept.
-type mismatches struct {
-	count uint64
-	seen  uint64
-}
-
-func (m *mismatches) add(fp Fingerprint) {
-	m.count++
-	m.seen |= 1 << (fp.digest() % 64)
-}
-
-func (m *mismatches) distinct() int {
-	zeros := 64 - bits.OnesCount64(m.seen)
-	estimate := -64 * math.Log(math.Max(float64(zeros), 1)/64)
-	return int(math.Min(math.Round(estimate), float64(m.count)))
 }
