@@ -8,6 +8,8 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/idembolt/idem/internal/core/history"
 )
 
 // Counters is a snapshot of what a guard has seen since it was made.
@@ -90,7 +92,7 @@ const suspectsTracked = 256
 
 type counters struct {
 	byKind   [eventKinds + 1]atomic.Uint64
-	ran      [durationBuckets]atomic.Uint64
+	ran      [history.Buckets]atomic.Uint64
 	ranTotal atomic.Int64
 
 	mu       sync.Mutex
@@ -113,7 +115,7 @@ func (c *counters) add(e Event) {
 	}
 	c.byKind[e.Kind].Add(n)
 	if e.Ran > 0 {
-		c.ran[durationBucket(e.Ran)].Add(1)
+		c.ran[history.Bucket(e.Ran)].Add(1)
 		c.ranTotal.Add(int64(e.Ran))
 	}
 	switch e.Kind {
@@ -143,7 +145,7 @@ func (c *counters) snapshot() Counters {
 	}
 	for i := range c.ran {
 		if n := c.ran[i].Load(); n > 0 {
-			s.Ran[durationBound(i)] = n
+			s.Ran[history.Bound(i)] = n
 		}
 	}
 	c.mu.Lock()

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/core/rules"
 )
 
@@ -127,11 +126,16 @@ type Observer func(Event)
 // RecordEvent counts, logs and hands on what happened to a guard that works on the same store from elsewhere, as if it had
 // happened to this one. See package admin.
 func (g *Guard) RecordEvent(e Event) {
-	if e.Key.Scope == naming.RouteScope {
-		g.countRoute(e)
+	if _, _, ok := e.routeFact(); !ok {
+		g.emit(e)
 		return
 	}
-	g.emit(e)
+	if g.recorder != nil {
+		g.recorder.RecordEvent(e)
+	}
+	if g.settings.logger != nil && e.Err != nil {
+		g.settings.logger.Warn("idem", "warning", e.Err.Error())
+	}
 }
 
 // emit counts, stores, logs and hands on one event.

@@ -5,17 +5,17 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/core/history"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/format"
 )
 
-// countsInterval is how often counts may ride along with a commit: each key's dirty a page
-// of their own.
+// countsInterval is how often a commit may include counts. Each key's count dirties one page.
 const countsInterval = time.Second
 
 // eventCounts collects what happened until a commit that is made anyway takes it along. It never
@@ -23,7 +23,7 @@ const countsInterval = time.Second
 type eventCounts struct {
 	mu        sync.Mutex
 	keys      map[Key]*keyCounts
-	hours     map[int64]hourCounts // by hours since 1970
+	hours     map[int64]history.Hour // by hours since 1970
 	lastTaken time.Time
 
 	// These are never saved. They are here because a shared file is reopened with a new cache.
@@ -33,11 +33,11 @@ type eventCounts struct {
 func (c *eventCounts) record(e Event, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e.Key.Scope == naming.RouteScope {
-		c.hourOf(now).recordRoute(&e)
+	if route, fact, ok := e.routeFact(); ok {
+		c.hourOf(now).CountRoute(route, fact)
 		return
 	}
-	c.hourOf(now).record(&e)
+	c.hourOf(now).Count(e.forHistory())
 	if e.Kind != EventReplayed && e.Kind != EventMismatch {
 		return
 	}
@@ -61,15 +61,15 @@ func (c *eventCounts) record(e Event, now time.Time) {
 }
 
 // hourOf returns the counts of the hour. Those that nothing has taken along for as long as the file keeps them are dropped.
-func (c *eventCounts) hourOf(now time.Time) hourCounts {
+func (c *eventCounts) hourOf(now time.Time) history.Hour {
 	hour := now.Unix() / 3600
-	counts := c.hours[hour]
-	if counts == nil {
+	counts, ok := c.hours[hour]
+	if !ok {
 		if c.hours == nil {
-			c.hours = make(map[int64]hourCounts)
+			c.hours = make(map[int64]history.Hour)
 		}
-		maps.DeleteFunc(c.hours, func(old int64, _ hourCounts) bool { return old <= hour-format.HoursKept })
-		counts = make(hourCounts)
+		maps.DeleteFunc(c.hours, func(old int64, _ history.Hour) bool { return old <= hour-format.HoursKept })
+		counts = history.NewHour()
 		c.hours[hour] = counts
 	}
 	return counts
@@ -101,7 +101,7 @@ func (c *eventCounts) Take(all bool) format.Counts {
 		taken.Keys[key.String()] = n.encode()
 	}
 	for hour, counts := range c.hours {
-		taken.Hours[hour] = counts.encode()
+		taken.Hours[hour] = counts.Encode()
 	}
 	c.keys, c.hours, c.lastTaken = nil, nil, time.Now()
 	return taken
@@ -112,7 +112,7 @@ func (c *eventCounts) addHoursTo(sums map[int64][]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for hour, counts := range c.hours {
-		sums[hour] = c.AddHour(sums[hour], counts.encode())
+		sums[hour] = history.Add(sums[hour], counts.Encode())
 	}
 }
 
@@ -161,21 +161,23 @@ func (c *eventCounts) AddKey(sum, delta []byte) []byte {
 }
 
 // AddHour implements format.Counter. Counts that are damaged begin anew.
-func (c *eventCounts) AddHour(sum, delta []byte) []byte {
-	added, err := decodeHour(delta)
-	if err != nil {
-		return sum
+func (c *eventCounts) AddHour(sum, delta []byte) []byte { return history.Add(sum, delta) }
+
+// routeFact returns the fact about a route that the event carries, or false if it is about a call.
+func (e *Event) routeFact() (history.Route, history.RouteFact, bool) {
+	return history.Unpack(history.Kind(e.Kind), e.Key.Scope, e.Key.ID)
+}
+
+// forHistory returns what the history counts of the event.
+func (e *Event) forHistory() history.Event {
+	counted := history.Event{Kind: history.Kind(e.Kind), Count: max(uint64(e.Count), 1), Rejection: string(e.Reason), Ran: e.Ran}
+	if (Key{Scope: e.Key.Scope, ID: "any"}).Validate() == nil {
+		counted.Scope = e.Key.Scope
 	}
-	total, err := decodeHour(sum)
-	if err != nil {
-		return delta
+	if slices.Contains(failedKinds[:], e.Kind) {
+		counted.Failure = failureReason(e)
 	}
-	for scope, counts := range added {
-		total.endSeries(scope, counts.Events[EventReleased] > 0)
-		sum := total.of(scope)
-		sum.Add(counts)
-	}
-	return total.encode()
+	return counted
 }
 
 // errPanic marks the cause of an attempt whose function panicked.
@@ -203,5 +205,5 @@ func failureReason(e *Event) string {
 	case e.Ran == 0 && errors.As(err, &found):
 		return "unsettled"
 	}
-	return otherFailures
+	return history.OtherFailures
 }

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/idembolt/idem/internal/core/history"
 )
 
 // OtherScopes is the name under which the history sums up the scopes that are not kept apart in an hour, and what belongs to
@@ -49,20 +51,10 @@ func newCallCounts() CallCounts {
 
 // Add adds other counts.
 func (c *CallCounts) Add(other CallCounts) {
-	c.Events = addCounts(c.Events, other.Events)
-	c.Rejected = addCounts(c.Rejected, other.Rejected)
-	c.Failures = addCounts(c.Failures, other.Failures)
-	c.Ran = addCounts(c.Ran, other.Ran)
-}
-
-func addCounts[M ~map[K]uint64, K comparable](sum, delta M) M {
-	if sum == nil && len(delta) > 0 {
-		sum = make(M)
-	}
-	for name, n := range delta {
-		sum[name] += n
-	}
-	return sum
+	c.Events = history.Sum(c.Events, other.Events)
+	c.Rejected = history.Sum(c.Rejected, other.Rejected)
+	c.Failures = history.Sum(c.Failures, other.Failures)
+	c.Ran = history.Sum(c.Ran, other.Ran)
 }
 
 // Answered is the number of calls that HitRate is a share of: those that got a recorded result, and those whose function ran
@@ -111,17 +103,40 @@ func (s *BoltStore) history(ctx context.Context, pending *eventCounts) ([]HourCo
 	pending.addHoursTo(sums)
 	hours := make([]HourCounts, 0, len(sums))
 	for _, hour := range slices.Sorted(maps.Keys(sums)) {
-		scopes, err := decodeHour(sums[hour])
+		stored, err := history.Decode(sums[hour])
 		if err != nil {
 			return hours, fmt.Errorf("history of hour %d: %w", hour, err)
 		}
-		h := HourCounts{Hour: time.Unix(hour*3600, 0).UTC(), CallCounts: newCallCounts(), Scopes: scopes, Routes: scopes.takeRoutes()}
-		for _, c := range scopes {
-			h.Add(c)
-		}
-		hours = append(hours, h)
+		hours = append(hours, newHourCounts(time.Unix(hour*3600, 0).UTC(), stored))
 	}
 	return hours, nil
+}
+
+func newHourCounts(begin time.Time, stored history.Hour) HourCounts {
+	h := HourCounts{Hour: begin, CallCounts: newCallCounts(), Scopes: make(map[string]CallCounts)}
+	for scope, c := range stored.Scopes {
+		counts := newCallCounts()
+		counts.Failures, counts.Ran = c.Failures, c.Ran
+		for kind, n := range c.Events {
+			counts.Events[EventKind(kind)] = n
+		}
+		for reason, n := range c.Rejected {
+			counts.Rejected[RejectReason(reason)] = n
+		}
+		h.Scopes[scope] = counts
+		h.Add(counts)
+	}
+	for _, route := range slices.Sorted(maps.Keys(stored.Routes)) {
+		facts := stored.Routes[route]
+		if pattern, source, ok := route.Split(); ok && len(facts) > 0 {
+			h.Routes = append(h.Routes, RouteCounts{
+				Route: pattern, KeySource: source,
+				KeyFound: facts[history.KeyFound] > 0, Keyless: facts[history.Keyless], Mismatches: facts[history.Mismatch],
+				BadSignatures: facts[history.BadSignature], OtherHosts: facts[history.OtherHost], OwnHost: facts[history.OwnHost] > 0,
+			})
+		}
+	}
+	return h
 }
 
 // RouteCounts report whether an HTTP route with an optional key, or a webhook, protects its requests. The requests are also

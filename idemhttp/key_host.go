@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/core/history"
 )
 
 // ownHostWarning is logged when the host in a key cannot distinguish tenants.
@@ -31,7 +31,7 @@ func (m *middleware) watchKeyHost(r *http.Request) {
 		m.logger.LogAttrs(context.WithoutCancel(r.Context()), slog.LevelWarn, ownHostWarning,
 			slog.String("route", n.route), slog.String("host", hostName(r.Host)))
 	}
-	m.countRoute(n.route, idem.EventReplayed, fmt.Errorf("route %q: %s", n.route, ownHostWarning))
+	m.countRoute(n.route, history.OwnHost, fmt.Errorf("route %q: %s", n.route, ownHostWarning))
 }
 
 // addOwnHost reports whether a warning is due.

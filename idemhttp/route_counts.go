@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/core/history"
+	"github.com/idembolt/idem/internal/private"
 )
 
 const (
@@ -97,7 +97,7 @@ func (c *config) keySource() string { return cmp.Or(strings.Join(c.keyFields, ",
 // countKeyed counts a request that has its key.
 func (m *middleware) countKeyed(route string) {
 	if n, due := m.tallies.update(route, (*tally).addKeyed); due {
-		m.countRoute(n.route, idem.EventExecuted, nil)
+		m.countRoute(n.route, history.KeyFound, nil)
 	}
 }
 
@@ -117,14 +117,14 @@ func (m *middleware) countKeyless(r *http.Request) {
 				slog.String("route", n.route), slog.String("key_source", source), slog.Uint64("keyless", n.keyless.total), slog.Uint64("keyed", n.keyed))
 		}
 	}
-	m.countRoute(n.route, idem.EventUnprotected, warning)
+	m.countRoute(n.route, history.Keyless, warning)
 }
 
 // countRejectedKey makes the route of a webhook known to the store, so that doctor can name it even
 // if it never finds its key.
 func (m *middleware) countRejectedKey(r *http.Request) {
 	if n, due := m.tallies.update(m.route(r), func(n *tally) bool { return storeIsDue(&n.rejectedAt) }); due {
-		m.countRoute(n.route, idem.EventReleased, nil)
+		m.countRoute(n.route, history.Admitted, nil)
 	}
 }
 
@@ -139,17 +139,16 @@ func (m *middleware) countUnrecorded(r *http.Request, route string, status int) 
 		m.logger.LogAttrs(context.WithoutCancel(r.Context()), slog.LevelWarn, problem,
 			slog.String("route", n.route), slog.Int("status", status), slog.Uint64("unrecorded", n.unrecorded.total))
 	default: // the guard may have a logger
-		m.countRoute(n.route, idem.EventExecuted, fmt.Errorf("%s: route %q, status %d, %d so far", problem, n.route, status, n.unrecorded.total))
+		m.countRoute(n.route, history.KeyFound, fmt.Errorf("%s: route %q, status %d, %d so far", problem, n.route, status, n.unrecorded.total))
 	}
 }
 
 // countMismatch counts a webhook delivery whose key was used with other content. It is logged like every rejection.
 func (m *middleware) countMismatch(route string) {
 	n, _ := m.tallies.update(route, func(*tally) bool { return false })
-	m.countRoute(n.route, idem.EventMismatch, nil)
+	m.countRoute(n.route, history.Mismatch, nil)
 }
 
-func (m *middleware) countRoute(route string, event idem.EventKind, warning error) {
-	key := idem.Key{Scope: naming.RouteScope, ID: naming.RouteID(route, m.keySource())}
-	m.guard.RecordEvent(idem.Event{Kind: event, RecordKind: kind, Key: key, Err: warning})
+func (m *middleware) countRoute(route string, fact history.RouteFact, warning error) {
+	private.CountRoute(m.guard, history.NewRoute(route, m.keySource()), fact, warning)
 }

@@ -8,7 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/core/history"
+	"github.com/idembolt/idem/internal/private"
 )
 
 // hostWatch reports the requests that miss a route only by their host, as all do behind a gateway that rewrites Host.
@@ -54,7 +55,7 @@ func (h *hostWatch) add(r *Route, p *protected) (*hostGroup, error) {
 func (h *hostWatch) observe(r *http.Request, route *protected) {
 	if route != nil {
 		if g := route.hosts; g != nil && g.protects(r) && !g.found.Swap(true) {
-			g.count(idem.EventExecuted)
+			g.count(history.KeyFound)
 		}
 		return
 	}
@@ -68,7 +69,7 @@ func (h *hostWatch) observe(r *http.Request, route *protected) {
 
 // miss counts a request, and logs the 1st, 10th, 100th and so on.
 func (h *hostWatch) miss(g *hostGroup, r *http.Request) {
-	g.count(idem.EventInProgress)
+	g.count(history.OtherHost)
 	g.found.Store(false)
 	if total := g.missed.Add(1); isPowerOfTen(total) {
 		h.log.Warn("request missed its route only because of the host, so it is not deduplicated: "+
@@ -82,6 +83,6 @@ func (g *hostGroup) protects(r *http.Request) bool {
 	return r.Method == method(g.pattern) || r.Method == http.MethodPost || r.Method == http.MethodPatch
 }
 
-func (g *hostGroup) count(kind idem.EventKind) {
-	g.guard.RecordEvent(idem.Event{Kind: kind, Key: idem.Key{Scope: naming.RouteScope, ID: naming.RouteID(g.pattern, "")}})
+func (g *hostGroup) count(fact history.RouteFact) {
+	private.CountRoute(g.guard, history.NewRoute(g.pattern, ""), fact, nil)
 }

@@ -6,26 +6,27 @@ import (
 	"sync/atomic"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/core/history"
+	"github.com/idembolt/idem/internal/private"
 )
 
 // signatureCounts tells doctor how many signed requests in a row a webhook has rejected. The store sums the counts in
 // memory, so a forged request causes no commit of its own.
 type signatureCounts struct {
 	guard *idem.Guard
-	key   idem.Key
+	route history.Route
 	clear atomic.Bool // the store knows that the latest request passed
 }
 
 func newSignatureCounts(g *idem.Guard, r *Route) *signatureCounts {
-	return &signatureCounts{guard: g, key: idem.Key{Scope: naming.RouteScope, ID: naming.RouteID(r.Pattern, r.keySource())}}
+	return &signatureCounts{guard: g, route: history.NewRoute(r.Pattern, r.keySource())}
 }
 
 // rejected counts a request whose signature was not accepted, unless it has none in any scheme, like those of scanners.
 func (c *signatureCounts) rejected(h http.Header) {
 	for name := range h {
 		if strings.Contains(name, "Signature") || strings.Contains(name, "Hmac") {
-			c.guard.RecordEvent(idem.Event{Kind: idem.EventRejected, Key: c.key})
+			private.CountRoute(c.guard, c.route, history.BadSignature, nil)
 			c.clear.Store(false)
 			return
 		}
@@ -36,7 +37,7 @@ func (c *signatureCounts) rejected(h http.Header) {
 func (c *signatureCounts) passing(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !c.clear.Swap(true) {
-			c.guard.RecordEvent(idem.Event{Kind: idem.EventReleased, Key: c.key})
+			private.CountRoute(c.guard, c.route, history.Admitted, nil)
 		}
 		next.ServeHTTP(w, r)
 	})

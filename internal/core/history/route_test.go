@@ -1,4 +1,4 @@
-package naming_test
+package history_test
 
 import (
 	"strings"
@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/core/history"
 )
 
 // The admin API drops the key of an event if it is not valid.
@@ -16,9 +16,10 @@ func TestIDIsAValidKey(t *testing.T) {
 	names := []string{"", "POST /a/{id}", `""`, "a\n\x00\xff", strings.Repeat("长", 200), strings.Repeat("x", 1000)}
 	for _, route := range names {
 		for _, source := range names {
-			key, err := idem.ParseKey(naming.RouteScope + "/" + naming.RouteID(route, source))
+			_, scope, id := history.Pack(history.NewRoute(route, source), history.KeyFound)
+			key, err := idem.ParseKey(scope + "/" + id)
 			require.NoError(t, err)
-			gotRoute, gotSource, ok := naming.SplitRouteID(key.ID)
+			gotRoute, gotSource, ok := history.Route(key.ID).Split()
 			require.True(t, ok, key.ID)
 			for name, got := range map[string]string{route: gotRoute, source: gotSource} {
 				require.True(t, got == name || len(name) > 100 && got != "" && strings.HasPrefix(name, got), "%q became %q", name, got)
