@@ -103,7 +103,7 @@ type RelaxedStore interface {
 // than a Get where the key has a record. A guard then claims a key without having looked at it. It also treats
 // errors that this package does not define as an outage, during which it retries the writes that record finished work.
 type RemoteStore interface {
-	// Remote reports whether that is so.
+	// Remote reports whether the store is on a server.
 	Remote() bool
 }
 
