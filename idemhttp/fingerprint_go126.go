@@ -18,16 +18,13 @@ func (x *exchange) matchesUnderGo126(ctx context.Context, rec idem.Record, same 
 	if !isMultipart && !slices.ContainsFunc(rec.Fingerprint.Names(), isHashed) {
 		return false
 	}
-	former, body := *x, *x.body
 	if isMultipart {
-		body.naming = protocol.NamedByRFC2231
+		x.body.naming = protocol.NamedByRFC2231
+		defer func() { x.body.naming = protocol.NamedByRFC7578 }()
 	}
-	former.body = &body
 	sameRenamed := func(form idem.Parts) bool { return same(namedByUnicode15(form)) }
-	parts, _, err := former.comparedParts(ctx, x.r)
-	matched := err == nil && sameRenamed(parts) || former.matches(ctx, rec, sameRenamed)
-	x.redirectStored = former.redirectStored
-	return matched
+	parts, _, err := x.comparedParts(ctx, x.r)
+	return err == nil && sameRenamed(parts) || x.matches(ctx, rec, sameRenamed)
 }
 
 // namedByUnicode15 hashes the names that partName shows only because of a later letter or digit.
