@@ -99,3 +99,6 @@ func (f *Found) LeftOpen() bool {
 
 // IsPart reports whether the record holds a part of the value of another one, which it comes and goes with.
 func (f *Found) IsPart() bool { return kind.IsPart(f.BuiltinKind()) }
+
+// InGrace reports whether only the grace period keeps the record.
+func (f *Found) InGrace() bool { return !f.GraceUntil.IsZero() }

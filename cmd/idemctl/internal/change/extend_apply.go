@@ -53,7 +53,7 @@ func (c *extendCommand) apply(ctx context.Context, plan *extendPlan) error {
 
 // extendCompanions extends the records of the plan's scopes and the unique entries of its rows. They are not counted.
 func (c *extendCommand) extendCompanions(ctx context.Context, r *records.Reader, plan *extendPlan) error {
-	err := plan.scopes.change(ctx, c.App, func(s idem.Store, own *records.Entry) error {
+	err := c.changeBatches(ctx, &plan.scopes, func(s idem.Store, own *idem.Record) error {
 		_, err := plan.extend(ctx, s, own.Key)
 		return err
 	})

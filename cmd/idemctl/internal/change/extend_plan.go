@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/removal"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/private"
@@ -25,7 +26,7 @@ type extendPlan struct {
 	now, until time.Time // in store time
 	date       string    // until, for people
 	only       *selector.Matcher
-	scopes     scopeRecords
+	scopes     removal.Batches
 	rows       map[idem.Key]bool // of tables, whose unique entries must last as long
 
 	commandScopes map[string]bool   // with a command's record that lasts
@@ -54,7 +55,7 @@ func (c *extendCommand) preview(ctx context.Context, pr app.Printer) (*extendPla
 		commandScopes: map[string]bool{}, marked: map[idem.Key]bool{},
 		DryRun: c.dryRun, Until: admin.Time(r.Offset().Wall(until)), preview: newPreview(), skipped: newSkipped(),
 	}
-	if err := plan.scopes.load(ctx, r, c.keys); err != nil {
+	if err := c.readBatches(ctx, r, &plan.scopes); err != nil {
 		return nil, err
 	}
 	if err := c.survey(pr, c.previewed(ctx, r, plan)); err != nil {
@@ -75,13 +76,13 @@ func (c *extendCommand) count(plan *extendPlan, e *records.Entry) bool {
 		plan.InUse++
 	case plan.lasts(&e.Record):
 		plan.Sufficient++
-		plan.scopes.meet(e.Key) // an import may have left the item to outlive it
+		plan.scopes.Meet(e.Key) // an import may have left the item to outlive it
 		if e.Kind == kind.Run {
 			plan.commandScopes[e.Key.Scope] = true
 		}
 	default:
 		plan.add(&e.Record)
-		plan.scopes.meet(e.Key)
+		plan.scopes.Meet(e.Key)
 		if e.BuiltinKind() == kind.Table {
 			plan.rows[e.Key] = true
 		}

@@ -47,7 +47,7 @@ func (c *purgeCommand) writeBackup(ctx context.Context, plan *purgePlan) error {
 		Keys: c.keys,
 		Entries: func(r *records.Reader) records.EntrySeq {
 			r.ShowParts = c.filter.ListsParts()
-			return c.selected(ctx, r, plan, func(e *records.Entry) bool { return c.previewed(e, plan) })
+			return c.selected(ctx, r, plan, plan.previewed)
 		},
 		Written: func(f *shown.Found) { saved.Add(versionName(&f.Record)) },
 	}}

@@ -5,14 +5,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
-	"github.com/idembolt/idem/internal/inspect/shown"
 )
-
-// unfinished protects an interrupted key or an unfinished operation, unless the user named its key
-// or its state.
-func (c *purgeCommand) unfinished(e *records.Entry) bool {
-	return len(c.keys) == 0 && !c.expired && shown.State(e.State).Spares(&e.Record, c.filter.States)
-}
 
 func (p *purgePlan) addUnfinished(e *records.Entry) {
 	p.Unfinished++
@@ -22,7 +15,7 @@ func (p *purgePlan) addUnfinished(e *records.Entry) {
 	}
 }
 
-// noteUnfinished reports the records that unfinished has protected.
+// noteUnfinished reports the records that are spared as removal.Unfinished.
 func (c *purgeCommand) noteUnfinished(plan *purgePlan) {
 	if plan.Unfinished == 0 {
 		return

@@ -13,9 +13,6 @@ import (
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
-// InGrace reports whether only the grace period keeps the record.
-func (e *Entry) InGrace() bool { return !e.GraceUntil.IsZero() }
-
 // ValidUntil is when the key becomes new again.
 func (e *Entry) ValidUntil() time.Time { return shown.ValidUntil(&e.Record) }
 
