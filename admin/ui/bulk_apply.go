@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/inspect/removal"
 	"github.com/idembolt/idem/internal/inspect/resolve"
 )
 
@@ -27,6 +29,8 @@ type applied struct {
 	Skipped int
 	First   []skipped
 	Next    string // see preview
+
+	batches removal.Batches // of the removed records
 }
 
 // skipped is a target that was left alone.
@@ -50,6 +54,16 @@ type change func(context.Context, idem.Store, resolve.Target) (bool, error)
 // turnTaker is a store that opens its file for each call, and can keep it open for several.
 type turnTaker interface {
 	Turn(ctx context.Context, calls func(idem.Store) error) error
+}
+
+// removeBatches deletes the records of the batches that have lost their last item.
+func (h *Handler) removeBatches(ctx context.Context, batches *removal.Batches) error {
+	for _, own := range batches.Met {
+		if err := removal.DeleteIfUnused(ctx, h.guard.Store(), &own); err != nil {
+			return fmt.Errorf("the items were removed, but %q remains: %w", own.Key.String(), err)
+		}
+	}
+	return nil
 }
 
 func (h *Handler) applyBulk(r *http.Request) (answer, error) {
@@ -77,6 +91,7 @@ func (h *Handler) applyBulk(r *http.Request) (answer, error) {
 			err = turn(h.guard.Store())
 		}
 	}
+	err = cmp.Or(err, h.removeBatches(r.Context(), &a.batches))
 	page := answer{page: "applied", title: b.Verb() + "d records", body: a}
 	if err != nil {
 		a.Problem, page.status = err.Error(), explain(err).status
@@ -87,16 +102,21 @@ func (h *Handler) applyBulk(r *http.Request) (answer, error) {
 // applySome changes the next targets. Those that fail remain.
 func (h *Handler) applySome(r *http.Request, s idem.Store, a *applied, apply change) error {
 	some := a.Picked[:min(len(a.Picked), writesAtOnce)]
+	what := "settle"
+	if a.Remove {
+		what = "remove"
+		for _, t := range some {
+			if err := a.batches.Read(r.Context(), s, t.Key); err != nil {
+				return err
+			}
+		}
+	}
 	done, errs := make([]bool, len(some)), make([]error, len(some))
 	var calls sync.WaitGroup
 	for i, t := range some {
 		calls.Go(func() { done[i], errs[i] = apply(r.Context(), s, t) })
 	}
 	calls.Wait()
-	what := "settle"
-	if a.Remove {
-		what = "remove"
-	}
 	var failed []resolve.Target
 	for i, t := range some {
 		err := errs[i]
@@ -108,6 +128,7 @@ func (h *Handler) applySome(r *http.Request, s idem.Store, a *applied, apply cha
 			failed = append(failed, t)
 		case done[i]:
 			a.Done++
+			a.batches.Meet(t.Key)
 		default:
 			err = idem.ErrConflict
 			a.skip(t.Key, "it changed after the preview, or this form was already submitted")

@@ -36,8 +36,9 @@ func TestSurvivorKeepsItsKey(t *testing.T) {
 				page = s.post(t, "bulk-apply", fields(s.previewResolution(t, "state=interrupted", "retry")))
 				require.Contains(t, page, "Resolved 1 record<")
 			case "remove":
-				page = s.post(t, "bulk-apply", fields(s.page(t, "bulk?do=remove&all=yes&state=interrupted")))
-				require.Contains(t, page, "Removed 1 record<")
+				page = s.page(t, "bulk?do=remove&all=yes&state=interrupted")
+				require.Equal(t, []string{"order/dead"}, listed(t, page))
+				require.Contains(t, s.post(t, "bulk-apply", fields(page)), "Removed 1 record<")
 			default:
 				var status int
 				status, page = s.send(t, http.MethodPost, "remove", fields(s.page(t, "remove?key="+key(id).String())))

@@ -1,15 +1,16 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/inspect/kinds"
+	"github.com/idembolt/idem/internal/core/verdict"
+	"github.com/idembolt/idem/internal/inspect/removal"
 	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
@@ -35,7 +36,7 @@ type preview struct {
 	Next    string         // where the search stopped, or ""
 
 	Periodic   bool             // some target has a period
-	Deletion   kinds.Deletion   // of the targets
+	Plan       removal.Plan     // has the targets of a removal
 	Operations shown.Operations // the targets with finished steps
 
 	resolution *resolve.Resolution // nil for a removal
@@ -78,13 +79,17 @@ func (b *bulk) from(key string) [][2]string {
 
 func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
 	p.States, p.Skipped = make(map[string]int), make(map[string]int)
+	grace, cancel := context.WithTimeout(ctx, verdict.SurvivorGrace) // one wait for all records
+	defer cancel()
 	if len(p.Picked) == 0 {
+		p.Plan.Kinds, p.Plan.States = p.Filter.Kinds, p.Filter.States
 		p.Next, err = h.walk(ctx, h.selection(ctx, &p.Filter, (*selector.Selector).SparingAt), previewTime, func(found *shown.Found) bool {
-			p.add(ctx, h.guard.Store(), found)
+			p.add(ctx, grace, h.guard.Store(), found)
 			return p.size < previewBytes
 		})
 		return err
 	}
+	p.Plan.Choice = removal.Picked
 	judge := h.judge()
 	for _, t := range p.Picked {
 		rec, err := t.Load(ctx, h.guard.Store())
@@ -97,16 +102,16 @@ func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
 		}
 		found := judge.Look(ctx, rec, nil)
 		h.conceal(&found)
-		p.add(ctx, h.guard.Store(), &found)
+		p.add(ctx, grace, h.guard.Store(), &found)
 	}
 	return nil
 }
 
 const skipChanged = "changed since the list was loaded, or running"
 
-func (p *preview) add(ctx context.Context, s idem.Store, f *shown.Found) {
+func (p *preview) add(ctx, grace context.Context, s idem.Store, f *shown.Found) {
 	t := resolve.Target{Key: f.Key, Version: f.Version}
-	why := p.exclusion(f)
+	why := p.exclusion(grace, f)
 	if why == "" && !p.Remove {
 		why = p.misfit(ctx, s, t, f.Record)
 	}
@@ -122,37 +127,50 @@ func (p *preview) add(ctx context.Context, s idem.Store, f *shown.Found) {
 	}
 	p.Periodic = p.Periodic || shown.Periodic(&f.Record)
 	p.failedCall = p.failedCall || shown.FailedCall(&f.Record)
-	p.Deletion.Add(&f.Record)
 	if len(p.First) < pageRecords {
 		p.First = append(p.First, *f)
 	}
 }
 
-// exclusion returns why the request leaves a record alone, or "". The rules for a filter are those of idemctl purge and resolve.
-func (p *preview) exclusion(f *shown.Found) string {
-	filtered := len(p.Picked) == 0
-	switch {
-	case f.State == idem.Processing.String() && kind.Passive(f.BuiltinKind()):
-		return "still open"
-	case f.State == idem.Processing.String():
-		return "running"
-	case f.State == admin.StateDamaged:
-		return "damaged: remove each on its page"
-	case f.State == admin.StateExpired:
+// exclusion returns why the request leaves a record alone, or "".
+func (p *preview) exclusion(grace context.Context, f *shown.Found) string {
+	if f.State == admin.StateExpired { // it can no longer be loaded
 		return "expired already"
-	case f.IsPart():
-		return "part of another record's value"
-	case filtered && (!kind.IsKey(f.BuiltinKind()) || kind.Unlisted(f.BuiltinKind())) && !slices.Contains(p.Filter.Kinds, f.Kind):
-		return "not an idempotency key: filter by its kind to include it"
-	case p.Remove && filtered && shown.State(f.State).Spares(&f.Record, p.Filter.States):
-		return "interrupted or unfinished: filter by its state to include it"
-	case p.Remove:
+	}
+	if p.Remove {
+		why, detail := p.Plan.Add(grace, f)
+		return cmp.Or(detail, spared(why, f))
+	}
+	switch why := p.Plan.Spares(f); {
+	case why != removal.None && why != removal.Unfinished: // unfinished work is what gets resolved
+		return spared(why, f)
 	case !canSettle(f):
 		return "nothing to resolve"
-	case filtered && len(p.Filter.States) == 0 && f.State != idem.Interrupted.String():
+	case len(p.Picked) == 0 && len(p.Filter.States) == 0 && f.State != idem.Interrupted.String():
 		return "not interrupted: filter by its state to include it"
 	}
 	return ""
+}
+
+// spared words a reason. It returns "" only for removal.None.
+func spared(why removal.Reason, f *shown.Found) string {
+	if why == removal.Running && kind.Passive(f.BuiltinKind()) {
+		return "still open"
+	}
+	switch why {
+	case removal.None:
+		return ""
+	case removal.Unreadable:
+		return "damaged: remove each on its page"
+	case removal.Chunk:
+		return "part of another record's value"
+	case removal.Data:
+		return "not an idempotency key: filter by its kind to include it"
+	case removal.Unfinished:
+		return "interrupted or unfinished: filter by its state to include it"
+	default:
+		return "running"
+	}
 }
 
 // misfit returns why the resolution does not fit a record, or "".

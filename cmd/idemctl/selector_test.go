@@ -38,9 +38,7 @@ func TestOneSelector(t *testing.T) {
 			store, err = idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})
 			require.NoError(t, err)
 			model.Finish(t, store)
-			access := selectortest.Access{Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
-				return cli.Run(ctx, append(args, "--db", path), strings.NewReader(""), out, errOut, func(string) string { return "" })
-			}}
+			access := accessTo(path)
 			if how == "file" {
 				require.NoError(t, store.Close())
 				model.Check(t, access)
@@ -58,6 +56,36 @@ func TestOneSelector(t *testing.T) {
 			model.Check(t, access)
 		})
 	}
+}
+
+// TestOneRemoval runs on a closed file and through a socket. The TestOneSelector of idemctl-cluster
+// runs its table on the servers.
+func TestOneRemoval(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	for _, how := range []string{"file", "socket"} {
+		t.Run(how, func(t *testing.T) {
+			t.Parallel()
+			path := filepath.Join(needs.SocketDir(t), "idem.db")
+			store, err := idem.OpenBoltStore(t.Context(), path, idem.BoltConfig{})
+			require.NoError(t, err)
+			selectortest.WriteRemovals(t, store)
+			if how == "file" {
+				require.NoError(t, store.Close())
+			} else {
+				g, err := idem.Start(store, admin.Socket(admin.Config{}))
+				require.NoError(t, err)
+				t.Cleanup(func() { require.NoError(t, g.Close()) })
+			}
+			selectortest.CheckRemovals(t, accessTo(path))
+		})
+	}
+}
+
+func accessTo(path string) selectortest.Access {
+	return selectortest.Access{Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
+		return cli.Run(ctx, append(args, "--db", path), strings.NewReader(""), out, errOut, func(string) string { return "" })
+	}}
 }
 
 func requireRuns(t *testing.T, path string) {

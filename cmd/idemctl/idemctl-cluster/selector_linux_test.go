@@ -35,10 +35,13 @@ func TestOneSelector(t *testing.T) {
 			require.NoError(t, err)
 			api := admin.New(g, admin.Config{})
 			t.Cleanup(func() { require.NoError(t, api.Close()) })
-			model.Check(t, selectortest.Access{API: api, Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
+			access := selectortest.Access{API: api, Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
 				a := &app.App{In: strings.NewReader(""), Out: out, Err: errOut, Getenv: func(string) string { return "" }, Connect: connect}
 				return cli.RunApp(ctx, a, append(args, "--db", db))
-			}})
+			}}
+			model.Check(t, access)
+			selectortest.WriteRemovals(t, store)
+			selectortest.CheckRemovals(t, access)
 		})
 	}
 }

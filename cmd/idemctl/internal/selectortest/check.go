@@ -195,12 +195,12 @@ type browser struct {
 	base string
 }
 
-func (a Access) serveUI(t *testing.T) *browser {
+func (a Access) serveUI(t *testing.T, flags ...string) *browser {
 	t.Helper()
 	printed, out := io.Pipe()
 	code := make(chan int, 1)
 	go func() {
-		code <- a.Run(t.Context(), []string{"ui"}, out, io.Discard)
+		code <- a.Run(t.Context(), append([]string{"ui"}, flags...), out, io.Discard)
 		_ = out.Close()
 	}()
 	t.Cleanup(func() { assert.Zero(t, <-code) })
@@ -221,8 +221,14 @@ func (b *browser) get(t *testing.T, address string) string {
 
 func (b *browser) expect(t *testing.T, status int, address string) string {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, http.NoBody)
+	return b.send(t, http.MethodGet, status, address, nil)
+}
+
+func (b *browser) send(t *testing.T, method string, status int, address string, form url.Values) string {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), method, address, strings.NewReader(form.Encode()))
 	require.NoError(t, err)
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	resp, err := b.Do(r)
 	require.NoError(t, err)
 	defer func() { _ = resp.Body.Close() }()
