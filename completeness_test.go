@@ -97,8 +97,7 @@ func TestCrowdSharesMigrationCheck(t *testing.T) {
 				crowd.Wait()
 				require.Equal(t, c.dead+1, server.checks.Load())
 
-				time.Sleep(retry.Limit)
-				synctest.Wait()
+				synctest.Sleep(retry.Limit)
 				require.EqualValues(t, 1, server.running.Load(), "abandoned checks end without Close")
 			})
 		})

@@ -12,8 +12,8 @@ import (
 // withSingleMeta removes the second copy of idem's metadata from err and returns it. An idemgrpc server sends that of a
 // final error in both the header and the trailer, which connect-go merges.
 func withSingleMeta(err error) error {
-	var received *connect.Error
-	if !errors.As(err, &received) {
+	received, ok := errors.AsType[*connect.Error](err)
+	if !ok {
 		return err
 	}
 	meta := received.Meta()

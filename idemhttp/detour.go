@@ -79,8 +79,8 @@ func (x *exchange) tryDetour(ctx context.Context, opts []idem.CallOption) *detou
 	}
 	d.res, d.err = idem.Do(ctx, x.m.guard, d.key, input, x.run, append(slices.Clip(opts), private.With(rules))...)
 	// The same event at another host or query is rejected, as in the route's own scope. Any other difference may be a forgery's.
-	var mismatch *idem.MismatchError
-	if trusted && x.rec == nil && errors.As(d.err, &mismatch) && !onlyHostOrQuery(mismatch.Parts) {
+	mismatch, ok := errors.AsType[*idem.MismatchError](d.err)
+	if trusted && x.rec == nil && ok && !onlyHostOrQuery(mismatch.Parts) {
 		return nil
 	}
 	return &d

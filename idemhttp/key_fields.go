@@ -31,8 +31,8 @@ func (m *middleware) protectByFields(w http.ResponseWriter, r *http.Request, nex
 }
 
 func isMissing(err error) bool {
-	var bad *idem.KeyError
-	return errors.As(err, &bad) && bad.Reason == idem.RejectMissing
+	bad, ok := errors.AsType[*idem.KeyError](err)
+	return ok && bad.Reason == idem.RejectMissing
 }
 
 // fieldKey returns the id under which the request is protected.

@@ -34,7 +34,7 @@ func (c caller) rewrite(edit func(*idem.Record)) {
 	}
 }
 
-func (c caller) settles() {
+func (c caller) resolves() {
 	c.t.Helper()
 	if _, err := c.g.Settle(c.t.Context(), c.key, idem.Done("1"), "checked"); err != nil {
 		c.t.Errorf("Settle(%q) = %v, want nil", c.key, err)
@@ -50,7 +50,7 @@ func unresolvedEnds(c caller) {
 		func() { c.runs("a", "1", nil, retention, idem.WithRecovery(idem.Rerun())) },
 		func() { c.runs("a", "1", nil, retention, reconcile(idem.NotDone())) },
 		func() { c.answers("a", "1", nil, retention, reconcile(idem.Done("1"))) },
-		c.settles,
+		c.resolves,
 	} {
 		for _, extended := range []bool{false, true} {
 			c.runs("a", "", idem.Unknown(errRefused), retention)
@@ -87,7 +87,7 @@ func unresolvedRenews(c caller) {
 			if c.remains(expiry.FloorLifetime).Version != renewed.Version {
 				c.t.Errorf("a blocked call of %q wrote its record, although no renewal was due", c.key)
 			}
-			c.settles()
+			c.resolves()
 			c.remains(3 * day)
 			c.forgets(nil)
 		}
@@ -119,8 +119,8 @@ func dataMismatches(c caller) {
 		_, _, predictErr := c.g.Predict(ctx, c.key, nil)
 		_, forcedErr := c.call("a", func() (string, error) { return "", nil }, idem.WithForce())
 		for _, err := range []error{doErr, predictErr, forcedErr} {
-			var mismatch *idem.MismatchError
-			if !errors.As(err, &mismatch) || mismatch.Record.Kind != name || !slices.Equal(mismatch.Parts, []string{"kind"}) {
+			mismatch, ok := errors.AsType[*idem.MismatchError](err)
+			if !ok || mismatch.Record.Kind != name || !slices.Equal(mismatch.Parts, []string{"kind"}) {
 				c.t.Errorf("a call of %q, which is of kind %q = %v, want a mismatch of the kind", c.key, name, err)
 			}
 		}

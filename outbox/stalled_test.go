@@ -25,8 +25,7 @@ func TestStalledPublishIsLoggedOnce(t *testing.T) {
 				return nil
 			}
 			settings.Attempt(t.Context(), publish, event("order", 1), func(f *outbox.Failure) { require.Nil(t, f) })
-			time.Sleep(time.Hour)
-			synctest.Wait()
+			synctest.Sleep(time.Hour)
 			require.Equal(t, lines, strings.Count(log.String(), "a publish has not returned"), takes)
 		})
 	}

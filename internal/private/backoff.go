@@ -40,8 +40,8 @@ func MakeDue(rec *idem.Record) bool {
 
 // Waiting reports whether err is the answer of idem.Do for a key that is not due.
 func Waiting(err error) (*idem.InProgressError, bool) {
-	var waiting *idem.InProgressError
-	if !errors.As(err, &waiting) || !hasWait(&waiting.Record) {
+	waiting, ok := errors.AsType[*idem.InProgressError](err)
+	if !ok || !hasWait(&waiting.Record) {
 		return nil, false
 	}
 	return waiting, true

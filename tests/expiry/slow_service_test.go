@@ -31,8 +31,7 @@ func TestSlowServiceWritesLittle(t *testing.T) {
 		live := func(first int) {
 			for i := range keys {
 				put(t, store, first+i, 1, keys*time.Minute+time.Second)
-				time.Sleep(time.Minute)
-				synctest.Wait()
+				synctest.Sleep(time.Minute)
 			}
 			require.NoError(t, hook.WaitForMerge(store))
 		}

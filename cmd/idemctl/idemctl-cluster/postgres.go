@@ -17,7 +17,7 @@ import (
 
 func connectPostgres(ctx context.Context, u url.URL, c app.ServerConfig, sessionTimeout time.Duration, log *slog.Logger) (app.Server, func(), error) {
 	options, err := pgxpool.ParseConfig(app.KeepParameters(u, func(name string) bool { return name != "schema" && name != "session_timeout" }))
-	if invalid := (*pgconn.ParseConfigError)(nil); errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
 		invalid.ConnString = "--db" // pgx redacts only on a best-effort basis
 		return nil, nil, app.Usage("%w", invalid)
 	}

@@ -89,8 +89,8 @@ func explainTLS(err error, config *tls.Config) error {
 // endedByServer reports a TLS alert or a closed connection. In TLS 1.3, a server rejects a certificate after the client has finished
 // its handshake, so the client's first write can fail before it reads the alert.
 func endedByServer(err error) bool {
-	var network *net.OpError
-	return errors.As(err, &network) && network.Op == "remote error" ||
+	network, ok := errors.AsType[*net.OpError](err)
+	return ok && network.Op == "remote error" ||
 		errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 

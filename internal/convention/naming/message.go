@@ -41,13 +41,13 @@ type Message struct {
 
 // ParseMessageID reports whether id has the form that MessageID produces.
 func ParseMessageID(id string) (Message, bool) {
-	at := strings.LastIndex(id, separator)
-	if at < 1 {
+	name, rest, found := strings.CutLast(id, separator)
+	if !found || name == "" {
 		return Message{}, false
 	}
-	digits, sum, _ := strings.Cut(id[at+len(separator):], ".")
+	digits, sum, _ := strings.Cut(rest, ".")
 	millis, err := strconv.ParseInt(digits, 10, 64)
-	return Message{id[at:], time.UnixMilli(millis)}, err == nil && len(sum) == 8
+	return Message{id[len(name):], time.UnixMilli(millis)}, err == nil && len(sum) == 8
 }
 
 // Former returns what a key that contains the message's id was in ad5e184. It returns other keys unchanged.

@@ -80,7 +80,7 @@ func (s *State) Poison(cause error) error {
 	return s.poisoned.Load()
 }
 
-// ReadError poisons the store if reading went beyond a damaged item: after a fault the file is not the one that was opened, or bbolt makes no
+// ReadError poisons the store if reading went beyond a corrupt item: after a fault the file is not the one that was opened, or bbolt makes no
 // sense of it, and after a failed commit what a read would see may not be on disk.
 func (s *State) ReadError(err error) error {
 	if err != nil && (boltfile.IsFault(err) || errors.Is(err, boltfile.ErrUnknown)) {
@@ -97,7 +97,7 @@ func (s *State) Notice(err error) {
 	if !boltfile.IsLocal(err) {
 		return
 	}
-	if p := (pagewalk.Problem{}); errors.As(err, &p) {
+	if p, ok := errors.AsType[pagewalk.Problem](err); ok {
 		s.corrupt.Store(p.Page)
 	}
 }

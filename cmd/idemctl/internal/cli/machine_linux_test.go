@@ -87,8 +87,7 @@ func (m *machine) really(fn func()) {
 }
 
 func (m *machine) sleep(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	m.now = m.now.Add(d)
 }
 

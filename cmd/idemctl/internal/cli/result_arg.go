@@ -30,8 +30,8 @@ func resultFileArg(root *cobra.Command, args []string) (name string) {
 			}
 			return nil
 		})
-		var malformed *pflag.InvalidSyntaxError
-		if !errors.As(err, &malformed) {
+		malformed, ok := errors.AsType[*pflag.InvalidSyntaxError](err)
+		if !ok {
 			return name
 		}
 		// pflag can skip an unknown flag, but not a malformed one such as ---key.

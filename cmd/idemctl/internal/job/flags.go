@@ -110,8 +110,8 @@ func (f *Flags) ReplaysFailures() bool { return f.OnFailure == ReplayFailure || 
 // CanReplay reports whether --on-failure replay or --give-up-after would apply to an attempt that
 // ended with err.
 func (f *Flags) CanReplay(err error) bool {
-	var failed *CommandError
-	return errors.As(err, &failed) && !f.outcomes.retry.has(failed.Code)
+	failed, ok := errors.AsType[*CommandError](err)
+	return ok && !f.outcomes.retry.has(failed.Code)
 }
 
 // Extend moves the expiry of rec if the user has passed a longer --retention, and reports whether it did. That retention counts

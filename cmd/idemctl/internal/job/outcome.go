@@ -75,8 +75,8 @@ func (r *Call) judge(res runner.Result, runErr error) (failedCalls int, err erro
 	if err == nil {
 		return 0, nil
 	}
-	var failed *CommandError
-	if !errors.As(err, &failed) || r.WillRetry || r.Flags.outcomes.retry.has(failed.Code) {
+	failed, ok := errors.AsType[*CommandError](err)
+	if !ok || r.WillRetry || r.Flags.outcomes.retry.has(failed.Code) {
 		return r.failedCalls, err
 	}
 	if r.Flags.giveUpAfter == 0 {
@@ -151,8 +151,8 @@ func (*exitCodes) Type() string { return "codes" }
 
 // SucceededUnrecorded reports whether a command did its work, and its key, which no other attempt is known to have taken, lacks that outcome.
 func SucceededUnrecorded(err error) bool {
-	var notRecorded *idem.NotRecordedError
-	return errors.As(err, &notRecorded) && notRecorded.Func == nil && !errors.Is(notRecorded.Store, idem.ErrLeaseLost)
+	notRecorded, ok := errors.AsType[*idem.NotRecordedError](err)
+	return ok && notRecorded.Func == nil && !errors.Is(notRecorded.Store, idem.ErrLeaseLost)
 }
 
 // LostClaim reports whether an attempt that ended with err has left no record that keeps the next call from running, as after a

@@ -20,8 +20,8 @@ func conceal(source string, errs []error) {
 		return
 	}
 	for _, err := range errs {
-		var e *Error
-		if !errors.As(err, &e) {
+		e, ok := errors.AsType[*Error](err)
+		if !ok {
 			continue
 		}
 		text := e.err.Error()

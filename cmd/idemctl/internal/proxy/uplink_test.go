@@ -192,8 +192,7 @@ func (c uplinkCase) run(t *testing.T, start startReceiver) {
 	time.Sleep(time.Until(end))
 	require.LessOrEqual(t, requests.Load(), int32(300))
 
-	time.Sleep(3 * time.Minute)
-	synctest.Wait()
+	synctest.Sleep(3 * time.Minute)
 	want, parked := map[string]string{"0": "abc", "1": "abc"}, 0
 	if c.parks {
 		want["0"], parked = "bc", 1

@@ -61,7 +61,7 @@ func (l *loader) planBuckets(ctx context.Context, predicted *tally) (*bucketImpo
 			b.unwritten.add(f, entryName(e))
 		}
 	})
-	if rejected := (*admin.Error)(nil); errors.As(err, &rejected) && rejected.Code == "socket_only" {
+	if rejected, ok := errors.AsType[*admin.Error](err); ok && rejected.Code == "socket_only" {
 		return nil, app.Fail(app.ExitFailure, "--db PATH on the service's host, or --records-only", "%w: nothing was imported", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.queues)) {

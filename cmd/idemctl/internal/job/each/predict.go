@@ -24,7 +24,7 @@ func (p predictor) ask(ctx context.Context, claim itemClaim, rec *idem.Record) (
 	if err == nil { // before mismatch, which is allocated
 		return action, nil, nil
 	}
-	if mismatch := (*idem.MismatchError)(nil); errors.As(err, &mismatch) {
+	if mismatch, ok := errors.AsType[*idem.MismatchError](err); ok {
 		return action, mismatch.Parts, nil
 	}
 	return action, nil, err
@@ -33,7 +33,7 @@ func (p predictor) ask(ctx context.Context, claim itemClaim, rec *idem.Record) (
 // onRecord returns the action on rec, whatever the item's content and its wait under --backoff.
 func (p predictor) onRecord(ctx context.Context, rec *idem.Record) (idem.Action, error) {
 	bare := *rec
-	bare.Fingerprint = idem.Fingerprint{} // it then matches a claim without content at once
+	bare.Fingerprint = idem.Fingerprint{} // it then matches a claim without content immediately
 	action, _, err := p.ask(ctx, itemClaim{rules: private.Rules{Retry: true}}, &bare)
 	return action, err
 }

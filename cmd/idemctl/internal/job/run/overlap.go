@@ -29,8 +29,8 @@ func (r *onceRun) callInTurn(ctx context.Context, g *idem.Guard, parts idem.Part
 	r.awaited = r.flags.Wait > 0 && !r.flags.periodEnd.IsZero() && r.runsElsewhere(ctx)
 	for {
 		res, err := r.callInAnyZone(ctx, g, parts, deadline)
-		var other *idem.InProgressError
-		if !errors.As(err, &other) || other.Record.Key == r.Key {
+		other, ok := errors.AsType[*idem.InProgressError](err)
+		if !ok || other.Record.Key == r.Key {
 			return res, err
 		}
 		// Check again even with --wait 0: if two calls yielded to each other, the last to withdraw must run.

@@ -32,8 +32,8 @@ func Check(from io.Reader, again io.ReaderAt, o Options, progress func(rows int)
 	if err == nil {
 		err = c.finish()
 	}
-	var doubts *doubt.Error
-	if !errors.As(c.report.Err(), &doubts) {
+	doubts, ok := errors.AsType[*doubt.Error](c.report.Err())
+	if !ok {
 		return &c.file, err
 	}
 	if err == nil {

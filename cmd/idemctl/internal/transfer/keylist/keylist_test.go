@@ -45,7 +45,7 @@ func load(t *testing.T, text string, o Options) (records []idem.Record, told str
 		return Check(strings.NewReader(text), strings.NewReader(text), o, func(int) error { return nil })
 	}
 	f, err := check(nil)
-	if doubts := new(doubt.Error); errors.As(err, &doubts) {
+	if doubts, ok := errors.AsType[*doubt.Error](err); ok {
 		var kinds doubt.AsIs
 		for _, message := range doubts.Messages {
 			kinds = append(kinds, doubt.Kind(acceptedKind.FindStringSubmatch(message)[1]))
