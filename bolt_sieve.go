@@ -22,14 +22,14 @@ func (door) Sift(ctx context.Context, s Store, q Query, by *rules.Sieve[Record])
 // sieve applies a rules.Sieve to the stored records of one scan.
 type sieve struct {
 	*rules.Sieve[Record]
-	head Record // of the last one
+	head Record // the fields read from the last record
 }
 
 // rejects reports whether the scan may omit a stored record that has not expired.
 //
 // It verifies the checksum, the format and the flags, but reads no field after Error and does not
 // validate the key. So it may omit, as healthy, a record that was stored with an invalid key, invalid
-// fields or an unknown fingerprint version. Check, a scan without conditions and a search for damaged
+// fields or an unknown fingerprint version. Check, a scan without conditions and a search for corrupt
 // records decode everything, and report it.
 func (s *sieve) rejects(key, value []byte) bool {
 	if knownFormat(key, value) != nil {
@@ -66,7 +66,7 @@ func (p *scannedPage) omit() {
 	p.omitted = append(p.omitted, omission{len(p.records), head.Kind, head.State, 1})
 }
 
-// report tells the sieve of the omissions before a record, and returns the later ones.
+// report notifies the sieve of the omissions before a record, and returns the later ones.
 func (s *sieve) report(omitted []omission, before int) []omission {
 	for ; len(omitted) > 0 && omitted[0].before == before; omitted = omitted[1:] {
 		s.Omitted(omitted[0].kind, omitted[0].state.String(), omitted[0].count)

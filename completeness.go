@@ -16,7 +16,8 @@ import (
 // checkAgain is how long callers wait for the newest check before they send another, because its connection may be dead.
 const checkAgain = 250 * time.Millisecond
 
-// errCheckStopped makes a caller ask alone. Predict and Forget work on a closed guard whose store is still open.
+// errCheckStopped makes a caller check alone. Predict and Forget work on a closed guard whose store
+// is still open.
 var errCheckStopped = errors.New("the guard no longer shares checks")
 
 // completeness is when a guard has last seen that its store has all of its records. Without them it would run what was done: after a
@@ -51,7 +52,8 @@ func (c *completeness) age() time.Duration {
 	return max(now.Sub(*seen), now.Round(0).Sub(seen.Round(0))) // only the wall clock goes on while the machine sleeps
 }
 
-// check returns ErrElsewhere for a store of which records are elsewhere. Its answer is never older than naming.MigrationNotice.
+// check returns ErrElsewhere if some of the store's records have moved. Its answer is never older
+// than naming.MigrationNotice.
 func (c *completeness) check(ctx context.Context, store Store) error {
 	age := c.age()
 	if age < naming.MigrationNotice/2 {
@@ -61,7 +63,7 @@ func (c *completeness) check(ctx context.Context, store Store) error {
 	case c.asking.TryLock():
 		defer c.asking.Unlock()
 	case age < naming.MigrationNotice:
-		return nil // somebody asks
+		return nil // another caller is checking
 	case retry.OnServer(store): // if every caller asked, a slow server would never catch up
 		if err := c.askTogether(ctx, store); !errors.Is(err, errCheckStopped) {
 			return err

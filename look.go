@@ -21,7 +21,7 @@ func (g *Guard) look(ctx context.Context, c *call) (Record, error) {
 }
 
 // lookAgain returns the record to continue with after a claim that was lost or rejected. A guard
-// that accepts no claims still answers duplicates, so it then makes the read that look has skipped.
+// that accepts no claims still answers duplicates, so it makes the read that look has skipped.
 func (g *Guard) lookAgain(ctx context.Context, c *call, winner Record, claimErr error) (Record, error) {
 	unread := c.unread
 	c.unread = false

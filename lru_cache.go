@@ -30,7 +30,7 @@ func (s *BoltStore) markCache(key Key) cacheMark {
 	return cacheMark{writes: s.cache.Mark(key), moves: s.db.Reader().CountMoves.Mark()}
 }
 
-// offerToCache is for a record that was read from the engine.
+// offerToCache offers the cache a record that was read from the engine.
 func (s *BoltStore) offerToCache(mark cacheMark, rec *Record) {
 	finished := rec.State == Completed || rec.State == Failed // no attempt will change it
 	if s.cache == nil || !finished {

@@ -54,7 +54,7 @@ func runMarked[T any](ctx context.Context, a *Attempt, m *markedCall, fn func(co
 	}()
 	var end attemptEnd
 	var mismatch *MismatchError
-	outcome := OutcomeNothing // of an error from Decide
+	outcome := OutcomeNothing // the outcome of an error from Decide
 	pending := a.endOf(&a.rec, nil, nil, 0).rec
 	pending.ValueOmitted = 1
 	err = a.call.rules.Decider.Decide(a.start(ctx), &rules.Marked[Record]{

@@ -49,7 +49,7 @@ func TestClientLetsTheServiceJudgeAnEndedLease(t *testing.T) {
 	require.True(t, idem.Running(client, stalled), "without an answer, the work may be running")
 }
 
-// The store cannot tell whether an owner lives, as on a Mac.
+// The store cannot determine whether an owner lives, as on a Mac.
 func TestClientDoesNotAskAgainAboutAnEndedLease(t *testing.T) {
 	t.Parallel()
 	for name, read := range map[string]func(*testing.T, *admin.Client, idem.Record) idem.Record{

@@ -30,7 +30,7 @@ const (
 // input returns the parts of the request, followed by extra, and the rules that compare them with a record. The rules parse the
 // body again rather than keep the parts, which can be much larger than a compressed body, for as long as the call lasts.
 //
-// Unless a webhook's request is trusted, only the handler can tell it from a forgery. The unfinished record of a forgery must
+// Unless a webhook's request is trusted, only the handler can distinguish it from a forgery. The unfinished record of a forgery must
 // not block the event, so it matches any input.
 func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) (idem.Parts, private.Rules, error) {
 	parts, lacksFields, err := x.comparedParts(ctx, x.r)

@@ -19,14 +19,14 @@ import (
 
 func TestRejectedBatchIsResent(t *testing.T) {
 	t.Parallel()
-	for _, refusal := range []*kerr.Error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord} {
-		t.Run(refusal.Message, func(t *testing.T) {
+	for _, rejection := range []*kerr.Error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord} {
+		t.Run(rejection.Message, func(t *testing.T) {
 			t.Parallel()
 			cluster, destination := newDestination(t)
-			cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: refusal, Count: 1})
+			cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: rejection, Count: 1})
 			require.NoError(t, destination.Publish(t.Context(), outbox.Event{ID: "a"}))
-			cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: refusal, Count: 2})
-			require.ErrorIs(t, destination.Publish(t.Context(), outbox.Event{ID: "b"}), refusal)
+			cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: rejection, Count: 2})
+			require.ErrorIs(t, destination.Publish(t.Context(), outbox.Event{ID: "b"}), rejection)
 			require.Equal(t, []string{"a"}, destination.Stored())
 		})
 	}

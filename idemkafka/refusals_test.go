@@ -18,10 +18,10 @@ import (
 	"github.com/idembolt/idem/outbox"
 )
 
-// TestRefusals has a topic refuse records, and counts what arrives.
+// TestRefusals has a topic reject records, and counts what arrives.
 func TestRefusals(t *testing.T) {
 	t.Parallel()
-	for name, refusal := range map[string]*kerr.Error{
+	for name, rejection := range map[string]*kerr.Error{
 		"full disk":              kerr.KafkaStorageError,
 		"no quorum":              kerr.NotEnoughReplicas,
 		"no quorum after append": kerr.NotEnoughReplicasAfterAppend,
@@ -30,7 +30,7 @@ func TestRefusals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cluster, destination := newDestination(t)
-			fault := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: refusal, Count: -1})
+			fault := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: rejection, Count: -1})
 			brokertest.Outage(t, destination, fault.Remove)
 		})
 	}

@@ -20,15 +20,15 @@ import (
 	"github.com/idembolt/idem/outbox"
 )
 
-// clusterVersion answers the retry of a refused message with "duplicate, sequence 0".
+// clusterVersion answers the retry of a rejected message with "duplicate, sequence 0".
 const clusterVersion = "2.10.29"
 
-// TestInstalledCluster has a stream with three replicas refuse messages, and counts what arrives.
+// TestInstalledCluster has a stream with three replicas reject messages, and counts what arrives.
 func TestInstalledCluster(t *testing.T) {
 	if os.Getenv("IDEM_BROKERS") != "1" {
 		t.Skip("this test needs nats-server " + clusterVersion + ": run the stage `brokers` of .ci/full")
 	}
-	// The leader refuses a message for a full work queue. Otherwise, each replica refuses it.
+	// The leader rejects a message for a full work queue. Otherwise, each replica rejects it.
 	for _, retention := range []jetstream.RetentionPolicy{jetstream.WorkQueuePolicy, jetstream.LimitsPolicy} {
 		t.Run("full "+retention.String(), func(t *testing.T) {
 			c := startCluster(t, jetstream.StreamConfig{Retention: retention, Discard: jetstream.DiscardNew, MaxMsgs: 1})

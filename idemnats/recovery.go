@@ -21,8 +21,9 @@ func newRecovery(pending int, ackWait time.Duration) *recovery {
 	return &recovery{patience: min(ackWait, 30*time.Second), left: pending, until: time.Now().Add(2 * ackWait)}
 }
 
-// next calls fetch. During the recovery it allows one fetch at a time, and none after a redelivery until settled is called or.patience has passed.
-func (r *recovery) next(fetch func() (jetstream.Msg, error)) (msg jetstream.Msg, settled func(), err error) {
+// next calls fetch. During the recovery it allows one fetch at a time, and none after a redelivery
+// until handled is called or r.patience has passed.
+func (r *recovery) next(fetch func() (jetstream.Msg, error)) (msg jetstream.Msg, handled func(), err error) {
 	r.turn.Lock()
 	if r.left == 0 {
 		r.turn.Unlock()

@@ -22,7 +22,7 @@ type remembering struct {
 	bucket jetstream.KeyValue
 }
 
-// stopCounts has the number of deliveries of each message that ended in a clean stop. The server cannot tell those from crashes.
+// stopCounts has the number of deliveries of each message that ended in a clean stop. The server cannot distinguish those from crashes.
 type stopCounts struct {
 	bucket jetstream.KeyValue // nil: localStops
 }

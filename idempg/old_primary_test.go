@@ -186,7 +186,7 @@ func TestMigrateWithoutServer(t *testing.T) {
 	require.ErrorIs(t, idempg.Migrate(t.Context(), pool, ""), idem.ErrUnavailable)
 }
 
-// TestTimelineNeedsNoPrivilege checks that an ordinary role can tell a promoted standby from a writable old primary.
+// TestTimelineNeedsNoPrivilege checks that an ordinary role can distinguish a promoted standby from a writable old primary.
 func TestTimelineNeedsNoPrivilege(t *testing.T) {
 	_, err := sharedPool(t).Exec(t.Context(), `BEGIN; CREATE ROLE ordinary; SET LOCAL ROLE ordinary;
 		SELECT system_identifier, pg_walfile_name(pg_current_wal_lsn()) FROM pg_control_system(); ROLLBACK`)

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// errPooled: a pooler may give the connection to others between two transactions. While it is idle, that cannot be told from session mode.
+// errPooled: a pooler may give the connection to others between two transactions. While it is idle, that cannot be distinguished from session mode.
 var errPooled = errors.New("a pooler is between this program and PostgreSQL: set Config.Session to a direct connection")
 
 // checkDirect returns errPooled if a connection leads through a pooler.

@@ -43,9 +43,9 @@ import (
 // If fn fails, its writes are rolled back. An error marked with idem.Permanent is stored in the
 // marker and replayed. One marked with idem.Unknown reports an effect outside the transaction, and
 // leaves the key interrupted in this guard's store. It leaves no marker, so a guard on another
-// store runs fn again. An inner call's error counts as idem.Classify says, and idem.WithClassifier
-// can judge unmarked errors otherwise. Any other error, a panic, an ended context and a result that
-// cannot be stored free the key. No crash needs an operator.
+// store runs fn again. An inner call's error counts as idem.Classify decides, and
+// idem.WithClassifier can judge unmarked errors otherwise. Any other error, a panic, an ended
+// context and a result that cannot be stored free the key. No crash needs an operator.
 //
 // If a statement commits, as DDL does in MySQL, and fn then fails or the process dies, part of the
 // work remains. The key is interrupted on every host, and fn does not run again under any policy

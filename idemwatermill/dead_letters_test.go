@@ -23,7 +23,7 @@ func (accepts selective) Publish(_ string, messages ...*message.Message) error {
 func (selective) Close() error { return nil }
 
 // TestDeadLetterMetadata checks that a letter in parts goes without its metadata only if the broker
-// refuses the metadata itself.
+// rejects the metadata itself.
 func TestDeadLetterMetadata(t *testing.T) {
 	t.Parallel()
 	msg := message.NewMessage("e-1", []byte("{}"))

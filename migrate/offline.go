@@ -80,7 +80,7 @@ func (s *Store) withoutRows(ctx context.Context, store idem.Store) error {
 }
 
 // isRelayState reports whether a row is what a relay leaves once it has published every event. The
-// checksum field tells it from an application's row of the same name.
+// checksum field distinguishes it from an application's row of the same name.
 func isRelayState(bucket string, row idem.Pair) bool {
 	return naming.IsRelayState(bucket, row.Key) && bytes.Contains(row.Value, []byte(`"idem.crc"`))
 }

@@ -47,13 +47,13 @@ func TestOpenDataIsNoAttempt(t *testing.T) {
 			rec := idem.Record{Key: key("1"), State: idem.Processing, Kind: kind, Attempt: 1, LeaseUntil: until, ExpiresAt: until}
 			_, err := s.guard.Store().Create(t.Context(), rec)
 			require.NoError(t, err)
-			status, refusal := s.get(t, "remove?key=order%2F1")
+			status, rejection := s.get(t, "remove?key=order%2F1")
 			require.Equal(t, http.StatusConflict, status)
 			record := s.page(t, "record?key=order%2F1")
 			require.Contains(t, record, "no attempt is running")
 			preview := s.page(t, "bulk?do=remove&all=yes&kind="+kind)
 			require.Contains(t, preview, "1 × still open")
-			require.NotRegexp(t, "An attempt|Attempt in progress|heartbeat", refusal+record+preview)
+			require.NotRegexp(t, "An attempt|Attempt in progress|heartbeat", rejection+record+preview)
 		})
 	}
 }

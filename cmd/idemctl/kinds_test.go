@@ -65,7 +65,7 @@ func (c *collection) close() {
 	}
 }
 
-// file returns a path beside the store.
+// file returns a path alongside the store.
 func (c *collection) file(name string) string { return filepath.Join(filepath.Dir(c.path), name) }
 
 // try runs a command whose exit code depends on the record, and returns both of its streams.

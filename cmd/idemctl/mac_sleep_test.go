@@ -22,7 +22,7 @@ type mac struct {
 }
 
 // These settings of the environment decide whether a process gets the machine's clocks. One without
-// them cannot tell for how long the machine has slept.
+// them cannot determine for how long the machine has slept.
 const (
 	withClocks    = "IDEM_MAC_SANDBOX="
 	withoutClocks = "IDEM_MAC_SANDBOX=1"

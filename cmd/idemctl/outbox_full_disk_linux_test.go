@@ -213,7 +213,7 @@ func TestFullOutboxParksInShortRuns(t *testing.T) {
 }
 
 // Reads keep the relay's commits from reusing pages, and end while the relay waits for space. Each
-// commit needs a read of its own, because bbolt reuses the pages that no read can see.
+// commit needs a separate read, because bbolt reuses the pages that no read can see.
 func TestFullOutboxMarksWhenItStops(t *testing.T) {
 	onSmallVolumes(t, func(t *testing.T, p *till) {
 		p.fill(1)

@@ -53,7 +53,7 @@ func TestStoppingProxyEndsOnlyEndlessStreams(t *testing.T) {
 	}
 }
 
-// streamingService begins every response at once, and ends those other than /idle and /flood when finish is closed.
+// streamingService begins every response immediately, and ends those other than /idle and /flood when finish is closed.
 func streamingService(finish <-chan struct{}) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/download" {

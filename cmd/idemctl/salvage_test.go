@@ -145,7 +145,7 @@ func useOtherJournal(t *testing.T, path string) {
 }
 
 // writeNewerRecord gives a record an unknown format and a matching checksum. It commits nothing,
-// because without the headers a salvage could not tell that commit from the one before.
+// because without the headers a salvage could not distinguish that commit from the one before.
 func writeNewerRecord(t *testing.T, path string) {
 	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true})
 	require.NoError(t, err)

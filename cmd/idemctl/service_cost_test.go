@@ -29,7 +29,7 @@ type meteredService struct {
 	url             string
 	store           idem.Store
 	requests, bytes atomic.Int64
-	wholeSearches   atomic.Int64 // for damaged records, with their values
+	wholeSearches   atomic.Int64 // for corrupt records, with their values
 }
 
 // newMeteredService has its records only in the journal, where a purge must find them too.

@@ -23,7 +23,7 @@ type pattern struct {
 	prepare, call action
 	// stored counts the effects on the server. If it is nil, the callers count them.
 	stored      func(*caller, context.Context) (int, error)
-	perCaller   bool             // each caller has an effect of its own
+	perCaller   bool             // each caller has a separate effect
 	unique      func(int) string // the table's unique column
 	transaction bool             // it needs PostgreSQL without a wrapper
 }

@@ -71,7 +71,7 @@ func guardOn(t *testing.T, store idem.Store) *idem.Guard {
 	return guard
 }
 
-// trial is one use of a pattern, in a scope of its own.
+// trial is one use of a pattern, in a separate scope.
 type trial struct {
 	pattern
 	*rig
@@ -94,7 +94,7 @@ func (r *rig) try(t *testing.T, p pattern) (far, near *caller) {
 	return far, near
 }
 
-// count counts an effect if a call has succeeded and says that it was the first. It returns err.
+// count counts an effect if a call has succeeded and reports that it was the first. It returns err.
 func (tr *trial) count(first bool, err error) error {
 	if first && err == nil {
 		tr.counted.Add(1)

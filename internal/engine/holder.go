@@ -10,12 +10,12 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
-// holder is the role of an opening for the calls that a reader may make: its own process has the lock of the file, or another one.
-// The methods are those of DB. Except for check, snapshot and close, the caller has called Health.Enter.
+// holder implements the read calls of DB, depending on whether this process or another one has
+// locked the file. Except for check, snapshot and close, the caller has called Health.Enter.
 type holder interface {
 	get(key []byte, fn func(value, counts []byte) error) error
 	scan(prefix, after []byte, fn func(key, value, counts []byte) bool) error
-	// describe completes an Info with what the contents of the file do not tell.
+	// describe adds to an Info the facts that the file does not store.
 	describe(info *Info) error
 	expire(ctx context.Context, limit int) (removed int, err error)
 	check(ctx context.Context, to recovery.Checker) (recovery.Checked, error)
@@ -27,7 +27,7 @@ type holder interface {
 type thisProcess struct {
 	db        *DB
 	aroundGet func(next func() error) error // see Hooks.Read
-	tolerated error                         // corruption that the opening found and could do without
+	tolerated error                         // harmless corruption that the opening found
 }
 
 func (t *thisProcess) get(key []byte, fn func(value, counts []byte) error) error {

@@ -10,8 +10,8 @@ import (
 	"github.com/idembolt/idem/internal/engine/run"
 )
 
-// unrecordedService is how far the file may understate until when a service was up. Visitors count
-// from that time when they decide whether the service has abandoned the file.
+// unrecordedService is how far the stored end of a service's uptime may lag. Visitors count from
+// that time when they decide whether the service has abandoned the file.
 const unrecordedService = time.Hour
 
 // wasIdle reports whether the last commit of Close would store nothing of consequence but counts.

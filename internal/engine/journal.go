@@ -18,19 +18,20 @@ import (
 	"github.com/idembolt/idem/internal/platform/disk"
 )
 
-// errMountedAlone is why a file in a container has no log: the log would be lost with the container, and nobody outside could read it.
+// errMountedAlone explains why a file that is mounted alone has no journal: the journal would be
+// lost with the container, and no process outside could read it.
 var errMountedAlone = errors.New("the store is mounted as a single file: mount its directory instead")
 
-// journal is the life of a store's log: it is begun, flushed segment by segment, and removed. It belongs to the leader of the queue.
+// journal creates, flushes and removes a store's journal. Only the queue's leader uses it.
 type journal struct {
 	w      *writer.Writer
 	merger *merge.Merger
 
 	planned  format.State // of the last batch that was planned
-	log      *wal.Log     // nil until it is begun
-	logging  atomic.Bool  // there is a log; for others than the leader
-	flushing *flush       // the last one, or nil
-	leftover string       // the path of an earlier holder's log that is still there, for lack of space; flushing is about it
+	log      *wal.Log     // nil until the journal is created
+	logging  atomic.Bool  // whether log is set, for goroutines other than the leader
+	flushing *flush       // the last flush, or nil
+	leftover string       // the path of an earlier holder's journal that a full disk keeps; flushing refers to it
 }
 
 // flush is a merge.Flush and its outcome.
@@ -39,7 +40,7 @@ type flush struct {
 	done chan struct{}
 
 	// These belong to the leader of the queue after done.
-	err   error // why it has ended without success
+	err   error // why the flush failed
 	pause backoff
 }
 
@@ -50,9 +51,9 @@ func (j *journal) freeze(generation uint64, next *view.Segment) *flush {
 	return j.flushing
 }
 
-// createLog makes the log and says in the file that there is one, before it holds anything: without it the file would look
+// createJournal makes the journal and says in the file that there is one, before it holds anything: without it the file would look
 // whole and lack the newest items.
-func (j *journal) createLog(segmentBytes int64) error {
+func (j *journal) createJournal(segmentBytes int64) error {
 	if _, err := j.finishFlush(false); err != nil {
 		return fmt.Errorf("flush the previous journal: %w", err)
 	}
@@ -75,12 +76,12 @@ func (j *journal) createLog(segmentBytes int64) error {
 	if err != nil {
 		return errors.Join(err, log.Close(), os.Remove(j.w.LogPath()))
 	}
-	j.setLog(log)
+	j.setJournal(log)
 	return nil
 }
 
-// admit gives a new log the access rights of the file. Every user of the file must be able to join a shared log, whereas a service
-// also works with a log that only it can read.
+// admit gives a new journal the access rights of the file. Every user of the file must be able to join a shared journal, whereas a service
+// also works with a journal that only it can read.
 func (j *journal) admit(log *os.File) error {
 	info, err := j.w.File.Stat()
 	if err == nil {
@@ -92,12 +93,12 @@ func (j *journal) admit(log *os.File) error {
 	return err
 }
 
-func (j *journal) setLog(log *wal.Log) {
+func (j *journal) setJournal(log *wal.Log) {
 	j.log = log
 	j.logging.Store(log != nil)
 }
 
-// switchSegments continues in the other segment of the log, and flushes the full one in the background.
+// switchSegments continues in the other segment of the journal, and flushes the full one in the background.
 func (j *journal) switchSegments() {
 	f := j.freeze(j.log.Generation(), j.w.Current().Active.Successor())
 	f.Background = true
@@ -128,20 +129,20 @@ func (j *journal) finishFlush(now bool) (busy <-chan struct{}, err error) {
 	return nil, f.err
 }
 
-// redoFlush flushes the frozen segment from its start, and removes a leftover log afterwards.
+// redoFlush flushes the frozen segment from its start, and removes a leftover journal afterwards.
 func (j *journal) redoFlush(f *flush) {
 	began := time.Now()
 	if f.err = j.merger.DropUnfinished(); f.err == nil && j.w.Current().Frozen != nil {
 		f.err = j.merger.Flush(&f.Flush)
 	}
 	if f.err == nil && j.leftover != "" {
-		f.err = j.retireLog(j.leftover)
+		f.err = j.retireJournal(j.leftover)
 	}
 	f.pause.failed(began)
 	j.merger.Flushed(f.err)
 }
 
-// recover makes the file complete after an opening: it takes over a log that was not joined, and removes what a crash has left.
+// recover makes the file complete after an opening: it takes over a journal that was not joined, and removes what a crash has left.
 func (j *journal) recover(found *writer.Found) error {
 	if left := found.Journal; j.log == nil && (left.Exists || found.HasLog) {
 		if err := j.takeOver(left.Path, left.Exists, left.Generation, left.State); err != nil {
@@ -157,7 +158,7 @@ func (j *journal) recover(found *writer.Found) error {
 	return nil
 }
 
-// takeOver flushes and removes a closed log, whose items are in the active segment. If there is no space for that, they stay in
+// takeOver flushes and removes a closed journal, whose items are in the active segment. If there is no space for that, they stay in
 // memory as the frozen segment, and writes go to the file until finishFlush succeeds.
 func (j *journal) takeOver(path string, exists bool, generation uint64, last format.State) error {
 	f := j.freeze(generation, view.NewSegment())
@@ -167,7 +168,7 @@ func (j *journal) takeOver(path string, exists bool, generation uint64, last for
 		return boltfile.AsFull(f.err)
 	}
 	newest := *j.w.Stored()
-	newest.Follow(last) // the next commit continues after the log's last batch
+	newest.Follow(last) // the next commit continues after the journal's last batch
 	j.w.SetStored(newest)
 	return nil
 }
@@ -190,8 +191,8 @@ func (j *journal) flushLog() error {
 	return f.err
 }
 
-// retireLog removes a closed log whose items are all in the file.
-func (j *journal) retireLog(path string) error {
+// retireJournal removes a closed journal whose items are all in the file.
+func (j *journal) retireJournal(path string) error {
 	if err := j.finalCommit(); err != nil {
 		return err // and leave the log: the file says that it cannot do without
 	}
@@ -216,7 +217,7 @@ func (j *journal) closeLog() error {
 	if j.log == nil {
 		return nil
 	}
-	if err := j.log.Close(); !errors.Is(err, os.ErrClosed) { // a service closes a lost log early
+	if err := j.log.Close(); !errors.Is(err, os.ErrClosed) { // a service closes a lost journal early
 		return err
 	}
 	return nil

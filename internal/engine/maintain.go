@@ -11,7 +11,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
-// Flush puts all that the log has by now into the file, and returns when it is there. It returns ErrFull if there is no space for that.
+// Flush writes the journal's items to the file. It returns ErrFull if they do not fit.
 func (db *DB) Flush(ctx context.Context) error {
 	if err := db.enterWrite(ctx); err != nil {
 		return err
@@ -31,7 +31,7 @@ func (db *DB) Flush(ctx context.Context) error {
 
 // Shrink gives the space back that the store does not use, while it is in use: it merges the runs if that frees anything, and compacts
 // the file, see boltfile.File.Compact. progress is told at least once how many bytes are done, of about how many.
-// Afterwards neither file nor log contains a value that was replaced or removed before the call, or had expired in a run.
+// Afterwards neither file nor journal contains a value that was replaced or removed before the call, or had expired in a run.
 //
 // The store has the same content at every moment, also after a crash. An end of ctx, or Close, leaves what is done by then. It returns
 // storage.ErrBusy while another call is at work, and errors of boltfile.File.Compact.
@@ -83,11 +83,11 @@ func (db *DB) shrink(ctx context.Context, progress func(done, all int64)) error 
 	if err := db.w.File.Erase(ctx); err != nil {
 		return err
 	}
-	return db.eraseLog(ctx)
+	return db.eraseJournal(ctx)
 }
 
-// eraseLog zeroes the flushed batches of the log, between commits.
-func (db *DB) eraseLog(ctx context.Context) error {
+// eraseJournal zeroes the flushed batches of the journal, between commits.
+func (db *DB) eraseJournal(ctx context.Context) error {
 	for at, next := int64(0), int64(0); ; at = next {
 		err := db.writeDirect(ctx, 0, func(*batch.Batch) (err error) {
 			if next = 0; db.pipeline.log != nil {

@@ -24,7 +24,7 @@ func TestUnreadableMetadataPage(t *testing.T) {
 	})
 	require.NoError(t, err)
 	lost := format.LostRange{Until: time.Now().Add(time.Hour)}
-	for i := range os.Getpagesize() / 64 { // enough to give the metadata a page of its own
+	for i := range os.Getpagesize() / 64 { // enough to give the metadata a separate page
 		lost.Keys = append(lost.Keys, fmt.Sprintf("lost/%020d", i))
 	}
 	require.NoError(t, db.Lose(t.Context(), lost))

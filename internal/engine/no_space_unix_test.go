@@ -18,7 +18,7 @@ import (
 	"github.com/idembolt/idem/internal/platform/disk"
 )
 
-// fillingDisk fails every write to the log and every commit while it is full.
+// fillingDisk fails every write to the journal and every commit while it is full.
 type fillingDisk struct {
 	errno syscall.Errno
 	full  atomic.Bool

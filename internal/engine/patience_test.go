@@ -91,14 +91,14 @@ func TestWhenExpiryRewritesARun(t *testing.T) {
 // A key runs again and expires again while an older run still waits with its first item.
 func TestRerunKeyIsRemovedAboveItsOlderItem(t *testing.T) {
 	t.Parallel()
-	for _, expiresInLog := range []bool{false, true} {
-		t.Run(fmt.Sprint("in the log: ", expiresInLog), func(t *testing.T) {
+	for _, expiresInJournal := range []bool{false, true} {
+		t.Run(fmt.Sprint("in the log: ", expiresInJournal), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, janitor := openWithRun(t, 1), rules.Housekeeping(t.Context())
 				time.Sleep(2 * time.Hour)
 				addExpiring(t, db, 0, 1, time.Hour)
 				addExpiring(t, db, patientItems, 3, 30*oneDay)
-				if expiresInLog {
+				if expiresInJournal {
 					time.Sleep(2 * time.Hour)
 				}
 				require.NoError(t, db.Flush(t.Context()))

@@ -53,10 +53,10 @@ type Info struct {
 	// gone; Items and Bytes are what there is of items.
 	Used, Items, Bytes int64
 	Runs, Tables       int
-	Version            uint64        // of the newest durable change, in the log or in the file
+	Version            uint64        // of the newest durable change, in the journal or in the file
 	Flushed            uint64        // how many segments of the log have become part of the file
-	Ahead              time.Duration // of the store's time before the wall clock; negative if it is behind
-	// Tolerated is corruption that the opening found and could do without, or nil.
+	Ahead              time.Duration // how far the store's time is ahead of the wall clock; negative if behind
+	// Tolerated is harmless corruption that the opening found, or nil.
 	Tolerated error
 	// NoLog is why a service works without a log although it should have one, or "".
 	NoLog string

@@ -227,7 +227,7 @@ func TestRepairKeepsOrphanedLeaves(t *testing.T) {
 	}
 }
 
-// Without a freelist nothing tells orphaned leaves from outdated ones, so they answer only after an operator has accepted that.
+// Without a freelist nothing distinguishes orphaned leaves from outdated ones, so they answer only after an operator has accepted that.
 func TestRepairWithholdsDoubtfulLeaves(t *testing.T) {
 	t.Parallel()
 	for w, name := range map[where][]byte{inRun: nil, inTree: format.BucketTree} {

@@ -30,7 +30,7 @@ import (
 const twiceKeys = 120
 
 // twiceHurt is a store that is corrupted more than once. All of its items have one size and one expiry, so that nothing but the
-// version tells an outdated page from a current one.
+// version distinguishes an outdated page from a current one.
 type twiceHurt struct {
 	*DB
 	t        *testing.T

@@ -10,31 +10,31 @@ import (
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
-// hasLostLog reports whether another program has removed or replaced the log.
-func (s *service) hasLostLog() bool { return s.log != nil && s.log.CheckIdentity() != nil }
+// hasLostJournal reports whether another program has removed or replaced the journal.
+func (s *service) hasLostJournal() bool { return s.log != nil && s.log.CheckIdentity() != nil }
 
-// appendFailed first saves the items of a lost log, whose last copy is in memory. Sharers must not do that: they would continue with a
-// new log, which the old one overwrites if it is put back.
+// appendFailed first saves the items of a lost journal, whose last copy is in memory. Sharers must not do that: they would continue with a
+// new journal, which the old one overwrites if it is put back.
 func (s *service) appendFailed(cause error) error {
-	if !s.hasLostLog() {
+	if !s.hasLostJournal() {
 		return s.w.Health.Poison(cause)
 	}
-	if err := s.finishLostLog(s.flushLog()); err != nil {
+	if err := s.finishLostJournal(s.flushLog()); err != nil {
 		return s.w.Health.Poison(fmt.Errorf("%w; %w", cause, err))
 	}
 	return s.w.Health.Poison(fmt.Errorf("%w; its records were saved in the file", cause))
 }
 
 func (s *service) flushLog() error {
-	if s.hasLostLog() {
-		_ = s.closeLog() // on a full disk, the flush needs the space of the removed log
+	if s.hasLostJournal() {
+		_ = s.closeLog() // on a full disk, the flush needs the space of the removed journal
 	}
 	return s.direct.flushLog()
 }
 
-// finishLostLog declares the file complete, but only after a flush that succeeded. Until then, an opening reports the missing log.
-// Whatever is at the log's path stays.
-func (s *service) finishLostLog(flushed error) error {
+// finishLostJournal declares the file complete, but only after a flush that succeeded. Until then, an opening reports the missing journal.
+// Whatever is at the journal's path stays.
+func (s *service) finishLostJournal(flushed error) error {
 	err := cmp.Or(flushed, s.w.Health.Usable())
 	if err == nil {
 		err = s.finalCommit()
@@ -45,7 +45,7 @@ func (s *service) finishLostLog(flushed error) error {
 	return nil
 }
 
-// checkReplacement reports a file in place of the log that will keep the store from opening.
+// checkReplacement reports a file in place of the journal that will keep the store from opening.
 func (s *service) checkReplacement() error {
 	c := s.w.Config.Log
 	c.ReadOnly = true

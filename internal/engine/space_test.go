@@ -137,7 +137,7 @@ func spaceRound(t *testing.T, random *rand.Rand) {
 			model[key], highest = bytes.Clone(op.Value), version
 		}
 	}
-	const logged, direct = 50, 20_000 // sizes of values that go to the journal and to the file
+	const journaled, direct = 50, 20_000 // sizes of values that go to the journal and to the file
 	for range 1500 {
 		key := fmt.Sprint("k", random.IntN(60))
 		compare(key)
@@ -154,7 +154,7 @@ func spaceRound(t *testing.T, random *rand.Rand) {
 		case n <= 30 && live(model[key]) != nil:
 			apply(key, nil)
 		default:
-			apply(key, testValue([]int{logged, 3000, 8000, direct}[n%4], 7))
+			apply(key, testValue([]int{journaled, 3000, 8000, direct}[n%4], 7))
 		}
 	}
 
@@ -162,7 +162,7 @@ func spaceRound(t *testing.T, random *rand.Rand) {
 	// The steps above would almost never arrange that, so these use one key, and let each flush run out of space at a random commit.
 	for range 60 {
 		key := fmt.Sprint("k", random.IntN(60))
-		for _, size := range []int{logged, direct} {
+		for _, size := range []int{journaled, direct} {
 			failing.Store(0)
 			apply(key, testValue(size, 7))
 			synctest.Wait()
@@ -171,7 +171,7 @@ func spaceRound(t *testing.T, random *rand.Rand) {
 			allowFull(db.Flush(t.Context()))
 			compare(key)
 		}
-		apply(key, testValue(logged, 7))
+		apply(key, testValue(journaled, 7))
 		failing.Store(0)
 		reopen(true)
 		compare(key)

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// trimTime is the turn of Trim within housekeeping that a caller or another process waits for.
+	// trimTime limits Trim during housekeeping that a caller or another process waits for.
 	trimTime = 50 * time.Millisecond
-	// janitorTrimTime is that of a service's janitor. Each turn reads and writes the freelist.
+	// janitorTrimTime limits Trim in a service's janitor. Each turn rewrites the freelist.
 	janitorTrimTime = time.Second
 )
 
@@ -35,7 +35,7 @@ func (db *DB) Trim(ctx context.Context, turn time.Duration) (moved int64, more b
 	return db.trim(ctx, turn)
 }
 
-// trimAsHousekeeping takes one turn, and tells a janitor if work is left.
+// trimAsHousekeeping takes one turn, and notifies a janitor if work is left.
 func (db *DB) trimAsHousekeeping(ctx context.Context) error {
 	turn, unfinished := trimTime, rules.UnfinishedHousekeeping(ctx)
 	if unfinished != nil && db.serves {

@@ -46,9 +46,9 @@ func TestEveryStoredErrorIsMasked(t *testing.T) {
 		"publisher":   publish(func(context.Context, outbox.Event) error { return errPost }),
 		"panic":       publish(func(context.Context, outbox.Event) error { panic(errPost) }),
 	}
-	settled, err := g.Settle(t.Context(), key("unknown"), idem.FailedWith(0, errPost), "asked")
+	resolved, err := g.Settle(t.Context(), key("unknown"), idem.FailedWith(0, errPost), "asked")
 	require.NoError(t, err)
-	stored["verdict"] = settled.Error
+	stored["verdict"] = resolved.Error
 	res, err := idem.Do(t.Context(), g, key("not kept"), nil, func(_ context.Context, a *idem.Attempt) (unencodable, error) {
 		stored["remembered"] = a.RecallError(a.RememberError(errPost)).Error()
 		return unencodable{}, nil

@@ -24,8 +24,8 @@ func ParseBody(data []byte, boundary string) (*fields.Field, error) {
 }
 
 // ParseBodyLeniently is ParseBody, except that XML values keep the characters that XML forbids, such as the
-// control characters that WeChat passes on. Parse must go on rejecting those, because stored keys
-// and fingerprints were derived from such a body's being unreadable.
+// control characters that WeChat passes on. Parse must continue to reject those, because stored
+// keys and fingerprints were derived from such a body's being unreadable.
 func ParseBodyLeniently(data []byte, boundary string) (*fields.Field, error) {
 	return parse(data, boundary, true, NamedByRFC7578)
 }

@@ -18,7 +18,7 @@ type Code string
 const (
 	CodeKeyMissing  Code = "key-missing"         // no key where one is required
 	CodeKeyInvalid  Code = "key-invalid"         // the key breaks a rule
-	CodeScope       Code = "scope"               // the scope function refused the request
+	CodeScope       Code = "scope"               // the scope function rejected the request
 	CodeAnonymous   Code = "credentials-missing" // nothing identifies the caller
 	CodeInProgress  Code = "in-progress"         // the first request is still being worked on
 	CodeMismatch    Code = "mismatch"            // the key was used with another request
@@ -55,7 +55,7 @@ type Refusal struct {
 	Parts []string
 }
 
-// CredentialsPart is the part of a fingerprint that says who is asking.
+// CredentialsPart is the part of a fingerprint that identifies the caller.
 const CredentialsPart = "credentials"
 
 // CertificatePart names the client certificate of a caller without credentials. The records of
@@ -65,7 +65,7 @@ const CertificatePart = "certificate"
 // storeRetryAfter is when to try again while the store cannot be used: nobody knows when it will be back.
 const storeRetryAfter = 5 * time.Second
 
-// Refuse says why idem.Do has neither run the function nor found a finished record. The pace is asked how long the running
+// Refuse reports why idem.Do has neither run the function nor found a finished record. The pace is asked how long the running
 // attempt of an operation still needs; failsClosed is what the policy does about interrupted keys.
 func Refuse(err error, p *Pace, operation string, failsClosed bool) Refusal {
 	var running *idem.InProgressError
@@ -103,7 +103,7 @@ func MayFailOpen(err error) bool {
 	return !errors.Is(err, idem.ErrCorrupt) && !errors.Is(err, idem.ErrFormat) && !errors.Is(err, idem.ErrElsewhere)
 }
 
-// RefuseKey refuses a key that was sent under this name.
+// RefuseKey rejects a key that was sent under this name.
 func RefuseKey(name string, err *idem.KeyError) Refusal {
 	r := Refusal{Code: CodeKeyInvalid, Title: "Idempotency key invalid", Detail: name + ": " + err.Detail + ". Nothing was done."}
 	if err.Reason == idem.RejectMissing {
@@ -112,7 +112,7 @@ func RefuseKey(name string, err *idem.KeyError) Refusal {
 	return r
 }
 
-// RefuseScope refuses a request whose scope cannot be told.
+// RefuseScope rejects a request whose scope cannot be determined.
 func RefuseScope() Refusal {
 	return Refusal{
 		Code: CodeScope, Title: "Sender unknown",
@@ -128,7 +128,7 @@ func RefuseAnonymous() Refusal {
 	}
 }
 
-// RefuseNotKept answers a repeat whose work was done and whose response is not there.
+// RefuseNotKept answers a duplicate whose work was done and whose response was not kept.
 func RefuseNotKept() Refusal {
 	return Refusal{
 		Code: CodeNotKept, Title: "Done, response not kept",
@@ -136,7 +136,7 @@ func RefuseNotKept() Refusal {
 	}
 }
 
-// RefuseFailed answers a repeat of what a person has settled as failed.
+// RefuseFailed answers a duplicate of a request that an operator has resolved as failed.
 func RefuseFailed() Refusal {
 	return Refusal{
 		Code: CodeFailed, Title: "Settled as failed",
@@ -144,7 +144,7 @@ func RefuseFailed() Refusal {
 	}
 }
 
-// RefuseUnreadable answers a repeat whose record was not written by the same adapter.
+// RefuseUnreadable answers a duplicate whose record was not written by the same adapter.
 func RefuseUnreadable() Refusal {
 	return Refusal{
 		Code: CodeUnreadable, Title: "Stored response unreadable",
@@ -157,7 +157,7 @@ func RefuseSetup() Refusal {
 	return Refusal{Code: CodeInternal, Title: "Service set up wrongly", Detail: "The request could not be given a key. Nothing was done."}
 }
 
-// RefuseStream refuses a key where it would not be heeded.
+// RefuseStream rejects a key where it would not be heeded.
 func RefuseStream() Refusal {
 	return Refusal{
 		Code: CodeStream, Title: "Stream not guarded",

@@ -77,7 +77,7 @@ func (o overlay) add(pkg string, sources ...string) (err error) {
 	return errors.Join(err, jsonErr, os.WriteFile(o.scratch+"/overlay.json", replacements, 0o600))
 }
 
-// run makes each program a package of its own, so that one that does not compile hides no other.
+// run makes each program a separate package, so that one that does not compile hides no other.
 // Linking takes longer than compiling, so one binary has them all, and its argument selects one.
 func (o overlay) run(ctx context.Context, programs []program) (found []difference, err error) {
 	for i, p := range programs {

@@ -14,14 +14,14 @@ import (
 	"github.com/idembolt/idem/outbox"
 )
 
-// TestTortureAnswers checks that a damaged store gives the right answer or an error, also after it was written to and reopened,
+// TestTortureAnswers checks that a corrupt store gives the right answer or an error, also after it was written to and reopened,
 // and that Check reports whatever causes an error.
 func TestTortureAnswers(t *testing.T) {
 	t.Parallel()
 	sweep(t, checkAnswers)
 }
 
-func checkAnswers(t *testing.T, m image, _ layout, d damage, path string) {
+func checkAnswers(t *testing.T, m image, _ layout, d corruption, path string) {
 	ctx := t.Context()
 	use := func(readOnly bool, fn func(s *idem.BoltStore)) {
 		c := d.config(t)
@@ -32,7 +32,7 @@ func checkAnswers(t *testing.T, m image, _ layout, d damage, path string) {
 			requireDetected(t, "open", err)
 			return
 		}
-		defer func() { _ = s.Close() }() // a damaged store may fail to write
+		defer func() { _ = s.Close() }() // a corrupt store may fail to write
 		fn(s)
 	}
 	use(true, func(s *idem.BoltStore) {
@@ -61,7 +61,7 @@ func checkAnswers(t *testing.T, m image, _ layout, d damage, path string) {
 	use(true, func(s *idem.BoltStore) { m.failedKeys(t, s) })
 }
 
-// requireDetected accepts nil and the errors that report damage, and name the next step.
+// requireDetected accepts nil and the errors that report corruption, and name the next step.
 func requireDetected(t *testing.T, call string, err error) {
 	t.Helper()
 	if err != nil && !errors.Is(err, idem.ErrCorrupt) && !errors.Is(err, idem.ErrJournal) {
@@ -107,7 +107,7 @@ func (c *contents) failedKeys(t *testing.T, s *idem.BoltStore) (failed []idem.Ke
 	for got, err := range s.Scan(t.Context(), idem.Query{Prefix: "pay/"}) {
 		if requireDetected(t, "scan", err); err != nil {
 			complete = false
-		} else if len(got.Value) != 3000 { // not written after the damage
+		} else if len(got.Value) != 3000 { // not written after the corruption
 			right("scan", got)
 			listed++
 		}

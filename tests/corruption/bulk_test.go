@@ -99,16 +99,16 @@ func importedStore(t *testing.T) image {
 }
 
 // outsidePadding keeps the inner pages of large values from taking most of the samples.
-func outsidePadding(d damage) bool {
+func outsidePadding(d corruption) bool {
 	return d.in.what != "value" || d.mask != 0 || d.offset+pageSize > d.in.to
 }
 
-// TestTortureBatches checks that a batch changes a damaged store completely or not at all, and brings back no outdated record.
+// TestTortureBatches checks that a batch changes a corrupt store completely or not at all, and brings back no outdated record.
 func TestTortureBatches(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	paddings := []int{paddingBytes, paddingBytes, format.DirectBytes} // the last sends the batch to the tree
-	sweep(t, func(t *testing.T, m image, _ layout, d damage, path string) {
+	sweep(t, func(t *testing.T, m image, _ layout, d corruption, path string) {
 		want := m.contents
 		for _, writes := range []bool{true, false} {
 			c := d.config(t)
@@ -128,7 +128,7 @@ func TestTortureBatches(t *testing.T) {
 			} else {
 				want.failedKeys(t, s)
 			}
-			_ = s.Close() // a damaged store may fail to write
+			_ = s.Close() // a corrupt store may fail to write
 		}
 	})
 }

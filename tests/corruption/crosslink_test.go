@@ -16,7 +16,7 @@ import (
 
 // pointer is a page number in a branch or in the list of tables.
 type pointer struct {
-	damage
+	corruption
 	page  int
 	first string // key of that page
 }
@@ -35,7 +35,7 @@ func (l layout) pointers(file []byte) (all []pointer) {
 		if u16(file[page*pageSize+8:]) != 1 {
 			position = e[4:]
 		}
-		all = append(all, pointer{damage{r, at, 0xff, false}, page, string(e[u32(position):][:u32(position[4:])])})
+		all = append(all, pointer{corruption{r, at, 0xff, false}, page, string(e[u32(position):][:u32(position[4:])])})
 	}
 	return all
 }
@@ -99,9 +99,9 @@ func TestCrossLinks(t *testing.T) {
 				linked := m
 				linked.file = bytes.Clone(m.file)
 				binary.NativeEndian.PutUint64(linked.file[from.offset:], uint64(to.page))
-				run := func(name string, check func(*testing.T, image, layout, damage, string)) {
+				run := func(name string, check func(*testing.T, image, layout, corruption, string)) {
 					t.Run(fmt.Sprintf("%s/%s %s,%d to %s,%d/%s", m.name, from.in.bucket, from.in.what, from.page, to.in.bucket, to.page, name), func(t *testing.T) {
-						check(t, m, l, from.damage, linked.write(t, hook.MemoryDir(t)))
+						check(t, m, l, from.corruption, linked.write(t, hook.MemoryDir(t)))
 					})
 				}
 				run("answers", checkAnswers)
@@ -117,7 +117,7 @@ func TestCrossLinks(t *testing.T) {
 	}
 }
 
-func checkSalvagedAnswers(t *testing.T, m image, _ layout, _ damage, path string) {
+func checkSalvagedAnswers(t *testing.T, m image, _ layout, _ corruption, path string) {
 	s, _ := salvage(t, path)
 	m.failedKeys(t, s)
 }
@@ -136,6 +136,6 @@ func TestOpeningSparesForeignLeaf(t *testing.T) {
 		linked := m
 		linked.file = bytes.Clone(m.file)
 		binary.NativeEndian.PutUint64(linked.file[header.from:], uint64(leaf.from/pageSize))
-		checkRepair(t, m, l, damage{in: header, offset: header.from, mask: 0xff}, linked.write(t, hook.MemoryDir(t)))
+		checkRepair(t, m, l, corruption{in: header, offset: header.from, mask: 0xff}, linked.write(t, hook.MemoryDir(t)))
 	}
 }

@@ -124,7 +124,7 @@ func usedStore(t *testing.T) (killed, closed image) {
 	put(s, 201, 2, 150)
 	remove(s, 32, 2)
 	remove(s, 203, 2)
-	// Damage that includes the last batch looks like a torn write. These batches keep the others off the last page.
+	// Corruption that includes the last batch looks like a torn write. These batches keep the others off the last page.
 	for i := range pageSize / sectorSize {
 		rec, err := s.Create(ctx, record(s, idem.Key{Scope: "torn", ID: fmt.Sprint(i)}, 1))
 		require.NoError(t, err)

@@ -96,7 +96,7 @@ func (m image) renamed(t *testing.T, k idem.Key) image {
 	t.Helper()
 	for _, r := range m.layout() {
 		if r.bucket == "idem.records" && r.what == "key" && bytes.Equal(m.file[r.from:r.to], []byte(k.String())) {
-			return damage{in: r, offset: r.to - 1, mask: 1}.apply(m)
+			return corruption{in: r, offset: r.to - 1, mask: 1}.apply(m)
 		}
 	}
 	t.Fatalf("the tree lacks %s", k)

@@ -33,7 +33,7 @@ func TestTortureRepair(t *testing.T) {
 	sweep(t, checkRepair)
 }
 
-func checkRepair(t *testing.T, m image, l layout, d damage, path string) {
+func checkRepair(t *testing.T, m image, l layout, d corruption, path string) {
 	repairable := slices.Contains([]string{"idem.records", "idem.expiry", "idem.runs", "idem.filters", "idem.notes", "idem.census", "idem.history", "idem.meta", "idem.tables"}, d.in.bucket)
 	repairable = repairable && !l.listsBuckets(d.offset)
 	original := image{file: readFile(t, path)}
@@ -44,7 +44,7 @@ func checkRepair(t *testing.T, m image, l layout, d damage, path string) {
 	s, err := idem.OpenBoltStore(t.Context(), path, d.config(t))
 	opened := err == nil
 	if opened {
-		defer func() { _ = s.Close() }() // a damaged store may fail to write
+		defer func() { _ = s.Close() }() // a corrupt store may fail to write
 		err = repair(t.Context(), s)
 		failed = m.failedKeys(t, s)
 	}
@@ -122,7 +122,7 @@ func TestLostKeysFailClosed(t *testing.T) {
 	ctx, lost := t.Context(), key(50)
 	_, m := usedStore(t)
 	at := bytes.Index(m.file, append([]byte(lost.String()), 1, 2))
-	path := damage{offset: at - at%pageSize}.apply(m).write(t, filepath.Join(t.TempDir(), "store"))
+	path := corruption{offset: at - at%pageSize}.apply(m).write(t, filepath.Join(t.TempDir(), "store"))
 	s, err := idem.OpenBoltStore(ctx, path, config())
 	require.NoError(t, err)
 	require.NoError(t, repair(ctx, s))

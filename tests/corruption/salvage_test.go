@@ -47,8 +47,8 @@ func accept(t *testing.T, s *idem.BoltStore, report recovery.Salvaged) {
 	require.NoError(t, s.Discard(t.Context(), name))
 }
 
-// hit returns the keys in the leaves and batches that the damage touches.
-func (l layout) hit(d damage) map[string]bool {
+// hit returns the keys in the leaves and batches that the corruption touches.
+func (l layout) hit(d corruption) map[string]bool {
 	end, keys := d.offset+1, make(map[string]bool)
 	if d.mask == 0 {
 		end = d.offset + pageSize
@@ -63,13 +63,13 @@ func (l layout) hit(d damage) map[string]bool {
 	return keys
 }
 
-// TestTortureSalvage checks that salvage recovers everything outside the damaged leaf, and that the rest fails closed.
+// TestTortureSalvage checks that salvage recovers everything outside the corrupt leaf, and that the rest fails closed.
 func TestTortureSalvage(t *testing.T) {
 	t.Parallel()
 	sweep(t, checkSalvage)
 }
 
-func checkSalvage(t *testing.T, m image, l layout, d damage, path string) {
+func checkSalvage(t *testing.T, m image, l layout, d corruption, path string) {
 	s, report := salvage(t, path)
 	ctx, hit, failed := t.Context(), l.hit(d), m.failedKeys(t, s)
 	if d.renames(m) {
@@ -133,7 +133,7 @@ func withoutFreelist(file []byte) []byte {
 	return file
 }
 
-// TestTortureSalvageWreck combines kinds of damage, so that only outdated pages may be left. No answer may come from those.
+// TestTortureSalvageWreck combines kinds of corruption, so that only outdated pages may be left. No answer may come from those.
 func TestTortureSalvageWreck(t *testing.T) {
 	t.Parallel()
 	killed, closed := usedStore(t)
@@ -177,8 +177,8 @@ func TestSalvage(t *testing.T) {
 	t.Parallel()
 	killed, closed := usedStore(t)
 	for name, c := range map[string]struct {
-		damage   func(m *image)
-		rejected bool
+		corruption func(m *image)
+		rejected   bool
 	}{
 		"none":              {func(*image) {}, false},
 		"both headers":      {func(m *image) { clear(m.file[:2*pageSize]) }, false},
@@ -193,7 +193,7 @@ func TestSalvage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := killed
 			m.file, m.journal = bytes.Clone(m.file), bytes.Clone(m.journal)
-			c.damage(&m)
+			c.corruption(&m)
 			s, report := salvage(t, m.write(t, hook.MemoryDir(t)))
 			if !c.rejected {
 				require.Empty(t, report.Lost, report.Problems)

@@ -41,8 +41,8 @@ func (f healingDisk) WriteAt(b []byte, offset int64) (int, error) {
 	return f.File.WriteAt(b, offset)
 }
 
-// config returns the configuration for the damaged store. With it, reads of an unreadable page fail, and its memory faults.
-func (d damage) config(t *testing.T) idem.BoltConfig {
+// config returns the configuration for the corrupt store. With it, reads of an unreadable page fail, and its memory faults.
+func (d corruption) config(t *testing.T) idem.BoltConfig {
 	t.Helper()
 	if !d.unreadable {
 		return config()

@@ -79,7 +79,7 @@ func (l layout) repairablePages() (groups [][]region) {
 	return groups
 }
 
-// TestTortureSeveralPages is TestTortureRepair for damage in many places of a store whose runs have several tables.
+// TestTortureSeveralPages is TestTortureRepair for corruption in many places of a store whose runs have several tables.
 func TestTortureSeveralPages(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
@@ -87,20 +87,20 @@ func TestTortureSeveralPages(t *testing.T) {
 	groups := m.layout().repairablePages()
 	tableLeaves := groups[len(groups)-2]
 	torture.Rounds(t, torture.Size(8, 4), func(t *testing.T, random *rand.Rand) {
-		ctx, damaged := t.Context(), m
-		damaged.file = bytes.Clone(m.file)
+		ctx, corrupt := t.Context(), m
+		corrupt.file = bytes.Clone(m.file)
 		for range 2 + random.IntN(10) {
 			pages := tableLeaves
 			if random.IntN(2) == 0 {
 				pages = groups[random.IntN(len(groups))]
 			}
 			r := pages[random.IntN(len(pages))]
-			d := damage{in: r, offset: r.from}
+			d := corruption{in: r, offset: r.from}
 			if random.IntN(4) == 0 {
 				d.offset, d.mask = r.from+random.IntN(r.to-r.from), 1<<random.IntN(8)
-				damaged.file[d.offset] ^= d.mask
+				corrupt.file[d.offset] ^= d.mask
 			} else {
-				clear(damaged.file[r.from:][:pageSize])
+				clear(corrupt.file[r.from:][:pageSize])
 			}
 			t.Log(d)
 		}
@@ -126,7 +126,7 @@ func TestTortureSeveralPages(t *testing.T) {
 		require.Empty(t, report.Findings)
 		require.Equal(t, failed, m.failedKeys(t, reopened))
 		require.NoError(t, reopened.Close())
-		m.requireNoWorseThanSalvage(t, damaged.write(t, filepath.Join(dir, "original")), path, failed)
+		m.requireNoWorseThanSalvage(t, corrupt.write(t, filepath.Join(dir, "original")), path, failed)
 	})
 }
 

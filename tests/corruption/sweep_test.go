@@ -1,4 +1,4 @@
-// Package corruption_test damages a used store in every place and checks what it answers.
+// Package corruption_test corrupts a used store in every place and checks what it answers.
 package corruption_test
 
 import (
@@ -21,19 +21,19 @@ import (
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
-// damage flips the bits of mask in one byte, or zeroes a page if mask is 0.
-type damage struct {
+// corruption flips the bits of mask in one byte, or zeroes a page if mask is 0.
+type corruption struct {
 	in         region
 	offset     int
 	mask       byte
-	unreadable bool // the page is a bad sector instead; see damage.config
+	unreadable bool // the page is a bad sector instead; see corruption.config
 }
 
-func (d damage) String() string {
+func (d corruption) String() string {
 	return strings.TrimSpace(fmt.Sprintf("%s %s+%d,page=%d,xor=%02x", d.in.bucket, d.in.what, d.offset-d.in.from, d.offset/pageSize, d.mask))
 }
 
-func (d damage) apply(m image) image {
+func (d corruption) apply(m image) image {
 	target := &m.file
 	if d.in.journal {
 		target = &m.journal
@@ -49,9 +49,9 @@ func (d damage) apply(m image) image {
 	return m
 }
 
-// withoutTorn exempts the only writes that may be lost silently: if the damage touches the last batch, the batches that it touches.
+// withoutTorn exempts the only writes that may be lost silently: if the corruption touches the last batch, the batches that it touches.
 // A sharer's batch does not prove another sharer's durable, so in a shared journal that applies to the last two.
-func (m image) withoutTorn(l layout, d damage) image {
+func (m image) withoutTorn(l layout, d corruption) image {
 	last, size := l[len(l)-1].from, 1
 	if d.mask == 0 {
 		size = pageSize
@@ -68,62 +68,62 @@ func (m image) withoutTorn(l layout, d damage) image {
 	return m
 }
 
-// renames reports whether the damage can silently rename or redirect an application's bucket: only a seal covers the list of buckets.
-func (d damage) renames(m image) bool {
+// renames reports whether the corruption can silently rename or redirect an application's bucket: only a seal covers the list of buckets.
+func (d corruption) renames(m image) bool {
 	return m.name == "unsealed" && d.in.bucket == "root" && (d.in.what == "key" || d.in.what == "bucket header")
 }
 
-func zeroedPages(m image, l layout, _ *rand.Rand) (all []damage) {
+func zeroedPages(m image, l layout, _ *rand.Rand) (all []corruption) {
 	for i, b := range [][]byte{m.file, m.journal} {
 		for at := 0; at < len(b); at += pageSize {
-			all = append(all, damage{l.at(i == 1, at), at, 0, false})
+			all = append(all, corruption{l.at(i == 1, at), at, 0, false})
 		}
 	}
 	return all
 }
 
 // unreadablePages omits the headers, which bbolt reads before a test can intervene.
-func unreadablePages(m image, l layout, _ *rand.Rand) (all []damage) {
+func unreadablePages(m image, l layout, _ *rand.Rand) (all []corruption) {
 	for at := 2 * pageSize; at < len(m.file) && canFault; at += pageSize {
-		all = append(all, damage{l.at(false, at), at, 0, true})
+		all = append(all, corruption{l.at(false, at), at, 0, true})
 	}
 	return all
 }
 
-func metadataBytes(_ image, l layout, random *rand.Rand) (all []damage) {
+func metadataBytes(_ image, l layout, random *rand.Rand) (all []corruption) {
 	for _, r := range l {
 		for at := r.from; r.metadata && at < r.to; at++ {
-			all = append(all, damage{r, at, 1 << random.IntN(8), false})
+			all = append(all, corruption{r, at, 1 << random.IntN(8), false})
 		}
 	}
 	return all
 }
 
 // randomBits picks a region first, so that large values and unused pages do not take most of the bits.
-func randomBits(_ image, l layout, random *rand.Rand) (all []damage) {
+func randomBits(_ image, l layout, random *rand.Rand) (all []corruption) {
 	for range 5000 {
 		r := l[random.IntN(len(l))]
 		at := r.from + random.IntN(max(1, r.to-r.from))
-		all = append(all, damage{l.at(r.journal, at), at, 1 << random.IntN(8), false})
+		all = append(all, corruption{l.at(r.journal, at), at, 1 << random.IntN(8), false})
 	}
 	return all
 }
 
-// kind is a way to damage an image.
+// kind is a way to corrupt an image.
 type kind struct {
 	name  string
-	cases func(image, layout, *rand.Rand) []damage
+	cases func(image, layout, *rand.Rand) []corruption
 }
 
-// variant is an image, and the damage that it gets.
+// variant is an image, and the corruption that it gets.
 type variant struct {
 	image
 	kinds   []kind
-	samples int               // of each kind
-	matters func(damage) bool // nil if all does
+	samples int                   // of each kind
+	matters func(corruption) bool // nil if all does
 }
 
-// variants gives the rarer images only the damage that they respond to differently.
+// variants gives the rarer images only the corruption that they respond to differently.
 func variants(t *testing.T) []variant {
 	t.Helper()
 	killed, closed := usedStore(t)
@@ -134,7 +134,7 @@ func variants(t *testing.T) []variant {
 		{closed, kinds, many, nil},
 		{importedStore(t), kinds, few, outsidePadding},
 		{killed, []kind{{"sectors", unreadablePages}}, few, nil},
-		{killed.unsealed(t), kinds[:2], few, func(d damage) bool {
+		{killed.unsealed(t), kinds[:2], few, func(d corruption) bool {
 			if d.in.what == "bucket header" && bytes.HasSuffix(killed.file[:d.in.from], []byte("idem.records")) {
 				return false // reads may miss it; see "Limits of detection" in docs/failure-model.md
 			}
@@ -142,19 +142,19 @@ func variants(t *testing.T) []variant {
 		}},
 	}
 	if engine.CanShare {
-		all = append(all, variant{closed.shared(t), kinds[:2], few, func(d damage) bool { return d.in.journal || d.mask == 0 }})
+		all = append(all, variant{closed.shared(t), kinds[:2], few, func(d corruption) bool { return d.in.journal || d.mask == 0 }})
 	}
 	return all
 }
 
-// sweep calls check with a damaged copy of the store for a sample of the cases, or for all if IDEM_TORTURE is set.
-func sweep(t *testing.T, check func(t *testing.T, m image, l layout, d damage, path string)) {
+// sweep calls check with a corrupt copy of the store for a sample of the cases, or for all if IDEM_TORTURE is set.
+func sweep(t *testing.T, check func(t *testing.T, m image, l layout, d corruption, path string)) {
 	t.Helper()
 	dir := hook.MemoryDir(t)
 	for _, v := range variants(t) {
 		m, l, random := v.image, v.layout(), rand.New(rand.NewPCG(1, 2))
 		for _, kind := range v.kinds {
-			cases := slices.DeleteFunc(kind.cases(m, l, random), func(d damage) bool { return v.matters != nil && !v.matters(d) })
+			cases := slices.DeleteFunc(kind.cases(m, l, random), func(d corruption) bool { return v.matters != nil && !v.matters(d) })
 			t.Logf("%s/%s has %d cases", m.name, kind.name, len(cases))
 			if os.Getenv("IDEM_TORTURE") == "" {
 				random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })

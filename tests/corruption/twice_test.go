@@ -33,7 +33,7 @@ func TestTortureTwice(t *testing.T) {
 			zeroOne(t, m.file, l.pagesOf(userBucket), random)
 		}
 		path := m.write(t, hook.MemoryDir(t))
-		c.useDamaged(t, path, random)
+		c.useCorrupted(t, path, random)
 
 		file := readFile(t, path)
 		l, share := image{file: usedPart(file)}.layout(), 1+random.IntN(4)
@@ -50,7 +50,7 @@ func TestTortureTwice(t *testing.T) {
 		c.failedKeys(t, salvaged)
 		s, err := idem.OpenBoltStore(t.Context(), path, config())
 		if requireDetected(t, "open", err); err == nil {
-			defer func() { _ = s.Close() }() // a damaged store may fail to write
+			defer func() { _ = s.Close() }() // a corrupt store may fail to write
 			c.failedKeys(t, s)
 			requireDetected(t, "repair", repair(t.Context(), s))
 			c.failedKeys(t, s)
@@ -69,12 +69,12 @@ func zeroOne(t *testing.T, file []byte, pages []region, random *rand.Rand) {
 	t.Helper()
 	r := pages[random.IntN(len(pages))]
 	clear(file[r.from:][:pageSize])
-	t.Log(damage{in: r, offset: r.from})
+	t.Log(corruption{in: r, offset: r.from})
 }
 
-// useDamaged may repair a store, and then rewrites and deletes the keys that it can. A record keeps its size and expiry, so that its
+// useCorrupted may repair a store, and then rewrites and deletes the keys that it can. A record keeps its size and expiry, so that its
 // outdated page resembles the current one.
-func (c *contents) useDamaged(t *testing.T, path string, random *rand.Rand) {
+func (c *contents) useCorrupted(t *testing.T, path string, random *rand.Rand) {
 	t.Helper()
 	ctx, opening := t.Context(), config()
 	idem.Internal.Opening(&opening).Visitor = random.IntN(2) == 0 // writes to the tree, where a service writes runs

@@ -113,7 +113,7 @@ func TestNoEffectHappensTwice(t *testing.T) {
 		{name: "HTTP1 reused", start: overHTTP{scheme: "http", reused: true}.start, meets: afterDialing, retries: none},
 		{name: "HTTP2", start: overHTTP{scheme: "https"}.start, meets: all, retries: beforeEffect},
 		{name: "HTTP2 reused", start: overHTTP{scheme: "https", reused: true}.start, meets: afterEffect, retries: none},
-		// Without Send, a failed TLS handshake cannot be told from a lost answer.
+		// Without Send, a failed TLS handshake cannot be distinguished from a lost answer.
 		{name: "plain HTTP1", start: overHTTP{scheme: "http", plain: true}.start, meets: evident, retries: refused},
 		{name: "plain HTTP1 reused", start: overHTTP{scheme: "http", plain: true, reused: true}.start, meets: evidentAfterEffect, retries: none},
 		{name: "plain HTTP2", start: overHTTP{scheme: "https", plain: true}.start, meets: evident, retries: refused},

@@ -17,7 +17,7 @@ import (
 	"github.com/idembolt/idem/internal/testkit/pace"
 )
 
-// cost returns the least processor time of several runs, each on a new store.
+// cost returns the least CPU time of several runs, each on a new store.
 func cost(t testing.TB, rows, runs int, prepare, run func(site)) float64 {
 	least := math.Inf(1)
 	for range runs {
@@ -34,7 +34,7 @@ func cost(t testing.TB, rows, runs int, prepare, run func(site)) float64 {
 	return least
 }
 
-// BenchmarkTenTimesTheRows reports how many times the processor time grows, and fails above twenty.
+// BenchmarkTenTimesTheRows reports how many times the CPU time grows, and fails above twenty.
 func BenchmarkTenTimesTheRows(b *testing.B) {
 	for _, w := range workloads {
 		b.Run(w.name, func(b *testing.B) {

@@ -42,18 +42,18 @@ func TestRecordsThatMoveDuringTheClaimStopTheWork(t *testing.T) {
 	}
 }
 
-// The program often exits after a refusal, which would end a withdrawal in the background.
+// The program often exits after a rejection, which would end a withdrawal in the background.
 func TestRefusedClaimIsWithdrawnBeforeTheCallReturns(t *testing.T) {
 	t.Parallel()
 	eachOutage(t, func(t *testing.T, store *outageStore) {
-		refuseStoredClaim := private.With(private.Rules{Admit: func(ctx context.Context) error {
+		rejectStoredClaim := private.With(private.Rules{Admit: func(ctx context.Context) error {
 			if rec, _ := store.Get(ctx, order); rec.Version == 0 {
 				return nil
 			}
 			store.failFor(5 * time.Second)
 			return idem.ErrInProgress
 		}})
-		_, err := idem.Do(t.Context(), guardOn(t, store), order, nil, mustNotRun[int](t), refuseStoredClaim)
+		_, err := idem.Do(t.Context(), guardOn(t, store), order, nil, mustNotRun[int](t), rejectStoredClaim)
 		require.ErrorIs(t, err, idem.ErrInProgress)
 		_, err = store.Get(t.Context(), order)
 		require.ErrorIs(t, err, idem.ErrNotFound)

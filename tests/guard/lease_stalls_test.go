@@ -13,8 +13,8 @@ import (
 	"github.com/idembolt/idem/internal/core/retry"
 )
 
-// acknowledgingLate returns a store that writes every renewal at once, but acknowledges those that
-// late selects only after two leases. Renewals are numbered from 1.
+// acknowledgingLate returns a store that writes every renewal immediately, but acknowledges those
+// that late selects only after two leases. Renewals are numbered from 1.
 func acknowledgingLate(late func(renewal int64) bool) *hookStore {
 	store := newHookStore()
 	var renewals atomic.Int64

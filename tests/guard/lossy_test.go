@@ -207,11 +207,11 @@ func judged[T any](t *testing.T, value T, asInput, asResult string) {
 		_, inTx := idem.DoTx(ctx, g, txKey("tx"), nil, func(context.Context, *idem.Tx) (T, error) { return value, nil })
 		_, inTable := table.New[T](g.Store(), "rows")
 		_, _ = idem.Do(ctx, g, order, nil, returns(0, idem.Unknown(errDeclined)))
-		_, settled := g.Settle(ctx, order, idem.Done(value), "seen")
+		_, resolved := g.Settle(ctx, order, idem.Done(value), "seen")
 		for i, c := range []struct {
 			err  error
 			want string
-		}{{predicted, asInput}, {hashed, asInput}, {inTx, asResult}, {inTable, asResult}, {settled, asResult}} {
+		}{{predicted, asInput}, {hashed, asInput}, {inTx, asResult}, {inTable, asResult}, {resolved, asResult}} {
 			if c.want == "" {
 				require.NoError(t, c.err, i)
 			} else {

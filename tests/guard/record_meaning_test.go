@@ -84,7 +84,7 @@ func TestApplicationKindsStandForWork(t *testing.T) {
 	}
 }
 
-// The first release stored no recovery, so the owner and the state must tell its records apart.
+// The first release stored no recovery, so the owner and the state must distinguish its records.
 func TestKindsOfRecordsWithoutARecovery(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -121,7 +121,7 @@ func TestChangingAReturnedRecordChangesNoReplay(t *testing.T) {
 	require.Equal(t, 1, res.Value)
 }
 
-// A store cannot keep such times in order, so the record could vanish at once.
+// A store cannot keep such times in order, so the record could vanish immediately.
 func TestRecordWithATimeOutOfRangeIsRefused(t *testing.T) {
 	t.Parallel()
 	store, later := idem.NewMemoryStore(idem.MemoryConfig{}), time.Now().Add(time.Hour)

@@ -12,7 +12,7 @@ import (
 )
 
 // leaveUnfinished stores an attempt that has ended without an outcome: an interrupted one, or a
-// claim whose lease has run out.
+// claim whose lease has expired.
 func leaveUnfinished(t *testing.T, store idem.Store, state idem.State, recovery idem.RecoveryKind) idem.Record {
 	t.Helper()
 	now := idem.StoreNow(store)

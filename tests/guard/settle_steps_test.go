@@ -45,14 +45,14 @@ func TestVerdictKeepsSteps(t *testing.T) {
 	for name, verdict := range map[string]idem.Verdict{
 		"done": idem.Done(7), "not kept": idem.DoneNotKept(), "failed": idem.FailedWith(7, errors.New("abandoned")),
 	} {
-		settled := func(t *testing.T) *halfDone {
+		resolved := func(t *testing.T) *halfDone {
 			h := newHalfDone(t)
 			_, err := h.Settle(t.Context(), halfDoneKey, verdict, "a mistake")
 			require.NoError(t, err)
 			return h
 		}
 		t.Run(name+", then corrected", func(t *testing.T) {
-			h := settled(t)
+			h := resolved(t)
 			rec, err := h.Settle(t.Context(), halfDoneKey, idem.NotDone(), "corrected")
 			require.NoError(t, err)
 			require.Empty(t, rec.Value)
@@ -62,13 +62,13 @@ func TestVerdictKeepsSteps(t *testing.T) {
 			require.Equal(t, 1, h.charges)
 		})
 		t.Run(name+", then forgotten", func(t *testing.T) {
-			h := settled(t)
+			h := resolved(t)
 			require.NoError(t, h.Forget(t.Context(), halfDoneKey))
 			require.NoError(t, h.call(t, nil))
 			require.Equal(t, 2, h.charges)
 		})
 		t.Run(name+", then forced", func(t *testing.T) {
-			h := settled(t)
+			h := resolved(t)
 			require.NoError(t, h.call(t, nil, idem.WithForce()))
 			require.Equal(t, 2, h.charges)
 		})

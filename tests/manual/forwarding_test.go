@@ -45,7 +45,7 @@ func testForwarding(t *testing.T, root, bin string) {
 	require.NoError(t, err)
 	retry := regexp.MustCompile(`\nidemctl outbox retry .*`).FindString(string(text))
 	require.NotEmpty(t, retry)
-	env = append(env, "REFUSING_URL="+refusingServer(t))
+	env = append(env, "REFUSING_URL="+rejectingServer(t))
 	for name, script := range map[string]string{
 		"rerun after delivery": `
 			echo 1 tea | bin/till` + deliver + `
@@ -137,8 +137,8 @@ func buildMortalOffice(t *testing.T, root, module string) {
 	goCommand(t, module, "build", "-o", "bin/mortal", "mortal.go")
 }
 
-// refusingServer returns the URL of a server that answers 400. Its header stands for verified TLS.
-func refusingServer(t *testing.T) string {
+// rejectingServer returns the URL of a server that answers 400. Its header stands for verified TLS.
+func rejectingServer(t *testing.T) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Idempotency-Status", "ignored")

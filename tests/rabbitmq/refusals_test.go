@@ -19,7 +19,7 @@ import (
 	"github.com/idembolt/idem/outbox"
 )
 
-// TestRefusals has a classic queue refuse messages, and counts what arrives.
+// TestRefusals has a classic queue reject messages, and counts what arrives.
 func TestRefusals(t *testing.T) {
 	broker := newServer(t)
 	require.NoError(t, os.WriteFile(filepath.Join(broker.dir, "rabbitmq.conf"), []byte("max_message_size = 4096\n"), 0o600))

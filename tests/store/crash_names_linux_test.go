@@ -28,7 +28,7 @@ func (d diskImage) withAnyNames(t *testing.T, scratch string, random *rand.Rand)
 }
 
 // withSpent adds what a crash leaves of a journal that was made, but never announced. It has the
-// smallest size, which tells it from the one in use.
+// smallest size, which distinguishes it from the one in use.
 func (d diskImage) withSpent(t *testing.T, scratch string) diskImage {
 	log, err := wal.Create(scratch, wal.Config{Store: [16]byte(d.log[16:32]), SegmentBytes: 4096}, 0)
 	require.NoError(t, err)

@@ -116,7 +116,7 @@ func TestCLI(t *testing.T) {
 	}
 }
 
-// withPurgeBackups lists the releases that have purge backups and tell a service from a short program.
+// withPurgeBackups lists the releases that have purge backups and distinguish a service from a short program.
 func withPurgeBackups(t *testing.T) []string {
 	return stored.ReleasesSince(t, root, "451926f2")
 }

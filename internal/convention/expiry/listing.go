@@ -12,7 +12,7 @@ import (
 // described in docs/format.md.
 
 const (
-	// ListingSpan is how long a call may go on listing items before it must update the mark again.
+	// ListingSpan is how long a call may continue listing items before it must update the mark again.
 	ListingSpan = 30 * time.Minute
 	// leastAhead is how far an updated mark reaches into the future at least.
 	leastAhead = 2 * ListingSpan

@@ -2,7 +2,7 @@ package naming
 
 import "time"
 
-// This file names the two records that say where the records of a store are while they move to another one. Package migrate writes
+// This file names the two records that specify where the records of a store are while they move to another one. Package migrate writes
 // them; a guard refuses a store that does not have all of its records.
 
 // MigrationScope is the scope of both records.

@@ -8,6 +8,6 @@ type Sieve[Record any] struct {
 	// the Key if NeedsKey is set. It may run concurrently with the caller, and must keep nothing.
 	Rejects  func(head *Record) bool
 	NeedsKey bool
-	// Omitted is told how many records of a kind and state lie before the next one that is yielded.
+	// Omitted receives how many records of a kind and state lie before the next one that is yielded.
 	Omitted func(kind, state string, count int)
 }

@@ -22,7 +22,7 @@ func (b *Batch) IsEmpty() bool { return len(b.order) == 0 }
 // Len returns how many items the batch changes.
 func (b *Batch) Len() int { return len(b.order) }
 
-// Append makes the batch durable in the log, and then visible.
+// Append makes the batch durable in the journal, and then visible.
 func (b *Batch) Append(log *wal.Log) error {
 	if err := log.CheckIdentity(); err != nil {
 		return err

@@ -44,7 +44,7 @@ func (f *File) leaked(tx *bolt.Tx, stats bolt.Stats) int {
 	return len(unreached) - stats.FreePageN - stats.PendingPageN
 }
 
-// KeepFreelist makes every further commit store the freelist, which tells outdated pages from those below a corrupt branch.
+// KeepFreelist makes every further commit store the freelist, which distinguishes outdated pages from those below a corrupt branch.
 func (f *File) KeepFreelist() { f.integrity.corrupt.Store(true) }
 
 // Unmapped is checked.Pages without the memory map, so that a walk continues past an unreadable sector.

@@ -6,7 +6,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
-// LogSuffix returns the suffix of the log that the file cannot do without, or "" if it needs none.
+// LogSuffix returns the suffix of the journal that the file requires, or "" if it needs none.
 func (m Meta) LogSuffix() string {
 	switch {
 	case m.Get(MetaLog) == nil:
@@ -17,13 +17,13 @@ func (m Meta) LogSuffix() string {
 	return wal.FormerSuffix
 }
 
-// RequireLog says that the file, which has the current format, needs a log under wal.Suffix.
+// RequireLog records that the file, in the current format, needs a journal under wal.Suffix.
 func (m Meta) RequireLog() {
 	m.Set(MetaLog, []byte{1})
 	m.Set(MetaFormat, encodeFormat(Journaled))
 }
 
-// ReleaseLog says that the file is complete without a log.
+// ReleaseLog records that the file is complete without a journal.
 func (m Meta) ReleaseLog() {
 	m.Set(MetaLog, nil)
 	m.Set(MetaFormat, encodeFormat(m.Format()))

@@ -19,7 +19,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
-// Identity is what a file says about itself, once and for all.
+// Identity is the metadata of a file that never changes.
 type Identity struct {
 	ID      [16]byte
 	Secret  []byte

@@ -40,8 +40,9 @@ var MetaAbandoned = []byte("abandoned")
 const (
 	First   = 1
 	Current = 3
-	// Journaled is stored in place of Current while the file needs a log under wal.Suffix. Releases
-	// that do not know that name would take an outdated log for it, or advise giving it up.
+	// Journaled is stored in place of Current while the file needs a journal under wal.Suffix.
+	// Releases that do not know that name would take an outdated journal for it, or advise giving it
+	// up.
 	Journaled = 4
 )
 

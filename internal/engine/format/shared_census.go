@@ -67,7 +67,7 @@ func (s *SharedCensus) Copy() Census {
 	return c
 }
 
-// Alive returns what has not run out. It forgets the rest.
+// Alive returns what has not expired. It forgets the rest.
 func (s *SharedCensus) Alive(by *clock.Clock) Tally {
 	now := by.Now()
 	s.mu.Lock()

@@ -12,7 +12,8 @@ import (
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
-// LostVersions is more than a log can have given. Those of one that is lost are left out: they must not come twice.
+// LostVersions exceeds the versions that one journal can issue. A store skips that many after
+// losing its journal, so that no version is issued twice.
 const LostVersions = 1 << 32
 
 const (
@@ -89,7 +90,7 @@ func (s *State) Follow(newer State) {
 	if newer.Version >= s.Version {
 		served := s.Time.ServedUntil
 		s.Version, s.Time = newer.Version, newer.Time
-		if s.Time.ServedUntil.IsZero() { // the end of a probation is committed beside the log
+		if s.Time.ServedUntil.IsZero() { // the end of a probation is committed alongside the journal
 			s.Time.ServedUntil = served
 		}
 	}

@@ -29,9 +29,9 @@ type Stored struct {
 	HasLog  bool
 	// LogSuffix is the result of Meta.LogSuffix.
 	LogSuffix string
-	// Abandoned says that the file has MetaAbandoned.
+	// Abandoned reports that the file has MetaAbandoned.
 	Abandoned bool
-	// Snapshot says that nobody has written to the file since it was made as one.
+	// Snapshot reports that the file is a snapshot that has not been written to.
 	Snapshot bool
 	Origin   Origin
 	Replaced []byte // see MetaReplaced

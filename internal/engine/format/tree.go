@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// DirectBytes is the size from which an item goes to the file at once: writing it twice would cost
-	// more than the sync it saves.
+	// DirectBytes is the size from which an item goes to the file immediately: writing it twice would
+	// cost more than the sync it saves.
 	DirectBytes = 64 << 10
 	// ElementBytes is about what bbolt stores in addition to a key and its value.
 	ElementBytes = 20
@@ -33,7 +33,7 @@ func IsTombstone(key, value []byte) bool {
 	return len(value) == item.HeadBytes && (&value[0] == &Removed[0] || item.IsRemoval(value) && item.IsWhole(key, value))
 }
 
-// Removed stands for a removal in the log. IsTombstone knows it by its address.
+// Removed is a tombstone in the journal. IsTombstone recognizes it by its address.
 var Removed = make([]byte, item.HeadBytes)
 
 // IndexFill is how full pages of the expiry index are made: entries arrive nearly in order.
@@ -126,7 +126,7 @@ func (t Tree) Index() error {
 
 // Take removes what the tree has under a key, with its entry in the index. It fails if corruption may have renamed the item:
 // the entry would remain, and a later repair would report the key as lost although the caller has replaced it.
-func (t Tree) Take(key, old []byte, damaged bool) error {
+func (t Tree) Take(key, old []byte, corrupt bool) error {
 	if old == nil {
 		if !t.Keys.MayHave(key) {
 			return nil
@@ -139,7 +139,7 @@ func (t Tree) Take(key, old []byte, damaged bool) error {
 	}
 	delete(t.unindexed, string(key))
 	var err error
-	if damaged {
+	if corrupt {
 		err = t.deleteEntries(key)
 	} else {
 		err = t.Expiry.Delete(Due{item.Expires(old), key}.Encode())
@@ -175,7 +175,7 @@ func (t Tree) deleteEntries(key []byte) error {
 	return err
 }
 
-// Due is an entry of the expiry index: which item runs out at a time, in microseconds.
+// Due is an entry of the expiry index: an item and its expiry, in microseconds.
 type Due struct {
 	At  int64
 	Key []byte

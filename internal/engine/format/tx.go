@@ -57,5 +57,5 @@ func (tx *Tx) Pages() int64 {
 // come in order. See checked.Load.
 func (tx *Tx) EndsBefore(key []byte) bool { return tx.Tree.Items.Load.EndsBefore(key) }
 
-// ErrDivide rolls back a transaction that cannot end where EndsBefore says. Its caller makes the changes in smaller ones.
+// ErrDivide rolls back a transaction that cannot end where EndsBefore specifies. Its caller makes the changes in smaller ones.
 var ErrDivide = errors.New("too much for one transaction")

@@ -12,7 +12,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/run"
 )
 
-// MergeAll flushes the log and merges all runs into one, if they contain anything obsolete. It returns how many bytes they had.
+// MergeAll flushes the journal and merges all runs into one, if they contain anything obsolete. It returns how many bytes they had.
 func (m *Merger) MergeAll(ctx context.Context, flush func(context.Context) error, progress func(done, all int64)) (size int64, err error) {
 	defer m.Wake()
 	m.merging.Lock() // another merge could move an obsolete item into a run that this one does not cover

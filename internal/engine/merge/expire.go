@@ -39,7 +39,7 @@ func (m *Merger) Reclaim(ctx context.Context, limit int, effort Effort) (removed
 		return 0, nil
 	}
 	defer m.merging.RUnlock()
-	const leastSteps = 4 // enough to keep up with the flushes of a shared log
+	const leastSteps = 4 // enough to keep up with the flushes of a shared journal
 	for step := 0; step < effort.Steps && (step < leastSteps || ctx.Err() == nil); step++ {
 		job := m.Pick(effort.Urgency)
 		if job == nil || err != nil || m.dropped.Load() >= int64(limit) {
@@ -136,8 +136,8 @@ func (m *Merger) dueInLog(l *view.View, interval clock.Span) []format.Due {
 	return entries
 }
 
-// RemoveFromTree removes those of the items that have expired and that nothing in the log replaces, in transactions beside the
-// log's commits, and returns how many. Nobody waits for their syncs: an expired item that a crash brings back is as absent as one that
+// RemoveFromTree removes those of the items that have expired and that nothing in the journal replaces, in transactions alongside the
+// journal's commits, and returns how many. Nobody waits for their syncs: an expired item that a crash brings back is as absent as one that
 // is gone. It sorts keys, so that each leaf is rewritten once.
 func (m *Merger) RemoveFromTree(keys [][]byte) (removed int, err error) {
 	slices.SortFunc(keys, bytes.Compare)
@@ -172,7 +172,7 @@ func (m *Merger) removeSome(keys [][]byte) (removed int, left [][]byte, err erro
 					removed++
 					gone.Leave(m.w.Clock, value, tx.Now)
 				}
-				_, logged := l.InMemory(key) // the log has an older item
+				_, logged := l.InMemory(key) // the journal has an older item
 				if err := tx.Tree.Expire(key, value, logged || inRuns(tx.Root, l.Runs, key)); err != nil {
 					return err
 				}

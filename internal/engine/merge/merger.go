@@ -1,4 +1,4 @@
-// Package merge moves items down the levels and removes those that have expired: it flushes a segment of the log to the file, merges
+// Package merge moves items down the levels and removes those that have expired: it flushes a segment of the journal to the file, merges
 // runs, and deletes from the tree. Each step is one short transaction.
 package merge
 

@@ -7,10 +7,10 @@ import (
 	"github.com/idembolt/idem/internal/engine/view"
 )
 
-// WriteRun flushes sorted items that no log holds, with their census and the state after them. It
-// returns how many pages of the tree that has rewritten. It uses one transaction, because nothing
-// could complete a part of it after a crash, and returns format.ErrDivide if that is too much. The
-// store must have no log, and there must be an item.
+// WriteRun flushes sorted items that no journal holds, with their census and the state after them.
+// It returns how many pages of the tree that has rewritten. It uses one transaction, because
+// nothing could complete a part of it after a crash, and returns format.ErrDivide if that is too
+// much. The store must have no journal, and there must be an item.
 func (m *Merger) WriteRun(items []memtable.Item, census format.Census, state format.State) (pages int64, err error) {
 	segment := view.NewSegment() // its table would only serve counts, and it has none
 	segment.Census.AddAll(census)

@@ -190,7 +190,7 @@ type Damage struct {
 }
 
 // Walk reports the items from a key onward and the corrupt parts between them, in key order, until a callback returns false.
-func (b Bucket) Walk(from []byte, visit func(Item) bool, damaged func(Damage) bool) {
+func (b Bucket) Walk(from []byte, visit func(Item) bool, corrupt func(Damage) bool) {
 	var d Damage
 	for c := b.Cursor(from); ; {
 		it, err := c.Next()
@@ -201,7 +201,7 @@ func (b Bucket) Walk(from []byte, visit func(Item) bool, damaged func(Damage) bo
 			d.Remains = append(d.Remains, c.remains(from)...)
 			continue
 		}
-		if d.Before = it.Key; d.Err != nil && !damaged(d) || it.Key == nil || !visit(it) {
+		if d.Before = it.Key; d.Err != nil && !corrupt(d) || it.Key == nil || !visit(it) {
 			return
 		}
 		d = Damage{After: it.Key}

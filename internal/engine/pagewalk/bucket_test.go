@@ -60,7 +60,7 @@ func newDeepTree(t *testing.T) (d deepTree) {
 func whole(it pagewalk.Item) bool { return it.Key == nil || item.IsWhole(it.Key, it.Value) }
 
 // requireNoWrongAnswer looks up, walks and prepares a write of every key, and returns how many lookups fail.
-func (d deepTree) requireNoWrongAnswer(t *testing.T, damage string) (failed int) {
+func (d deepTree) requireNoWrongAnswer(t *testing.T, corruption string) (failed int) {
 	t.Helper()
 	b := pagewalk.Mapped(d.data, d.meta).At(d.root)
 	var lost []pagewalk.Damage
@@ -75,21 +75,21 @@ func (d deepTree) requireNoWrongAnswer(t *testing.T, damage string) (failed int)
 	for _, key := range d.keys {
 		if it, err := b.Get(key, whole); err != nil {
 			if failed++; broken == 0 && v.Around(b, key) == nil {
-				t.Fatalf("%s: %s is unreadable but writable", damage, key)
+				t.Fatalf("%s: %s is unreadable but writable", corruption, key)
 			}
 		} else if whole(it) && item.Version(it.Value) != currentVersion {
-			t.Fatalf("%s: %s is absent or outdated", damage, key)
+			t.Fatalf("%s: %s is absent or outdated", corruption, key)
 		}
 		covers := func(p pagewalk.Damage) bool {
 			return bytes.Compare(p.After, key) < 0 && (p.Before == nil || bytes.Compare(key, p.Before) < 0)
 		}
 		if broken == 0 && seen[string(key)] != currentVersion && !slices.ContainsFunc(lost, covers) {
-			t.Fatalf("%s: the walk misses %s", damage, key)
+			t.Fatalf("%s: the walk misses %s", corruption, key)
 		}
 	}
 	if broken == 0 && failed+len(lost) > 0 {
-		require.Error(t, b.Verify(), damage)
-		require.False(t, firstProblem(t, d.data)[0].Leaked, damage)
+		require.Error(t, b.Verify(), corruption)
+		require.False(t, firstProblem(t, d.data)[0].Leaked, corruption)
 	}
 	return failed
 }

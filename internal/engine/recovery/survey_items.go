@@ -18,7 +18,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/sealed"
 )
 
-// This file determines which items of a damaged file are current.
+// This file determines which items of a corrupt file are current.
 
 // inventory summarises the sound items of a subtree.
 type inventory struct {
@@ -178,13 +178,13 @@ func (s *survey) linkTree() {
 func (s *survey) readRuns(tables directory) (run.Set, map[string][]byte, bool) {
 	values, copies := make(map[string][]byte), make(map[string]mirrorCopy)
 	keep := func(it pagewalk.Item) { keepCopy(copies, it) }
-	damage := s.each(s.current[run.CatalogBucket], func(it pagewalk.Item) { values[string(it.Key)] = it.Value; keep(it) })
+	corruption := s.each(s.current[run.CatalogBucket], func(it pagewalk.Item) { values[string(it.Key)] = it.Value; keep(it) })
 	if s.meta == nil || s.meta.Format() < format.Current {
 		runs, ok := run.FromCatalog(values, false)
 		for key := range tables {
 			ok = ok && values[key] != nil
 		}
-		return runs, values, ok && damage == nil
+		return runs, values, ok && corruption == nil
 	}
 	_ = s.each(s.current[run.CatalogBucket+".copy"], keep) // one copy suffices
 	if s.outdated != nil && s.exact {
@@ -208,9 +208,9 @@ func (s *survey) linkTables() {
 		return // a page that seems to name a table is the application's, or that of a commit that has not happened
 	}
 	tables := make(directory)
-	damage := s.list(s.anyVersion(run.ItemsBucket), tables)
+	corruption := s.list(s.anyVersion(run.ItemsBucket), tables)
 	_, listed := s.current[run.ItemsBucket]
-	if damage != nil || !listed { // tables are immutable and their numbers unique, so any page that names one is worth a try
+	if corruption != nil || !listed { // tables are immutable and their numbers unique, so any page that names one is worth a try
 		for it := range s.leaves(s.all) {
 			if it.Nested && len(it.Key) == 8 && it.Key[0] == 0 && (!tables[string(it.Key)].Exists() || s.exact && !s.pages.IsFree(it.Page)) {
 				tables[string(it.Key)] = s.pages.Root().Open(it)
@@ -238,7 +238,7 @@ func (s *survey) linkTables() {
 		return // the store has never had a run
 	}
 	s.problem("the list of runs is corrupt")
-	s.fileUnknown = s.fileUnknown || damage != nil || !listed
+	s.fileUnknown = s.fileUnknown || corruption != nil || !listed
 	for _, key := range slices.Sorted(maps.Keys(tables)) {
 		s.linkTable(&part{name: fmt.Sprintf("table %x", key), rank: firstRunRank}, descriptors[key], tables[key], filters[key])
 	}

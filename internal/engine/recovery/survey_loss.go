@@ -15,7 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 )
 
-// This file determines which keys of a damaged file may be missing.
+// This file determines which keys of a corrupt file may be missing.
 // That depends on what was corrupt.
 //
 // No key is lost with the header of the file or the journal, the expiry index, or one bit of a
@@ -165,10 +165,10 @@ func (s *survey) indexedKeys(holes []format.LostRange) (r format.LostRange) {
 func (s *survey) lastExpiry() time.Time {
 	var last pagewalk.Item
 	sound := true // an entry with a corrupt key may have been the last
-	damage := s.each(s.current[string(format.BucketCensus)], func(it pagewalk.Item) {
+	corruption := s.each(s.current[string(format.BucketCensus)], func(it pagewalk.Item) {
 		last, sound = it, sound && format.StoredCensus.Open(it.Key, it.Value) != nil
 	})
-	if damage != nil || !sound || len(last.Key) != 8 {
+	if corruption != nil || !sound || len(last.Key) != 8 {
 		return time.Time{}
 	}
 	return clock.FromMicros(int64(binary.BigEndian.Uint64(last.Key)))

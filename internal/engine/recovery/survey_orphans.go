@@ -15,7 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/sealed"
 )
 
-// This file returns the pages below a damaged branch to their buckets.
+// This file returns the pages below a corrupt branch to their buckets.
 
 // lostAndFound begins the names of buckets whose entries are outdated or of unknown origin.
 const lostAndFound = "lost+found/"
@@ -115,8 +115,8 @@ func (s *survey) linkPlain() {
 func (s *survey) unfinishedLeaves() (leaves []bool, whole bool) {
 	leaves, whole = make([]bool, s.size), true
 	for _, b := range s.unfinished {
-		damage := s.each(b, func(it pagewalk.Item) { leaves[it.Page] = true })
-		whole = whole && b.Exists() && damage == nil
+		corruption := s.each(b, func(it pagewalk.Item) { leaves[it.Page] = true })
+		whole = whole && b.Exists() && corruption == nil
 	}
 	return leaves, whole
 }

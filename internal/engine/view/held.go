@@ -9,7 +9,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/run"
 )
 
-// Adopt replaces the view with a commit that another process has made, and the segments of its log. frozen may be nil. Reconciling
+// Adopt replaces the view with a commit that another process has made, and the segments of its journal. frozen may be nil. Reconciling
 // them would take longer than the commit stays readable, so each read compares the versions of the keys that it meets.
 func (r *Reader) Adopt(found *format.Stored, active, frozen *Segment) {
 	r.SetStored(found.State)
@@ -19,9 +19,9 @@ func (r *Reader) Adopt(found *format.Stored, active, frozen *Segment) {
 	})
 }
 
-// logWins reports whether an entry of the log is newer than the tree's value of its key, by the rule of Reconcile. err is why the
+// journalWins reports whether an entry of the journal is newer than the tree's value of its key, by the rule of Reconcile. err is why the
 // tree cannot be read.
-func (l *View) logWins(key []byte, e memtable.Entry, tree []byte, err error) bool {
+func (l *View) journalWins(key []byte, e memtable.Entry, tree []byte, err error) bool {
 	if err != nil || tree != nil && !item.IsWhole(key, tree) {
 		return e.Version > l.unreconciled.Version // else the unreadable item may be newer
 	}
@@ -56,11 +56,11 @@ func (s *newerSource) Next() (key, value []byte) {
 		return nil, nil
 	}
 	if len(s.memory) > 0 {
-		switch logged := s.memory[0]; {
-		case s.ended || bytes.Compare(logged.Key, s.key) < 0:
+		switch journaled := s.memory[0]; {
+		case s.ended || bytes.Compare(journaled.Key, s.key) < 0:
 			return s.memory.Next()
-		case !bytes.Equal(logged.Key, s.key):
-		case s.levels.logWins(s.key, logged.Entry, s.value, nil):
+		case !bytes.Equal(journaled.Key, s.key):
+		case s.levels.journalWins(s.key, journaled.Entry, s.value, nil):
 			s.key = nil
 			return s.memory.Next()
 		default:

@@ -29,13 +29,14 @@ func (r *Reader) Expired(value []byte, now time.Time) bool {
 	return over && (r.Keep == nil || !r.Keep(r.Clock, value))
 }
 
-// Removable reports whether the time of a value is over and it may go: a visitor leaves to the service what ran out while none was up.
+// Removable reports whether a value has expired and may be removed. A visitor leaves to the service
+// the values that expired while no service was running.
 func (r *Reader) Removable(value []byte, now time.Time) bool {
 	at := clock.FromMicros(item.Expires(value))
 	return r.Expired(value, now) && slices.ContainsFunc(r.Clock.Removable(now), func(s clock.Span) bool { return at.After(s.From) && !at.After(s.To) })
 }
 
-// Used returns how many bytes of the file are in use, as if the log were flushed and the runs merged. total is the result of Totals.
+// Used returns how many bytes of the file are in use, as if the journal were flushed and the runs merged. total is the result of Totals.
 func (r *Reader) Used(total format.Tally) int64 {
 	used := r.file.Used() - r.unfinished.Load() + total.Bytes - r.Stored().Bytes
 	for _, in := range r.Current().Runs {

@@ -18,13 +18,13 @@ import (
 	"github.com/idembolt/idem/internal/platform/disk"
 )
 
-// Journal is what an earlier holder has left in the log, without the batches that the file has.
+// Journal is what an earlier holder has left in the journal, without the batches that the file has.
 type Journal struct {
 	wal.Recovered
 	Exists bool
-	Path   string       // of the log, or where it should be
+	Path   string       // of the journal, or where it should be
 	State  format.State // of the last batch
-	// Spent are the paths of the logs that a writer removes: a restore has set them aside, or the
+	// Spent are the paths of the journals that a writer removes: a restore has set them aside, or the
 	// file has all their batches and does not need them.
 	Spent []string
 
@@ -37,12 +37,12 @@ type batchState struct {
 	counts format.Counts
 }
 
-// ReadJournal reads the log of the store at path and makes it durable, because a partial flush must not get ahead of it. giveUp
-// accepts that a log is missing which the file needs.
+// ReadJournal reads the journal of the store at path and makes it durable, because a partial flush must not get ahead of it. giveUp
+// accepts that a journal is missing which the file needs.
 func ReadJournal(path string, c wal.Config, found *format.Stored, giveUp bool) (*Journal, error) {
 	left := &Journal{Recovered: wal.Recovered{Generation: found.State.Flushed}, Path: path + cmp.Or(found.LogSuffix, wal.Suffix)}
-	for _, logPath := range wal.Paths(path) {
-		if err := left.read(logPath, c, found); err != nil {
+	for _, journalPath := range wal.Paths(path) {
+		if err := left.read(journalPath, c, found); err != nil {
 			return nil, err
 		}
 	}
@@ -70,40 +70,40 @@ func ReadJournal(path string, c wal.Config, found *format.Stored, giveUp bool) (
 	return left, nil
 }
 
-// read examines one of the paths at which the store can have a log. Only the log that the file
-// names counts, because an outdated one under the other name looks like one without new batches.
-// A file that names none has format 1, or is a copy from before its log was begun.
-func (j *Journal) read(logPath string, c wal.Config, found *format.Stored) error {
-	if wal.HasDigest(logPath, found.Replaced) {
-		j.Spent = append(j.Spent, logPath)
+// read examines one of the paths at which the store can have a journal. Only the journal that the
+// file names counts, because an outdated one under the other name looks like one without new
+// batches. A file that names none has format 1, or is a copy from before its journal was begun.
+func (j *Journal) read(journalPath string, c wal.Config, found *format.Stored) error {
+	if wal.HasDigest(journalPath, found.Replaced) {
+		j.Spent = append(j.Spent, journalPath)
 		return nil
 	}
-	switch recovered, err := wal.Read(logPath, c, found.State.Flushed); {
+	switch recovered, err := wal.Read(journalPath, c, found.State.Flushed); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return JournalError(err)
-	case found.HasLog && logPath == j.Path, !found.HasLog && !j.Exists && len(recovered.Batches) > 0:
-		j.Exists, j.Path, j.Recovered = true, logPath, recovered
+	case found.HasLog && journalPath == j.Path, !found.HasLog && !j.Exists && len(recovered.Batches) > 0:
+		j.Exists, j.Path, j.Recovered = true, journalPath, recovered
 	case len(recovered.Batches) == 0:
-		j.Spent = append(j.Spent, logPath)
+		j.Spent = append(j.Spent, journalPath)
 	default:
 		return fmt.Errorf("%w: %s has records that the file lacks, but the file's journal is %s: if it was renamed, rename it back; "+
-			"otherwise restore the matching store file, or move it aside to abandon its records", storage.ErrJournal, logPath, j.Path)
+			"otherwise restore the matching store file, or move it aside to abandon its records", storage.ErrJournal, journalPath, j.Path)
 	}
 	return nil
 }
 
-func missingJournal(path, logPath string) error {
+func missingJournal(path, journalPath string) error {
 	advice := "put it back, or give it up with idemctl reset-journal, after which their work can run again; " +
 		"if this file is a copy of a store in use, copy that with the snapshot command instead"
 	if disk.IsMountPoint(path) {
 		advice = "the store is mounted as a single file, so look for the journal next to the original file and mount that directory; " +
 			"use idemctl reset-journal only if the journal is lost, because their work can then run again"
 	}
-	return fmt.Errorf("%w: %s is missing, and with it the newest records: %s", storage.ErrJournal, logPath, advice)
+	return fmt.Errorf("%w: %s is missing, and with it the newest records: %s", storage.ErrJournal, journalPath, advice)
 }
 
-// JournalError gives the log's errors their meaning here.
+// JournalError translates the errors of package wal into those of the store.
 func JournalError(err error) error {
 	switch {
 	case errors.Is(err, wal.ErrCorrupt):
@@ -111,7 +111,7 @@ func JournalError(err error) error {
 	case errors.Is(err, wal.ErrFormat): // no checksum covers the number
 		return storage.Advised(fmt.Errorf("%w, or %w: %w: if no newer release has used the store, run idemctl salvage NEW and the commands that it prints", storage.ErrFormat, storage.ErrCorrupt, err))
 	case errors.Is(err, wal.ErrForeign):
-		cause := strings.Replace(err.Error(), ": "+wal.ErrForeign.Error(), "", 1) // ErrJournal says the same
+		cause := strings.Replace(err.Error(), ": "+wal.ErrForeign.Error(), "", 1) // ErrJournal reports the same
 		const abandon = "move that journal aside and run idemctl reset-journal to abandon its records"
 		advice := "restore the matching store file, or " + abandon
 		if errors.Is(err, wal.ErrGap) {
@@ -123,7 +123,7 @@ func JournalError(err error) error {
 	return err
 }
 
-// Newest returns the version and the time of the last change, in the file or in the log.
+// Newest returns the version and the time of the last change, in the file or in the journal.
 func (j *Journal) Newest(file format.State) format.State {
 	file.Follow(j.State)
 	return file
@@ -168,7 +168,7 @@ func (s *Segment) replay(b wal.Batch, state batchState, counter format.Counter) 
 	s.Census.AddAll(state.census)
 }
 
-// Add adds a durable entry of the log.
+// Add adds a durable entry of the journal.
 func (s *Segment) Add(e wal.Entry) {
 	if e.Mark {
 		s.Counts.forget(e.Key)
@@ -176,7 +176,7 @@ func (s *Segment) Add(e wal.Entry) {
 	s.Put(e.Key, memtable.Entry{Version: e.Version, Value: e.Value, NewKey: e.Mark})
 }
 
-// Reconcile marks the items of the log that the file has newer. If the tree's item cannot be read, it returns the error when strict
+// Reconcile marks the items of the journal that the file has newer. If the tree's item cannot be read, it returns the error when strict
 // is set, and otherwise leaves the error to whoever reads that key.
 func (r *Reader) Reconcile(left *Journal, strict bool) error {
 	l := r.Current()

@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/run"
 )
 
-// View is where items lie, from the newest to the oldest: two segments of the log, whose items are in memory, the tree, and the
+// View is where items lie, from the newest to the oldest: two segments of the journal, whose items are in memory, the tree, and the
 // runs. The first level that knows a key has its item. A View is replaced as a whole when one of its parts is.
 type View struct {
 	Active *Segment
@@ -27,7 +27,7 @@ type View struct {
 	unreconciled *format.State
 }
 
-// Segment is what one segment of the log holds.
+// Segment is what one segment of the journal holds.
 type Segment struct {
 	*memtable.Table
 	Counts PendingCounts
@@ -87,7 +87,7 @@ func (l *View) Hides(key []byte) bool {
 	return ok || l.Runs.MayHold(key)
 }
 
-// Supersedes reports whether the log, the tree or one of the newer runs has a sound item under the key.
+// Supersedes reports whether the journal, the tree or one of the newer runs has a sound item under the key.
 func (l *View) Supersedes(root pagewalk.Bucket, newer run.Set, key []byte) bool {
 	if l.InLog(key) {
 		return true

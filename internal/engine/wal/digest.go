@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// digest identifies the log at path by what is readable of its header, which contains random bytes. It is nil without a log.
+// digest identifies the journal at path by what is readable of its header, which contains random bytes. It is nil without a journal.
 func digest(path string) []byte {
 	f, err := os.Open(path)
 	if err != nil {
@@ -20,7 +20,7 @@ func digest(path string) []byte {
 	return sum.Sum(nil)
 }
 
-// Digests identifies all logs beside a store. It is nil if there is none.
+// Digests identifies all journals alongside a store. It is nil if there is none.
 func Digests(store string) (digests []byte) {
 	for _, path := range Paths(store) {
 		digests = append(digests, digest(path)...)
@@ -28,7 +28,7 @@ func Digests(store string) (digests []byte) {
 	return digests
 }
 
-// HasDigest reports whether there is a log at path, and a result of Digests includes it.
+// HasDigest reports whether there is a journal at path, and a result of Digests includes it.
 func HasDigest(path string, digests []byte) bool {
 	for known := range slices.Chunk(digests, sha256.Size) {
 		if bytes.Equal(digest(path), known) {

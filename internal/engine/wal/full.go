@@ -11,7 +11,8 @@ import (
 // File systems such as btrfs and UBIFS need space even to overwrite, so a full disk can stop a
 // write anywhere. Such a torn batch is rejected, and must never become whole. A later write could
 // supply its missing end: a retry has the same value, and a power cut can keep only the end of the
-// retry. The log therefore writes nothing else until the torn batch has durably lost its header.
+// retry. The journal therefore writes nothing else until the torn batch has durably lost its
+// header.
 
 // writeBatch writes the encoded batch behind the last one.
 func (l *Log) writeBatch() error {
@@ -41,8 +42,8 @@ func (l *Log) writeBatch() error {
 	return fmt.Errorf("%w: %w", ErrNoSpace, cause)
 }
 
-// voidTorn erases the header of the torn batch, if there is one. A shared log keeps it, because it
-// stops the other processes from appending too. The next opening then replaces that log.
+// voidTorn erases the header of the torn batch, if there is one. A shared journal keeps it, because
+// it stops the other processes from appending too. The next opening then replaces that journal.
 func (l *Log) voidTorn() error {
 	if l.tornAt == 0 {
 		return nil

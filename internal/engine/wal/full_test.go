@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fillingLog is a log on a disk that needs space to overwrite. After every write, it reads each
+// fillingJournal is a journal on a disk that needs space to overwrite. After every write, it reads each
 // state that a power cut could leave.
-type fillingLog struct {
+type fillingJournal struct {
 	*testLog
 	t       *testing.T
 	room    int    // how many more bytes the disk accepts
@@ -24,8 +24,8 @@ type fillingLog struct {
 	seen    [][]Batch // what the power cuts during the current call have left
 }
 
-func newFillingLog(t *testing.T) *fillingLog {
-	l := &fillingLog{testLog: newTestLog(t, testSegment), t: t, room: math.MaxInt}
+func newFillingJournal(t *testing.T) *fillingJournal {
+	l := &fillingJournal{testLog: newTestLog(t, testSegment), t: t, room: math.MaxInt}
 	l.synced = l.content()
 	l.Log.config.WriteAt = l.write
 	l.Log.config.Sync = func(*os.File) error {
@@ -35,13 +35,13 @@ func newFillingLog(t *testing.T) *fillingLog {
 	return l
 }
 
-func (l *fillingLog) content() []byte {
+func (l *fillingJournal) content() []byte {
 	content, err := os.ReadFile(l.path)
 	require.NoError(l.t, err)
 	return content
 }
 
-func (l *fillingLog) write(f *os.File, b []byte, at int64) (int, error) {
+func (l *fillingJournal) write(f *os.File, b []byte, at int64) (int, error) {
 	n, err := f.WriteAt(b[:min(len(b), l.room)], at)
 	require.NoError(l.t, err)
 	l.room -= n
@@ -52,8 +52,8 @@ func (l *fillingLog) write(f *os.File, b []byte, at int64) (int, error) {
 	return n, nil
 }
 
-// cutPower reads the log with each subset of the sectors that are not synced.
-func (l *fillingLog) cutPower() {
+// cutPower reads the journal with each subset of the sectors that are not synced.
+func (l *fillingJournal) cutPower() {
 	cached := l.content()
 	var dirty []int
 	for at := 0; at < len(cached); at += sectorSize {
@@ -80,7 +80,7 @@ func (l *fillingLog) cutPower() {
 }
 
 // try appends a batch. Batches with the same value differ only in their first sector.
-func (l *fillingLog) try(name byte, value []byte) error {
+func (l *fillingJournal) try(name byte, value []byte) error {
 	b := Batch{State: []byte{name}, Entries: []Entry{{Key: []byte("key"), Value: value}}}
 	before := len(l.appended)
 	err := l.Append(b)
@@ -96,7 +96,7 @@ func (l *fillingLog) try(name byte, value []byte) error {
 }
 
 // verify requires that each power cut has left only accepted batches, and at least so many.
-func (l *fillingLog) verify(least int) {
+func (l *fillingJournal) verify(least int) {
 	for _, got := range l.seen {
 		require.GreaterOrEqual(l.t, len(got), least, "a batch is lost")
 		require.LessOrEqual(l.t, len(got), len(l.appended), "a rejected batch has come back")
@@ -105,7 +105,7 @@ func (l *fillingLog) verify(least int) {
 	l.seen = nil
 }
 
-func (l *fillingLog) erase() {
+func (l *fillingJournal) erase() {
 	if _, err := l.Erase(0, l.flushed); err != nil {
 		require.ErrorIs(l.t, err, syscall.ENOSPC)
 	}
@@ -113,7 +113,7 @@ func (l *fillingLog) erase() {
 }
 
 // reuse leaves a flushed batch where the next one goes.
-func (l *fillingLog) reuse(value []byte) {
+func (l *fillingJournal) reuse(value []byte) {
 	for range 2 {
 		require.NoError(l.t, l.try('o', value))
 		l.flushed, l.appended = l.Generation(), nil
@@ -125,20 +125,20 @@ func TestCrashAfterAWriteThatFindsNoSpace(t *testing.T) {
 	t.Parallel()
 	const valueBytes = 2*sectorSize + 100
 	text, zeroes := bytes.Repeat([]byte("x"), valueBytes), make([]byte, valueBytes)
-	pasts := map[string]func(*fillingLog){
-		"new":          func(*fillingLog) {},
-		"begun":        func(l *fillingLog) { require.NoError(l.t, l.try('o', nil)) },
-		"reused":       func(l *fillingLog) { l.reuse(text) },
-		"reused,begun": func(l *fillingLog) { l.reuse(slices.Concat(text, text)); require.NoError(l.t, l.try('o', nil)) },
-		"half erased":  func(l *fillingLog) { l.reuse(text); l.room = 3 * sectorSize; l.erase() },
+	pasts := map[string]func(*fillingJournal){
+		"new":          func(*fillingJournal) {},
+		"begun":        func(l *fillingJournal) { require.NoError(l.t, l.try('o', nil)) },
+		"reused":       func(l *fillingJournal) { l.reuse(text) },
+		"reused,begun": func(l *fillingJournal) { l.reuse(slices.Concat(text, text)); require.NoError(l.t, l.try('o', nil)) },
+		"half erased":  func(l *fillingJournal) { l.reuse(text); l.room = 3 * sectorSize; l.erase() },
 	}
-	sequels := map[string]func(*fillingLog){
-		"retry":      func(*fillingLog) {},
-		"short":      func(l *fillingLog) { require.NoError(l.t, l.try('s', nil)) },
-		"erase":      (*fillingLog).erase,
-		"still full": func(l *fillingLog) { l.room = 0; require.Error(l.t, l.try('f', nil)); l.erase() },
-		"torn again": func(l *fillingLog) { l.room = sectorSize + 20; _ = l.try('t', nil) },
-		"switch": func(l *fillingLog) {
+	sequels := map[string]func(*fillingJournal){
+		"retry":      func(*fillingJournal) {},
+		"short":      func(l *fillingJournal) { require.NoError(l.t, l.try('s', nil)) },
+		"erase":      (*fillingJournal).erase,
+		"still full": func(l *fillingJournal) { l.room = 0; require.Error(l.t, l.try('f', nil)); l.erase() },
+		"torn again": func(l *fillingJournal) { l.room = sectorSize + 20; _ = l.try('t', nil) },
+		"switch": func(l *fillingJournal) {
 			if l.IsEmpty() {
 				require.NoError(l.t, l.try('e', nil))
 			}
@@ -151,7 +151,7 @@ func TestCrashAfterAWriteThatFindsNoSpace(t *testing.T) {
 			for _, value := range [][]byte{text, zeroes} {
 				for room := 0; room < 3*sectorSize; room += sectorSize / 2 {
 					t.Run(fmt.Sprintf("%s,%s,value=%d,room=%d", past, sequel, value[0], room), func(t *testing.T) {
-						l := newFillingLog(t)
+						l := newFillingJournal(t)
 						prepare(l)
 						l.room = room
 						_ = l.try('a', value)
@@ -170,7 +170,7 @@ func TestCrashAfterAWriteThatFindsNoSpace(t *testing.T) {
 func TestFailedSyncIsNoLackOfSpace(t *testing.T) {
 	t.Parallel()
 	for failing := 1; failing <= 3; failing++ {
-		l, syncs := newFillingLog(t), 0
+		l, syncs := newFillingJournal(t), 0
 		l.Log.config.Sync = func(*os.File) error {
 			syncs++
 			if syncs == failing {

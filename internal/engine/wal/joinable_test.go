@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// newUnsyncedLog returns a journal with three batches of one sector. If it is shared, none of them
+// newUnsyncedJournal returns a journal with three batches of one sector. If it is shared, none of them
 // has been synced, so a crash may tear any.
-func newUnsyncedLog(t *testing.T, shared bool) *testLog {
+func newUnsyncedJournal(t *testing.T, shared bool) *testLog {
 	t.Helper()
 	l := &testLog{
 		path:   filepath.Join(t.TempDir(), "test-wal"),
@@ -61,7 +61,7 @@ func TestWhichJournalsAreJoinable(t *testing.T) {
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			l := newUnsyncedLog(t, !tt.private)
+			l := newUnsyncedJournal(t, !tt.private)
 			if tt.change != nil {
 				content := l.content(t)
 				tt.change(content[headerSize:])
@@ -81,7 +81,7 @@ func TestWhichJournalsAreJoinable(t *testing.T) {
 // Nobody may act on batches that a power failure could still take away.
 func TestReadFailsIfItCannotSync(t *testing.T) {
 	t.Parallel()
-	l := newUnsyncedLog(t, true)
+	l := newUnsyncedJournal(t, true)
 	l.config.Sync = func(*os.File) error { return errInjected }
 	for _, readOnly := range []bool{false, true} {
 		l.config.ReadOnly = readOnly

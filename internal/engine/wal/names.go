@@ -8,17 +8,18 @@ import (
 )
 
 const (
-	// Suffix is what a log's name adds to that of its store. SQLite deletes or rewrites NAME-wal,
+	// Suffix is what a journal's name adds to that of its store. SQLite deletes or rewrites NAME-wal,
 	// NAME-shm and NAME-journal even if NAME is no database, so it must be none of those.
 	Suffix = ".journal"
-	// FormerSuffix is the Suffix of earlier releases. Such a log is recovered, but never continued.
+	// FormerSuffix is the Suffix of earlier releases. Such a journal is recovered, but never
+	// continued.
 	FormerSuffix = "-wal"
 )
 
 // Suffixes returns Suffix and FormerSuffix.
 func Suffixes() []string { return []string{Suffix, FormerSuffix} }
 
-// Paths returns every path at which a store can have a log, in the order of Suffixes.
+// Paths returns every path at which a store can have a journal, in the order of Suffixes.
 func Paths(store string) []string {
 	paths := Suffixes()
 	for i, suffix := range paths {
@@ -27,7 +28,7 @@ func Paths(store string) []string {
 	return paths
 }
 
-// Find returns the first of a store's Paths that exists, or else the path of a new log.
+// Find returns the first of a store's Paths that exists, or else the path of a new journal.
 func Find(store string) (path string, exists bool) {
 	for _, path := range Paths(store) {
 		if _, err := os.Lstat(path); err == nil {
@@ -47,7 +48,7 @@ func StoreOf(path string) (store string, named bool) {
 	return store, named
 }
 
-// RemoveLeftovers removes the unfinished logs of a store whose lock the caller holds.
+// RemoveLeftovers removes the unfinished journals of a store whose lock the caller holds.
 func RemoveLeftovers(store string) {
 	for _, path := range Paths(store) {
 		disk.RemoveLeftovers(path)

@@ -13,17 +13,17 @@ import (
 	"github.com/idembolt/idem/internal/platform/disk"
 )
 
-// Several processes append to a shared log under the lock of the store, and sync after releasing it. Only the first segment is
-// used, and only once, so the log ends where the zeroes begin.
+// Several processes append to a shared journal under the lock of the store, and sync after releasing it. Only the first segment is
+// used, and only once, so the journal ends where the zeroes begin.
 //
-// The log is synced before every commit of the store's file. It is continued only if nothing but
-// zeroes follows its last valid batch, and is otherwise flushed. A writer that joins a log without
-// other writers first commits to the file.
+// The journal is synced before every commit of the store's file. It is continued only if nothing
+// but zeroes follows its last valid batch, and is otherwise flushed. A writer that joins a journal
+// without other writers first commits to the file.
 
-// lookAhead is how many zeroes Follow takes for the end of the log.
+// lookAhead is how many zeroes Follow takes for the end of the journal.
 const lookAhead = 4096
 
-// errUnclean means that only recovery can tell a torn batch from corruption.
+// errUnclean means that only recovery can distinguish a torn batch from corruption.
 var errUnclean = errors.New("the journal does not end in zeroes")
 
 // syncs lets the goroutines of one process share their syncs.
@@ -36,7 +36,7 @@ type syncs struct {
 	err error      // a sync that follows a failed one proves nothing
 }
 
-// IsShared reports whether there is a shared log at path.
+// IsShared reports whether there is a shared journal at path.
 func IsShared(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
@@ -52,7 +52,7 @@ func hasSharedFlag(f *os.File) bool {
 	return err == nil && flag[0] == 1
 }
 
-// Join opens the log that Read has found Joinable, behind its last batch. The caller has held the lock of the store since then.
+// Join opens the journal that Read has found Joinable, behind its last batch. The caller has held the lock of the store since then.
 func Join(path string, c Config, r Recovered, flushed uint64) (*Log, error) {
 	mode := os.O_RDWR
 	if c.ReadOnly {
@@ -81,8 +81,9 @@ func Join(path string, c Config, r Recovered, flushed uint64) (*Log, error) {
 // WasDeserted reports whether a writer's Join has found no other writer.
 func (l *Log) WasDeserted() bool { return l.deserted }
 
-// IsSuperseded reports whether the path names another file, which other sharers may have continued. An earlier state of this log does
-// not supersede it. The caller holds the lock of the store, and has followed the log to its end.
+// IsSuperseded reports whether the path names another file, which other sharers may have continued. An earlier state of this journal does
+// not supersede it. The caller holds the lock of the store, and has followed the journal to its
+// end.
 func (l *Log) IsSuperseded() bool {
 	now, err := disk.IDAt(l.path)
 	if err != nil || now.Same(l.opened) {
@@ -101,7 +102,7 @@ func (l *Log) IsSuperseded() bool {
 	return len(other) >= len(own) || !bytes.HasPrefix(own, other)
 }
 
-// Leave reports whether the caller was the last writer that had the log open. The caller holds the lock of the store.
+// Leave reports whether the caller was the last writer that had the journal open. The caller holds the lock of the store.
 func (l *Log) Leave() (last bool) { return resign(l.file) }
 
 func (l *Log) advance(b Batch) {
@@ -113,7 +114,7 @@ func (l *Log) advance(b Batch) {
 // Follow calls fn with each batch that other processes have appended. A batch is valid during the call only, and may not be durable.
 // Without the lock of the store, an error may only mean that a batch is being written.
 func (l *Log) Follow(fn func(Batch) error) error {
-	var buf []byte // what was read of the log from its offset on
+	var buf []byte // what was read of the journal from its offset on
 	for need := int64(lookAhead); ; {
 		if need = min(need, l.Room()); int64(len(buf)) < need {
 			size := int(min(need+lookAhead, l.Room())) // one read covers several batches and the zeroes behind them

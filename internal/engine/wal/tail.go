@@ -6,10 +6,10 @@ import (
 	"os"
 )
 
-// Tail is a reader's position in a log that another process appends to. It never locks, writes or syncs, and keeps no file open.
+// Tail is a reader's position in a journal that another process appends to. It never locks, writes or syncs, and keeps no file open.
 // The zero value is at the beginning.
 type Tail struct {
-	config Config   // with the segment size and the seed of the log that was read last
+	config Config   // with the segment size and the seed of the journal that was read last
 	read   position // behind the last batch that was delivered
 	// seen is the latest batch that was met anywhere. Batches are written in order, so its predecessors must be readable from then on.
 	seen Batch
@@ -22,9 +22,9 @@ type position struct {
 }
 
 // Follow calls fn, in order, with the batches above the generation flushed that it has not delivered yet. If the path names a new
-// log, it calls restart first. A batch that is being written ends the call without an error.
+// journal, it calls restart first. A batch that is being written ends the call without an error.
 //
-// The writer reuses a segment, or removes the log, once the store has its batches. An error, or the absence of further batches,
+// The writer reuses a segment, or removes the journal, once the store has its batches. An error, or the absence of further batches,
 // therefore counts only if the store has made no commit since flushed was read.
 func (t *Tail) Follow(path string, store [16]byte, flushed uint64, restart func(), fn func(generation uint64, b Batch) error) error {
 	f, err := os.Open(path)
@@ -70,7 +70,7 @@ func (t *Tail) follow(f *os.File, flushed uint64, fn func(uint64, Batch) error) 
 	}
 }
 
-// next returns the batch that continues the log, or the zero Batch. It lies behind the last one, or begins a segment.
+// next returns the batch that continues the journal, or the zero Batch. It lies behind the last one, or begins a segment.
 func (t *Tail) next(f *os.File, flushed uint64) (Batch, position, error) {
 	last, begun := t.read, t.read.generation > flushed
 	if begun {
@@ -118,7 +118,7 @@ func wholeBatch(buf []byte, seed uint32) Batch {
 	return Batch{}
 }
 
-// survey finds the last batch of each segment, so that a corrupt one before it is not taken for the end of the log.
+// survey finds the last batch of each segment, so that a corrupt one before it is not taken for the end of the journal.
 func (t *Tail) survey(f *os.File, flushed uint64) error {
 	buf := make([]byte, t.config.SegmentBytes)
 	for segment := range int64(2) {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// enrol marks the caller as a writer of a shared log. If that fails, the log is only flushed sooner.
+// enrol marks the caller as a writer of a shared journal. If that fails, the journal is only flushed sooner.
 func enrol(f *os.File) { _ = syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB) }
 
 // resign undoes enrol and reports whether no writer is left.

@@ -2,7 +2,7 @@ package wal
 
 import "os"
 
-// Processes do not share a log on Windows.
+// Processes do not share a journal on Windows.
 
 func enrol(*os.File) {}
 

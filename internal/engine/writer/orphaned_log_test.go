@@ -17,8 +17,8 @@ func TestJournalOfFasterCreatorIsNotOrphaned(t *testing.T) {
 	log, err := wal.Create(path+wal.Suffix, wal.Config{Store: [16]byte{1}, SegmentBytes: 4096}, 0)
 	require.NoError(t, err)
 	require.NoError(t, log.Close())
-	require.ErrorIs(t, rejectOrphanedLog(path, path+wal.Suffix), storage.ErrJournal)
+	require.ErrorIs(t, rejectOrphanedJournal(path, path+wal.Suffix), storage.ErrJournal)
 
 	require.NoError(t, os.WriteFile(path, []byte("the winner's store"), 0o600))
-	require.NoError(t, rejectOrphanedLog(path, path+wal.Suffix))
+	require.NoError(t, rejectOrphanedJournal(path, path+wal.Suffix))
 }

@@ -17,7 +17,7 @@ func (w *Writer) ClockIsSaved() bool {
 // ClockHasChanged reports whether the machine's clocks differ from what the opening or the last commit knew.
 func (w *Writer) ClockHasChanged() bool { return w.Clock.Machine() != w.savedMachine.Load() }
 
-// SaveClock commits a step of the wall clock, which would look like downtime after a power failure. The log has no place
+// SaveClock commits a step of the wall clock, which would look like downtime after a power failure. The journal has no place
 // for it. On a full disk the next call tries again.
 func (w *Writer) SaveClock() error {
 	if w.Clock.Observe(); w.Config.ReadOnly || !w.ClockHasChanged() {
@@ -35,7 +35,8 @@ func (w *Writer) UpdateClock(change func(*format.State)) error {
 	return w.Update(Ordinary, func(tx *format.Tx) error { change(tx.State); return nil }, nil)
 }
 
-// TimeState returns what a commit says of the time. A visitor leaves what only a service knows as it is.
+// TimeState returns the time state for a commit. A visitor keeps the fields that only a service
+// sets.
 func (w *Writer) TimeState(now time.Time) clock.State {
 	s := w.Clock.State(now)
 	if w.Config.Visitor {

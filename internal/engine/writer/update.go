@@ -13,7 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/memo"
 )
 
-// Kind says how a transaction is made.
+// Kind specifies how a transaction is made.
 type Kind int
 
 // The kinds of transactions.

@@ -75,8 +75,9 @@ func (c Codec) borrowsDecoder(t reflect.Type) bool {
 	return t.NumField() > 1 || first.Type.Kind() != reflect.Struct || first.Tag.Get("json") != ""
 }
 
-// Reflection cannot tell a method that a struct declares from one that it gets from an embedded
-// field. The functions below therefore try the method on a sample, never on a caller's value.
+// Reflection cannot distinguish a method that a struct declares from one that it gets from an
+// embedded field. The functions below therefore try the method on a sample, never on a caller's
+// value.
 
 // newSample returns a pointer to a struct whose embedded field is zero. If filled is set, its other
 // fields are not. The result is invalid if that field cannot be given a value.

@@ -87,7 +87,7 @@ func erasedNote(rec *idem.Record) string {
 	return text
 }
 
-// eraseValue reduces the value to the part that tells a success from a failure.
+// eraseValue reduces the value to the part that distinguishes a success from a failure.
 func eraseValue(rec *idem.Record) error {
 	builtin, value := rec.BuiltinKind(), rec.Value
 	if len(value) == 0 || builtin == kind.Inbox && string(value) == "{}" {

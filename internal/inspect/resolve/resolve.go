@@ -19,7 +19,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
-// Outcome is what became of the work. The values are those of the admin API.
+// Outcome is the outcome of the work. The values are those of the admin API.
 type Outcome string
 
 // The outcomes. Released means that nothing happened.
@@ -87,7 +87,7 @@ func (r *Resolution) Apply(ctx context.Context, s idem.Store, rec *idem.Record) 
 	if err != nil {
 		return idem.Record{}, err
 	}
-	resolved, err := r.settle(ctx, s, rec, verdict)
+	resolved, err := r.resolve(ctx, s, rec, verdict)
 	if err == nil && HasChunks(rec) {
 		_ = Sweep(ctx, oneTurn(s), []idem.Key{rec.Key}) // the verdict stands, and the rest expires
 	}
@@ -99,7 +99,7 @@ func (r *Resolution) Apply(ctx context.Context, s idem.Store, rec *idem.Record) 
 	return resolved, err
 }
 
-func (r *Resolution) settle(ctx context.Context, s idem.Store, rec *idem.Record, verdict idem.Verdict) (idem.Record, error) {
+func (r *Resolution) resolve(ctx context.Context, s idem.Store, rec *idem.Record, verdict idem.Verdict) (idem.Record, error) {
 	g, err := idem.New(pinned{s, rec}, idem.WithSecret([]byte(rand.Text()))) // it compares no input
 	if err != nil {
 		return idem.Record{}, err

@@ -13,7 +13,7 @@ import (
 
 // Scan yields the records of the narrowed query, to which the caller applies Selects. A file leaves
 // out most of those that their key, state, kind, error or times rule out, without decoding them.
-// It tells omitted their number by kind and effective state. None is unlisted or has a wrong
+// It passes omitted their number by kind and effective state. None is unlisted or has a wrong
 // checksum, but one that was stored with invalid fields counts as healthy.
 func (m *Matcher) Scan(ctx context.Context, s idem.Store, q idem.Query, omitted func(kind, state string, count int)) iter.Seq2[idem.Record, error] {
 	if m == nil {
@@ -22,7 +22,7 @@ func (m *Matcher) Scan(ctx context.Context, s idem.Store, q idem.Query, omitted 
 	// The query's prefix already selects by Prefix, and by a Scope that is no pattern.
 	byKey := m.Match != "" || m.ID != "" || m.Scope != "" && !m.OneScope()
 	byTime := !m.OlderThan.IsZero() || !m.Since.IsZero() || !m.ExpiresWithin.IsZero()
-	// A record with the right checksum can be damaged too, which only decoding all of it shows.
+	// A record with the right checksum can be corrupt too, which only decoding all of it shows.
 	if !byKey && !byTime && m.Error == "" && len(m.States)+len(m.Kinds) == 0 || slices.Contains(m.States, string(shown.Damaged)) {
 		return s.Scan(ctx, m.Narrow(q))
 	}

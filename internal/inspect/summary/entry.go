@@ -45,8 +45,8 @@ func (e *Entry) Retention() time.Duration { return e.ExpiresAt.Sub(e.UpdatedAt) 
 
 // Took is how long the last attempt ran. That is unknown while it runs, after an operator resolved it, and for application data.
 func Took(r *idem.Record) (d time.Duration, known bool) {
-	_, settled := r.Settled()
-	if r.State == idem.Processing || settled || r.Imported() || r.StartedAt.IsZero() || r.UpdatedAt.Before(r.StartedAt) || !kind.StandsForWork(r.BuiltinKind()) {
+	_, resolved := r.Settled()
+	if r.State == idem.Processing || resolved || r.Imported() || r.StartedAt.IsZero() || r.UpdatedAt.Before(r.StartedAt) || !kind.StandsForWork(r.BuiltinKind()) {
 		return 0, false
 	}
 	return r.UpdatedAt.Sub(r.StartedAt), true

@@ -43,7 +43,7 @@ func (s *Summary) Scan(ctx context.Context, judge shown.Judge, more func() bool)
 		} else if selected {
 			s.Add(&rec, state, ownerAlive)
 		}
-		if read++; read%ScanStep == 0 && err == nil && !more() { // a scan cannot resume after a damaged key
+		if read++; read%ScanStep == 0 && err == nil && !more() { // a scan cannot resume after a corrupt key
 			s.Reached(rec.Key.String())
 			return nil
 		}

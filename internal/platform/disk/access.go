@@ -5,13 +5,13 @@ import "os"
 // This file gives a new file the access rights of the file that it accompanies or replaces.
 
 // AccessPurpose is what a new file is for. It decides whether CopyAccess calls chown under a seccomp filter, which may kill the caller, as
-// systemd's ~@privileged does. Even then, CopyAccess takes that risk only if somebody's access depends on it.
+// systemd's ~@privileged does. Even then, CopyAccess takes that risk only if a user's access depends on it.
 type AccessPurpose int
 
 const (
 	// ForJournal never takes the risk: a store works with a private journal, or without one.
 	ForJournal AccessPurpose = iota
-	// ForSidecar stays beside the store, like its fence. Only root takes the risk, because the owner could not read what root leaves.
+	// ForSidecar stays alongside the store, like its fence. Only root takes the risk, because the owner could not read what root leaves.
 	ForSidecar
 	// ForReplacement takes the risk, because the users of the old file would be locked out for good.
 	ForReplacement

@@ -102,7 +102,8 @@ func (c *copying) owner() error {
 	return c.chown(c.wants.uid, unchanged, true)
 }
 
-// chown follows the rule of AccessPurpose. needed says whether somebody's access depends on the call.
+// chown follows the rule of AccessPurpose. needed specifies whether a user's access depends on the
+// call.
 func (c *copying) chown(uid, gid int, needed bool) error {
 	worthTheRisk := needed && (c.purpose == ForReplacement || c.purpose == ForSidecar && os.Geteuid() == rootID)
 	err := fs.ErrPermission

@@ -55,7 +55,7 @@ func Put(ctx context.Context, s idem.Store, old, rec idem.Record) (idem.Record, 
 }
 
 // IsOwn reports whether rec, which a successful Put returned, is the record that it wrote in place
-// of old, and not a successor. Dates cannot tell them apart, because a shared file may move them.
+// of old, and not a successor. Dates cannot distinguish them, because a shared file may move them.
 func IsOwn(old, rec idem.Record) bool {
 	return rec.Owner == "" || retry.Marks(rec.Owner).Follow(retry.Marks(old.Owner))
 }

@@ -44,7 +44,7 @@ type cutOffError struct {
 
 func (e *cutOffError) Unwrap() error { return e.error }
 
-// Takeover tells a guard the earliest time at which others can consider the owner dead.
+// Takeover reports to a guard the earliest time at which others can consider the owner dead.
 func (e *cutOffError) Takeover() time.Time { return e.takeover }
 
 // cutOff returns the cause that ends a session whose last successful confirmation was sent at the given time.
@@ -178,7 +178,7 @@ func (k *Keeper) keep(ctx context.Context, s *session) {
 	for ctx.Err() == nil && s.alive.Err() == nil {
 		idle, cancel := context.WithDeadline(ctx, s.sent.Add(k.config.Timeout/10))
 		k.config.Link.Idle(idle, s.until)
-		retry.Sleep(idle, firstPause) // a connection that breaks at once must not cause a busy loop
+		retry.Sleep(idle, firstPause) // a connection that breaks immediately must not cause a busy loop
 		cancel()
 		if err := k.confirm(ctx, s); err != nil && ctx.Err() == nil {
 			s.end(k.cutOff(s.sent, err))

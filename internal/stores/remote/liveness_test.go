@@ -189,7 +189,7 @@ func TestHolderGivesUpFirst(t *testing.T) {
 	}
 }
 
-// TestExpiredOnServer is a suspended machine, whose monotonic clock has stood still.
+// TestExpiredOnServer is a suspended machine, whose monotonic clock has stalled.
 func TestExpiredOnServer(t *testing.T) {
 	atEachRoundTrip(t, func(t *testing.T, n *network, k *remote.Keeper) {
 		owner, alive := k.Current()

@@ -39,8 +39,8 @@ type Attempt func(ctx context.Context, publish func(context.Context) error) erro
 // ErrRejected is the handler's error in Destination.Reject.
 var ErrRejected = idem.Permanent(errors.New("not an order"))
 
-// Outage tests that every event and dead letter arrives, although the destination refuses it more
-// often than it has attempts. The refusal has begun, and Outage calls end to lift it.
+// Outage tests that every event and dead letter arrives, although the destination rejects it more
+// often than it has attempts. The rejection has begun, and Outage calls end to lift it.
 func Outage(t *testing.T, d Destination, end func()) {
 	t.Helper()
 	const letter = "letter"

@@ -45,7 +45,7 @@ type Setup struct {
 type Adapter struct {
 	// Start starts a server, and returns a function that calls it.
 	Start func(*testing.T, Setup) func(context.Context) error
-	// HidesDial means that only the interceptor can tell a failed dial from a lost answer.
+	// HidesDial means that only the interceptor can distinguish a failed dial from a lost answer.
 	HidesDial bool
 }
 

@@ -35,7 +35,8 @@ func Fixture(t *testing.T, file string) []byte {
 }
 
 // SkipIfOmitted skips the test if path lies in tests/upgrade/testdata of a downloaded module.
-// A download has no nested modules, which tells it from a checkout that has lost its fixtures.
+// A download has no nested modules, which distinguishes it from a checkout that has lost its
+// fixtures.
 func SkipIfOmitted(t *testing.T, path string) {
 	t.Helper()
 	path, err := filepath.Abs(path)

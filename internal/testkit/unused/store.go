@@ -26,7 +26,7 @@ type faultyClaims struct {
 func (s *faultyClaims) Unwrap() []idem.Store { return []idem.Store{s.Store} }
 
 func (s *faultyClaims) admit(context.Context) error {
-	if s.why == refused && s.writes > 0 {
+	if s.why == rejected && s.writes > 0 {
 		return &rules.Refusal{Err: errStopping}
 	}
 	return nil
@@ -79,7 +79,7 @@ func (s *faultyClaims) claim(ctx context.Context, apply func(context.Context) er
 			s.arrive = apply
 			return ctx.Err()
 		}
-	case refused:
+	case rejected:
 	}
 	return apply(ctx)
 }

@@ -45,14 +45,14 @@ type reason string
 
 const (
 	cancelled reason = "cancelled"
-	refused   reason = "refused"
+	rejected  reason = "refused"
 	late      reason = "acknowledged late"
 	inFlight  reason = "cancelled in flight"
 )
 
 func (r reason) explains(err error) bool {
 	switch r {
-	case refused:
+	case rejected:
 		return errors.Is(err, errStopping)
 	case late:
 		return err != nil && strings.Contains(err.Error(), "too late")
@@ -64,7 +64,7 @@ func (r reason) explains(err error) bool {
 // Check runs every reason against every past of a key. The first tries to undo each claim fail.
 func Check(t *testing.T, store idem.Store) {
 	var all sync.WaitGroup // a late claim takes a whole lease
-	for _, why := range []reason{cancelled, refused, late, inFlight} {
+	for _, why := range []reason{cancelled, rejected, late, inFlight} {
 		for _, p := range pasts {
 			all.Go(func() {
 				t.Run(string(why)+"/"+p.name, func(t *testing.T) { check(t, store, why, p) })

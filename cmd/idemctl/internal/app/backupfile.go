@@ -45,8 +45,8 @@ func RefuseStoreOrBackup(ctx context.Context, name string, t outfile.Target) err
 	return err
 }
 
-// refuseOtherStore returns an error if old is the backup of another store.
-func (a *App) refuseOtherStore(ctx context.Context, old backupFile) error {
+// rejectOtherStore returns an error if old is the backup of another store.
+func (a *App) rejectOtherStore(ctx context.Context, old backupFile) error {
 	if old.secretSHA256 == "" {
 		return nil
 	}

@@ -20,7 +20,7 @@ func RejectJournal(path string, code int) error {
 	return &ExitError{Code: code, Err: err, Try: FlagHint("--db", store)}
 }
 
-// rejectJournalName is RejectJournal for commands that go on to open the store, which detects a renamed journal. It reads no file
+// rejectJournalName is RejectJournal for commands that then open the store, which detects a renamed journal. It reads no file
 // for an ordinary name.
 func rejectJournalName(path string, code int) error {
 	if _, named := wal.StoreOf(path); !named {

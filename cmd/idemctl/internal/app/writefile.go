@@ -41,7 +41,7 @@ func (a *App) WriteBackup(ctx context.Context, name string, covers Coverage, wri
 		return err
 	}
 	return a.replace(ctx, name, t, func(w io.Writer) error {
-		if err := a.refuseOtherStore(ctx, old); err != nil {
+		if err := a.rejectOtherStore(ctx, old); err != nil {
 			return err
 		}
 		if old.covers.Keys && !covers.Keys || old.covers.Buckets && !covers.Buckets {

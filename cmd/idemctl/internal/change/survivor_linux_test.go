@@ -19,7 +19,7 @@ import (
 // freeing tries to delete a record, and returns what it reported.
 type freeing func(t *testing.T, a *app.App, rec idem.Record) string
 
-func freeByLibrary(refusal error, free func(*testing.T, *idem.Guard, idem.Record) error) freeing {
+func freeByLibrary(rejection error, free func(*testing.T, *idem.Guard, idem.Record) error) freeing {
 	return func(t *testing.T, a *app.App, rec idem.Record) string {
 		s, err := idem.OpenBoltStore(t.Context(), a.Flags.DB, idem.Internal.Visitor(idem.BoltConfig{}))
 		require.NoError(t, err)
@@ -27,7 +27,7 @@ func freeByLibrary(refusal error, free func(*testing.T, *idem.Guard, idem.Record
 		g, err := idem.New(s)
 		require.NoError(t, err)
 		if err = free(t, g, rec); err != nil {
-			require.ErrorIs(t, err, refusal)
+			require.ErrorIs(t, err, rejection)
 		}
 		return fmt.Sprint(err)
 	}

@@ -23,7 +23,7 @@ type target struct {
 type change struct {
 	// apply writes one record, and returns the counter of its outcome or nil. See app.Bulk.Apply.
 	apply func(idem.Store, resolve.Target) (counter *int, err error)
-	// counted is told of each count. It may be nil if apply returns no counter.
+	// counted is called with each count. It may be nil if apply returns no counter.
 	counted func(t *target, counter *int)
 	// interrupted, unless nil, decides that field of each target.
 	interrupted func(*records.Entry) bool

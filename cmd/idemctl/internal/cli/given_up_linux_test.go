@@ -38,9 +38,9 @@ func TestGetPrintsBothWaysOutOfGivingUp(t *testing.T) {
 					p := m.call(job.list, call...)
 					require.Equal(t, 1, p.code, p.err)
 				}
-				refusal := m.call("", "resolve", "s/"+id, "--retry", "--reason", "repaired")
-				require.Contains(t, refusal.err, "get shows how")
-				advice := m.call("", advisedArgs(t, refusal.err, "get")...).err
+				rejection := m.call("", "resolve", "s/"+id, "--retry", "--reason", "repaired")
+				require.Contains(t, rejection.err, "get shows how")
+				advice := m.call("", advisedArgs(t, rejection.err, "get")...).err
 				require.Contains(t, advice, "repeat the job's own call with --mark-done")
 				args := slices.Insert(slices.Clone(call), 1, "--mark-done")
 				switch {

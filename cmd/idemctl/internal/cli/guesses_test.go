@@ -15,7 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 )
 
-// newcomer calls idemctl with a default store of its own.
+// newcomer calls idemctl with a separate default store.
 type newcomer struct {
 	t   *testing.T
 	env map[string]string

@@ -38,7 +38,7 @@ func (k Kind) OfValue() bool { return slices.Contains(valueKinds, k) }
 type Doubt struct {
 	Kind  Kind
 	Line  int    // 0 for the whole file
-	Cause string // a clause that says what was found
+	Cause string // a clause that describes what was found
 	Fix   string // an imperative that removes the cause; Report adds the advice about --as-is
 	Key   string // the key, or the cell of a key, that has a doubt about its value; otherwise ""
 

@@ -99,7 +99,7 @@ func TestJobBesideABackup(t *testing.T) {
 	}
 }
 
-// The duplicate is ahead of the renewal in line, and so reads a lease that has run out.
+// The duplicate is ahead of the renewal in line, and so reads a lease that has expired.
 func TestDuplicateBesideABackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -70,7 +70,7 @@ func usualCredentials() []string {
 	}
 }
 
-// checkCallers returns the lines of one error if a route has no way to tell its callers apart.
+// checkCallers returns the lines of one error if a route has no way to distinguish its callers.
 func (c *Config) checkCallers() []error {
 	i := slices.IndexFunc(c.routes(), func(r Route) bool {
 		return c.writtenCredentials(r) == nil && c.ScopeHeaderOf(r) == "" && !r.verified()

@@ -16,7 +16,8 @@ import (
 // takesEvents reports whether the route's keys are ids that others than their sender can know.
 func (r *Route) takesEvents() bool { return r.webhook.on || r.keyFields }
 
-// detourCaution names the change after which the record of a detour cannot be told from a forgery.
+// detourCaution names the change after which the record of a detour cannot be distinguished from a
+// forgery.
 const detourCaution = "events that were recorded as detours run again if you change the sender's URL instead"
 
 // logDetours logs the 1st, 10th, 100th and so on of a route's detours. It omits the path, which may hold a token.

@@ -10,7 +10,7 @@ import (
 )
 
 // describe tells the middleware about a route. An event may be redelivered at another path, but a sender may also deliver one
-// event to two endpoints, each of which must handle it. So the path is compared only where it can tell endpoints apart.
+// event to two endpoints, each of which must handle it. So the path is compared only where it can distinguish endpoints.
 func (c *Config) describe(r *Route) protocol.Route {
 	d := protocol.Route{CompareAll: r.compareAll, TakesEvents: r.takesEvents(), Verified: r.verified()}
 	if !r.webhook.on {

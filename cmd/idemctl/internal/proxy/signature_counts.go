@@ -10,8 +10,8 @@ import (
 	"github.com/idembolt/idem/internal/private"
 )
 
-// signatureCounts tells doctor how many signed requests in a row a webhook has rejected. The store sums the counts in
-// memory, so a forged request causes no commit of its own.
+// signatureCounts reports to doctor how many signed requests in a row a webhook has rejected. The store sums the counts in
+// memory, so a forged request causes no separate commit.
 type signatureCounts struct {
 	guard *idem.Guard
 	route history.Route

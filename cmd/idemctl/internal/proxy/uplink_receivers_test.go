@@ -78,7 +78,7 @@ func startWebhookRoute(t *testing.T, handle eventHandler) http.RoundTripper {
 	return serveOnPipes(t, proxy)
 }
 
-// startInbox imitates https, because an inbox sends no header that tells it from a portal.
+// startInbox imitates https, because an inbox sends no header that distinguishes it from a portal.
 func startInbox(t *testing.T, handle eventHandler) http.RoundTripper {
 	in, err := inbox.New(receiverGuard(t), "events")
 	require.NoError(t, err)

@@ -30,7 +30,7 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 	}
 	r.Select(&of.filter)
 	r.Unsized = true
-	b, damaged := &summary.Batch{Scope: of.filter.Scope, Causes: summary.Causes{LastLines: of.lastLines}}, 0
+	b, corrupt := &summary.Batch{Scope: of.filter.Scope, Causes: summary.Causes{LastLines: of.lastLines}}, 0
 	watch := func(s app.Store) error { b.Watch(summary.ReadList(ctx, s, b.Scope)); return nil }
 	if err := r.With(ctx, watch); err != nil {
 		return err
@@ -40,7 +40,7 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 			return err
 		}
 		if b.Add(&e.Record, e.State, e.OwnerAlive); e.Damage != nil {
-			damaged++
+			corrupt++
 		}
 	}
 	if b.Finish(); len(of.filter.Conditions()) == 1 { // other filters may omit items
@@ -59,8 +59,8 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 		return err
 	}
 	switch {
-	case b.Total() > 0 || damaged > 0 || b.List != nil:
-		return a.Unreadable(damaged)
+	case b.Total() > 0 || corrupt > 0 || b.List != nil:
+		return a.Unreadable(corrupt)
 	case len(of.filter.Conditions()) > 1:
 		a.Note("No keys match %s.", render.Printable(of.filter.String()))
 	default:

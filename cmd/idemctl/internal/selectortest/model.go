@@ -106,7 +106,7 @@ func (s *Store) conditions(rng *rand.Rand) query {
 }
 
 // queries returns each condition and each text alone, all states together, two patterns of scopes, the selectors
-// that tell the keys of jobs apart, and then n random combinations.
+// that distinguish the keys of jobs, and then n random combinations.
 func (s *Store) queries(n int) (all []query) {
 	rng := rand.New(rand.NewPCG(s.seed, 1))
 	for _, c := range s.conditions(rng) {

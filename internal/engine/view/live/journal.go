@@ -8,7 +8,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
-// journal is what has been read of the holder's log.
+// journal is what has been read of the holder's journal.
 type journal struct {
 	tail     wal.Tail
 	segments map[uint64]*view.Segment // by generation
@@ -18,7 +18,7 @@ func newJournal() *journal { return &journal{segments: make(map[uint64]*view.Seg
 
 // follow reads the batches that a commit lacks. The result counts only if that commit is still the newest afterwards.
 func (j *journal) follow(path string, found *format.Stored, counter format.Counter) error {
-	if !found.HasLog { // a log receives its first batch after a commit has announced it
+	if !found.HasLog { // a journal receives its first batch after a commit has announced it
 		j.tail = wal.Tail{}
 		clear(j.segments)
 		return nil
@@ -46,7 +46,7 @@ func (j *journal) levels(flushed uint64) (active, frozen *view.Segment) {
 	return j.segment(flushed + 1), nil
 }
 
-// newest returns the state of the last change, in the file or in the log.
+// newest returns the state of the last change, in the file or in the journal.
 func (j *journal) newest(file format.State) format.State {
 	for _, s := range j.segments {
 		if last := s.Last.Load(); last != nil {

@@ -1,5 +1,5 @@
 // Package live reads a store that another process holds. It takes no lock, writes nothing, and does not map the file, which the
-// holder may truncate. Each read sees one commit and the log as it was during that commit, which is what a crash would have left.
+// holder may truncate. Each read sees one commit and the journal as it was during that commit, which is what a crash would have left.
 // See docs/adr/0027-reading-a-held-file.md.
 package live
 
@@ -26,7 +26,7 @@ const patience = 5 * time.Second
 // ErrBusy is returned when the holder's commits leave no time for a read or a copy.
 var ErrBusy = errors.New("it commits too often to be read without its admin socket")
 
-// ErrReplaced is returned when the path has come to name another file, so that the log of the open one is gone.
+// ErrReplaced is returned when the path has come to name another file, so that the journal of the open one is gone.
 var ErrReplaced = errors.New("the store was replaced while it was read: try again")
 
 // Config configures a Store.
@@ -47,7 +47,7 @@ type Store struct {
 	file    *os.File
 	counter format.Counter
 	session *Session
-	started time.Time // of the last service, as far as the file tells
+	started time.Time // when the last service started, according to the file
 
 	mu       sync.Mutex // held during a read
 	commit   *commit
@@ -58,7 +58,8 @@ type Store struct {
 	resident int64     // see Holds
 }
 
-// Open opens the store at a path whose lock was just refused. A file of an earlier format is boltfile.ErrLocked.
+// Open opens the store at a path whose lock was just denied. A file of an earlier format is
+// boltfile.ErrLocked.
 func (session *Session) Open(path string, c Config) (*Store, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -82,7 +83,7 @@ func (session *Session) Open(path string, c Config) (*Store, error) {
 	return s, nil
 }
 
-// Close closes the file, and leaves what was read of the log to the session. No other call may be in progress.
+// Close closes the file, and leaves what was read of the journal to the session. No other call may be in progress.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +91,7 @@ func (s *Store) Close() error {
 	return s.file.Close()
 }
 
-// load finds a commit that is still the newest when the log has been read to its end. Batches are read only once, so a second
+// load finds a commit that is still the newest when the journal has been read to its end. Batches are read only once, so a second
 // attempt is quick.
 func (s *Store) load() error {
 	for {
@@ -111,7 +112,7 @@ func (s *Store) load() error {
 			continue
 		case err != nil:
 			return err
-		case format.IsEarlier(found.Format): // it does not announce its log, or keep a census in it
+		case format.IsEarlier(found.Format): // it does not announce its journal, or keep a census in it
 			return boltfile.ErrLocked
 		}
 		if err = s.journal.follow(s.path, &found, s.counter); !c.isNewest() {

@@ -11,13 +11,13 @@ import (
 	"github.com/idembolt/idem/internal/platform/waitline"
 )
 
-// Supported is false on Windows, where a reader would keep the holder from removing its log.
+// Supported is false on Windows, where a reader would keep the holder from removing its journal.
 const Supported = runtime.GOOS != "windows"
 
 // briefHolder is how long a job may hold the file for one call.
 const briefHolder = 250 * time.Millisecond
 
-// Session links the openings of one store by one command, so that it waits for the holder and reads the whole log only once. It
+// Session links the openings of one store by one command, so that it waits for the holder and reads the whole journal only once. It
 // needs no Close. The zero value is ready for use, and safe for concurrent use.
 type Session struct {
 	held    atomic.Bool             // the last opening did not get the lock
@@ -33,13 +33,13 @@ func (s *Session) LockTimeout(path string, timeout time.Duration) time.Duration 
 	return min(timeout, briefHolder)
 }
 
-// hasService reports whether there is evidence of a service: its announcement, or a log that is not shared.
+// hasService reports whether there is evidence of a service: its announcement, or a journal that is not shared.
 func hasService(path string) bool {
 	if stat, err := os.Lstat(path); err != nil || !stat.Mode().IsRegular() { // opening a pipe would block
 		return false
 	}
-	if logPath, exists := wal.Find(path); exists {
-		return !wal.IsShared(logPath)
+	if journalPath, exists := wal.Find(path); exists {
+		return !wal.IsShared(journalPath)
 	}
 	f, err := os.Open(path)
 	if err != nil {

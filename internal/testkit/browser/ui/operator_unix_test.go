@@ -19,7 +19,7 @@ import (
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
-// TestOperator gives each story a store of its own, and builds idemctl once.
+// TestOperator gives each story a separate store, and builds idemctl once.
 func TestOperator(t *testing.T) {
 	needs.Time(t)
 	built := newWorkshop(t)

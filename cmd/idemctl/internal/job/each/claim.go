@@ -73,8 +73,8 @@ func (c *itemClaim) options(f *job.Flags) (opts []idem.CallOption) {
 	return opts
 }
 
-// refused is the outcome of an item whose claim the guard refused with err and the given record.
-func (w *worker) refused(it item, rec *idem.Record, err error) itemOutcome {
+// rejected is the outcome of an item whose claim the guard rejected with err and the given record.
+func (w *worker) rejected(it item, rec *idem.Record, err error) itemOutcome {
 	if waiting, ok := private.Waiting(err); ok {
 		return itemOutcome{status: itemWaiting, due: private.RetryAt(&waiting.Record, w.flags.Backoff)}
 	}

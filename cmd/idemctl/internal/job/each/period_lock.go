@@ -167,7 +167,7 @@ func (l *periodLock) removeAbandoned(ctx context.Context, abandoned idem.Record,
 }
 
 // confirm returns an error if the call has lost its lock. It asks the store, because a call on
-// another host cannot tell a suspended call from a dead one.
+// another host cannot distinguish a suspended call from a dead one.
 func (l *periodLock) confirm(ctx context.Context) error {
 	for l.held.Err() == nil {
 		rec, err := l.store.Get(ctx, l.key)

@@ -33,8 +33,8 @@ func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive
 		case f.Record == nil:
 			return errors.New("the service sent an unknown item: upgrade idemctl")
 		}
-		rec, damage := dump.Record(f.Record)
-		found := judge.Look(ctx, rec, damage)
+		rec, corruption := dump.Record(f.Record)
+		found := judge.Look(ctx, rec, corruption)
 		return record(&found)
 	}
 	if service, ok := s.(*admin.Client); ok {
