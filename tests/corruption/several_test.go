@@ -105,7 +105,7 @@ func TestTortureSeveralPages(t *testing.T) {
 			t.Log(d)
 		}
 		dir, c := hook.MemoryDir(t), config()
-		path := damaged.write(t, dir)
+		path := corrupt.write(t, dir)
 		idem.Internal.Opening(&c).Visitor = random.IntN(4) > 0 // a service merges in the background, which meets the damage too
 		s, err := idem.OpenBoltStore(ctx, path, c)
 		require.NoError(t, err)
