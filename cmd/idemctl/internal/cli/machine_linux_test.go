@@ -109,7 +109,7 @@ func (m *machine) pullPlug() {
 }
 
 func (m *machine) setClocks(c *idem.BoltConfig) {
-	idem.Internal.Opening(&c).Hooks.Machine, idem.Internal.Opening(&c).Hooks.Commit = m.read, m.commit
+	idem.Internal.Opening(c).Hooks.Machine, idem.Internal.Opening(c).Hooks.Commit = m.read, m.commit
 }
 
 // open calls idem.Open or idem.OpenShared. A second Close of the guard does no harm.
