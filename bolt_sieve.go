@@ -43,7 +43,7 @@ func (s *sieve) rejects(key, value []byte) bool {
 	if s.NeedsKey {
 		s.head.Key = storedKey(key)
 	}
-	return !d.failed && (s.head.State == Completed || s.head.State == Failed) && s.Rejects(&s.head)
+	return !d.failed && s.head.State.Finished() && s.Rejects(&s.head)
 }
 
 // omission is a series of records that a page omits.

@@ -310,6 +310,9 @@ const (
 // States lists every valid state in order.
 func States() []State { return []State{Processing, Completed, Failed, Interrupted} }
 
+// Finished reports whether the work has an outcome, that is, whether s is Completed or Failed.
+func (s State) Finished() bool { return s == Completed || s == Failed }
+
 // String returns the lower-case name, or "state(n)" for a value that is not one.
 func (s State) String() string {
 	switch s {

@@ -32,8 +32,7 @@ func (s *BoltStore) markCache(key Key) cacheMark {
 
 // offerToCache offers the cache a record that was read from the engine.
 func (s *BoltStore) offerToCache(mark cacheMark, rec *Record) {
-	finished := rec.State == Completed || rec.State == Failed // no attempt will change it
-	if s.cache == nil || !finished {
+	if s.cache == nil || !rec.State.Finished() { // no attempt will change a finished record
 		return
 	}
 	s.events.cacheMisses.Add(1)

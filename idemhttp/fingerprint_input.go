@@ -51,7 +51,7 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 		return x.uncompared(rec, part, x.choiceFor(&rec, lacksFields, trusted))
 	}
 	in.Matches = func(rec idem.Record, same func(idem.Parts) bool) bool {
-		if x.m.webhook && !trusted && rec.Kind == kind && rec.State != idem.Completed && rec.State != idem.Failed {
+		if x.m.webhook && !trusted && rec.Kind == kind && !rec.State.Finished() {
 			return true
 		}
 		sameWith := func(form idem.Parts, headers headerChoice) bool {

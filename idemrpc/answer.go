@@ -18,7 +18,7 @@ func (s *Server) answered(ctx context.Context, call *Call, status idemhttp.Statu
 	if status == idemhttp.StatusReplayed {
 		about = append(about, idemhttp.HeaderReplayed, "true")
 	}
-	if rec != nil && (rec.State == idem.Completed || rec.State == idem.Failed) {
+	if rec != nil && rec.State.Finished() {
 		about = append(about, idemhttp.HeaderExpires, protocol.Expires(s.guard.Store(), rec).Format(http.TimeFormat))
 	}
 	return about

@@ -78,7 +78,7 @@ func (f *front) find(ctx context.Context, key idem.Key) (idem.Record, found) {
 // add makes a copy of a finished result for which the back store was asked at the given time. It replaces only a copy
 // of an earlier version, which somebody has changed who could not reach the front store.
 func (f *front) add(ctx context.Context, rec idem.Record, asked time.Time) {
-	if rec.State != idem.Completed && rec.State != idem.Failed || !kind.StandsForWork(rec.BuiltinKind()) {
+	if !rec.State.Finished() || !kind.StandsForWork(rec.BuiltinKind()) {
 		return
 	}
 	value, err := f.seal.close(rec, asked)

@@ -13,7 +13,7 @@ import (
 func AfterRun(rec *idem.Record, err error) (status string, stored bool) {
 	stored = !errors.Is(err, idem.ErrNotRecorded)
 	switch {
-	case rec.State == idem.Completed, rec.State == idem.Failed:
+	case rec.State.Finished():
 		return "executed", stored
 	case !stored, errors.Is(err, idem.ErrInterrupted):
 		return string(CodeInterrupted), stored

@@ -199,7 +199,7 @@ func describeDebounce(f *shown.Found, now time.Time, d *Detail) error {
 
 func describeMessage(f *shown.Found, _ time.Time, d *Detail) error {
 	d.Brief, d.Members["handled_at"] = "not handled", nil
-	if f.Record.State != idem.Completed && f.Record.State != idem.Failed {
+	if !f.Record.State.Finished() {
 		d.Add("Message", "not known to be handled")
 		return nil
 	}

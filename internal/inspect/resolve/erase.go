@@ -25,7 +25,7 @@ const (
 // needs: it has finished, or has failed without finished steps and may be retried.
 func Erasable(rec *idem.Record) bool {
 	e := kind.Of(rec.BuiltinKind())
-	ended := rec.State == idem.Completed || rec.State == idem.Failed || rec.Resume && len(rec.Steps) == 0
+	ended := rec.State.Finished() || rec.Resume && len(rec.Steps) == 0
 	return e.Role == kind.Key && !e.Unlisted && ended
 }
 

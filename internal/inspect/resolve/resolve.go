@@ -174,7 +174,7 @@ func forSurvivors(rec *idem.Record) verdict.Record {
 	_, settled := rec.Settled()
 	return verdict.Record{
 		BuiltinKind: rec.BuiltinKind(), Owner: rec.Owner, Key: rec.Key.String(),
-		Finished: rec.State == idem.Completed || rec.State == idem.Failed, Settled: settled, Resume: rec.Resume,
+		Finished: rec.State.Finished(), Settled: settled, Resume: rec.Resume,
 	}
 }
 

@@ -40,8 +40,7 @@ type scopeMark struct {
 // cutoff. An unfinished key counts from its last change, or a job that it blocks every night would
 // hide it from an operator who looks for old ones.
 func (j *jobKeys) keptAfter(ctx context.Context, store idem.Store, rec *idem.Record, cutoff time.Time) (bool, error) {
-	finished := rec.State == idem.Completed || rec.State == idem.Failed
-	if !finished || rec.BuiltinKind() != kind.Run && !rec.Imported() {
+	if !rec.State.Finished() || rec.BuiltinKind() != kind.Run && !rec.Imported() {
 		return false, nil
 	}
 	replays := expiry.Listing{Until: rec.LastReplayAt, Retention: expiry.JobRetention} // by idemctl run

@@ -128,8 +128,7 @@ func (c *Cache[K]) find(signal K, key idem.Key) (idem.Record, bool) {
 }
 
 func (c *Cache[K]) keep(mark uint32, signal K, rec *idem.Record, asked time.Time) {
-	finished := rec.State == idem.Completed || rec.State == idem.Failed
-	if c.results == nil || !finished || !kind.StandsForWork(rec.BuiltinKind()) || len(rec.Value) > largest {
+	if c.results == nil || !rec.State.Finished() || !kind.StandsForWork(rec.BuiltinKind()) || len(rec.Value) > largest {
 		return
 	}
 	if data, err := idem.MarshalRecord(*rec); err == nil {

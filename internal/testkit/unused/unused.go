@@ -81,7 +81,7 @@ func check(t *testing.T, store idem.Store, why reason, p past) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	claims := &faultyClaims{Store: store, why: why, cancel: cancel, undone: make(chan struct{})}
-	claims.outlivesCall = retry.OnServer(store) && (want.State == idem.Completed || want.State == idem.Failed)
+	claims.outlivesCall = retry.OnServer(store) && want.State.Finished()
 	g := guardOn(t, claims)
 	policy := idem.API
 	if why == late {

@@ -53,7 +53,7 @@ func CompleteInterrupted(a *app.App) cobra.CompletionFunc {
 	return completeArgs(a, func(ctx context.Context, s app.Store, prefix string) []string {
 		judge := shown.NewJudge(s)
 		return searchKeys(ctx, s, prefix, func(rec *idem.Record) bool {
-			return (rec.State == idem.Processing || rec.State == idem.Interrupted) && judge.Look(ctx, *rec, nil).State == idem.Interrupted.String()
+			return !rec.State.Finished() && judge.Look(ctx, *rec, nil).State == idem.Interrupted.String()
 		})
 	})
 }
