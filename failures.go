@@ -123,7 +123,7 @@ func (c *call) imposeWait(end *Record) {
 	}
 	h := end.Failures
 	h.RetryAt = h.LastAt.Add(verdict.BackoffWait(end.Key.String(), h.Count, c.backoff))
-	end.retain(h.RetryAt.Add(c.retention()))
+	end.Retain(h.RetryAt.Add(c.retention()))
 }
 
 // remainingWait returns how long a call must wait before it may act on rec, in whole seconds. It

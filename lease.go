@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/platform/proc"
 )
@@ -175,7 +174,7 @@ func (g *Guard) renewLateClaim(ctx context.Context, terms leaseTerms, rec *Recor
 func (g *Guard) leased(rec Record, terms leaseTerms) Record {
 	now := g.now()
 	rec.UpdatedAt, rec.LeaseUntil = now, now.Add(terms.length)
-	rec.setExpiry(expiry.Plain(rec.LeaseUntil.Add(terms.lifetime)))
+	rec.ExpiresAt, rec.Floor = rec.LeaseUntil.Add(terms.lifetime), Floor{}
 	rec.applyFloor(rec.LeaseUntil, terms.retention)
 	return rec
 }

@@ -30,7 +30,7 @@ import (
 //	       per part text name and 16 bytes sum
 //	       if there are steps: uvarint their number, per step text name and value
 //	       if there are names of errors: uvarint their number, per name text;
-//	       the last ones may hold the FailureHistory
+//	       the last ones may hold the Floor and the FailureHistory
 //	       if there is a fence: uvarint
 //	       uvarint value length, value, end of record
 //
@@ -354,30 +354,35 @@ func storedPunctual(value []byte) bool {
 	return punctual(recordKind, owner)
 }
 
-// A FailureHistory is stored as further error names, because earlier releases reject a new flag
-// but ignore a name that they do not know. See docs/format.md.
+// A Floor and a FailureHistory are stored as further error names, in that order. Their forms are
+// described in docs/format.md.
 const (
+	floorHead     = "floor "
 	failuresHead  = "idem.failures "
 	failuresBase  = 36   // so that the head fits into one name
 	failuresAgain = " =" // ends the head if the last error is the record's own
 	failuresText  = "|"  // begins each part of the last error, so that none equals a real name
 )
 
-// storedNames returns the record's error names, followed by as much of its history as fits.
+// storedNames returns the record's error names, followed by as much of its floor and its history
+// as fits.
 func storedNames(r *Record) []string {
-	h := r.Failures
-	if h == nil || len(r.ErrorNames) >= maxErrorNames {
-		return r.ErrorNames
+	names, h := slices.Clip(r.ErrorNames), r.Failures
+	if r.Floor != (Floor{}) && r.State != Failed && len(names) < maxErrorNames {
+		names = append(names, floorName(r.Floor))
+	}
+	if h == nil || len(names) >= maxErrorNames {
+		return names
 	}
 	head := failuresHead + strconv.FormatInt(int64(h.Count), failuresBase)
 	for _, t := range h.times() {
 		head += " " + strconv.FormatInt(clock.Micros(*t), failuresBase)
 	}
 	if h.LastError == cutText(r.Error, maxLastErrorBytes) {
-		return append(slices.Clip(r.ErrorNames), head+failuresAgain)
+		return append(names, head+failuresAgain)
 	}
 	const partBytes = maxErrorNameBytes - len(failuresText)
-	names := append(slices.Clip(r.ErrorNames), head)
+	names = append(names, head)
 	text := cutText(h.LastError, (maxErrorNames-len(names))*partBytes)
 	for part := range slices.Chunk([]byte(text), partBytes) {
 		names = append(names, failuresText+string(part))
@@ -387,17 +392,55 @@ func storedNames(r *Record) []string {
 
 // setStoredNames is the inverse of storedNames. The record's Error must be set.
 func (r *Record) setStoredNames(names []string) {
-	r.ErrorNames = names
+	names = r.takeFailures(names)
+	if last := len(names) - 1; last >= 0 && r.State != Failed { // a failure's own name may look like a floor
+		if r.Floor = parseFloor(names[last]); r.Floor != (Floor{}) {
+			names = names[:last]
+		}
+	}
+	if len(names) > 0 {
+		r.ErrorNames = slices.Clip(names)
+	}
+}
+
+func floorName(f Floor) string {
+	var room [maxErrorNameBytes]byte // every claim has a floor, so this allocates only the result
+	name := strconv.AppendInt(append(room[:0], floorHead...), f.BoundHours, 10)
+	for _, d := range [...]time.Duration{f.Surplus, f.Retention} {
+		name = append(append(name, ' '), d.String()...)
+	}
+	return string(name)
+}
+
+// parseFloor is the inverse of floorName. It returns zero for an ordinary name.
+func parseFloor(name string) Floor {
+	name, found := strings.CutPrefix(name, floorHead)
+	if !found {
+		return Floor{}
+	}
+	first, rest, _ := strings.Cut(name, " ")
+	second, third, _ := strings.Cut(rest, " ")
+	bound, boundErr := strconv.ParseInt(first, 10, 64)
+	surplus, surplusErr := time.ParseDuration(second)
+	retention, retentionErr := time.ParseDuration(third)
+	if boundErr != nil || surplusErr != nil || retentionErr != nil {
+		return Floor{}
+	}
+	return Floor{Surplus: surplus, Retention: retention, BoundHours: bound}
+}
+
+// takeFailures sets the history that ends the stored names, if any, and returns the names before it.
+func (r *Record) takeFailures(names []string) []string {
 	at := len(names) - 1
 	for at >= 0 && strings.HasPrefix(names[at], failuresText) {
 		at--
 	}
 	if at < 0 {
-		return
+		return names
 	}
 	head, again := strings.CutSuffix(names[at], failuresAgain)
 	if r.Failures = parseFailures(head); r.Failures == nil {
-		return
+		return names
 	}
 	var text strings.Builder
 	for _, part := range names[at+1:] {
@@ -406,9 +449,7 @@ func (r *Record) setStoredNames(names []string) {
 	if r.Failures.LastError = text.String(); again {
 		r.Failures.LastError = cutText(r.Error, maxLastErrorBytes)
 	}
-	if r.ErrorNames = slices.Clip(names[:at]); at == 0 {
-		r.ErrorNames = nil
-	}
+	return names[:at]
 }
 
 // parseFailures returns a history without its last error, or nil for an ordinary name.

@@ -91,6 +91,9 @@ func anyRecord() *rapid.Generator[Record] {
 		if names := rapid.SliceOfN(rapid.StringN(1, -1, maxErrorNameBytes), 0, maxErrorNames).Draw(t, "error names"); len(names) > 0 {
 			r.ErrorNames = names
 		}
+		if !r.State.Finished() && len(r.ErrorNames) < maxErrorNames {
+			r.Floor = rapid.Make[Floor]().Draw(t, "floor")
+		}
 		for range rapid.IntRange(0, 3).Draw(t, "steps") {
 			step := StepResult{Name: text(MaxStepNameBytes).Draw(t, "step"), Value: rapid.SliceOf(rapid.Byte()).Draw(t, "result")}
 			r.Steps = append(r.Steps, step)
@@ -299,6 +302,7 @@ func TestCodecKeepsEveryField(t *testing.T) {
 	t.Parallel()
 	rec := sampleRecord()
 	rec.State, rec.Resume, rec.OnInterrupted, rec.fence = Interrupted, true, RecoveryRerun, 5
+	rec.Floor = Floor{Surplus: time.Hour, Retention: time.Minute, BoundHours: 26}
 	rec.Steps, rec.ErrorNames = []StepResult{{Name: "seat", Value: []byte("1")}}, []string{"declined"}
 	rec.Failures = &FailureHistory{Count: 2, Since: rec.CreatedAt, LastAt: rec.UpdatedAt, LastError: "down", RetryAt: rec.LeaseUntil}
 

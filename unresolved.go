@@ -11,28 +11,56 @@ import (
 	"github.com/idembolt/idem/internal/convention/period"
 )
 
-// expiry returns how long the record is kept, with and without the floor for unresolved records.
-func (r *Record) expiry() expiry.Term {
-	if !r.unfinished() {
-		return expiry.Plain(r.ExpiresAt)
-	}
-	return expiry.Read(r.ErrorNames, r.UpdatedAt, r.ExpiresAt)
+// Floor describes an unresolved record that is kept beyond its retention, so that the outcome that
+// ends the record gets the ordinary retention. It is zero in other records. Stores keep it as it
+// is, and programs read it through Record.OrdinaryExpiry.
+type Floor struct {
+	// Surplus is how far ExpiresAt is beyond the ordinary expiry.
+	Surplus time.Duration
+	// Retention is that of the record's key.
+	Retention time.Duration
+	// BoundHours limits the floor to records that expire fewer than so many hours after UpdatedAt.
+	// A program that sets a later ExpiresAt thereby makes all of it ordinary.
+	BoundHours int64
 }
 
-// setExpiry is the inverse of expiry. It must follow any change of UpdatedAt or State.
-func (r *Record) setExpiry(e expiry.Term) {
-	r.ExpiresAt = e.At
-	if r.unfinished() {
-		r.ErrorNames = e.Names(r.UpdatedAt)
+// OrdinaryExpiry returns when the record would expire if it were not kept for being unresolved.
+// That time may have passed. For a finished record, it is ExpiresAt.
+func (r *Record) OrdinaryExpiry() time.Time {
+	if !r.unfinished() || r.hoursKept() >= r.Floor.BoundHours {
+		return r.ExpiresAt
+	}
+	return r.ExpiresAt.Add(-r.Floor.Surplus)
+}
+
+// SetOrdinaryExpiry gives the outcome of an unfinished record an expiry before ExpiresAt, which it
+// does not change. If that has passed when an operator resolves the key, the outcome is kept for the
+// given retention. Call it after any change of State, UpdatedAt or ExpiresAt.
+func (r *Record) SetOrdinaryExpiry(at time.Time, retention time.Duration) {
+	const leewayHours = 2 // lets the record move to a store that has another clock
+	r.Floor = Floor{}
+	if r.unfinished() && at.Before(r.ExpiresAt) {
+		r.Floor = Floor{Surplus: r.ExpiresAt.Sub(at), Retention: retention, BoundHours: r.hoursKept() + leewayHours}
 	}
 }
 
-// retain keeps the record, and the outcome that may end it, at least until the given time.
-func (r *Record) retain(until time.Time) {
-	if e := r.expiry(); e.Retain(until) {
-		r.setExpiry(e)
+func (r *Record) hoursKept() int64 { return (r.ExpiresAt.Unix() - r.UpdatedAt.Unix()) / (60 * 60) }
+
+// Retain keeps the record, and the outcome that may end it, at least until the given time. It
+// reports whether it changed the record, which the caller must then store.
+func (r *Record) Retain(until time.Time) bool {
+	if !until.After(r.OrdinaryExpiry()) {
+		return false
 	}
+	if until.After(r.ExpiresAt) {
+		r.ExpiresAt = until
+	}
+	r.SetOrdinaryExpiry(until, r.Floor.Retention)
+	return true
 }
+
+// raised reports whether the record is kept beyond its ordinary expiry.
+func (r *Record) raised() bool { return r.OrdinaryExpiry().Before(r.ExpiresAt) }
 
 // awaitsOutcome reports whether a call after the record's expiry could repeat work that was done.
 func (r *Record) awaitsOutcome() bool {
@@ -48,12 +76,21 @@ func (r *Record) applyFloor(from time.Time, retention time.Duration) {
 
 // raise reports whether it had to move the record's expiry up to the floor.
 func (r *Record) raise(from time.Time, retention time.Duration) bool {
-	e := r.expiry()
-	if !e.Raise(from, retention) || r.inCalendarPeriod() {
-		return false
+	due := expiry.BelowFloor(r.ExpiresAt, from) && !r.inCalendarPeriod()
+	if due {
+		r.setFloor(from, retention)
 	}
-	r.setExpiry(e)
-	return true
+	return due
+}
+
+// setFloor moves the record's expiry to the floor. It notes the retention unless the record has one.
+func (r *Record) setFloor(from time.Time, retention time.Duration) {
+	ordinary := r.OrdinaryExpiry()
+	if r.raised() {
+		retention = r.Floor.Retention
+	}
+	r.ExpiresAt = from.Add(expiry.FloorLifetime)
+	r.SetOrdinaryExpiry(ordinary, retention)
 }
 
 // inCalendarPeriod reports whether idemctl has added an hour, a day, a week or a month to the key.

@@ -34,7 +34,7 @@ func TestUnresolvedRecordFormatIsStable(t *testing.T) {
 			rec.finish(Interrupted, at, day)
 			rec.applyFloor(at, day)
 		}, day},
-		{"retained", func() { rec.retain(at.Add(3*day + time.Microsecond)) }, 3*day + time.Microsecond},
+		{"retained", func() { rec.Retain(at.Add(3*day + time.Microsecond)) }, 3*day + time.Microsecond},
 		{"renewed by a blocked call", func() { rec.raise(at.Add(30*day), time.Hour) }, 3*day + time.Microsecond},
 		{"moved to another clock", func() { rec.ExpiresAt = rec.ExpiresAt.Add(time.Hour) }, 3*day + time.Hour + time.Microsecond},
 		{"extended directly", func() { rec.ExpiresAt = at.Add(200 * day) }, 200 * day},
@@ -49,6 +49,7 @@ func TestUnresolvedRecordFormatIsStable(t *testing.T) {
 		require.NoError(t, err, stage.name)
 		rec.Size = len(data)
 		require.Equal(t, rec, got, stage.name)
-		require.Equal(t, at.Add(stage.ordinary), got.expiry().Ordinary, stage.name)
+		require.Empty(t, got.ErrorNames, stage.name)
+		require.Equal(t, at.Add(stage.ordinary), got.OrdinaryExpiry(), stage.name)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"time"
 
-	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
@@ -76,9 +75,7 @@ func (door) NewRecord(f *shown.Found) Record {
 		r.ValueSize, r.ValueSHA256 = &size, texts.optional(hex.EncodeToString(sum[:]))
 	}
 	r.ValueOmitted, r.Error, r.Note = f.ValueOmitted, texts.optional(f.Error), texts.optional(f.Note)
-	if f.Record.State == idem.Failed { // an unfinished record keeps its retention there
-		r.ErrorNames = append(r.ErrorNames, f.ErrorNames...)
-	}
+	r.ErrorNames = append(r.ErrorNames, f.ErrorNames...)
 	r.Failures = newFailureHistory(f.Failures)
 	r.Replays, r.LastReplayAt = f.Replays, texts.time(f.LastReplayAt)
 	r.Mismatches, r.DistinctMismatches, r.SizeBytes = f.Mismatches, f.DistinctMismatches, f.Size

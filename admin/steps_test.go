@@ -11,7 +11,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
-	"github.com/idembolt/idem/internal/private"
 )
 
 func TestReleaseChangesTheExpiryOnlyOnRequest(t *testing.T) {
@@ -30,6 +29,6 @@ func TestReleaseChangesTheExpiryOnlyOnRequest(t *testing.T) {
 		require.Equal(t, http.StatusOK, status, rec)
 		stored, err := a.guard.Store().Get(t.Context(), idem.Key{Scope: "order", ID: "7"})
 		require.NoError(t, err)
-		require.WithinDuration(t, time.Now().Add(lasts), private.Expiry(&stored).Ordinary, 10*time.Minute, field)
+		require.WithinDuration(t, time.Now().Add(lasts), stored.OrdinaryExpiry(), 10*time.Minute, field)
 	}
 }

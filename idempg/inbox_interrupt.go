@@ -15,8 +15,9 @@ func (in *Inbox) interrupt(ctx context.Context, messageID string, ended, cause e
 	rec := in.markOf(messageID)
 	rec.State, rec.Value, rec.Error = idem.Interrupted, nil, ended.Error()
 	rec.OnInterrupted = idem.RecoveryFailClosed
-	if expiry := expiry.Plain(rec.ExpiresAt); expiry.Raise(rec.UpdatedAt, in.retention) {
-		rec.ExpiresAt, rec.ErrorNames = expiry.At, expiry.Names(rec.UpdatedAt)
+	if ordinary := rec.ExpiresAt; expiry.BelowFloor(ordinary, rec.UpdatedAt) {
+		rec.ExpiresAt = rec.UpdatedAt.Add(expiry.FloorLifetime)
+		rec.SetOrdinaryExpiry(ordinary, in.retention)
 	}
 	for {
 		stored, err := in.store.Create(ctx, rec)

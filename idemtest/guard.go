@@ -200,7 +200,7 @@ func (s *subject) wantBlocking(t *testing.T, rec idem.Record) {
 		t.Fatalf("Get(%q) = %v", rec.Key, err)
 	}
 	rec = rec.Carried()
-	rec.Version, rec.ExpiresAt, rec.ErrorNames = kept.Version, kept.ExpiresAt, kept.ErrorNames
+	rec.Version, rec.ExpiresAt, rec.Floor = kept.Version, kept.ExpiresAt, kept.Floor
 	s.wantRecord(t, rec)
 }
 

@@ -93,6 +93,7 @@ func diff(got, want idem.Record) string {
 	add(got.Fence() == want.Fence(), "Fence", got.Fence(), want.Fence())
 	add(got.Resume == want.Resume, "Resume", got.Resume, want.Resume)
 	add(slices.Equal(got.ErrorNames, want.ErrorNames), "ErrorNames", got.ErrorNames, want.ErrorNames)
+	add(got.Floor == want.Floor, "Floor", got.Floor, want.Floor)
 	add(sameFailures(got.Failures, want.Failures), "Failures", got.Failures, want.Failures)
 	sameStep := func(a, b idem.StepResult) bool { return a.Name == b.Name && bytes.Equal(a.Value, b.Value) }
 	add(slices.EqualFunc(got.Steps, want.Steps, sameStep), "Steps", got.Steps, want.Steps)

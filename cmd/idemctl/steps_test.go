@@ -15,7 +15,6 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
 	"github.com/idembolt/idem/cmd/idemctl/internal/stepstest"
-	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -269,10 +268,12 @@ func TestRetryChangesTheExpiryOnlyOnRequest(t *testing.T) {
 					require.Contains(t, out, after.ExpiresAt.UTC().Format("2006-01-"))
 				}
 				if lasts == time.Hour {
-					require.Equal(t, private.Expiry(&before), private.Expiry(&after))
+					require.Equal(t, before.ExpiresAt, after.ExpiresAt)
+					require.Equal(t, before.OrdinaryExpiry(), after.OrdinaryExpiry())
+					require.Equal(t, before.Floor.Retention, after.Floor.Retention)
 					return
 				}
-				require.WithinDuration(t, after.UpdatedAt.Add(lasts), private.Expiry(&after).Ordinary, time.Millisecond)
+				require.WithinDuration(t, after.UpdatedAt.Add(lasts), after.OrdinaryExpiry(), time.Millisecond)
 			})
 		}
 	}

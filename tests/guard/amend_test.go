@@ -19,7 +19,7 @@ func TestRenewalSparesChunksOnlyIfAsked(t *testing.T) {
 	byTool := func(amend func(context.Context, idem.Store, idem.Record, func(*idem.Record) bool) (idem.Record, error)) renewal {
 		return func(ctx context.Context, g *idem.Guard, rec idem.Record) error {
 			_, err := amend(ctx, g.Store(), rec, func(next *idem.Record) bool {
-				return private.Retain(next, time.Now().Add(monthWithSlack))
+				return next.Retain(time.Now().Add(monthWithSlack))
 			})
 			return err
 		}

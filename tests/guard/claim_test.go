@@ -25,7 +25,8 @@ func TestClaimedRecord(t *testing.T) {
 				Key: order, State: idem.Processing, Fingerprint: fp, Kind: "pay", TraceID: "trace-1",
 				Owner: rec.Owner, Attempt: 1, Version: 1, Size: rec.Size, OnInterrupted: idem.RecoveryFailClosed,
 				CreatedAt: now, StartedAt: now, UpdatedAt: now,
-				LeaseUntil: now.Add(lease), ExpiresAt: now.Add(lease + 97*day), ErrorNames: []string{"floor 2330 2304h0m0s 24h0m0s"},
+				LeaseUntil: now.Add(lease), ExpiresAt: now.Add(lease + 97*day),
+				Floor: idem.Floor{Surplus: 96 * day, Retention: day, BoundHours: 2330},
 			}, rec)
 			return 1, nil
 		}, idem.WithKind("pay"), idem.WithTraceID("trace-1"))

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/lock"
 )
 
@@ -79,7 +78,7 @@ func TestMismatchRenewsFinishedSteps(t *testing.T) {
 		_, err := idem.Do(t.Context(), g, listedKey, "other input", mustNotRun[int](t))
 		require.ErrorIs(t, err, idem.ErrMismatch)
 		rec := listedRecord(t, g)
-		require.Equal(t, monthWithSlack, time.Until(private.Expiry(&rec).Ordinary))
+		require.Equal(t, monthWithSlack, time.Until(rec.OrdinaryExpiry()))
 	})
 }
 

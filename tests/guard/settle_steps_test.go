@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // halfDone is an operation whose only step counts its runs.
@@ -92,7 +91,7 @@ func TestNotDoneChangesTheExpiryOnlyOnRequest(t *testing.T) {
 			time.Sleep(time.Minute)
 			rec, err := h.Settle(t.Context(), halfDoneKey, idem.NotDone(), "checked", c.opts...)
 			require.NoError(t, err)
-			require.Equal(t, c.lasts, time.Until(private.Expiry(&rec).Ordinary))
+			require.Equal(t, c.lasts, time.Until(rec.OrdinaryExpiry()))
 		})
 	}
 }

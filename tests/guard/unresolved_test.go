@@ -10,7 +10,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/expiry"
-	"github.com/idembolt/idem/internal/private"
 )
 
 func TestStepsOutliveTheRetentionButTheirResultDoesNot(t *testing.T) {
@@ -76,7 +75,7 @@ func TestCorrectedVerdictRestoresTheFloor(t *testing.T) {
 		rec, err := g.Settle(t.Context(), order, idem.NotDone(), "checked again")
 		require.NoError(t, err)
 		require.Equal(t, expiry.FloorLifetime, time.Until(rec.ExpiresAt))
-		require.Equal(t, day, time.Until(private.Expiry(&rec).Ordinary))
+		require.Equal(t, day, time.Until(rec.OrdinaryExpiry()))
 	})
 }
 
@@ -87,7 +86,7 @@ func TestShiftedFloorIsNoExtension(t *testing.T) {
 		g := memoryGuard(t)
 		res, _ := idem.Do(t.Context(), g, order, nil, returns(0, idem.Unknown(errDeclined)))
 		res.Record.ExpiresAt = res.Record.ExpiresAt.Add(time.Hour)
-		require.Equal(t, day+time.Hour, time.Until(private.Expiry(&res.Record).Ordinary))
+		require.Equal(t, day+time.Hour, time.Until(res.Record.OrdinaryExpiry()))
 	})
 }
 

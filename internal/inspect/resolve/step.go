@@ -63,13 +63,13 @@ func (r *Resolution) ApplyStep(ctx context.Context, s idem.Store, rec idem.Recor
 		release.Outcome = Released
 		return release.Apply(ctx, s, &rec)
 	}
-	kept := private.Expiry(&rec)
+	ordinary := rec.OrdinaryExpiry()
 	rec.State, rec.Resume, rec.LeaseUntil, rec.UpdatedAt = idem.Interrupted, false, time.Time{}, idem.StoreNow(s)
 	rec.Error, rec.Note = fmt.Sprintf("an operator took back step %d", len(rec.Steps)+1), note.Resolved(r.Reason)
+	rec.SetOrdinaryExpiry(ordinary, rec.Floor.Retention)
 	if r.Retention != 0 {
-		kept.Retain(rec.UpdatedAt.Add(r.Retention))
+		rec.Retain(rec.UpdatedAt.Add(r.Retention))
 	}
-	private.SetExpiry(&rec, kept)
 	private.MakeDue(&rec)
 	return s.Swap(ctx, rec.Version, rec)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // apply carries the plan out. What a record needs is extended before the record, so stopping at any point is safe.
@@ -98,7 +97,7 @@ func (p *extendPlan) extend(ctx context.Context, s idem.Store, key idem.Key) (bo
 			return false
 		}
 		due := !p.lasts(next)
-		private.Retain(next, p.until)
+		next.Retain(p.until)
 		return p.raiseMark(next) || due
 	})
 	return err == nil && rec.Version != 0 && idle(rec), err

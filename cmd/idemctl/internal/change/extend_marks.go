@@ -49,7 +49,7 @@ func (p *extendPlan) countMarked(e *records.Entry) bool {
 
 // mayBeShortened reports whether run could let a record that lasts expire before the plan's time.
 func (p *extendPlan) mayBeShortened(rec *idem.Record) bool {
-	expires := private.Expiry(rec).Ordinary
+	expires := rec.OrdinaryExpiry()
 	return rec.Kind == kind.Run && !expires.Before(p.until) &&
 		expiry.Earliest(rec.Value, private.RetainedFrom(rec), expires).Before(p.until)
 }
@@ -60,7 +60,7 @@ func (p *extendPlan) raiseMark(rec *idem.Record) bool {
 		return false
 	}
 	from := private.RetainedFrom(rec)
-	kept := private.Expiry(rec).Ordinary.Sub(from)
+	kept := rec.OrdinaryExpiry().Sub(from)
 	rec.Value = expiry.SetOwn(rec.Value, expiry.Own{Kept: kept, Least: p.until.Sub(from)})
 	return true
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/idembolt/idem/internal/inspect/removal"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // extendPlan is what extend would do, and then what it has done.
@@ -99,7 +98,7 @@ func mayFinish(f *shown.Found) bool {
 // lasts reports whether a record, and any outcome that ends it, is kept for long enough.
 // A write would end a grace period, and so could shorten it.
 func (p *extendPlan) lasts(rec *idem.Record) bool {
-	return !private.Expiry(rec).Ordinary.Before(p.until) || !rec.GraceUntil.Before(p.until)
+	return !rec.OrdinaryExpiry().Before(p.until) || !rec.GraceUntil.Before(p.until)
 }
 
 func (p *extendPlan) describe() string {

@@ -16,9 +16,7 @@ import (
 	"github.com/idembolt/idem/admin/ui"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/stepstest"
-	"github.com/idembolt/idem/internal/convention/expiry"
 	appearance "github.com/idembolt/idem/internal/inspect/shown"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // afterDowntime returns a machine whose service is down. Since it stopped, its keys pay/done and pay/open, which is interrupted, have
@@ -48,7 +46,7 @@ func afterDowntime(t *testing.T) *machine {
 func dropFloor(t *testing.T, g *idem.Guard, key idem.Key) {
 	rec, err := g.Store().Get(t.Context(), key)
 	require.NoError(t, err)
-	private.SetExpiry(&rec, expiry.Plain(private.Expiry(&rec).Ordinary))
+	rec.ExpiresAt, rec.Floor = rec.OrdinaryExpiry(), idem.Floor{}
 	_, err = g.Store().Swap(t.Context(), rec.Version, rec)
 	require.NoError(t, err)
 }

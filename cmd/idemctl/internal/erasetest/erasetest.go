@@ -158,7 +158,7 @@ func checkErased(t *testing.T, before, after map[idem.Key]idem.Record) {
 // decisive prints the fields that an erasure keeps.
 func decisive(rec *idem.Record) string {
 	return fmt.Sprintln(rec.State, rec.Kind, rec.Owner, rec.Attempt, rec.Resume, rec.OnInterrupted, rec.ErrorNames,
-		rec.CreatedAt, rec.UpdatedAt, rec.ExpiresAt)
+		rec.CreatedAt, rec.UpdatedAt, rec.ExpiresAt, rec.Floor)
 }
 
 func holdsSecret(rec idem.Record) bool {

@@ -10,7 +10,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/expiry"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // Flags are the flags that run and each share.
@@ -118,7 +117,7 @@ func (f *Flags) CanReplay(err error) bool {
 // from the end of the run, so repeating a call extends nothing.
 func (f *Flags) Extend(rec *idem.Record) bool {
 	wanted := rec.UpdatedAt.Add(f.Retention).Truncate(time.Microsecond)
-	return f.RetentionSet && private.Retain(rec, wanted)
+	return f.RetentionSet && rec.Retain(wanted)
 }
 
 // Validate checks what the flags' own syntax does not.

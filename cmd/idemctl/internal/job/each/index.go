@@ -9,7 +9,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
-	"github.com/idembolt/idem/internal/private"
 )
 
 const (
@@ -79,7 +78,7 @@ func newScopeIndex(s *ledgerSettings, now time.Time, rows bool) *scopeIndex {
 func (x *scopeIndex) add(rec *idem.Record) error {
 	x.records++
 	byID := x.addDone(*rec)
-	if !x.mayBeDue(private.Expiry(rec).Ordinary) {
+	if !x.mayBeDue(rec.OrdinaryExpiry()) {
 		return nil
 	}
 	x.anyDue = true

@@ -13,7 +13,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
 	"github.com/idembolt/idem/internal/core/retry"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // ledgerStore is a store that can also make many writes with one sync, as app.Handle does.
@@ -126,7 +125,7 @@ func (l *ledger) scanHolders(ctx context.Context, visit func(*idem.Record) error
 func (l *ledger) expiresSoon() (left time.Duration, expiresSoon bool) {
 	now, errLasts := idem.StoreNow(l.store), errors.New("a record lasts longer")
 	err := l.scanHolders(l.ctx, func(rec *idem.Record) error {
-		left = max(left, private.Expiry(rec).Ordinary.Sub(now))
+		left = max(left, rec.OrdinaryExpiry().Sub(now))
 		if left >= l.Retention/2 {
 			return errLasts
 		}
@@ -191,7 +190,7 @@ func (l *ledger) findDue(it item) (ids []string, err error) {
 	l.rows = len(it.columns) > 0
 	if l.trusted() == nil && l.readsLeft.Add(-1) > 0 {
 		rec, err := l.holder(l.ctx, it.id)
-		if rec != nil && l.isDue(private.Expiry(rec).Ordinary, idem.StoreNow(l.store)) {
+		if rec != nil && l.isDue(rec.OrdinaryExpiry(), idem.StoreNow(l.store)) {
 			return []string{it.id}, nil
 		}
 		if err != nil || rec != nil || l.newSpellings == nil {

@@ -83,8 +83,8 @@ func (r *onceRun) moveExpiry(rec *idem.Record) bool {
 	if !r.flags.RetainsByDefault() {
 		return job.Finished(rec) && r.flags.Extend(rec)
 	}
-	until, due := expiry.Renewal(private.Expiry(rec).Ordinary, r.Store.Now(), expiry.JobRetention)
-	return due && job.AnswersCommands(rec) && private.Retain(rec, until)
+	until, due := expiry.Renewal(rec.OrdinaryExpiry(), r.Store.Now(), expiry.JobRetention)
+	return due && job.AnswersCommands(rec) && rec.Retain(until)
 }
 
 func (r *onceRun) lengthen(ctx context.Context, rec idem.Record) (idem.Record, error) {
@@ -107,15 +107,14 @@ func (r *onceRun) shorten(ctx context.Context, rec idem.Record) (idem.Record, er
 	if least.After(until) {
 		until = least
 	}
-	if rec.Version == 0 || !until.Before(private.Expiry(&rec).Ordinary) {
+	if rec.Version == 0 || !until.Before(rec.OrdinaryExpiry()) {
 		return rec, nil
 	}
-	expiry := expiry.Plain(until)
-	if rec.State == idem.Interrupted && !rec.Resume {
-		expiry.At, expiry.Retention = next.ExpiresAt, r.flags.Retention
+	if rec.State != idem.Interrupted || rec.Resume {
+		next.ExpiresAt = until
 	}
 	next.GraceUntil = time.Time{}
-	private.SetExpiry(&next, expiry)
+	next.SetOrdinaryExpiry(until, r.flags.Retention)
 	markExpiry(&next, least)
 	stored, err := r.Store.Swap(ctx, rec.Version, next)
 	if errors.Is(err, idem.ErrConflict) { // the other write stands until the next call
@@ -151,7 +150,7 @@ func (r *onceRun) reruns(rec *idem.Record, parts idem.Parts) bool {
 
 // leastExpiry returns the part of a record's expiry that run has not set.
 func leastExpiry(rec *idem.Record) time.Time {
-	expires := private.Expiry(rec).Ordinary
+	expires := rec.OrdinaryExpiry()
 	if rec.Kind != runlog.Kind {
 		return expires
 	}
@@ -174,7 +173,7 @@ func (r *onceRun) markingExpiry(work attemptFunc) attemptFunc {
 func markExpiry(rec *idem.Record, least time.Time) {
 	if rec.Kind == runlog.Kind {
 		from := private.RetainedFrom(rec)
-		kept := private.Expiry(rec).Ordinary.Sub(from)
+		kept := rec.OrdinaryExpiry().Sub(from)
 		rec.Value = expiry.SetOwn(rec.Value, expiry.Own{Kept: kept, Least: least.Sub(from)})
 	}
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/result"
 )
 
@@ -77,8 +77,8 @@ func LargeResult(ctx context.Context, s idem.Store, rec *idem.Record, output []b
 		return nil, err
 	}
 	carried, now := rec.Carried(), idem.StoreNow(s)
-	kept := private.Expiry(&carried)
-	keep := max(retention, kept.OfOutcome(now).Sub(now)) // a record that is kept for longer stays so
+	least := expiry.OfOutcome(carried.ExpiresAt, carried.OrdinaryExpiry(), carried.Floor.Retention, now)
+	keep := max(retention, least.Sub(now)) // a record that is kept for longer stays so
 	stored, err := StoreOutput(ctx, s, OutputOf(rec.Key, rec.Version), keep, large, nil)
 	if err != nil {
 		return nil, fmt.Errorf("value file: %w", err)
