@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/clock"
-	"github.com/idembolt/idem/internal/engine/storage"
 )
 
 // BoltInfo describes a store and its file.
@@ -51,6 +51,9 @@ type BoltInfo struct {
 	Warnings []string `json:"warnings"`
 	// Notes are facts that need no repair, such as a migration, or a server whose failover can lose work. The admin API sets them.
 	Notes []string `json:"notes,omitempty"`
+	// Codes maps the text of each warning and note to a code, such as "clock". A later release may
+	// reword a text, but keeps its code. docs/json.md lists the codes.
+	Codes map[string]string `json:"codes,omitempty"`
 	// CacheHits and CacheMisses count the finished records that were read from the cache, and from
 	// the file, since the store was opened. A new key is neither. Both stay zero without a cache.
 	CacheHits   int64 `json:"cache_hits,omitzero"`
@@ -78,29 +81,31 @@ func (s *BoltStore) info(ctx context.Context, read func(context.Context) (engine
 		FileBytes: about.Stat.Size(), UsedBytes: about.Used, RecordBytes: about.Bytes, Records: about.Items,
 		MaxRecords: s.config.MaxRecords, MaxBytes: s.config.MaxBytes,
 		Version: about.Version, Now: s.Now(), Ahead: max(0, about.Ahead), SnapshotOf: about.SnapshotOf, SnapshotAt: about.SnapshotAt,
-		Behind: max(0, -about.Ahead), NoJournal: about.NoLog, Warnings: []string{},
+		Behind: max(0, -about.Ahead), NoJournal: about.NoLog, Warnings: []string{}, Codes: map[string]string{},
 		CacheHits: s.events.cacheHits.Load(), CacheMisses: s.events.cacheMisses.Load(), CacheUsedBytes: s.cache.Used(),
 	}
 	if until := s.db.Clock().GraceUntil(); info.Now.Before(until) {
 		info.GraceUntil = until
 	}
+	warn := func(code, text string) { info.Warnings, info.Codes[text] = append(info.Warnings, text), code }
 	if warning := s.db.Reader().LossWarning(); warning != "" {
-		info.Loss, info.Warnings = s.db.Reader().Loss(), append(info.Warnings, warning)
+		info.Loss = s.db.Reader().Loss()
+		warn(naming.CodeLoss, warning)
 	}
 	if about.Wide {
-		info.Warnings = append(info.Warnings, fmt.Sprintf("the file has mode %04o: other users can read or write it; unless a group shares it on purpose, make it 0600", info.Mode))
+		warn(naming.CodeWideMode, fmt.Sprintf("the file has mode %04o: other users can read or write it; unless a group shares it on purpose, make it 0600", info.Mode))
 	}
 	if warning := clockWarning(-about.Ahead); warning != "" {
-		info.Warnings = append(info.Warnings, warning)
+		warn(naming.CodeClock, warning)
 	}
 	if about.Tolerated != nil {
-		info.Warnings = append(info.Warnings, fmt.Sprintf("the file was corrupt when it was opened (%v): the disk may be failing, and idemctl check shows what is left to repair", about.Tolerated))
+		warn(naming.CodeCorrupt, fmt.Sprintf("the file was corrupt when it was opened (%v): the disk may be failing, and idemctl check shows what is left to repair", about.Tolerated))
 	}
 	if about.NearLimit {
-		info.Warnings = append(info.Warnings, storage.NearSizeLimit)
+		warn(naming.CodeSizeLimit, "the file is close to 1 GiB, the largest size that this 32-bit process can map")
 	}
 	if about.NoLog != "" {
-		info.Warnings = append(info.Warnings, noJournalWarning(about.NoLog))
+		warn(naming.CodeNoJournal, noJournalWarning(about.NoLog))
 	}
 	return info, nil
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -36,14 +37,17 @@ type about struct {
 func (h *Handler) info(r *http.Request) (_ any, err error) {
 	a := about{Service: Process{os.Getpid(), filepath.Base(os.Args[0])}, BoltInfo: idem.BoltInfo{Now: idem.StoreNow(h.guard.Store()), Warnings: []string{}}}
 	if capability.Migrating(h.guard.Store()) {
+		a.Codes = map[string]string{}
 		// No file is described: clients such as purge would take its version and count for those of all records.
 		for _, s := range capability.All[idem.Store](h.guard.Store()) {
 			info, err := infoOf(r.Context(), s)
-			if a.Notes = append(a.Notes, info.Notes...); capability.LeavingPhase(r.Context(), s) == naming.PhaseMoving {
-				a.Notes = append(a.Notes, capability.Copying)
+			a.Notes, a.Warnings = append(a.Notes, info.Notes...), append(a.Warnings, info.Warnings...)
+			maps.Copy(a.Codes, info.Codes)
+			if capability.LeavingPhase(r.Context(), s) == naming.PhaseMoving {
+				capability.Note(&a.BoltInfo, naming.CodeMigration, capability.Copying)
 			}
-			if a.Warnings = append(a.Warnings, info.Warnings...); err != nil {
-				a.Warnings = append(a.Warnings, err.Error())
+			if err != nil {
+				capability.Warn(&a.BoltInfo, naming.CodeServer, err.Error())
 			}
 		}
 	} else if a.BoltInfo, err = infoOf(r.Context(), h.guard.Store()); err != nil {
@@ -70,12 +74,7 @@ func infoOf(ctx context.Context, store idem.Store) (info idem.BoltInfo, err erro
 	if s, ok := capability.As[capability.Informer](store); ok {
 		info, err = s.Info(ctx)
 	}
-	if s, ok := capability.As[capability.Warner](store); ok {
-		info.Warnings = append(info.Warnings, s.Warnings(ctx)...)
-	}
-	if s, ok := capability.As[capability.Noter](store); ok {
-		info.Notes = s.Notes(ctx)
-	}
+	capability.DescribeServer(ctx, store, &info)
 	return info, err
 }
 

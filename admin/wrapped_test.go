@@ -110,6 +110,13 @@ func TestWrappedStores(t *testing.T) {
 			has("info", info.Path == file.Path())
 			has("file-warning", strings.Count(strings.Join(info.Warnings, "\n"), "0644") == 1)
 			has("server-warning", strings.Count(strings.Join(info.Warnings, "\n"), "fsync is off") == 1)
+			for _, warning := range info.Warnings {
+				want := "wide-mode"
+				if warning == "fsync is off" {
+					want = "server"
+				}
+				require.Equal(t, want, info.Codes[warning], warning)
+			}
 			stats, err := c.OutboxStats(ctx)
 			require.NoError(t, err)
 			has("outbox", len(stats) == 1 && stats[0].Parked == 1 && c.RetryEvent(ctx, "orders", "1") == nil)

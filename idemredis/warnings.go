@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/redis/rueidis"
-
-	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // Warnings returns what a person should know of the servers as they are now: settings that lose records, a disk that takes
@@ -35,11 +33,12 @@ func (s *Store) Warnings(ctx context.Context) []string {
 		found = append(found, s.channelWarning(ctx)...)
 	}
 	slices.Sort(found) // the nodes come in any order
-	if s.unfit != nil {
-		found = append(found, capability.Unfit)
-	}
 	return found
 }
+
+// Unfit reports whether the store only reads, because Config.ReadIfUnfit has admitted a server on
+// which no work can run. Warnings gives the reason.
+func (s *Store) Unfit() bool { return s.unfit != nil }
 
 // channelWarning returns a warning if the user may not publish changes. It publishes an empty
 // message, which names no key.

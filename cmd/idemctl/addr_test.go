@@ -175,3 +175,23 @@ func TestSocketDuringMigration(t *testing.T) {
 		require.Contains(t, out+errOut, tt.want, "%v", tt.args)
 	}
 }
+
+// unfitServer is a store on whose server no work can run.
+type unfitServer struct{ remoteServer }
+
+func (unfitServer) Unfit() bool { return true }
+
+func TestDoctorFailsOnAnUnfitServer(t *testing.T) {
+	t.Parallel()
+	g, err := idem.New(unfitServer{remoteServer{idem.NewMemoryStore(idem.MemoryConfig{})}})
+	require.NoError(t, err)
+	defer g.Close()
+	api := admin.New(g, admin.Config{})
+	defer api.Close()
+	service := httptest.NewServer(api)
+	defer service.Close()
+
+	code, out, _ := newShop(t).run("doctor", "--addr", service.URL)
+	require.Equal(t, 1, code)
+	require.Contains(t, out, "no work can run on this server")
+}

@@ -2,8 +2,10 @@ package store_test
 
 import (
 	"context"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -11,7 +13,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/engine"
-	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
@@ -60,7 +61,7 @@ func TestStoreAtItsSizeLimit(t *testing.T) {
 				Info(context.Context) (idem.BoltInfo, error)
 			}).Info(t.Context())
 			require.NoError(t, err)
-			require.Contains(t, info.Warnings, storage.NearSizeLimit)
+			require.Contains(t, slices.Collect(maps.Values(info.Codes)), "size-limit")
 
 			stored := runs
 			for i := range stored {

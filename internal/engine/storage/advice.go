@@ -11,9 +11,6 @@ const (
 	RunSalvage = "it cannot be repaired automatically: stop the service and run idemctl salvage --in-place"
 )
 
-// NearSizeLimit is a warning of BoltInfo.
-const NearSizeLimit = "the file is close to 1 GiB, the largest size that this 32-bit process can map"
-
 type advisedError struct{ error }
 
 func (e advisedError) Unwrap() error { return e.error }

@@ -22,10 +22,13 @@ type (
 	Warner interface {
 		Warnings(context.Context) []string
 	}
-	// Noter is a store that reports the trade-offs of its server's setup.
-	Noter interface {
+	// noter is a store that reports the trade-offs of its server's setup.
+	noter interface {
 		Notes(context.Context) []string
 	}
+	// inspected is a store that may have been opened only for reading, because its server is unfit
+	// for work. Its warnings give the reason.
+	inspected interface{ Unfit() bool }
 	// Historian is a store that keeps a history of calls.
 	Historian interface {
 		History(context.Context) ([]idem.HourCounts, error)
@@ -45,10 +48,6 @@ type (
 	// wrapper returns the stores that hold its records, the authoritative one first.
 	wrapper interface{ Unwrap() []idem.Store }
 )
-
-// Unfit is the warning of a Warner that was opened only for reading, because its server is unfit
-// for work. Its other warnings give the reason.
-const Unfit = "The records can be read, but no work can run on this server"
 
 // BriefInfo describes s, and lets a file omit its totals. See idem.Internal.BriefInfo.
 func BriefInfo(ctx context.Context, s Informer) (idem.BoltInfo, error) {

@@ -27,10 +27,8 @@ func (s *serverStore) Unwrap() []idem.Store { return []idem.Store{s.Server} }
 
 // Info has no ID, like that of a service without a file.
 func (s *serverStore) Info(ctx context.Context) (idem.BoltInfo, error) {
-	info := idem.BoltInfo{Path: s.name, Now: s.Now(), Warnings: append([]string{}, s.Warnings(ctx)...)}
-	if noter, ok := s.Server.(capability.Noter); ok {
-		info.Notes = noter.Notes(ctx)
-	}
+	info := idem.BoltInfo{Path: s.name, Now: s.Now(), Warnings: []string{}}
+	capability.DescribeServer(ctx, s.Server, &info)
 	return info, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/inspect/kinds"
 	"github.com/idembolt/idem/internal/inspect/selector"
@@ -104,10 +105,10 @@ func readInfo(ctx context.Context, a *app.App, s app.Store, brief bool) (info id
 		info, err = s.Info(ctx)
 	}
 	if _, isService := s.(*admin.Client); !isService && capability.HasMoved(ctx, s) {
-		info.Notes = append(info.Notes, capability.MovedAway)
+		capability.Note(&info, naming.CodeMigration, capability.MovedAway)
 	}
 	for _, note := range info.Notes {
-		if Classify(note) == RemarkMigration {
+		if info.Codes[note] == naming.CodeMigration {
 			a.Note("%s.", note)
 		}
 	}

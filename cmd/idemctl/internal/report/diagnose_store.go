@@ -6,6 +6,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/human"
 )
 
@@ -21,7 +22,7 @@ func diagnoseStoreErrors(a *app.App, f *findings, s *statistics) {
 	limit := "the end of its disk space"
 	makeRoom := "Raise the program's MaxBytes or MaxRecords, free some disk space, quota or inodes, " +
 		"or shorten the retention, after which a duplicate runs the work again."
-	if s.isNearSizeLimit() {
+	if s.warns(naming.CodeSizeLimit) {
 		limit, makeRoom = "the largest file that a 32-bit process can map", shrinkStore
 	}
 	title := fmt.Sprintf("The store failed %s in 14 days", human.Plural(int(failed), "time"))
@@ -43,13 +44,14 @@ func diagnoseStoreErrors(a *app.App, f *findings, s *statistics) {
 const shrinkStore = "Move the store to a 64-bit system, or purge records and compact the file, " +
 	"or shorten the retention; a key that is purged or has expired runs again."
 
-func (s *statistics) isNearSizeLimit() bool {
-	return slices.Contains(s.info.Warnings, app.NearSizeLimit)
+// warns reports whether the store has a warning with the given code.
+func (s *statistics) warns(code string) bool {
+	return slices.ContainsFunc(s.info.Warnings, func(text string) bool { return s.info.Codes[text] == code })
 }
 
 // diagnoseSizeLimit reports a file that a 32-bit process can hardly grow any further.
 func diagnoseSizeLimit(a *app.App, f *findings, s *statistics) {
-	if !s.isNearSizeLimit() {
+	if !s.warns(naming.CodeSizeLimit) {
 		return
 	}
 	f.add(severityWarning, "limit", "The file is close to 1 GiB, the largest size that its 32-bit process can map", s.withBacklog(a, advice{

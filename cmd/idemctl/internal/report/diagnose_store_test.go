@@ -7,13 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/convention/naming"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 func TestDiagnoseSizeLimitAdvisesNoDiskSpace(t *testing.T) {
 	t.Parallel()
 	all := found(t, func(s *statistics) {
-		s.info.Warnings = []string{storage.NearSizeLimit}
+		capability.Warn(&s.info, naming.CodeSizeLimit, "any wording")
 		failed := idem.CallCounts{Events: map[idem.EventKind]uint64{idem.EventStoreError: 3}, Failures: map[string]uint64{"full": 3}}
 		s.history = []idem.HourCounts{{Hour: s.info.Now.Truncate(time.Hour), CallCounts: failed, Scopes: map[string]idem.CallCounts{"shop": failed}}}
 	})
