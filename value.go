@@ -15,7 +15,9 @@ import (
 // Use it for a type that you cannot change, and whose JSON has all that matters.
 //
 // A result is still rejected if a method would decode what the encoder wrote without that method's
-// counterpart, as in a map of big.Int. As a guard's default, the option applies to every call.
+// counterpart, as in a map of big.Int, or in a struct that would come back empty because it gets its
+// UnmarshalJSON from an embedded field with a JSON name. As a guard's default, the option applies to
+// every call.
 func WithLossyJSON() CallOption { return callOption(func(c *callSettings) { c.lossy = true }) }
 
 // lossyInput is the error for an input of which JSON leaves something out.

@@ -66,6 +66,10 @@ type (
 		DecodeOnly
 		Amount int
 	}
+	taggedDecoder struct {
+		DecodeOnly `json:"d"`
+		Amount     int
+	}
 	withExtra struct {
 		Extra map[string]int `json:",embed"` //nolint:staticcheck // an option of Go 1.27
 	}
@@ -124,7 +128,8 @@ func TestTypesAreWholeOrRejected(t *testing.T) {
 		DecodeOnly
 		Amount int
 	}{}, "", "give that field a name")
-	judged(t, withExtra{}, "has the option embed", "has the option embed")
+	judged(t, taggedDecoder{}, "", "give that field a name in Go")
+	judged(t, withExtra{}, "only WithLossyJSON keeps them", "only WithLossyJSON keeps them")
 	judged(t, withDropped{}, "cannot call its methods", "cannot call its methods")
 	judged(t, map[besideText]int{}, hidden, hidden)
 
@@ -136,6 +141,29 @@ func TestTypesAreWholeOrRejected(t *testing.T) {
 	judged(t, []big.Int{}, "", "")
 	judged(t, sql.NullTime{Time: noon, Valid: true}, "", "")
 	judged(t, sql.Null[int64]{V: 1, Valid: true}, "", "")
+}
+
+func TestLossyJSONAcceptsNoResultThatComesBackEmpty(t *testing.T) {
+	t.Parallel()
+	g := memoryGuard(t)
+	for _, opts := range [][]idem.CallOption{nil, {idem.WithLossyJSON()}} {
+		_, err := idem.Do(t.Context(), g, order, nil, mustNotRun[taggedDecoder](t), opts...)
+		require.ErrorIs(t, err, idem.ErrInvalidInput)
+		require.NotContains(t, err.Error(), "WithLossyJSON")
+	}
+	_, err := table.New[taggedDecoder](g.Store(), "rows", table.WithLossyJSON())
+	require.ErrorIs(t, err, idem.ErrInvalidInput)
+
+	const stored = `{"d":{"ID":"a"},"Amount":5}`
+	type advised struct {
+		D      DecodeOnly `json:"d"`
+		Amount int
+	}
+	comesBack(t, stored, advised{DecodeOnly{"a"}, 5})
+	comesBack(t, stored, struct { // the option does accept a struct without a name
+		DecodeOnly `json:"d"`
+		Amount     int
+	}{DecodeOnly{"a"}, 5})
 }
 
 // remoteMemory makes the guard claim a key without reading it first, as on a server.

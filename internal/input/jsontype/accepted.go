@@ -12,6 +12,9 @@ import (
 // every other. shape.go then finds what a known shape leaves out. TestAcceptedTypesAreWhole proves both
 // against encoding/json.
 
+// nameTheField is the advice for an embedded field whose method stands in for that of its struct.
+const nameTheField = "give that field a name in Go, because a JSON tag leaves it embedded"
+
 // acceptMethods accepts an input with any methods. The methods of a stored value must be able to read
 // what was written.
 func acceptMethods(p Place) error {
@@ -19,15 +22,19 @@ func acceptMethods(p Place) error {
 	switch {
 	case !p.Stored:
 	case Current.borrowsDecoder(t):
-		return fmt.Errorf("%s would be decoded by the method of an embedded field alone: give that field a name", t)
+		return fmt.Errorf("%s would be decoded by the method of an embedded field alone: %s", t, nameTheField)
 	case t.Name() == "" && Current.hasDecoder(t) && Current.encodesItself(t) && !decodesUnnamed():
 		return fmt.Errorf("%s would be encoded by a method but decoded without it: give the type a name", t)
 	case t.Kind() == reflect.Struct && Current.hasDecoder(t) && decodesThroughNil(t):
 		return fmt.Errorf("%s would be decoded by the method of an embedded pointer that is nil: embed it by value", t)
 	case Current.hasDecoder(t) && !Current.encodesItself(t) && t.Kind() == reflect.Struct:
 		for _, f := range Current.written(t) {
-			if f.Anonymous && Current.hasDecoder(pointee(f.Type)) && !readsBack(t) {
-				return fmt.Errorf("%s would be decoded by the method of the embedded %s: give that field a name", t, f.Type)
+			switch {
+			case !f.Anonymous || !Current.hasDecoder(pointee(f.Type)) || readsBack(t):
+			case readsNothing(t, f.Type):
+				return fmt.Errorf("%s %w, and the method is that of the embedded %s: %s", t, ErrGarbled, f.Type, nameTheField)
+			default:
+				return fmt.Errorf("%s would be decoded by the method of the embedded %s: %s", t, f.Type, nameTheField)
 			}
 		}
 	case Current.encodesItself(t) && !Go126.encodesItself(t) && !Current.hasDecoder(t):
@@ -72,13 +79,19 @@ func acceptField(p Place, f Field) error {
 	case f.tag.Rejected:
 		return fmt.Errorf("%s: this version of Go rejects the tag %#q: remove the unsupported option", f, f.Tag)
 	case f.tag.Embeds:
-		return fmt.Errorf("%s has the option embed, but is not a struct: remove the option", f)
+		return embedsNoStruct(f)
 	case f.tag.Name != "" && f.tag.Name != written && cut >= utf8.RuneSelf:
 		return fmt.Errorf("the encoder cuts the name in the tag of %s: write %q, or remove the name if Go 1.26 stored it", f, f.tag.Name)
 	case p.Codec == Current && f.needsExport():
 		return fmt.Errorf("%s is left out, because the encoder cannot call its methods: give that field an exported name", f)
 	}
 	return acceptEmbedding(p, f)
+}
+
+// embedsNoStruct is the error for a field that has the option embed, which moves its members in JSON.
+func embedsNoStruct(f Field) error {
+	return fmt.Errorf("%s has the option embed, but is not a struct: remove the option if the type has no records yet. "+
+		"Otherwise only WithLossyJSON keeps them, because without embed old inputs mismatch, and stored results and rows silently lose that field", f)
 }
 
 // needsExport reports whether f is an unexported struct with a method that encoding/json would call.
@@ -94,7 +107,7 @@ func acceptEmbedding(p Place, f Field) error {
 	switch {
 	case f.Type.Kind() != reflect.Pointer:
 	case f.tag.Embeds && f.Type.Name() != "":
-		return fmt.Errorf("%s has the option embed, but is not a struct: remove the option", f)
+		return embedsNoStruct(f)
 	case p.Stored && !f.IsExported() && len(Current.written(f.Type.Elem())) > 0 && !Current.decodesItself(p.Type):
 		return fmt.Errorf("the decoder cannot set the embedded pointer %s: export its type, or embed it by value", f)
 	}

@@ -165,10 +165,25 @@ func decodesOnly(t reflect.Type, embedded reflect.StructField) bool {
 
 // readsBack reports whether a sample of t that has been decoded is encoded as before.
 func readsBack(t reflect.Type) bool {
-	sample, back := reflect.New(t), reflect.New(t)
-	fill(sample.Elem(), sampleDepth+1, -1)
-	data := Current.encodeSample(sample)
+	data, back := encodeFilled(t), reflect.New(t)
 	return data == nil || decodeSample(data, back) == nil && bytes.Equal(Current.encodeSample(back), data)
+}
+
+// readsNothing reports whether decoding a sample of t sets nothing, or fails as it does for the embedded type.
+func readsNothing(t, embedded reflect.Type) bool {
+	data, back := encodeFilled(t), reflect.New(t)
+	if err := decodeSample(data, back); err != nil {
+		alone := decodeSample(data, reflect.New(pointee(embedded)))
+		return alone != nil && alone.Error() == err.Error()
+	}
+	return back.Elem().IsZero()
+}
+
+// encodeFilled encodes a sample of t in which no field is zero.
+func encodeFilled(t reflect.Type) []byte {
+	sample := reflect.New(t)
+	fill(sample.Elem(), sampleDepth+1, -1)
+	return Current.encodeSample(sample)
 }
 
 // decodesThroughNil reports whether the method that decodes the struct t needs an embedded pointer to be set.

@@ -173,7 +173,7 @@ func (s *Shape) loseBeside(c Codec, embedded Field, others []Field) {
 			s.noteUncalled(c, f)
 			continue
 		case f.holdsData():
-			l.Err = fmt.Errorf("%s is hidden by the JSON method of the embedded %s: give that field a name", f, embedded.Type)
+			l.Err = fmt.Errorf("%s is hidden by the JSON method of the embedded %s: %s", f, embedded.Type, nameTheField)
 		}
 		s.lose(l)
 	}
