@@ -114,6 +114,7 @@ func TestPublisherJudgesAnswers(t *testing.T) {
 		{409, idemhttp.StatusInterrupted, problem(idemhttp.ProblemInterrupted, `,"retryable":true`), "waits"},
 		{409, idemhttp.StatusReplayed, problem(idemhttp.ProblemResponseNotKept, ""), "delivered"},
 		{409, idemhttp.StatusReplayed, problem(idemhttp.ProblemResponseNotKept, `,"original":{"status":500}`), "fails"},
+		{423, idemhttp.StatusReleased, http.NoBody, "fails"},
 		{503, idemhttp.StatusReplayed, http.NoBody, "fails"},
 	} {
 		send := eventSender(t, trustedLink(func(*http.Request) (*http.Response, error) {
@@ -268,6 +269,7 @@ func TestPublisherPacesAnHourOffline(t *testing.T) {
 		{503, "600", 1, 6, 6},
 		{503, "600", 50, 6, 20},
 		{429, "600", 50, 6, 6},
+		{423, "600", 50, 6, 6},
 		{429, "Fri, 01 Jan 2027 10:10:00 GMT", 50, 6, 6},
 		{429, "99999999999999999999", 50, 1, 1},
 	} {
@@ -276,6 +278,9 @@ func TestPublisherPacesAnHourOffline(t *testing.T) {
 			send := eventSender(t, trustedLink(func(*http.Request) (*http.Response, error) {
 				requests++
 				header := http.Header{"Retry-After": {tt.retryAfter}, "Date": {date}}
+				if code == http.StatusLocked {
+					header.Set(idemhttp.HeaderStatus, string(idemhttp.StatusReleased))
+				}
 				return &http.Response{StatusCode: code, Header: header, Body: http.NoBody}, nil
 			}))
 			for range 720 {
