@@ -139,11 +139,14 @@ const (
 	RejectTooLong RejectReason = "too-long"
 	RejectCharset RejectReason = "charset"
 	RejectFormat  RejectReason = "format" // it is not written as the caller asks for
+
+	// RejectNoCredentials means that the key may be valid, but its request has none of the listed credentials.
+	RejectNoCredentials RejectReason = "no-credentials"
 )
 
 // RejectReasons lists every reason.
 func RejectReasons() []RejectReason {
-	return []RejectReason{RejectMissing, RejectNoScope, RejectTooLong, RejectCharset, RejectFormat}
+	return []RejectReason{RejectMissing, RejectNoScope, RejectTooLong, RejectCharset, RejectFormat, RejectNoCredentials}
 }
 
 // KeyError says which rule a key breaks. It matches ErrInvalidKey.

@@ -68,7 +68,7 @@ type metric struct {
 // metrics are all that there are. docs/prometheus explains them, with alert rules and a dashboard.
 var metrics = []metric{
 	{"idem_calls_total", MetricCounter, "outcome", "Calls by outcome. store-error includes maintenance failures.", counted(outcomes)},
-	{"idem_rejected_calls_total", MetricCounter, "reason", "Calls that were rejected for their key, by reason.", counted(reasons)},
+	{"idem_rejected_calls_total", MetricCounter, "reason", "Calls that were rejected for their key or for lack of credentials, by reason.", counted(reasons)},
 	{"idem_function_duration_seconds", MetricHistogram, "", "How long functions ran, however they ended.", counted(durations)},
 	{"idem_expired_records_total", MetricCounter, "", "Expired records deleted.", counted(func(c *idem.Counters) []Sample {
 		return one(float64(c.Expired))

@@ -278,7 +278,7 @@ func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, key idem.Key
 func (m *middleware) protect(w http.ResponseWriter, r *http.Request, next http.Handler, key idem.Key, body *spooled) {
 	caller, admitted := m.credentials.Identify(r.Header, func() string { return protocol.ClientName(r.TLS) })
 	if !admitted {
-		m.guard.Reject(kind, &idem.KeyError{Reason: idem.RejectNoScope, Detail: protocol.ErrAnonymous.Error()})
+		m.guard.Reject(kind, &idem.KeyError{Reason: idem.RejectNoCredentials, Detail: protocol.ErrAnonymous.Error()})
 		m.refuse(w, r, key, problemOf(protocol.RefuseAnonymous()), protocol.ErrAnonymous)
 		return
 	}

@@ -125,7 +125,7 @@ func (s *Server) serve(ctx context.Context, call *Call, request func() (proto.Me
 	}
 	caller, admitted := s.credentials.Identify(call.Header, func() string { return call.Caller })
 	if !admitted {
-		s.guard.Reject(kind, &idem.KeyError{Reason: idem.RejectNoScope, Detail: protocol.ErrAnonymous.Error()})
+		s.guard.Reject(kind, &idem.KeyError{Reason: idem.RejectNoCredentials, Detail: protocol.ErrAnonymous.Error()})
 		return s.refuse(ctx, call, protocol.RefuseAnonymous())
 	}
 	message, err := request()

@@ -21,7 +21,7 @@ func countFull(h Hour, scope string) {
 		h.Count(Event{Kind: Kind(i + 1), Scope: scope, Count: 1 << 20, Rejection: "format"})
 	}
 	h.Count(Event{Kind: failed, Scope: scope, Count: 5 << 20, Failure: OtherFailures})
-	for _, reason := range []string{"missing", "no-scope", "too-long", "charset", "format"} {
+	for _, reason := range []string{"missing", "no-scope", "too-long", "charset", "format", "no-credentials"} {
 		h.Count(Event{Kind: rejected, Scope: scope, Count: 1, Rejection: reason})
 	}
 	for i, bound := range Bounds() { // WithError allows 16 names of 64 bytes
