@@ -22,5 +22,10 @@ func (a Action) Finished() bool { return a == ActionReplay || a == ActionFail }
 // Retries reports whether the call starts another attempt on the record.
 func (a Action) Retries() bool { return a == ActionRerun || a == ActionContinue }
 
-// Interrupted reports whether the last attempt has ended without an outcome to replay.
-func (a Action) Interrupted() bool { return a.Retries() || a == ActionReconcile || a == ActionReject }
+// Interrupted reports whether the work cannot run again until the unknown outcome of the last
+// attempt is resolved, by a ReconcileFunc or an operator. It is false if the call simply retries:
+// see Status.Outcome for how such an attempt ended.
+func (a Action) Interrupted() bool { return a == ActionReconcile || a == ActionReject }
+
+// unfinished reports whether the call finds an attempt that has ended without an outcome to replay.
+func (a Action) unfinished() bool { return a.Retries() || a.Interrupted() }

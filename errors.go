@@ -19,6 +19,9 @@ var (
 	// ErrInProgress is returned while another attempt holds the key, or while the key is not due
 	// under WithBackoff. From a guarded call, the error is a *InProgressError.
 	ErrInProgress = errors.New("in progress elsewhere")
+	// ErrNotDue is returned while a key waits after a failure, under WithBackoff. No attempt is
+	// running. The error is a *InProgressError, so it also matches ErrInProgress.
+	ErrNotDue = errors.New("not due after a failure")
 	// ErrHeldByCaller is returned at once to a function that asks for the key which it
 	// holds itself: to wait would be for ever. It is recognised by the context that the
 	// function was given, not by one that was made anew.
@@ -176,7 +179,7 @@ func (e *PolicyError) Error() string { return "invalid policy: " + e.Field + " "
 func (e *PolicyError) Is(target error) bool { return target == ErrInvalidPolicy }
 
 // InProgressError says that another attempt holds the key, or that the key is not due under
-// WithBackoff. It matches ErrInProgress.
+// WithBackoff. It matches ErrInProgress, and in the second case also ErrNotDue.
 type InProgressError struct {
 	Record Record
 	// RetryAfter is a hint: at least a second, at most half a minute. For a key that is not due,
@@ -193,8 +196,10 @@ func (e *InProgressError) Error() string {
 	return fmt.Sprintf("%q is in progress elsewhere, retry after %s", e.Record.Key.String(), e.RetryAfter)
 }
 
-// Is reports whether target is ErrInProgress.
-func (e *InProgressError) Is(target error) bool { return target == ErrInProgress }
+// Is reports whether target is ErrInProgress, or ErrNotDue for a key that waits after a failure.
+func (e *InProgressError) Is(target error) bool {
+	return target == ErrInProgress || target == ErrNotDue && !e.Record.Failures.retryAt().IsZero()
+}
 
 // MismatchError says that the key was used before with other content. It
 // matches ErrMismatch. Its text names the parts that differ, never their

@@ -99,9 +99,8 @@ func (c *call) noteFailure(end *Record) {
 // that keys which failed together become due at different times.
 //
 // A call for a key that is not due runs nothing and writes nothing. It immediately returns an
-// *InProgressError, even under WithWait. Its RetryAfter is the rest of the wait, and its record
-// has a FailureHistory.RetryAt. Guard.Predict returns ActionWait. The record's retention counts
-// from the end of the wait.
+// *InProgressError that matches ErrNotDue, even under WithWait. Its RetryAfter is the rest of the
+// wait. Guard.Predict returns ActionWait. The record's retention counts from the end of the wait.
 //
 // A key is always due for a call with another input, with WithForce, or without this option. An
 // unknown outcome begins a wait only if the policy reruns or reconciles it.

@@ -60,7 +60,7 @@ func batchLink(scope string) string { return "batch?" + url.Values{"scope": {sco
 // itemsLink is the address of the records that a batch counts under a state and an error. Either may be "".
 func itemsLink(scope, state, cause string) string {
 	items := filter{form: url.Values{"scope": {scope}, paramItems: {"yes"}, paramCause: {cause}}}
-	return items.With("state", strings.Join(shown.Names(shown.State(state).Sources()...), ","), paramShown, state)
+	return items.With("state", strings.Join(shown.Names(shown.Sources(shown.State(state))...), ","), paramShown, state)
 }
 
 // shownState is the state under which the web UI counts a record: a failed command is failed although the next call retries it.

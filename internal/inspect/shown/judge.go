@@ -2,7 +2,6 @@ package shown
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -50,51 +49,48 @@ func (j Judge) State(ctx context.Context, rec *idem.Record, damage error) (state
 	if damage != nil {
 		return string(Damaged), nil
 	}
+	status, outdated := idem.Internal.Status(ctx, j.store, j.now, rec)
 	if rec.State != idem.Processing {
-		return string(Of(rec, rec.Predict(j.now, false, 0))), nil
+		return string(status), nil
 	}
 	l, ok := j.store.(idem.Liveness)
-	alive := !ok || l.Alive(proc.OfOwner(rec.Owner))
-	action := rec.Predict(j.now, idem.Running(j.store, *rec), 0)
-	if action.Interrupted() && j.isOutdated(ctx, rec, action) {
-		alive = true // when rec was read
-		return string(Processing), &alive
-	}
-	return string(Of(rec, action)), &alive
-}
-
-// isOutdated reports whether a write since rec was read has changed the verdict on its key. An owner that is gone may have finished.
-// If the store cannot be read again, the verdict stands.
-func (j Judge) isOutdated(ctx context.Context, rec *idem.Record, action idem.Action) bool {
-	if rec.Version == 0 { // it was not read from a store
-		return false
-	}
-	current, err := j.store.Get(ctx, rec.Key)
-	if errors.Is(err, idem.ErrNotFound) {
-		return idem.StoreNow(j.store).Before(rec.ExpiresAt) // it was released, and has not merely expired
-	}
-	return err == nil && current.Version != rec.Version && current.Predict(j.now, idem.Running(j.store, current), 0) != action
+	alive := outdated || !ok || l.Alive(proc.OfOwner(rec.Owner))
+	return string(status), &alive
 }
 
 // Action is idem.Record.Predict at the moment when the record was judged. It is "" for a damaged record.
-func (f *Found) Action() idem.Action { return State(f.State).Action(&f.Record) }
+func (f *Found) Action() idem.Action {
+	switch state := State(f.State); state {
+	case Damaged:
+		return ""
+	case Expired:
+		return idem.ActionRun
+	default:
+		return f.Predict(time.Time{}, state == Processing, 0)
+	}
+}
+
+// unfinished reports whether the last attempt has ended without an outcome to replay.
+func (f *Found) unfinished() bool {
+	return State(f.State) == Retryable || State(f.State) == Interrupted
+}
 
 // NextCall says what the next call does about an interrupted attempt, as words that follow "The next call". It is "" for
 // every other record.
 func (f *Found) NextCall() string {
-	switch action := f.Action(); {
-	case !action.Interrupted():
+	switch {
+	case !f.unfinished():
 		return ""
 	case !kind.StandsForWork(f.BuiltinKind()): // a lock
 		return "takes it"
 	default:
-		return ActionWords(action)
+		return ActionWords(f.Action())
 	}
 }
 
 // LeftOpen reports whether the record is that of work which was interrupted, also if the next call deals with that.
 func (f *Found) LeftOpen() bool {
-	return f.Action().Interrupted() && kind.StandsForWork(f.BuiltinKind())
+	return f.unfinished() && kind.StandsForWork(f.BuiltinKind())
 }
 
 // IsPart reports whether the record holds a part of the value of another one, which it comes and goes with.

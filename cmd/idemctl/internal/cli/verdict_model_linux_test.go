@@ -475,7 +475,7 @@ func (m *verdictModel) operate() {
 		write("purge", "--expired")
 		require.Equal(m.t, s.NextCall, m.ask(k).NextCall, "purge --expired has changed the verdict on %s", k)
 		return
-	case s.NextCall.Interrupted() && n > 1:
+	case (s.NextCall.Retries() || s.NextCall.Interrupted()) && n > 1:
 		m.reached["resolve"+suffix]++
 		resolve := []string{"resolve", k.String(), "--reason", "checked"}
 		if !k.steps && m.random.IntN(3) == 0 {

@@ -1,0 +1,158 @@
+package idem
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
+)
+
+// Status is the state that idemctl ls, the admin API and the web UI show for a record. Unlike the
+// stored Record.State, it considers expiry, whether an attempt's owner is gone, and whether the
+// next call can recover by itself. Its values appear in JSON.
+type Status string
+
+// The statuses of a record.
+const (
+	StatusProcessing  Status = "processing"  // an attempt is running
+	StatusCompleted   Status = "completed"   // calls replay the result
+	StatusFailed      Status = "failed"      // calls replay the failure
+	StatusInterrupted Status = "interrupted" // the outcome is unknown, and an operator must resolve it
+	StatusRetryable   Status = "retryable"   // the attempt failed or was interrupted, and the next call recovers
+	StatusExpired     Status = "expired"     // the key is new again; only a scan with Query.Expired finds the record
+	StatusDamaged     Status = "damaged"     // the record cannot be read
+)
+
+// Status returns the status and the record of a key. It returns an error that matches ErrNotFound
+// if the key has no record, as after a failure without WithKeepFailure. An unreadable record has
+// StatusDamaged, and an error that matches ErrCorrupt or ErrFormat.
+func (g *Guard) Status(ctx context.Context, key Key) (Status, Record, error) {
+	rec, err := g.store.Get(ctx, key)
+	switch {
+	case err == nil:
+		return StatusOf(ctx, g.store, rec), rec, nil
+	case errors.Is(err, ErrCorrupt), errors.Is(err, ErrFormat):
+		return StatusDamaged, Record{}, &storeCallError{"read", key, err}
+	case errors.Is(err, ErrNotFound):
+		err = cmp.Or(g.complete.check(ctx, g.store), err)
+	}
+	return "", Record{}, &storeCallError{"read", key, err}
+}
+
+// StatusOf returns the status of a record that was just read from s, as by Scan. It reads the key
+// again if the attempt's owner is gone, because that owner may have finished meanwhile.
+func StatusOf(ctx context.Context, s Store, rec Record) Status {
+	status, _ := Internal.Status(ctx, s, StoreNow(s), &rec)
+	return status
+}
+
+// Status is StatusOf at the store's time now. outdated reports that the attempt, which was running
+// when rec was read, has ended since.
+func (door) Status(ctx context.Context, s Store, now time.Time, rec *Record) (_ Status, outdated bool) {
+	switch action := rec.Predict(now, rec.State == Processing && Running(s, *rec), 0); {
+	case action == ActionRun:
+		return StatusExpired, false
+	case !action.unfinished():
+		return Status(rec.State.String()), false
+	case rec.State == Processing && isOutdated(ctx, s, now, rec, action):
+		return StatusProcessing, true
+	case action == ActionReject:
+		return StatusInterrupted, false
+	}
+	return StatusRetryable, false
+}
+
+// isOutdated reports whether a write since rec was read has changed the verdict on its key. If the
+// store cannot be read again, the verdict stands.
+func isOutdated(ctx context.Context, s Store, now time.Time, rec *Record, action Action) bool {
+	if rec.Version == 0 { // it was not read from a store
+		return false
+	}
+	current, err := s.Get(ctx, rec.Key)
+	if errors.Is(err, ErrNotFound) {
+		return StoreNow(s).Before(rec.ExpiresAt) // it was released, and has not merely expired
+	}
+	return err == nil && current.Version != rec.Version && current.Predict(now, Running(s, current), 0) != action
+}
+
+// Outcome returns the status under which Counts and idemctl stats count the work of a record that
+// has the status s. It is never StatusRetryable: such an attempt has failed or was interrupted. An
+// imported response with an error status is completed, but its work has failed.
+func (s Status) Outcome(rec *Record) Status {
+	_, resolved := rec.Settled()
+	switch {
+	case s == StatusRetryable && rec.Resume && !resolved, s == StatusCompleted && rec.importedFailure() != "":
+		return StatusFailed
+	case s == StatusRetryable:
+		return StatusInterrupted
+	}
+	return s
+}
+
+// Counts are the unexpired keys of a scope by Status.Outcome, as idemctl stats --scope shows them.
+// Table rows, tokens and other data do not count.
+type Counts struct {
+	Done        int64 `json:"done"`
+	Failed      int64 `json:"failed"`
+	Interrupted int64 `json:"interrupted"`
+	Running     int64 `json:"running"`
+	// Retryable counts those of Failed and Interrupted that the next call recovers by itself,
+	// unless their period has ended.
+	Retryable int64 `json:"retryable"`
+}
+
+// Total is the number of keys counted.
+func (c Counts) Total() int64 { return c.Done + c.Failed + c.Interrupted + c.Running }
+
+// Counts reads every record of a scope, and counts its keys. A plain failure leaves a record only
+// under WithKeepFailure. If some records are unreadable, Counts returns the counts of the others
+// together with the error of the first.
+func (g *Guard) Counts(ctx context.Context, scope string) (Counts, error) {
+	if err := (Key{Scope: scope, ID: "any"}).Validate(); err != nil {
+		return Counts{}, err
+	}
+	if err := g.complete.check(ctx, g.store); err != nil {
+		return Counts{}, err
+	}
+	var counts Counts
+	var damage error
+	now := StoreNow(g.store)
+	for rec, err := range g.store.Scan(ctx, Query{Prefix: scope + "/", OmitValues: true}) {
+		switch {
+		case err == nil:
+			status, _ := Internal.Status(ctx, g.store, now, &rec)
+			Internal.Count(&counts, &rec, status)
+		case rec.Key == Key{}:
+			return Counts{}, err
+		case damage == nil:
+			damage = err
+		}
+	}
+	return counts, damage
+}
+
+// Count adds a record with the given status to c, and reports whether it is an unexpired key.
+func (door) Count(c *Counts, rec *Record, status Status) bool {
+	if e := kind.Of(rec.BuiltinKind()); e.Role != kind.Key || e.Unlisted || status == StatusExpired || status == StatusDamaged {
+		return false
+	}
+	switch status.Outcome(rec) {
+	case StatusCompleted:
+		if !note.IsRespelled(rec.Note) { // otherwise its copy counts
+			c.Done++
+		}
+	case StatusProcessing:
+		c.Running++
+	case StatusFailed:
+		c.Failed++
+	default:
+		c.Interrupted++
+	}
+	if status == StatusRetryable {
+		c.Retryable++
+	}
+	return true
+}
