@@ -132,6 +132,11 @@ func (g *Guard) reportRound(removed int, err error) {
 // records may stay in the journal beside the file until the next program writes, and the latest counts of calls are lost.
 // See TransientStore.
 //
+// Do and Func remember a key for 400 to 500 days after the last call that named it, unless the
+// guard or the call has WithPolicy or WithRetention. Choose a retention if work must run again
+// after some time, or if the disk is small. Transactions, and calls that set another kind with
+// WithKind, as the adapters do, keep their own defaults.
+//
 // It takes the options of Open. admin.Socket serves nothing, because idemctl opens a shared file itself. Transactions need
 // Open. docs/concepts.md lists the other differences.
 func OpenShared(path string, opts ...Option) (*Guard, error) {
@@ -139,7 +144,7 @@ func OpenShared(path string, opts ...Option) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.bolt.KeepOpen = true
+	s.bolt.KeepOpen, s.shared = true, true
 	store, err := OpenTransient(context.Background(), path, s.bolt)
 	if err != nil {
 		return nil, err

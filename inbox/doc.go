@@ -57,7 +57,7 @@
 // again. It must be longer than the broker may redeliver, dead letters that a
 // person puts back included.
 //
-// The same holds for a handler that uses idem.Do, whose default retention is 24 hours.
+// The same holds for a handler that uses idem.Do, whose default retention in a service is 24 hours.
 // A dead letter that is replayed after that retention, or after a purge of its key, runs
 // its finished steps again. Choose a retention that covers the replay.
 //

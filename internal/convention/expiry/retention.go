@@ -23,6 +23,6 @@ func Renewal(expires, now time.Time, retention time.Duration) (_ time.Time, due 
 	return now.Add(Lifetime(retention, true)).Truncate(time.Microsecond), true
 }
 
-// JobRetention is how long idemctl keeps the key of a job after the last call that named it, unless
-// the user chooses a retention. It covers a yearly job that is a month late.
+// JobRetention is how long the key of a job or a tool is kept after the last call that named it,
+// unless the user chooses a retention. It covers a yearly job that is a month late.
 const JobRetention = 400 * 24 * time.Hour

@@ -41,6 +41,9 @@ type Call[Parts, Record any] struct {
 	// DefaultRetention replaces the retention of the default policy, unless the guard or the call
 	// has idem.WithPolicy or idem.WithRetention.
 	DefaultRetention time.Duration
+	// Remember gives the call the default retention of idem.OpenShared, on any guard and with any
+	// kind: expiry.JobRetention, sliding. It yields to idem.WithPolicy and idem.WithRetention.
+	Remember bool
 	// RecordOnly means that the call renews a record as idem.Internal.AmendRecordOnly does.
 	RecordOnly bool
 	// SilentReplay means that a completed record answers the call without an event, so that no replay is counted.
