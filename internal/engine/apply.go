@@ -76,7 +76,7 @@ func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte,
 	defer db.w.Health.Leave()
 	w := &opWrite{op: op, write: write{
 		size: len(op.Key) + len(op.Value), relaxed: op.Relaxed && !db.merger.IsShort(), // on a full disk the caller must learn the outcome
-		direct: int64(len(op.Value)) >= min(format.DirectBytes, db.w.Config.Log.SegmentBytes/4) || op.If.kind == damaged, // damage is in the file
+		direct: db.bypassesJournal(len(op.Value)) || op.If.kind == damaged, // damage is in the file
 	}}
 	w.plan = w.planOp
 	if op.If.kind == damaged {
@@ -85,6 +85,42 @@ func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte,
 		err = db.write(ctx, &w.write)
 	}
 	return w.version, w.current, err
+}
+
+// ApplyPair makes both changes in one commit, or neither, and returns their versions. They must
+// have different keys, and the first must replace a version. Relaxed and Damaged do not apply.
+// The errors are those of Apply.
+func (db *DB) ApplyPair(ctx context.Context, ops [2]Op) (versions [2]uint64, err error) {
+	if err := db.enterWrite(ctx); err != nil {
+		return versions, err
+	}
+	defer db.w.Health.Leave()
+	first, second := &ops[0], &ops[1]
+	values := len(first.Value) + len(second.Value)
+	err = db.write(ctx, &write{
+		size: len(first.Key) + len(second.Key) + values + writeOverhead, direct: db.bypassesJournal(values),
+		plan: func(b *batch.Batch) error {
+			st, value, err := b.Live(first.Key)
+			if err != nil {
+				return err
+			}
+			if !first.If.holds(value) {
+				return storage.ErrConflict
+			}
+			if versions[1], _, err = second.plan(b); err != nil {
+				return err
+			}
+			b.Set(st, first.Value, first.Expires, false) // last, because nothing can be unstaged
+			versions[0] = st.Version
+			return nil
+		},
+	})
+	return versions, err
+}
+
+// bypassesJournal reports whether values of that size go directly to the file.
+func (db *DB) bypassesJournal(size int) bool {
+	return int64(size) >= min(format.DirectBytes, db.w.Config.Log.SegmentBytes/4)
 }
 
 // opWrite is an Op on its way, and what Apply returns of it.

@@ -55,6 +55,24 @@ type Call[Parts, Record any] struct {
 	Note string
 	// Decider takes over between the claim and the end of an attempt of idem.Do.
 	Decider Decider[Record]
+
+	// Defer may receive the call's success before it is written, if the store is a file. idem.Do then
+	// returns the value without a record. The caller must immediately pass the success to its next
+	// call on the same guard as Carry, or flush it.
+	Defer func(Success)
+	// Recorded receives the record and the error of a deferred success once it has been written. A
+	// claim that carried it is withdrawn if Recorded panics. Defer requires it.
+	Recorded func(Record, error)
+	// Carry is written in one commit with the call's claim, or before the call waits. The caller must
+	// flush it when idem.Do returns or panics, because a call may end without a claim.
+	Carry Success
+}
+
+// Success is the unwritten outcome of a function that has succeeded. Its lease is not renewed, and
+// the guard's Close waits for it. It belongs to one goroutine.
+type Success interface {
+	// Flush writes the outcome and calls Call.Recorded, unless that has happened.
+	Flush()
 }
 
 // ErrRerouted is matched by an error that releases a key because the work continues at another key or URL. The history does not count it.
