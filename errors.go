@@ -234,7 +234,8 @@ type InterruptedError struct {
 
 // Error says it in one line.
 func (e *InterruptedError) Error() string {
-	msg := fmt.Sprintf("attempt %d of %q was interrupted, its outcome is unknown", e.Record.Attempt, e.Record.Key.String())
+	msg := fmt.Sprintf("attempt %d of %q%s was interrupted, its outcome is unknown",
+		e.Record.Attempt, e.Record.Key.String(), human.Label(e.Record.Label))
 	switch {
 	case e.Cause != nil:
 		return msg + ": " + e.Cause.Error()
@@ -419,7 +420,9 @@ func (g *Guard) failed(rec Record, cause error) error {
 
 // storedError returns the text that a record keeps of an error. It masks before it cuts, because
 // the beginning of a URL does not always show which part is the password.
-func storedError(err error) string { return cutText(human.MaskURLs(err.Error()), maxErrorBytes) }
+func storedError(err error) string {
+	return cutText(human.MaskURLs(Internal.WithoutLabel(err)), maxErrorBytes)
+}
 
 // rememberedError is an error that was read back.
 type rememberedError struct {

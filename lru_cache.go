@@ -17,7 +17,7 @@ func cacheCost(r *Record) int64 {
 		history = historyOverhead + len(r.Failures.LastError)
 	}
 	return int64(overhead + history + len(r.Value) + len(r.Key.Scope) + len(r.Key.ID) + len(r.Owner) + len(r.Error) +
-		len(r.Note) + 48*(len(r.Fingerprint.parts)+len(r.Steps)) + stepBytes(r.Steps))
+		len(r.Note) + len(r.Label) + 48*(len(r.Fingerprint.parts)+len(r.Steps)) + stepBytes(r.Steps))
 }
 
 // cacheMark is taken before a read, and shows whether a write or a move of counts has overlapped it.

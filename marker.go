@@ -32,7 +32,7 @@ func doMarked[T any](ctx context.Context, g *Guard, c *call, input any, fn func(
 // portable returns a finished record in the form that a marker holds.
 func (m *markedCall) portable(rec Record) Record {
 	rec.Key, rec.Fingerprint, rec.Version = m.input.key, m.input.fp, 0 // see adoptFormerKey for why the key may differ
-	rec.Failures = nil                                                 // no erasure reaches a marker
+	rec.Failures, rec.Label = nil, ""                                  // no erasure reaches a marker
 	return rec
 }
 

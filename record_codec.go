@@ -18,7 +18,7 @@ import (
 //	 0  1  format: 1
 //	 1  1  state
 //	 2  1  flags: bit 0, the value is not nil; bit 1, there are steps; bit 2, Resume;
-//	       bit 3, there are names of errors; bit 4, there is a fence
+//	       bit 3, there are names of errors; bit 4, there is a fence; bit 5, there is a label
 //	 3  1  OnInterrupted, 0 if it is not known
 //	 4  4  CRC-32C of the key's text form and of every byte here but these four
 //	 8  8  version
@@ -32,6 +32,7 @@ import (
 //	       if there are names of errors: uvarint their number, per name text;
 //	       the last ones may hold the Floor and the FailureHistory
 //	       if there is a fence: uvarint
+//	       if there is a label: text
 //	       uvarint value length, value, end of record
 //
 // bbolt has no checksum over values, so the record carries its own. It covers
@@ -44,7 +45,8 @@ const (
 	flagResume       = 4
 	flagErrorNames   = 8
 	flagFence        = 16
-	knownFlags       = flagValue | flagSteps | flagResume | flagErrorNames | flagFence
+	flagLabel        = 32
+	knownFlags       = flagValue | flagSteps | flagResume | flagErrorNames | flagFence | flagLabel
 )
 
 // MarshalRecord returns the stored form of a record, for stores outside of this
@@ -77,7 +79,7 @@ func UnmarshalRecordHead(key Key, head []byte, size int) (Record, error) {
 // fills in.
 func encodeRecord(r *Record) []byte {
 	b := make([]byte, recordHeaderSize, recordHeaderSize+64+len(r.Kind)+len(r.Owner)+len(r.TraceID)+
-		len(r.Error)+len(r.Note)+40*len(r.Fingerprint.parts)+len(r.Value))
+		len(r.Error)+len(r.Note)+len(r.Label)+40*len(r.Fingerprint.parts)+len(r.Value))
 	b[0], b[1], b[3] = recordFormat, byte(r.State), byte(r.OnInterrupted)
 	if r.Value != nil {
 		b[2] |= flagValue
@@ -120,6 +122,10 @@ func encodeRecord(r *Record) []byte {
 	if r.fence != 0 {
 		b[2] |= flagFence
 		b = binary.AppendUvarint(b, r.fence)
+	}
+	if r.Label != "" {
+		b[2] |= flagLabel
+		b = appendText(b, r.Label)
 	}
 	b = binary.AppendUvarint(b, uint64(len(r.Value)))
 	b = append(b, r.Value...)
@@ -179,6 +185,10 @@ func (r *Record) decode(key, enc []byte, cut int, withValue bool) (err error) {
 	}
 	if enc[2]&flagFence != 0 {
 		r.fence = d.uvarint()
+	}
+	if enc[2]&flagLabel != 0 {
+		r.Label = string(d.bytes(d.uvarint()))
+		d.failed = d.failed || r.Label == ""
 	}
 	value := d.bytes(d.uvarint() - uint64(cut)) // an underflow fails like any excessive length
 	if withValue && enc[2]&flagValue != 0 {

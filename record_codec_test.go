@@ -76,6 +76,7 @@ func anyRecord() *rapid.Generator[Record] {
 			State: rapid.SampledFrom(States()).Draw(t, "state"), Version: rapid.Uint64().Draw(t, "version"),
 			Kind: text(maxKindBytes).Draw(t, "kind"), Owner: text(maxOwnerBytes).Draw(t, "owner"),
 			Attempt: rapid.IntRange(0, 1<<31-1).Draw(t, "attempt"), TraceID: text(maxTraceBytes).Draw(t, "trace"),
+			Label:     text(MaxLabelBytes).Draw(t, "label"),
 			CreatedAt: moment.Draw(t, "created"), StartedAt: moment.Draw(t, "started"), UpdatedAt: moment.Draw(t, "updated"),
 			LeaseUntil: set.Draw(t, "lease"), ExpiresAt: set.Draw(t, "expires"),
 			Value:        rapid.OneOf(rapid.Just([]byte(nil)), rapid.SliceOf(rapid.Byte())).Draw(t, "value"),
@@ -164,7 +165,8 @@ func TestRecordWithAValidChecksumIsChecked(t *testing.T) {
 		want   error
 	}{
 		{"format of a later build", func(b []byte) []byte { b[0] = 2; return b }, ErrFormat},
-		{"unknown flag", func(b []byte) []byte { b[2] |= 32; return b }, ErrFormat},
+		{"unknown flag", func(b []byte) []byte { b[2] |= 64; return b }, ErrFormat},
+		{"label that is not there", func(b []byte) []byte { b[2] |= flagLabel; return b }, ErrCorrupt},
 		{"fence that is not there", func(b []byte) []byte { b[2] |= flagFence; return b }, ErrCorrupt},
 		{"error names that are not there", func(b []byte) []byte { b[2] |= flagErrorNames; return b }, ErrCorrupt},
 		{"steps that are not there", func(b []byte) []byte { b[2] |= flagSteps; return b }, ErrCorrupt},
@@ -303,6 +305,7 @@ func TestCodecKeepsEveryField(t *testing.T) {
 	rec := sampleRecord()
 	rec.State, rec.Resume, rec.OnInterrupted, rec.fence = Interrupted, true, RecoveryRerun, 5
 	rec.Floor = Floor{Surplus: time.Hour, Retention: time.Minute, BoundHours: 26}
+	rec.Label = "größe.jpg"
 	rec.Steps, rec.ErrorNames = []StepResult{{Name: "seat", Value: []byte("1")}}, []string{"declined"}
 	rec.Failures = &FailureHistory{Count: 2, Since: rec.CreatedAt, LastAt: rec.UpdatedAt, LastError: "down", RetryAt: rec.LeaseUntil}
 

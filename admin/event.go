@@ -36,7 +36,7 @@ func newEvent(e idem.Event, now time.Time) Event {
 		out.Key = e.Key.String()
 	}
 	if e.Err != nil {
-		out.Error = e.Err.Error()
+		out.Error = idem.Internal.WithoutLabel(e.Err)
 	}
 	return out
 }

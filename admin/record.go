@@ -14,6 +14,7 @@ type Record struct {
 	Key                string   `json:"key"`
 	Scope              string   `json:"scope"`
 	ID                 string   `json:"id"`
+	Label              *string  `json:"label"`
 	State              string   `json:"state"` // the effective one: a record whose owner is gone is interrupted
 	StoredState        *string  `json:"stored_state"`
 	Version            uint64   `json:"version"`
@@ -60,7 +61,7 @@ func (door) NewRecord(f *shown.Found) Record {
 	r.StoredState = texts.optional(f.Record.State.String())
 	r.Version, r.Kind, r.Attempt = f.Version, texts.optional(f.Kind), f.Attempt
 	r.Owner, r.OwnerAlive, r.TraceID = texts.optional(f.Owner), f.OwnerAlive, texts.optional(f.TraceID)
-	r.OnInterrupted = texts.optional(f.OnInterrupted.String())
+	r.Label, r.OnInterrupted = texts.optional(f.Label), texts.optional(f.OnInterrupted.String())
 	r.CreatedAt, r.StartedAt, r.UpdatedAt = texts.time(f.CreatedAt), texts.time(f.StartedAt), texts.time(f.UpdatedAt)
 	r.LeaseUntil, r.ExpiresAt = texts.time(f.LeaseUntil), texts.time(f.ExpiresAt)
 	if !f.Fingerprint.IsZero() {

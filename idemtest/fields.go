@@ -44,7 +44,7 @@ func (s *subject) full(id string) idem.Record {
 	}
 	failed := time.Date(2020, time.March, 1, 12, 0, 0, 0, time.UTC) // the same in every call
 	return idem.Record{
-		Key: key(id), State: idem.Processing, Fingerprint: fp, Kind: "http", Owner: "r:0af3#77", Attempt: 3,
+		Key: key(id), State: idem.Processing, Fingerprint: fp, Kind: "http", Label: "größe.jpg", Owner: "r:0af3#77", Attempt: 3,
 		TraceID: "4bf92f3577b34da6a3ce929d0e0e4736", OnInterrupted: idem.RecoveryReconcile, ErrorNames: []string{"declined"},
 		CreatedAt: now.Add(-3*time.Minute + 1*time.Microsecond), StartedAt: now.Add(-2*time.Minute + 20*time.Microsecond),
 		UpdatedAt: now.Add(-1*time.Minute + 300*time.Microsecond), LeaseUntil: now.Add(time.Hour + 4001*time.Microsecond),
@@ -83,7 +83,7 @@ func fieldsReplaced(t *testing.T, s *subject) {
 func fieldsBytes(t *testing.T, s *subject) {
 	for i, text := range []string{"\x00", "a\x00b", "\xff\xfe", "日本\xe6", "\r\n\t", `"'\`, "  "} {
 		rec := s.full(string(rune('a' + i)))
-		rec.Error, rec.TraceID, rec.Owner, rec.Kind, rec.Note = text, text, text, text, text
+		rec.Error, rec.TraceID, rec.Owner, rec.Kind, rec.Note, rec.Label = text, text, text, text, text, text
 		s.wantRecord(t, s.create(t, rec))
 	}
 }

@@ -19,6 +19,7 @@ type textLimit struct {
 func textLimits() []textLimit {
 	return []textLimit{
 		{"kind", 32, func(r *idem.Record, text string) { r.Kind = text }},
+		{"label", idem.MaxLabelBytes, func(r *idem.Record, text string) { r.Label = text }},
 		{"owner", 256, func(r *idem.Record, text string) { r.Owner = text }},
 		{"trace id", 128, func(r *idem.Record, text string) { r.TraceID = text }},
 		{"error", 4 << 10, func(r *idem.Record, text string) { r.Error = text }},

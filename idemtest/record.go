@@ -102,6 +102,7 @@ func diff(got, want idem.Record) string {
 	add(sameValue, "Value", short(got.Value), short(want.Value))
 	for _, f := range []struct{ name, got, want string }{
 		{"Kind", got.Kind, want.Kind},
+		{"Label", got.Label, want.Label},
 		{"Owner", got.Owner, want.Owner},
 		{"TraceID", got.TraceID, want.TraceID},
 		{"Error", got.Error, want.Error},

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/human"
 )
 
@@ -26,7 +27,7 @@ const maxReasonBytes = 1 << 10
 // ReasonText returns what an error says as one line of at most 1 KiB, for a header. It keeps only
 // the scheme and host of a URL.
 func ReasonText(reason error) string {
-	text := strings.ToValidUTF8(human.MaskURLs(reason.Error()), "")
+	text := strings.ToValidUTF8(human.MaskURLs(idem.Internal.WithoutLabel(reason)), "")
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
 	if len(text) > maxReasonBytes {
 		text = strings.ToValidUTF8(text[:maxReasonBytes], "")

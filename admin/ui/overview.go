@@ -71,8 +71,8 @@ func (h *Handler) count(ctx context.Context) (*tally, error) {
 	return h.counted, nil
 }
 
-// concealSummary applies conceal to the errors that the overview shows, because a summary does not
-// mask their URLs. It does not name their kinds either, so concealSummary reads the records.
+// concealSummary applies conceal to the labels and errors that the overview shows. A summary does
+// not name the kinds of their records, so concealSummary reads those.
 func (h *Handler) concealSummary(ctx context.Context, sum *summary.Summary) {
 	read := func(key idem.Key) *shown.Found {
 		rec, err := h.guard.Store().Get(ctx, key)
@@ -82,6 +82,10 @@ func (h *Handler) concealSummary(ctx context.Context, sum *summary.Summary) {
 		found := h.judge().Look(ctx, rec, nil)
 		h.conceal(&found)
 		return &found
+	}
+	steps := &sum.Attention.Steps
+	for _, e := range slices.Concat(sum.Interrupted.First, steps.Forward.First, steps.Undoing.First) {
+		e.Label = ""
 	}
 	for _, e := range sum.Interrupted.First {
 		if e.Error != "" {

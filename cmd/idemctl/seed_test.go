@@ -31,6 +31,7 @@ import (
 //	took         how long the function ran; default 40ms
 //	value        default {"ok":true} for completed
 //	kind         default func
+//	label        none by default
 //	recovery     fail, rerun or reconcile; not known by default
 //	replays, mismatches
 func seed(ts *testscript.TestScript, neg bool, args []string) {
@@ -151,7 +152,7 @@ func (p *seedPlan) record(s *idem.BoltStore, key idem.Key) (idem.Record, error) 
 	rec := idem.Record{
 		Key: key, Fingerprint: fp, Kind: p.settings["kind"], Owner: "r:" + strings.Repeat("0", 32) + "#0000000000000001",
 		Attempt: 1, TraceID: "trace-1", OnInterrupted: p.recovery(), CreatedAt: created, StartedAt: created, UpdatedAt: created.Add(p.duration("took")),
-		ExpiresAt: s.Now().Add(p.duration("expires")),
+		ExpiresAt: s.Now().Add(p.duration("expires")), Label: p.settings["label"],
 	}
 	switch p.state {
 	case "completed":

@@ -29,7 +29,7 @@ var finishedWork = map[string]string{
 func TestBaselineRepeatsNoFinishedKey(t *testing.T) {
 	baseline, err := unpackBaseline("../..")
 	require.NoError(t, err)
-	current, released := buildPrograms(t, "../.."), buildPrograms(t, baseline)
+	current, released := buildPrograms(t, "../..", "tool_current.go"), buildPrograms(t, baseline)
 
 	check := func(t *testing.T, store, line string) {
 		dir := t.TempDir()
@@ -66,15 +66,21 @@ func TestBaselineRepeatsNoFinishedKey(t *testing.T) {
 }
 
 // buildPrograms returns a directory with a tree's programs. Its idemctl has the database drivers.
-func buildPrograms(t *testing.T, tree string) string {
+// extra names further sources of the tool.
+func buildPrograms(t *testing.T, tree string, extra ...string) string {
 	bin := t.TempDir()
-	tool, err := filepath.Abs("testdata/tool.go")
+	testdata, err := filepath.Abs("testdata")
 	require.NoError(t, err)
-	build := func(dir, name, source string) {
-		_, err := output(filepath.Join(tree, dir), "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", filepath.Join(bin, name), source)
+	tool := []string{filepath.Join(testdata, "tool.go")}
+	for _, name := range extra {
+		tool = append(tool, filepath.Join(testdata, name))
+	}
+	build := func(dir, name string, sources ...string) {
+		args := append([]string{"build", "-buildvcs=false", "-ldflags=-s", "-o", filepath.Join(bin, name)}, sources...)
+		_, err := output(filepath.Join(tree, dir), "go", args...)
 		require.NoError(t, err)
 	}
-	build(".", "tool", tool)
+	build(".", "tool", tool...)
 	build("cmd/idemctl/idemctl-cluster", "idemctl", ".")
 	return bin
 }

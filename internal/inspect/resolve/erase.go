@@ -29,9 +29,9 @@ func Erasable(rec *idem.Record) bool {
 	return e.Role == kind.Key && !e.Unlisted && ended
 }
 
-// Erase removes the result, errors, steps and reason of a previewed record, and keeps what decides
-// the next call. It writes nothing if the record has none of them, and leaves its chunks to a
-// sweep. It fails as Target.Load does, also for a record that is not Erasable.
+// Erase removes the result, label, errors, steps and reason of a previewed record, and keeps what
+// decides the next call. It writes nothing if the record has none of them, and leaves its chunks to
+// a sweep. It fails as Target.Load does, also for a record that is not Erasable.
 func Erase(ctx context.Context, s idem.Store, t Target) error {
 	rec, err := t.Load(ctx, s)
 	if err != nil {
@@ -47,10 +47,10 @@ func Erase(ctx context.Context, s idem.Store, t Target) error {
 	if rec.Error != "" && rec.Error != note.MarkedPending {
 		next.Error = erasedError
 	}
-	next.Note, next.Steps = erasedNote(&rec), nil
+	next.Note, next.Steps, next.Label = erasedNote(&rec), nil, ""
 	next.Failures = erasedFailures(rec.Failures)
 	sameTexts := next.Error == rec.Error && next.Note == rec.Note && next.Failures == rec.Failures
-	if len(rec.Steps) == 0 && sameTexts && bytes.Equal(next.Value, rec.Value) {
+	if len(rec.Steps) == 0 && rec.Label == "" && sameTexts && bytes.Equal(next.Value, rec.Value) {
 		return nil
 	}
 	_, err = s.Swap(ctx, t.Version, next)

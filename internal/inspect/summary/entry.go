@@ -13,6 +13,7 @@ import (
 type Entry struct {
 	Scope              string    `json:"scope"`
 	ID                 string    `json:"id"`
+	Label              string    `json:"label,omitempty"`
 	State              string    `json:"state"`
 	OwnerAlive         *bool     `json:"owner_alive"` // nil unless the record is stored as processing
 	Error              string    `json:"error,omitempty"`

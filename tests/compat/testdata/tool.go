@@ -22,6 +22,9 @@ type order struct {
 	Due   time.Time
 }
 
+// labelled has the options of tool_current.go, which the baseline lacks.
+var labelled []idem.CallOption
+
 func main() {
 	open := idem.OpenShared
 	if os.Args[1] == "killed" {
@@ -37,7 +40,7 @@ func main() {
 	}
 	effects := 0
 	for n := range 40 { // enough for a service to start its journal
-		for scope, options := range map[string][]idem.CallOption{"plain": nil, "rerun": {idem.WithRerunOnChange()}, "declined": nil} {
+		for scope, options := range map[string][]idem.CallOption{"plain": nil, "rerun": {idem.WithRerunOnChange()}, "declined": nil, "labelled": labelled} {
 			key := idem.Key{Scope: scope, ID: fmt.Sprint(n)}
 			input := order{key.ID, 1999, time.Unix(int64(n), 0).UTC()}
 			result, err := idem.Do(context.Background(), g, key, input, func(context.Context, *idem.Attempt) (order, error) {

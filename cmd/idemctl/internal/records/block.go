@@ -28,6 +28,7 @@ import (
 func Block(e *Entry, pr app.Printer, now time.Time, format string) *app.Block {
 	b := app.NewBlock(pr, now)
 	b.Add("Key", render.Bold.Text(e.Key.String()))
+	b.Line("Label", e.Label)
 	b.Add("State", stateLine(e, now))
 	b.Line("Next call", waitText(e, pr, now)+nextCallText(e, pr, now))
 	b.Line("Kind", e.Kind)

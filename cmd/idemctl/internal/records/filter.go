@@ -61,7 +61,7 @@ func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 	flags.Var(app.NewCutoffFlag(&f.ExpiresWithin), "expires-within", "only records that expire within this time, or by this date")
 	flags.Var(app.NewCutoffFlag(&f.FailingFor), "failing-for", "only keys that have been failing for this long, or since this date")
 	flags.Var(app.NewTextFlag("error", &f.Error), "error", "only records whose error contains `TEXT`")
-	flags.Var(app.NewTextFlag("contains", &f.Contains), "contains", "only records whose key, result, steps, reason or earlier error contains `TEXT`")
+	flags.Var(app.NewTextFlag("contains", &f.Contains), "contains", "only records whose key, label, result, steps, reason or earlier error contains `TEXT`")
 	f.given = make(map[string]int)
 	for _, c := range f.All() {
 		flag := flags.Lookup(c.Flag())

@@ -19,7 +19,7 @@ func (t *Table) layout(rows [][]Cell, limit int) []int {
 		}
 	}
 	for i, column := range t.Columns {
-		if column.optional && t.isEmpty(i) {
+		if column.Optional && t.isEmpty(i) {
 			widths[i] = omitted
 		}
 	}

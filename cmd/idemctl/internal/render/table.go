@@ -24,8 +24,8 @@ type Column struct {
 	Wrap bool
 	// Spare, if positive, lets a narrow terminal omit the column rather than cut the Flex ones short. The highest goes first.
 	Spare int
-
-	optional bool // a terminal omits it if it is empty
+	// Optional has a terminal omit the column if it is empty.
+	Optional bool
 }
 
 // Table is a list of rows under headings. Fill in Columns, add rows, render

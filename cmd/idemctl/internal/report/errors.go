@@ -23,7 +23,7 @@ func newErrorTable(errorsRepeat bool) section {
 	if errorsRepeat {
 		example = render.Column{Name: exampleColumn, Flex: true}
 	}
-	return section{columns: []render.Column{number("count"), {Name: "state"}, errorColumn(), example}}
+	return section{columns: []render.Column{number("count"), {Name: "state"}, errorColumn(), example, records.LabelColumn()}}
 }
 
 // addErrors adds up to most groups to a table of newErrorTable, and a row with the label rest for all others.
@@ -34,10 +34,10 @@ func addErrors(t *section, c *summary.Causes, most int, rest string) {
 			other += g.Count
 			continue
 		}
-		t.addRow(render.CountCell(g.Count), records.StateStyle(g.State).Text(g.State), render.Text(g.Text()), render.Text(g.Example))
+		t.addRow(render.CountCell(g.Count), records.StateStyle(g.State).Text(g.State), render.Text(g.Text()), render.Text(g.Example), labelCell(g.ExampleLabel))
 	}
 	if other > 0 {
-		t.addRow(render.CountCell(other), render.NoCell(), render.Text(rest), render.NoCell())
+		t.addRow(render.CountCell(other), render.NoCell(), render.Text(rest), render.NoCell(), render.NoCell())
 	}
 }
 

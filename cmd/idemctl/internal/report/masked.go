@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/naming"
 	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/summary"
 )
 
 // maskID masks the URLs in an id. The quotes extend a URL with spaces to the end of the id.
@@ -28,13 +29,16 @@ func maskKey(key string) string {
 // hides reports whether the output must not show an id as it is.
 func (s *subject) hides(id string) bool { return s.forPage && maskID(id) != id }
 
-// keyText names a key in a sentence.
-func (s *subject) keyText(key idem.Key) string {
-	if s.hides(key.ID) {
-		return render.Printable(maskKey(key.String()))
+// keyText names a record in a sentence, by its key and its label.
+func (s *subject) keyText(e *summary.Entry) string {
+	if s.hides(e.ID) {
+		return render.Printable(maskKey(e.Key().String())) + human.Label(e.Label)
 	}
-	return render.ShellQuote(key.String())
+	return render.ShellQuote(e.Key().String()) + human.Label(e.Label)
 }
+
+// labelCell is a cell of records.LabelColumn. Its URLs are masked, like those of an error.
+func labelCell(label string) render.Cell { return app.OrNone(maskID(label)) }
 
 // getHint is the command that shows a key, or that lists it if the key is masked.
 func (s *subject) getHint(a *app.App, key idem.Key) string {

@@ -51,7 +51,7 @@ func htmlPage(a *app.App, s *statistics) *htmlreport.Page {
 	}
 	for _, part := range d.sections {
 		if part.charts = slices.DeleteFunc(part.charts, onlyZeros); len(part.rows)+len(part.notes)+len(part.charts) > 0 {
-			page.Sections = append(page.Sections, htmlSection(part))
+			page.Sections = append(page.Sections, htmlSection(part.withLabels(true)))
 		}
 	}
 	return page

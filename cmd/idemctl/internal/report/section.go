@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/inspect/chart"
 )
@@ -43,6 +44,17 @@ func (s *section) dropColumns(drop func(name string, allZero bool) bool) {
 			s.rows[r] = slices.Delete(row, i, i+1)
 		}
 	}
+}
+
+// withLabels returns a copy of the section that has its column of labels only if they are wanted,
+// and if there are any.
+func (s section) withLabels(wanted bool) section {
+	s.columns, s.rows = slices.Clone(s.columns), slices.Clone(s.rows)
+	for i, row := range s.rows {
+		s.rows[i] = slices.Clone(row)
+	}
+	s.dropColumns(func(name string, empty bool) bool { return name == records.LabelColumn().Name && (empty || !wanted) })
+	return s
 }
 
 func number(name string) render.Column { return render.Column{Name: name, Right: true} }

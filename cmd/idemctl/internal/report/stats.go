@@ -223,9 +223,9 @@ func rejectedText(kind idem.EventKind, sum idem.CallCounts) string {
 
 func (v view) rankedKeys() []section {
 	keys := func(title string, entries []*summary.Entry, column string, figure func(*summary.Entry) render.Cell) section {
-		t := section{title: title, columns: []render.Column{{Name: "key", Key: true}, number(column)}}
+		t := section{title: title, columns: []render.Column{{Name: "key", Key: true}, number(column), records.LabelColumn()}}
 		for _, e := range entries {
-			t.addRow(render.Text(e.Key().String()), figure(e))
+			t.addRow(render.Text(e.Key().String()), figure(e), labelCell(e.Label))
 		}
 		return t
 	}

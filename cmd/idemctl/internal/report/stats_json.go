@@ -42,6 +42,7 @@ type scopeJSON struct {
 // figureJSON is a key that stands out.
 type figureJSON struct {
 	Key                string `json:"key"`
+	Label              string `json:"label,omitempty"`
 	State              string `json:"state"`
 	SizeBytes          int    `json:"size_bytes"`
 	Replays            uint64 `json:"replays"`
@@ -80,7 +81,7 @@ func figures(list *summary.Top[summary.Entry], top int) []figureJSON {
 			break
 		}
 		found = append(found, figureJSON{
-			Key: e.Key().String(), State: e.State, SizeBytes: e.Size, Replays: e.Replays,
+			Key: e.Key().String(), Label: e.Label, State: e.State, SizeBytes: e.Size, Replays: e.Replays,
 			Mismatches: e.Mismatches, DistinctMismatches: e.DistinctMismatches,
 		})
 	}

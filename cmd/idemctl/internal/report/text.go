@@ -65,6 +65,7 @@ func (p *page) sections(list ...section) {
 }
 
 func (p *page) table(s section) {
+	s = s.withLabels(p.Printer.Term.IsTTY) // the columns of programs do not change
 	t := render.Table{Columns: s.columns}
 	errorAt := slices.Index(s.columns, errorColumn())
 	for _, row := range s.rows {
