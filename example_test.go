@@ -588,6 +588,27 @@ func ExampleWithRerunOnChange() {
 	// uploading final
 }
 
+// A tool that is started several times a year sends its greetings only once.
+func ExampleWithOncePer() {
+	guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer guard.Close() //nolint:errcheck // a memory store
+
+	greet := idem.Func(guard, "greet", func(name string) string { return name },
+		func(_ context.Context, name string) (int, error) { return fmt.Println("Happy new year,", name) },
+		idem.WithOncePer("year", time.UTC))
+	for range 3 {
+		if _, err := greet(context.Background(), "everyone"); err != nil {
+			fmt.Println(err)
+		}
+	}
+
+	// Output:
+	// Happy new year, everyone
+}
+
 // A forced run replaces the result that duplicates get.
 func ExampleWithForce() {
 	guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))

@@ -3,7 +3,6 @@ package idem
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/idembolt/idem/internal/convention/expiry"
@@ -93,14 +92,11 @@ func (r *Record) setFloor(from time.Time, retention time.Duration) {
 	r.SetOrdinaryExpiry(ordinary, retention)
 }
 
-// inCalendarPeriod reports whether idemctl has added an hour, a day, a week or a month to the key.
-// Its retention covers that period, and no call uses the key afterwards.
+// inCalendarPeriod reports whether idemctl has added a calendar period to the key. Its retention
+// covers that period, and no call uses the key afterwards. The key of a function does not count,
+// because a program may have spelled it so itself, and use it again.
 func (r *Record) inCalendarPeriod() bool {
-	if r.BuiltinKind() != kind.Run || !strings.Contains(r.Key.String(), "@") {
-		return false
-	}
-	name, end := period.OfKey(r.Key.Scope, r.Key.ID)
-	return !end.IsZero() || strings.Contains(name, "@+") || strings.Contains(name, "@-") // a zone without a name
+	return r.BuiltinKind() == kind.Run && period.InCalendar(r.Key.Scope, r.Key.ID)
 }
 
 // outlastCall renews the floor of an unfinished record that has blocked a call, and updates rec.

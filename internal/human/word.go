@@ -4,7 +4,7 @@ import "strings"
 
 // synonyms are other names for keywords. They apply only where the keyword is a choice.
 var synonyms = map[string]string{
-	"hourly": "hour", "daily": "day", "weekly": "week", "monthly": "month", "reboot": "boot",
+	"hourly": "hour", "daily": "day", "weekly": "week", "monthly": "month", "yearly": "year", "reboot": "boot",
 	"ndjson": "jsonl", "utc": "iso", "rfc3339": "iso", "iso8601": "iso", "epoch": "unix",
 }
 

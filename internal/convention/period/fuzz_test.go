@@ -10,7 +10,7 @@ import (
 
 // FuzzName checks that the name of a period is found in the keys of run and each, and that it tells when the period ends.
 func FuzzName(f *testing.F) {
-	units := []Unit{Hour, Day, Week, Month}
+	units := []Unit{Hour, Day, Week, Month, Year, "3d", "400d", "1m", "48m", "90m", "3h", "12h"}
 	var zones []Zone
 	for i, seed := range []struct{ zone, at string }{
 		{"UTC", "2026-12-31 23:59:59"},

@@ -10,7 +10,8 @@ type Place struct {
 	Prefix string // of all keys of the job, such as "dump@" or "run/backup@"
 	Name   string // of the period
 
-	hour time.Time // when an hourly period began
+	start time.Time // of a period that is shorter than a day
+	unit  Unit      // of such a period
 }
 
 // PlaceOf returns the place of a key of run or each. The id may be "" for each. A boot period has no place.
@@ -33,9 +34,8 @@ func newPlace(text string, match []string) (p Place, found bool) {
 	if hour == "" {
 		return p, date != ""
 	}
-	var err error
-	p.hour, err = time.Parse("2006-01-02T15-07:00", hour)
-	return p, err == nil
+	p.unit, p.start, found = parseStart(hour)
+	return p, found
 }
 
 // SameJob reports whether both periods belong to one job.
@@ -49,13 +49,13 @@ func (p Place) SameUnit(other Place) bool {
 }
 
 // SamePeriod reports whether other is, in any zone, the period of a call that began in p at the
-// given time. Days, weeks and months are compared by date, and hours by instant.
+// given time. Periods of a day or more are compared by date, and shorter ones by instant.
 func (p Place) SamePeriod(other Place, began time.Time) bool {
 	if !p.SameUnit(other) {
 		return false
 	}
-	if p.Hourly() {
-		return !began.Before(other.hour) && began.Before(other.End())
+	if p.ShortLength() > 0 {
+		return !began.Before(other.start) && began.Before(other.End())
 	}
 	return p.date() == other.date()
 }
@@ -66,13 +66,13 @@ func (p Place) date() string {
 	return date
 }
 
-// Hourly reports whether the period is an hour.
-func (p Place) Hourly() bool { return !p.hour.IsZero() }
+// ShortLength is the length of a period that is shorter than a day, and otherwise 0.
+func (p Place) ShortLength() time.Duration { return p.unit.Length() }
 
 // Before reports whether p precedes another period of its job. No period precedes the zero Place.
 func (p Place) Before(other Place) bool {
-	if p.Hourly() { // the names of a repeated hour may sort in reverse
-		return p.hour.Before(other.hour)
+	if p.ShortLength() > 0 { // the names of a repeated hour may sort in reverse
+		return p.start.Before(other.start)
 	}
 	return p.date() < other.date()
 }

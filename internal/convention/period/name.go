@@ -2,20 +2,16 @@ package period
 
 import (
 	"fmt"
+	"regexp"
 	"sort"
 	"strings"
+	"sync"
 	"time"
 )
 
-// Unit is a stretch of calendar time in which a key is used once.
-type Unit string
-
-// The calendar periods.
 const (
-	Hour  Unit = "hour"
-	Day   Unit = "day"
-	Week  Unit = "week"
-	Month Unit = "month"
+	hourLayout   = "2006-01-02T15-07:00"
+	minuteLayout = "2006-01-02T15:04-07:00"
 )
 
 // Zone is a time zone and the name that keys know it by: "" if nobody knows it.
@@ -30,6 +26,9 @@ type Zone struct {
 // comes twice when clocks are put back is told apart by its offset, and a day
 // without a midnight is one day. The name needs no quoting in a shell.
 //
+// A year and a number of minutes, hours or days precede the period's start with their unit:
+// "year-2026@UTC", "3d-2026-11-30@UTC" or "15m-2026-11-30T10:15+00:00@UTC".
+//
 // A zone without a name is written as the offset at the beginning of the period,
 // since the offset may change within it.
 func (p Unit) Name(t time.Time, z Zone) string {
@@ -38,7 +37,7 @@ func (p Unit) Name(t time.Time, z Zone) string {
 	var name string
 	switch p {
 	case Hour:
-		name = t.Format("2006-01-02T15-07:00")
+		name = t.Format(hourLayout)
 		if z.Name == "" {
 			return name
 		}
@@ -52,6 +51,15 @@ func (p Unit) Name(t time.Time, z Zone) string {
 		year = t.Year()
 	case Month:
 		name, day = t.Format("2006-01"), 1
+	case Year:
+		name, month, day = t.Format("year-2006"), time.January, 1
+	default:
+		if p.fixed() < dayLength {
+			return strings.TrimSuffix(string(p)+"-"+p.Start(t, z).Format(minuteLayout)+"@"+z.Name, "@")
+		}
+		first := time.Unix(slot(t, p.fixed())*int64(p.fixed()/time.Second), 0).UTC() // the zone may have skipped that date
+		year, month, day = first.Date()
+		name = string(p) + "-" + first.Format(time.DateOnly)
 	}
 	if z.Name == "" {
 		return name + "@" + time.Date(year, month, day, 0, 0, 0, 0, z.Location).Format("-07:00")
@@ -59,30 +67,46 @@ func (p Unit) Name(t time.Time, z Zone) string {
 	return name + "@" + z.Name
 }
 
-// longestPeriod is more than a month with any change of the clock.
-const longestPeriod = 33 * 24 * time.Hour
-
-// End is when the period of t is over. It is searched for, since periods end in
-// ways that no arithmetic on dates gets right in every zone.
-func (p Unit) End(t time.Time, z Zone) time.Time {
-	name, from := p.Name(t, z), t.Truncate(time.Second)
-	seconds := sort.Search(int(longestPeriod/time.Second), func(s int) bool {
-		return p.Name(from.Add(time.Duration(s)*time.Second), z) != name
-	})
-	return from.Add(time.Duration(seconds) * time.Second)
+// slot returns a number that is the same throughout a period of fixed length, and differs from that
+// of every other one. When clocks are put back, periods of less than an hour come twice, as an hour
+// does, whereas a longer one is extended.
+func slot(t time.Time, length time.Duration) int64 {
+	seconds, offset := int64(length/time.Second), int64(offsetOf(t))
+	wall := t.Unix() + offset
+	if length < time.Hour {
+		return wall/seconds<<20 + offset // an offset has fewer bits
+	}
+	if changed, _ := t.ZoneBounds(); !changed.IsZero() {
+		before := changed.Add(-time.Second)
+		wall = max(wall, before.Unix()+int64(offsetOf(before)))
+	}
+	return wall / seconds
 }
+
+// edge returns the first second outside the period of t, in the direction of step. It is searched
+// for, since periods end in ways that no arithmetic on dates gets right in every zone.
+func (p Unit) edge(t time.Time, z Zone, step time.Duration) time.Time {
+	from, length := t.Truncate(time.Second), p.fixed()
+	var outside func(time.Time) bool
+	if length > 0 {
+		own := slot(t.In(z.Location), length)
+		outside = func(at time.Time) bool { return slot(at.In(z.Location), length) != own }
+	} else {
+		own := p.Name(t, z)
+		outside = func(at time.Time) bool { return p.Name(at, z) != own }
+	}
+	longest := p.Length() + 2*dayLength // with any change of the clock
+	seconds := sort.Search(int(longest/time.Second), func(s int) bool { return outside(from.Add(time.Duration(s) * step)) })
+	return from.Add(time.Duration(seconds) * step)
+}
+
+// End is when the period of t is over.
+func (p Unit) End(t time.Time, z Zone) time.Time { return p.edge(t, z, time.Second) }
 
 // Start is when the period of t began.
 func (p Unit) Start(t time.Time, z Zone) time.Time {
-	name, from := p.Name(t, z), t.Truncate(time.Second)
-	seconds := sort.Search(int(longestPeriod/time.Second), func(s int) bool {
-		return p.Name(from.Add(-time.Duration(s+1)*time.Second), z) != name
-	})
-	return from.Add(-time.Duration(seconds) * time.Second)
+	return p.edge(t, z, -time.Second).Add(time.Second)
 }
-
-// Boot names the period that lasts until the machine restarts.
-func Boot(id string) string { return "boot-" + id }
 
 // ID returns the id that run uses in the named period.
 func ID(id, name string) string { return id + "@" + name }
@@ -96,5 +120,15 @@ func SameSchedule(a, b string) bool {
 		}
 		return c
 	}
-	return strings.Map(mask, a) == strings.Map(mask, b)
+	return strings.Map(mask, a) == strings.Map(mask, b) && countedUnit(a) == countedUnit(b)
+}
+
+var counted = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?:^|@)(\d+[mhd])-\d{4}-[^@]+(?:@[^@]+)?$`) })
+
+// countedUnit returns the unit of the period with which text ends, if that is a number, or "".
+func countedUnit(text string) Unit {
+	if m := counted().FindStringSubmatch(text); m != nil {
+		return Unit(m[1])
+	}
+	return ""
 }

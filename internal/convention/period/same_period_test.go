@@ -26,6 +26,13 @@ func TestSamePeriod(t *testing.T) {
 		{"a@2026-11-30T10+00:00@UTC", "a@2026-11-30T10+01:00@Europe/Berlin", false},
 		{"a@2026-11-30T10+00:00@UTC", "a@2026-11-30T15+05:30@Asia/Kolkata", true},
 		{"a@2026-11-30T10+00:00@UTC", "a@2026-11-30T16+05:30@Asia/Kolkata", false},
+		{"a@3d-2026-11-30@UTC", "a@3d-2026-11-30@Asia/Tokyo", true},
+		{"a@3d-2026-11-30@UTC", "a@2d-2026-11-30@UTC", false},
+		{"a@3d-2026-11-30@UTC", "a@2026-11-30@UTC", false},
+		{"a@year-2026@UTC", "a@year-2026@+09:00", true},
+		{"a@15m-2026-11-30T10:15+00:00@UTC", "a@15m-2026-11-30T15:45_05:30@Asia.Kolkata", true},
+		{"a@15m-2026-11-30T10:15+00:00@UTC", "a@15m-2026-11-30T10:00+00:00", false},
+		{"a@15m-2026-11-30T10:15+00:00@UTC", "a@30m-2026-11-30T10:00+00:00@UTC", false},
 	} {
 		own, found := PlaceOf(tt.own, "")
 		require.True(t, found, tt.own)

@@ -51,6 +51,9 @@ type Call[Parts, Record any] struct {
 	// Losing is called when the attempt loses its lease or its session, with the earliest time at which another attempt can
 	// start, which may have passed. It must not block. If it is called more than once, the earliest time counts.
 	Losing func(takeover time.Time)
+	// Turn is that of a call in a calendar period.
+	Turn *Turn
+
 	// Note is stored in the attempt's record.
 	Note string
 	// Decider takes over between the claim and the end of an attempt of idem.Do.

@@ -6,14 +6,14 @@ import (
 	"github.com/idembolt/idem/internal/convention/period"
 )
 
-// Periodic reports whether a record is that of a command with --once-per.
+// Periodic reports whether a record is that of a job with --once-per or idem.WithOncePer.
 func Periodic(rec *idem.Record) bool {
-	return rec.BuiltinKind() == kind.Run && period.InKey(rec.Key.Scope, rec.Key.ID)
+	return period.InRecord(rec.BuiltinKind(), rec.Key.Scope, rec.Key.ID)
 }
 
-// PeriodEnded reports whether a record is that of a command whose period is known to have ended.
+// PeriodEnded reports whether a record is that of a job whose period is known to have ended.
 func PeriodEnded(rec *idem.Record) bool {
-	return rec.BuiltinKind() == kind.Run && period.Ended(rec.Key.Scope, rec.Key.ID)
+	return Periodic(rec) && period.Ended(rec.Key.Scope, rec.Key.ID)
 }
 
 // GivenUp reports whether a command's failure is replayed until an operator acts. A key with a period does not count: purging it

@@ -1,10 +1,12 @@
 package proc
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -143,6 +145,19 @@ func (id ID) Liveness() Liveness {
 	default:
 		return probe(id)
 	}
+}
+
+// BarePIDInUse reports whether the ID carries only a pid, and some process has that pid.
+func (id ID) BarePIDInUse() bool {
+	if id.pid < 1 || id.bootID != "" {
+		return false
+	}
+	p, err := os.FindProcess(id.pid)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = p.Release() }()
+	return !errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone)
 }
 
 // Clock names the monotonic clock of the machine, which Uptime reads. Who gets the same

@@ -31,6 +31,8 @@ type Flags struct {
 	LeaseSet      bool
 	Sliding       bool // a new record gets the slack of a renewal
 
+	PeriodEnv []string // passes the period of --once-per on to nested calls
+
 	outcomes    outcomeFlags
 	maxOutput   int64
 	giveUpAfter int // 0 means never

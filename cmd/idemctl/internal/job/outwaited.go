@@ -12,24 +12,20 @@ import (
 	"github.com/idembolt/idem/internal/private"
 )
 
-// ErrOutwaited is the error of private.Rules.Admit for a call that has waited for another attempt at its key, and whose period has
-// ended. Otherwise, every waiting call would rerun a hung command in turn, while later periods cannot start.
-var ErrOutwaited error = &rules.Refusal{Err: errors.New("the period ended while this call waited for another attempt")}
-
-// Attempt is the guarded call of both run and each. If Admit returns ErrOutwaited, it reports the outcome of the other attempt.
+// Attempt is the guarded call of both run and each. If Admit returns rules.ErrOutwaited, it reports the outcome of the other attempt.
 func (r *Call) Attempt(ctx context.Context, g *idem.Guard, parts idem.Parts, callRules private.Rules,
 	work func(context.Context, *idem.Attempt) (runner.Result, error), opts ...idem.CallOption,
 ) (idem.Result[runner.Result], error) {
 	var seen uint64
 	for {
 		res, err := r.attempt(ctx, g, parts, callRules, work, opts...)
-		if !errors.Is(err, ErrOutwaited) {
+		if !errors.Is(err, rules.ErrOutwaited) {
 			return res, err
 		}
 		res.Record, err = r.Store.Get(ctx, r.Key)
 		switch {
 		case errors.Is(err, idem.ErrNotFound):
-			return res, ErrOutwaited
+			return res, rules.ErrOutwaited
 		case err != nil:
 			return res, err
 		case res.Record.Version == seen:
@@ -45,7 +41,7 @@ func (r *Call) outwaited(rec *idem.Record) error {
 		return &idem.InterruptedError{Record: *rec}
 	}
 	if reason := summary.PublicError(rec); reason != "" {
-		return fmt.Errorf("%w, which failed: %s", ErrOutwaited, reason)
+		return fmt.Errorf("%w, which failed: %s", rules.ErrOutwaited, reason)
 	}
-	return ErrOutwaited
+	return rules.ErrOutwaited
 }

@@ -83,7 +83,7 @@ func (w *worker) rejected(it item, rec *idem.Record, err error) itemOutcome {
 	switch {
 	case errors.Is(err, idem.ErrInProgress):
 		return itemOutcome{status: itemElsewhere}
-	case errors.Is(err, job.ErrOutwaited):
+	case errors.Is(err, rules.ErrOutwaited):
 		return itemOutcome{status: itemFailed, reason: err.Error(), notStarted: rec.Version == 0}
 	case errors.As(err, &missing):
 		return itemOutcome{status: itemFailed, reason: missing.Error()}

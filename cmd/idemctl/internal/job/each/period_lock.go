@@ -10,7 +10,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/onceper"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/core/retry"
@@ -79,12 +78,12 @@ func (l *periodLock) await(ctx context.Context, note func(string)) error {
 		if first {
 			note(fmt.Sprintf("%s is in progress: waiting up to %s for it to finish%s", other.scope, human.Age(left), other.survivors))
 		}
-		if !onceper.Pause(ctx, left) {
+		if !period.Pause(ctx, left) {
 			return context.Cause(ctx)
 		}
 		l.waited = time.Since(began)
 		if f.periodEnded() {
-			return app.Fail(app.ExitRunInProgress, currentPeriodAdvice, "%s did not run: %w, %s%s", f.Scope, onceper.ErrEnded, other.scope, other.survivors)
+			return app.Fail(app.ExitRunInProgress, currentPeriodAdvice, "%s did not run: %w, %s%s", f.Scope, period.ErrEnded, other.scope, other.survivors)
 		}
 	}
 }
@@ -116,7 +115,7 @@ func (l *periodLock) take(ctx context.Context) (rival, error) {
 		if err != nil {
 			return rival{}, err
 		}
-		if !onceper.Pause(ctx, time.Second) {
+		if !period.Pause(ctx, time.Second) {
 			return rival{}, context.Cause(ctx)
 		}
 	}
@@ -130,11 +129,11 @@ func (l *periodLock) findRival(ctx context.Context) (rival, error) {
 			return rival{}, err
 		}
 		scope, _, _ := strings.Cut(rec.Key.ID, "/")
-		if err != nil || rec.BuiltinKind() != kind.Lock || !l.flags.oncePer.SameJob(l.flags.Scope, scope) {
+		if err != nil || rec.BuiltinKind() != kind.Lock || !l.flags.period.SameJob(l.flags.Scope, scope) {
 			continue
 		}
 		other := rival{scope: scope}
-		if !onceper.Active(l.store, rec) {
+		if !l.active(rec) {
 			other, err = l.removeAbandoned(ctx, rec, scope)
 		}
 		if err != nil || other.scope != "" && scope != l.flags.Scope {
@@ -142,6 +141,11 @@ func (l *periodLock) findRival(ctx context.Context) (rival, error) {
 		}
 	}
 	return rival{}, nil
+}
+
+// active reports whether the owner of a record may still be at work.
+func (l *periodLock) active(rec idem.Record) bool {
+	return rec.State == idem.Processing && (idem.Running(l.store, rec) || period.Suspended(rec.Owner))
 }
 
 // removeAbandoned removes the lock of a call that is gone, unless an item of its scope is still running.
@@ -152,7 +156,7 @@ func (l *periodLock) removeAbandoned(ctx context.Context, abandoned idem.Record,
 		} else if err != nil {
 			continue
 		}
-		if survivors := resolve.StillRunning(&rec); survivors != "" || onceper.Active(l.store, rec) {
+		if survivors := resolve.StillRunning(&rec); survivors != "" || l.active(rec) {
 			return rival{scope: scope, survivors: survivors}, nil
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // adoptScope makes a call without --tz use the scope that its period already has in another zone,
 // unless its own is in use too. Every scope in use has a record of its command.
 func (f *eachFlags) adoptScope(ctx context.Context, store idem.Store) error {
-	if !f.oncePer.AnyZone() {
+	if !f.period.AnyZone {
 		return nil
 	}
 	adopted, commands := f.Scope, idem.Key{Scope: commandKind, ID: period.Scope(f.jobName, "")}
@@ -20,7 +20,7 @@ func (f *eachFlags) adoptScope(ctx context.Context, store idem.Store) error {
 			return err
 		case rec.Key.ID == f.Scope:
 			return nil
-		case adopted == f.Scope && f.oncePer.SamePeriod(f.Scope, rec.Key.ID):
+		case adopted == f.Scope && f.period.SamePeriod(f.Scope, rec.Key.ID):
 			adopted = rec.Key.ID
 		}
 	}

@@ -22,8 +22,6 @@ type onceRun struct {
 	flags    runFlags
 	signals  *runner.Signals
 	blockers job.Blockers
-	waited   bool // for the run of another period
-	awaited  bool // another attempt at its own key
 }
 
 // do runs or replays, prints what there is to print, and returns the outcome.
@@ -54,7 +52,7 @@ func (r *onceRun) once(ctx context.Context) (res idem.Result[runner.Result], err
 		return res, err
 	}
 	r.shortenReplaced(ctx, parts)
-	res, err = r.callInTurn(ctx, g, parts)
+	res, err = r.call(ctx, g, parts)
 	if r.Ran != nil {
 		res.Value = *r.Ran
 	}
@@ -72,15 +70,15 @@ func (r *onceRun) execute(ctx context.Context, at *idem.Attempt) (runner.Result,
 }
 
 // call runs, replays or marks the key, as the flags specify.
-func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts, wait time.Duration) (idem.Result[runner.Result], error) {
-	rules := private.Rules{Admit: r.admit}
+func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts) (idem.Result[runner.Result], error) {
+	rules := private.Rules{Turn: r.periodTurn(), Admit: func(context.Context) error { return job.OpenFiles(r.Files) }}
 	rules.Supersedes = func(rec idem.Record, changed bool) bool {
 		return r.flags.OwesRerun(&rec) || r.flags.markDone && !changed && job.Failed(&rec)
 	}
 	if r.flags.markDone {
 		rules.Admit, rules.Note = nil, note.MarkedDone
 	}
-	opts := []idem.CallOption{idem.WithWait(wait)}
+	opts := []idem.CallOption{idem.WithWait(r.flags.Wait)}
 	if r.flags.force {
 		opts = append(opts, idem.WithForce())
 	}

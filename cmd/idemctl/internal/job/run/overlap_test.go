@@ -54,9 +54,10 @@ func newOverlap(t *testing.T, held string, stderr io.Writer, signals *runner.Sig
 			App: a, Key: idem.Key{Scope: "run", ID: "job@2001-01-02@UTC"}, Argv: []string{"mkdir", filepath.Join(dir, "ran")},
 			Flags: job.Flags{Retention: time.Hour, Lease: time.Hour}, Files: flush.NewGroup(nil),
 		},
-		flags:   runFlags{key: "job", periodEnd: time.Now().Add(time.Hour)},
+		flags:   runFlags{key: "job"},
 		signals: signals,
 	}
+	r.flags.period.End = time.Now().Add(time.Hour)
 	t.Cleanup(func() { a.Close() })
 	g, err := r.Open(t.Context())
 	require.NoError(t, err)
@@ -104,7 +105,7 @@ func TestAwaitedKeyAfterItsPeriod(t *testing.T) {
 				var said strings.Builder
 				o := newOverlap(t, "job@2001-01-02@UTC", &said, signals)
 				o.outcome, o.Flags.OnInterrupted = tt.outcome, job.RerunInterrupted
-				o.flags.Wait, o.flags.periodEnd = time.Hour, time.Now().Add(tt.left)
+				o.flags.Wait, o.flags.period.End = time.Hour, time.Now().Add(tt.left)
 				t.Setenv("PATH", t.TempDir()) // starting the command gives exit code 127
 				time.AfterFunc(2*ended, o.finishEarlier)
 				outcome := o.report(o.once(t.Context()))
@@ -118,17 +119,17 @@ func TestAwaitedKeyAfterItsPeriod(t *testing.T) {
 func TestAdviceMarksNoLaterPeriod(t *testing.T) {
 	var said strings.Builder
 	r := &onceRun{Call: job.Call{App: &app.App{Err: &said}, Key: idem.Key{Scope: "run", ID: "job@2001-01-02@UTC"}}}
-	r.flags.Retention, r.flags.periodEnd = time.Hour, time.Now().Add(time.Hour)
+	r.flags.Retention, r.flags.period.End = time.Hour, time.Now().Add(time.Hour)
 	r.mismatch(&idem.MismatchError{})
 	require.NotContains(t, said.String(), "--mark-done")
 	require.Contains(t, r.lostClaimAdvice(), "--key job@2001-01-02@UTC --retention 1h0m0s, and without --once-per")
-	r.flags.periodEnd = time.Now()
+	r.flags.period.End = time.Now()
 	require.NotRegexp(t, "--mark-done|next call", r.lostClaimAdvice())
 }
 
 func TestWaitsForAnotherPeriod(t *testing.T) {
 	const yesterday, today = "job@2001-01-01@UTC", "job@2001-01-02@UTC"
-	endPeriod := func(o *overlap) { o.flags.periodEnd = time.Now(); o.finishEarlier() }
+	endPeriod := func(o *overlap) { o.flags.period.End = time.Now(); o.finishEarlier() }
 	for _, tt := range []struct {
 		name, held   string
 		before       func(*overlap)
@@ -143,7 +144,7 @@ func TestWaitsForAnotherPeriod(t *testing.T) {
 		{name: "its turn comes too late", held: yesterday, whileWaiting: endPeriod, code: 75, message: "the period ended"},
 		{
 			name: "--wait does not outlast the period", held: yesterday, code: 75, message: "in progress elsewhere",
-			before: func(o *overlap) { o.flags.Wait, o.flags.WaitSet, o.flags.periodEnd = time.Hour, true, time.Now() },
+			before: func(o *overlap) { o.flags.Wait, o.flags.WaitSet, o.flags.period.End = time.Hour, true, time.Now() },
 		},
 		{name: "a call at the last moment runs", held: yesterday, before: endPeriod},
 	} {

@@ -35,7 +35,7 @@ func (f *runFlags) chooseRetention() {
 
 // mayShorten reports whether --retention replaces a longer one. That of a calendar period decides
 // nothing, because no call uses the key afterwards.
-func (f *runFlags) mayShorten() bool { return f.RetentionSet && f.periodEnd.IsZero() }
+func (f *runFlags) mayShorten() bool { return f.RetentionSet && !f.period.Calendar() }
 
 // retain applies the call's retention to a record that has answered the call, and returns the
 // record as it is then. The answer does not depend on the write.

@@ -1,14 +1,14 @@
-package onceper
+package period
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
+	"sync"
 	"time"
-	_ "time/tzdata" // so that --tz works on machines and in containers without zone files
 
-	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/human"
 )
 
@@ -17,7 +17,7 @@ const localtime = "/etc/localtime"
 
 // findZone returns the zone called name, or the local one if name is "": TZ, else
 // the zone that the link at localtime points to.
-func findZone(name string, getenv func(string) string, readlink func(string) (string, error)) (period.Zone, error) {
+func findZone(name string, getenv func(string) string, readlink func(string) (string, error)) (Zone, error) {
 	if name != "" {
 		return namedZone("--tz", human.ZoneName(name))
 	}
@@ -37,15 +37,15 @@ func findZone(name string, getenv func(string) string, readlink func(string) (st
 		}
 	}
 	if time.Local.String() != "Local" { // the system has no zone: Go takes UTC
-		return period.Zone{Name: "UTC", Location: time.UTC}, nil
+		return Zone{Name: "UTC", Location: time.UTC}, nil
 	}
-	return period.Zone{Name: "", Location: time.Local}, nil
+	return Zone{Name: "", Location: time.Local}, nil
 }
 
-// zoneOf returns the time zone of a name, or without one that of $TZ or the system.
-func zoneOf(a *app.App, name string) (period.Zone, error) {
+// ZoneOf returns the time zone of a name, or without one that of $TZ or the system.
+func ZoneOf(name string, getenv func(string) string) (Zone, error) {
 	return findZone(name, func(variable string) string {
-		value := a.Getenv(variable)
+		value := getenv(variable)
 		if _, set := os.LookupEnv(variable); set && value == "" {
 			return "UTC" // what an empty TZ means
 		}
@@ -55,17 +55,29 @@ func zoneOf(a *app.App, name string) (period.Zone, error) {
 
 // namedZone refuses what Go would quietly take for UTC or for whatever zone is
 // local: the name must say which zone it is.
-func namedZone(from, name string) (period.Zone, error) {
-	loc, err := time.LoadLocation(name)
-	if err != nil || name == "" || name == "Local" {
-		return period.Zone{}, app.Fail(app.ExitUsage,
-			"--tz with a name such as Europe/Berlin or UTC; a job that changes its zone runs the current period once more",
-			"%s %q is not the name of a time zone", from, name)
+func namedZone(from, name string) (Zone, error) {
+	loc := locationOf(name)
+	if loc == nil || name == "" || name == "Local" {
+		return Zone{}, fmt.Errorf("%s %q is not the name of a time zone", from, name)
 	}
+	return zoneCalled(name, loc), nil
+}
+
+// ZoneAt returns the zone of a location, without its name if that is not like one of a zone file.
+func ZoneAt(loc *time.Location) Zone {
+	if !zoneNames().MatchString(loc.String()) {
+		return Zone{Name: "", Location: loc}
+	}
+	return zoneCalled(loc.String(), loc)
+}
+
+var zoneNames = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z][\w/+-]*$`) })
+
+func zoneCalled(name string, loc *time.Location) Zone {
 	if name == "Etc/UTC" { // what most servers are set to, by either name
 		name = "UTC"
 	}
-	return period.Zone{Name: name, Location: loc}, nil
+	return Zone{Name: name, Location: loc}
 }
 
 // zoneName cuts the directory of zone files off a path to one.

@@ -1,4 +1,4 @@
-package onceper
+package period
 
 import (
 	"os"
@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/idembolt/idem/internal/convention/period"
 )
 
 // FuzzZone checks that a zone from --tz or TZ gives periods that are recognized in a key, and that its name selects it again.
@@ -19,7 +17,7 @@ func FuzzZone(f *testing.F) {
 		f.Add(seed, true)
 	}
 	now := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
-	find := func(flag, variable string) (period.Zone, error) {
+	find := func(flag, variable string) (Zone, error) {
 		return findZone(flag, func(string) string { return variable }, func(string) (string, error) { return "", os.ErrNotExist })
 	}
 	f.Fuzz(func(t *testing.T, text string, inVariable bool) {
@@ -35,13 +33,13 @@ func FuzzZone(f *testing.F) {
 			require.ErrorContains(t, err, "is not the name of a time zone")
 			return
 		}
-		name := period.Day.Name(now, zone)
-		got, _ := period.Of(period.ID("job", name))
+		name := Day.Name(now, zone)
+		got, _ := Of(ID("job", name))
 		require.Equal(t, name, got)
 		if zone.Name != "" {
 			again, err := find(zone.Name, "")
 			require.NoError(t, err)
-			require.Equal(t, period.Hour.Name(now, zone), period.Hour.Name(now, again))
+			require.Equal(t, Hour.Name(now, zone), Hour.Name(now, again))
 		}
 	})
 }

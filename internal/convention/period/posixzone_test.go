@@ -1,12 +1,10 @@
-package onceper
+package period
 
 import (
 	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/idembolt/idem/internal/convention/period"
 )
 
 func TestPOSIXZones(t *testing.T) {
@@ -22,6 +20,6 @@ func TestPOSIXZones(t *testing.T) {
 	} {
 		z, err := findZone("", func(string) string { return tt.tz }, os.Readlink)
 		require.NoError(t, err)
-		require.Equal(t, tt.want, period.Day.Name(parseTime(t, tt.at), z), tt.tz)
+		require.Equal(t, tt.want, Day.Name(parseTime(t, tt.at), z), tt.tz)
 	}
 }

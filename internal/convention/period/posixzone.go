@@ -1,19 +1,17 @@
-package onceper
+package period
 
 import (
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
-
-	"github.com/idembolt/idem/internal/convention/period"
 )
 
 // posixZone returns the zone for a value of TZ that is not a name: a rule such as
 // "CET-1CEST,M3.5.0,M10.5.0/3", or the path of a zone file.
-func posixZone(tz string) (period.Zone, bool) {
+func posixZone(tz string) (Zone, bool) {
 	if tz == "UTC0" {
-		return period.Zone{Name: "UTC", Location: time.UTC}, true
+		return Zone{Name: "UTC", Location: time.UTC}, true
 	}
 	// Package time evaluates a rule only as the footer of a zone file (RFC 8536). This one
 	// has no transitions and one type, named "?", which applies if the rule is invalid.
@@ -24,8 +22,8 @@ func posixZone(tz string) (period.Zone, bool) {
 	}
 	loc, err := time.LoadLocationFromTZData(tz, data)
 	if err != nil {
-		return period.Zone{}, false
+		return Zone{}, false
 	}
 	abbreviation, _ := time.Now().In(loc).Zone()
-	return period.Zone{Name: "", Location: loc}, !strings.ContainsAny(abbreviation, "?/") // a slash is from a misspelled name such as Etc/GTM+1
+	return Zone{Name: "", Location: loc}, !strings.ContainsAny(abbreviation, "?/") // a slash is from a misspelled name such as Etc/GTM+1
 }
