@@ -14,8 +14,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/platform/disk"
+	"github.com/idembolt/idem/internal/stores/bulk"
 )
 
 // DBPath is the path of the store: --db, else $IDEM_DB, else the user's own one. It is
@@ -166,39 +166,19 @@ func missingStore(path string, named bool) error {
 
 // Turns runs work on the open store until it says that there is no more. It leaves the file to others now and then.
 func (a *App) Turns(ctx context.Context, work func(Store) (more bool, err error)) error {
-	return turns(ctx, func(ctx context.Context, fn func(Store) error) error { return a.Use(ctx, Write, fn) }, work)
+	return bulk.TakeTurns(ctx, func(ctx context.Context, fn func(Store) error) error { return a.Use(ctx, Write, fn) }, work)
 }
 
 // Turns is App.Turns on an open handle.
 func (h *Handle) Turns(ctx context.Context, work func(Store) (more bool, err error)) error {
-	return turns(ctx, h.Use, work)
-}
-
-func turns(ctx context.Context, use func(context.Context, func(Store) error) error, work func(Store) (more bool, err error)) error {
-	for {
-		more := true
-		err := use(ctx, func(s Store) (err error) {
-			for began := time.Now(); more && err == nil && time.Since(began) < HoldTime; {
-				more, err = work(s)
-			}
-			return err
-		})
-		if err != nil || !more {
-			return err
-		}
-		if !retry.Sleep(ctx, YieldTime) {
-			return context.Cause(ctx)
-		}
-	}
+	return bulk.TakeTurns(ctx, h.Use, work)
 }
 
 const (
-	// YieldTime is how long the file is left to others between two openings:
-	// they look every few milliseconds.
-	YieldTime = 20 * time.Millisecond
+	// YieldTime is how long the file is left to others between two openings.
+	YieldTime = bulk.YieldTime
 	// PageTime is how long the file is held to read at a stretch.
 	PageTime = 200 * time.Millisecond
-	// HoldTime is how long the file is held to write at a stretch. It is far below the
-	// shortest lease: a command that runs meanwhile must be able to renew its own.
-	HoldTime = 250 * time.Millisecond
+	// HoldTime is how long the file is held to write at a stretch.
+	HoldTime = bulk.HoldTime
 )

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/idembolt/idem/internal/stores/bulk"
 )
 
 // expiryPause is how long a job leaves a server alone after it has found no backlog there.
@@ -30,7 +32,7 @@ func (h *Handle) RemoveExpired(ctx context.Context) {
 	if time.Now().Before(e.next) {
 		return
 	}
-	if removed, err := h.server.Expire(ctx, expireBatch); err != nil || removed < expireBatch {
+	if removed, err := h.server.Expire(ctx, bulk.ExpireBatch); err != nil || removed < bulk.ExpireBatch {
 		e.next = time.Now().Add(expiryPause)
 	}
 }

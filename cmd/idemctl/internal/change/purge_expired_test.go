@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/stores/bulk"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -36,7 +37,7 @@ func withRuns(t *testing.T) *app.App {
 				rec.ExpiresAt = rec.ExpiresAt.AddDate(100, 0, 0)
 			}
 			writers.Go(func() { _, errs[i] = s.Create(t.Context(), rec) })
-			if i%app.WritesAtOnce == 0 {
+			if i%bulk.WritesAtOnce == 0 {
 				writers.Wait()
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/stores/bulk"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -87,10 +88,10 @@ func (f *fuse) Err() error {
 // what is deleted stays so, and the rest is there for the next time.
 func TestPurgeStops(t *testing.T) {
 	t.Parallel()
-	const count = 3 * app.WritesAtOnce
+	const count = 3 * bulk.WritesAtOnce
 	a, errOut := newTestApp(t, count)
 	// A deletion asks twice: when it is handed out and when the store takes it.
-	ctx := newFuse(t.Context(), 3*app.WritesAtOnce)
+	ctx := newFuse(t.Context(), 3*bulk.WritesAtOnce)
 	err := newTestPurge(a).run(ctx, nil)
 	require.Equal(t, app.ExitInterrupt, a.Report(ctx, err))
 	require.Regexp(t, `^idemctl: stopped after [\d,]+ of 1,536; run it again to continue\n$`, errOut.String())

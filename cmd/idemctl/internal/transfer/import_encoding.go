@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/doubt"
 	"github.com/idembolt/idem/cmd/idemctl/internal/transfer/keylist"
+	"github.com/idembolt/idem/internal/stores/bulk"
 )
 
 // checkEncoding rejects a file if --encoding turns one of the store's keys into a new one.
@@ -23,7 +24,7 @@ func (c *importCommand) checkEncoding(ctx context.Context, name string, src *imp
 		return c.doubtTwins(ctx, full, &report)
 	}
 	err := src.twins(func(twin keylist.Twin) error {
-		if group = append(group, twin); len(group) < app.WritesAtOnce {
+		if group = append(group, twin); len(group) < bulk.WritesAtOnce {
 			return nil
 		}
 		return flush()
@@ -40,7 +41,7 @@ func (c *importCommand) checkEncoding(ctx context.Context, name string, src *imp
 // doubtTwins reports the rows that are stored only under their key in UTF-8.
 func (c *importCommand) doubtTwins(ctx context.Context, twins []keylist.Twin, report *doubt.Report) error {
 	return c.Use(ctx, app.Write, func(s app.Store) error {
-		garbled, err := app.AtOnce(ctx, twins, func(twin keylist.Twin) (bool, error) {
+		garbled, err := bulk.AtOnce(ctx, twins, func(twin keylist.Twin) (bool, error) {
 			if found, err := isStored(ctx, s, twin.InUTF8); !found {
 				return false, err
 			}

@@ -22,6 +22,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/stores/bulk"
 )
 
 // keyFlags are the flags for importing another system's keys.
@@ -114,7 +115,7 @@ func (k *keyFlags) check(extendHint string) (err error) {
 // storedStates implements keylist.Lookup.
 func (c *importCommand) storedStates(ctx context.Context, keys []idem.Key) (states []idem.State, err error) {
 	err = c.Use(ctx, app.Write, func(s app.Store) (err error) {
-		states, err = app.AtOnce(ctx, keys, func(key idem.Key) (idem.State, error) {
+		states, err = bulk.AtOnce(ctx, keys, func(key idem.Key) (idem.State, error) {
 			rec, err := s.Get(ctx, key)
 			if errors.Is(err, idem.ErrNotFound) || err == nil && rec.Expired(c.keys.Now) {
 				return 0, nil

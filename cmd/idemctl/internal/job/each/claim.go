@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/schedule"
 )
 
 // itemClaim is what the guard needs to know about an item.
@@ -76,17 +77,17 @@ func (c *itemClaim) options(f *job.Flags) (opts []idem.CallOption) {
 // rejected is the outcome of an item whose claim the guard rejected with err and the given record.
 func (w *worker) rejected(it item, rec *idem.Record, err error) itemOutcome {
 	if waiting, ok := private.Waiting(err); ok {
-		return itemOutcome{status: itemWaiting, due: private.RetryAt(&waiting.Record, w.flags.Backoff)}
+		return itemOutcome{Status: schedule.Waiting, Due: private.RetryAt(&waiting.Record, w.flags.Backoff)}
 	}
 	var mismatch *idem.MismatchError
 	var missing *missingInputError
 	switch {
 	case errors.Is(err, idem.ErrInProgress):
-		return itemOutcome{status: itemElsewhere}
+		return itemOutcome{Status: schedule.Elsewhere}
 	case errors.Is(err, rules.ErrOutwaited):
-		return itemOutcome{status: itemFailed, reason: err.Error(), notStarted: rec.Version == 0}
+		return itemOutcome{Status: schedule.Failed, Reason: err.Error(), NotStarted: rec.Version == 0}
 	case errors.As(err, &missing):
-		return itemOutcome{status: itemFailed, reason: missing.Error()}
+		return itemOutcome{Status: schedule.Failed, Reason: missing.Error()}
 	case !job.AnswersCommands(rec) || rec.Resume:
 		w.stop(err)
 		return itemOutcome{}
@@ -114,10 +115,10 @@ func (w *worker) standing(rec *idem.Record) (itemOutcome, error) {
 	}
 	o, err := w.finder.found(rec)
 	switch {
-	case err != nil || o.status != itemPending:
+	case err != nil || o.Status != schedule.Pending:
 		return o, err
 	case rec.Version == 0 || rec.Resume: // another process has just released the key
-		return itemOutcome{status: itemElsewhere}, nil
+		return itemOutcome{Status: schedule.Elsewhere}, nil
 	}
 	return interruptedOutcome(rec), nil // its command has survived, or the period has ended
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/placeholder"
+	"github.com/idembolt/idem/internal/schedule/ledger"
 )
 
 // commandDigestPrefix starts the Note in which the record of a scope's command holds a digest of
@@ -72,7 +73,7 @@ func (s *scopeCommand) recordedReadings(ctx context.Context, old *idem.Record) (
 // usedByItems returns the only reading whose command lines the scope's items ran, or else all readings.
 func (s *scopeCommand) usedByItems(ctx context.Context, readings []template) ([]template, error) {
 	var used []template
-	for rec, err := range scanScope(ctx, s.store, s.flags.Scope) {
+	for rec, err := range ledger.ScanScope(ctx, s.store, s.flags.Scope) {
 		if err != nil {
 			return nil, err
 		}

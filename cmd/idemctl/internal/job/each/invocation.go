@@ -5,6 +5,8 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/schedule"
+	"github.com/idembolt/idem/internal/schedule/ledger"
 )
 
 // invocation is what the parts of a batch share. The batch fills it before it makes the parts,
@@ -15,7 +17,8 @@ type invocation struct {
 	list   *list
 	store  *app.Handle // nil in a dry run before the store exists
 	guard  *idem.Guard // likewise
-	ledger *ledger
+	ledger *ledger.Ledger
+	listed *schedule.ListRecord
 	report *eachReport
 
 	starting context.Context // ends when no further item may start

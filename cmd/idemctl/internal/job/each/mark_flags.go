@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/schedule"
 )
 
 // markFlags make a call change the records of its items instead of running them.
@@ -35,7 +36,7 @@ func (f *eachFlags) validateMark(stdin io.Reader) error {
 	case !f.marks():
 	case f.markDone && f.markPending:
 		return app.Usage("--mark-done cannot be combined with --mark-pending: remove one of them")
-	case f.limit != noLimit:
+	case f.limit != schedule.NoLimit:
 		return app.Usage("--limit does not apply, because every listed item is marked: remove it, and list only the items to mark")
 	case f.ignores(stdin):
 		return app.Usage("standard input would be ignored, and every item of --file marked: " +

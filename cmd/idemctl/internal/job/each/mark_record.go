@@ -19,6 +19,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/result"
+	"github.com/idembolt/idem/internal/schedule"
 )
 
 // marker changes the record of one item for --mark-done or --mark-pending. It claims no key, so a
@@ -33,7 +34,7 @@ type marker struct {
 
 // markResult is what a marker has done about an item.
 type markResult struct {
-	status   itemStatus
+	status   schedule.Status
 	expires  time.Time // of a completed record
 	reason   string    // of a failure
 	accepted []string  // the changed parts that --on-change accept has stored
@@ -74,7 +75,7 @@ func (m *marker) apply(s idem.Store, it *markedItem) (markResult, error) {
 		case errors.Is(err, idem.ErrNotFound):
 			rec = idem.Record{Key: key}
 		case errors.Is(err, idem.ErrCorrupt):
-			return markResult{status: itemFailed, corrupt: err}, nil
+			return markResult{status: schedule.Failed, corrupt: err}, nil
 		case err != nil:
 			return markResult{}, err
 		case !job.AnswersCommands(&rec):
@@ -100,13 +101,13 @@ func (m *marker) change(s idem.Store, it *markedItem, rec *idem.Record) (markRes
 	switch {
 	case rec.Version != 0 && !finished && !rec.Resume:
 		unmarkable := *rec
-		return markResult{status: itemInterrupted, unmarkable: &unmarkable}, nil
+		return markResult{status: schedule.Interrupted, unmarkable: &unmarkable}, nil
 	case m.flags.markPending && !finished: // the next call runs it anyway
-		return markResult{status: itemSkipped}, nil
+		return markResult{status: schedule.Skipped}, nil
 	case m.flags.markPending:
 		return m.replace(s, rec, m.model, 0)
 	case it.unreadable != nil:
-		return markResult{status: itemFailed, reason: it.unreadable.Error()}, nil
+		return markResult{status: schedule.Failed, reason: it.unreadable.Error()}, nil
 	}
 	return m.markDone(s, it, rec, finished && !job.Failed(rec))
 }
@@ -121,7 +122,7 @@ func (m *marker) markDone(s idem.Store, it *markedItem, rec *idem.Record, comple
 	case err != nil:
 		return markResult{}, err
 	case action == rejectContent:
-		return markResult{status: itemFailed, reason: strings.Join(changes, ", ") + " changed since it ran: pass --on-change accept to keep it done"}, nil
+		return markResult{status: schedule.Failed, reason: strings.Join(changes, ", ") + " changed since it ran: pass --on-change accept to keep it done"}, nil
 	case action == keepContent:
 		return m.keep(s, rec, nil)
 	}
@@ -135,7 +136,7 @@ func (m *marker) markDone(s idem.Store, it *markedItem, rec *idem.Record, comple
 		return res, err
 	}
 	if it.content.vanished != nil {
-		return markResult{status: itemFailed, reason: it.content.vanished.Error()}, nil
+		return markResult{status: schedule.Failed, reason: it.content.vanished.Error()}, nil
 	}
 	done := m.model
 	done.Fingerprint = fp
@@ -148,7 +149,7 @@ func (m *marker) endWait(s idem.Store, due idem.Record) (_ markResult, err error
 		due.GraceUntil = time.Time{}
 		_, err = s.Swap(m.ctx, due.Version, due)
 	}
-	return markResult{status: itemMarked}, err
+	return markResult{status: schedule.Marked}, err
 }
 
 // replace writes next in place of old. It lasts for the given time, or as long as old would have.
@@ -165,13 +166,13 @@ func (m *marker) replace(s idem.Store, old *idem.Record, next idem.Record, lifet
 	}
 	switch {
 	case m.flags.dryRun:
-		return markResult{status: itemMarked}, nil
+		return markResult{status: schedule.Marked}, nil
 	case old.Version == 0:
 		_, err = s.Create(m.ctx, next)
 	default:
 		_, err = s.Swap(m.ctx, old.Version, next)
 	}
-	res.status = itemMarked
+	res.status = schedule.Marked
 	_, res.staleOutput = kind.PartsOf(old.Kind, old.Value)
 	if m.flags.markDone {
 		res.expires = next.ExpiresAt
@@ -182,7 +183,7 @@ func (m *marker) replace(s idem.Store, old *idem.Record, next idem.Record, lifet
 // keep gives a completed record the retention that a real call would, and fp unless that is nil.
 func (m *marker) keep(s idem.Store, rec *idem.Record, fp *idem.Fingerprint) (markResult, error) {
 	if m.flags.dryRun {
-		return markResult{status: itemSkipped, expires: rec.ExpiresAt}, nil
+		return markResult{status: schedule.Skipped, expires: rec.ExpiresAt}, nil
 	}
 	overtaken := false
 	kept, err := m.flags.Amend(m.ctx, s, *rec, func(next *idem.Record) bool {
@@ -197,5 +198,5 @@ func (m *marker) keep(s idem.Store, rec *idem.Record, fp *idem.Fingerprint) (mar
 	if err == nil && (overtaken || kept.Version == 0 || !job.Finished(&kept)) {
 		err = idem.ErrConflict
 	}
-	return markResult{status: itemSkipped, expires: kept.ExpiresAt}, err
+	return markResult{status: schedule.Skipped, expires: kept.ExpiresAt}, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/internal/schedule"
 )
 
 // overtakenStore lets another process write just before its own first write.
@@ -46,19 +47,19 @@ func TestMarkJudgesARecordThatChangesMeanwhile(t *testing.T) {
 	for _, c := range []struct {
 		pending       bool
 		read, becomes string
-		want          itemStatus
+		want          schedule.Status
 		state         idem.State
 	}{
-		{false, absent, running, itemInterrupted, idem.Processing},
-		{false, absent, retryable, itemMarked, idem.Completed},
-		{false, retryable, running, itemInterrupted, idem.Processing},
-		{false, retryable, completed, itemSkipped, idem.Completed},
-		{false, completed, running, itemInterrupted, idem.Processing},
-		{false, completed, retryable, itemMarked, idem.Completed},
-		{false, completed, absent, itemMarked, idem.Completed},
-		{true, completed, running, itemInterrupted, idem.Processing},
-		{true, completed, completed, itemMarked, idem.Interrupted},
-		{true, completed, retryable, itemSkipped, idem.Interrupted},
+		{false, absent, running, schedule.Interrupted, idem.Processing},
+		{false, absent, retryable, schedule.Marked, idem.Completed},
+		{false, retryable, running, schedule.Interrupted, idem.Processing},
+		{false, retryable, completed, schedule.Skipped, idem.Completed},
+		{false, completed, running, schedule.Interrupted, idem.Processing},
+		{false, completed, retryable, schedule.Marked, idem.Completed},
+		{false, completed, absent, schedule.Marked, idem.Completed},
+		{true, completed, running, schedule.Interrupted, idem.Processing},
+		{true, completed, completed, schedule.Marked, idem.Interrupted},
+		{true, completed, retryable, schedule.Skipped, idem.Interrupted},
 	} {
 		store, key := idem.NewMemoryStore(idem.MemoryConfig{}), idem.Key{Scope: "s", ID: "item"}
 		set := func(name string) {
@@ -107,7 +108,7 @@ func TestMarkWritesNothingOverAnUnreadableRecord(t *testing.T) {
 
 	res, err := m.apply(unreadableStore{store, idem.ErrCorrupt}, it)
 	require.NoError(t, err, "the other items are still marked")
-	require.Equal(t, itemFailed, res.status)
+	require.Equal(t, schedule.Failed, res.status)
 	_, err = m.apply(unreadableStore{store, idem.ErrLocked}, it)
 	require.ErrorIs(t, err, idem.ErrLocked)
 	_, err = store.Get(t.Context(), idem.Key{Scope: "s", ID: "item"})

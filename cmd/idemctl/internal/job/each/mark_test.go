@@ -10,6 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/schedule"
 )
 
 // markingOfNoStore returns a marking whose every call to the store fails, and what it prints.
@@ -30,7 +31,7 @@ func markingOfNoStore(t *testing.T) (*marking, *bytes.Buffer) {
 func TestMarkReportsAFailedSweep(t *testing.T) {
 	t.Parallel()
 	m, said := markingOfNoStore(t)
-	marked := markedItem{item: item{id: "a"}, result: markResult{status: itemMarked, staleOutput: true}}
+	marked := markedItem{item: item{id: "a"}, result: markResult{status: schedule.Marked, staleOutput: true}}
 	require.Error(t, m.markWindow([]markedItem{marked}))
 	m.conclude()
 	require.Contains(t, said.String(), "the earlier output of marked items may take up space")
@@ -40,7 +41,7 @@ func TestMarkDoesNotTakeAFailedReadForProgress(t *testing.T) {
 	t.Parallel()
 	m, said := markingOfNoStore(t)
 	rec := &idem.Record{Key: idem.Key{Scope: "s", ID: "a"}, State: idem.Interrupted, Version: 1}
-	err := m.count(&markedItem{item: item{id: "a"}, result: markResult{status: itemInterrupted, unmarkable: rec}})
+	err := m.count(&markedItem{item: item{id: "a"}, result: markResult{status: schedule.Interrupted, unmarkable: rec}})
 	require.Error(t, err)
 	require.Empty(t, said.String())
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/resolve"
+	"github.com/idembolt/idem/internal/schedule/ledger"
 	"github.com/idembolt/idem/lock"
 )
 
@@ -150,7 +151,7 @@ func (l *periodLock) active(rec idem.Record) bool {
 
 // removeAbandoned removes the lock of a call that is gone, unless an item of its scope is still running.
 func (l *periodLock) removeAbandoned(ctx context.Context, abandoned idem.Record, scope string) (rival, error) {
-	for rec, err := range scanScope(ctx, l.store, scope) {
+	for rec, err := range ledger.ScanScope(ctx, l.store, scope) {
 		if err != nil && rec.Key == (idem.Key{}) {
 			return rival{}, err
 		} else if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/period"
 )
 
@@ -13,7 +14,7 @@ func (f *eachFlags) adoptScope(ctx context.Context, store idem.Store) error {
 	if !f.period.AnyZone {
 		return nil
 	}
-	adopted, commands := f.Scope, idem.Key{Scope: commandKind, ID: period.Scope(f.jobName, "")}
+	adopted, commands := f.Scope, idem.Key{Scope: kind.EachCommand, ID: period.Scope(f.jobName, "")}
 	for rec, err := range store.Scan(ctx, idem.Query{Prefix: commands.String(), OmitValues: true}) {
 		switch {
 		case err != nil && rec.Key == (idem.Key{}):

@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/schedule"
 )
 
 // wantsProgress reports whether to draw a progress line. The reader of a pipe, such as tee or less, may write to the terminal at
@@ -91,7 +92,7 @@ func progressText(s *eachSummary, total, ran, limit int64, took time.Duration) s
 	}
 	if total > 0 && ran > 0 {
 		left := total - s.Items
-		if limit != noLimit {
+		if limit != schedule.NoLimit {
 			left = min(left, limit-ran)
 		}
 		text += ", ETA " + human.Age((took / time.Duration(ran) * time.Duration(left)).Round(time.Second))

@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/schedule"
 )
 
 func TestProgressEstimateIgnoresSkippedItems(t *testing.T) {
 	s := &eachSummary{Items: 30, Skipped: 20, Completed: 9, Failed: 1}
-	require.Equal(t, "[============            ] 30/60, ETA 30s, 1 failed", progressText(s, 60, 10, noLimit, 10*time.Second))
+	require.Equal(t, "[============            ] 30/60, ETA 30s, 1 failed", progressText(s, 60, 10, schedule.NoLimit, 10*time.Second))
 	require.Contains(t, progressText(s, 60, 10, 15, 10*time.Second), "ETA 5s")
-	require.Equal(t, "30 items, 1 failed", progressText(s, 0, 10, noLimit, 10*time.Second))
+	require.Equal(t, "30 items, 1 failed", progressText(s, 0, 10, schedule.NoLimit, 10*time.Second))
 }
 
 func TestProgressNamesTheRunningItemsThatFit(t *testing.T) {

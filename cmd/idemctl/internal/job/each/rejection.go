@@ -14,8 +14,8 @@ func (v *invocation) reject(ctx context.Context, err error) error {
 	case v.ledger == nil:
 		v.report.warnNotRenewed(keepUnlisted(ctx, v.app, &v.flags))
 	default:
-		v.ledger.keepScope()
-		v.report.warnNotRenewed(markListed(v.store, &v.flags))
+		v.ledger.KeepScope()
+		v.report.warnNotRenewed(v.listed.MarkListed())
 	}
 	return err
 }

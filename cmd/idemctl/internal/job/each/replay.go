@@ -12,19 +12,20 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/result"
+	"github.com/idembolt/idem/internal/schedule"
 )
 
 // replays reports whether the batch prints the stored output of items that do not run.
 func (f *eachFlags) replays() bool { return f.replayOutput && !f.dryRun }
 
 // replay prints the stored output of an item that was skipped, or whose failure is recorded as permanent.
-func (o *itemOutput) replay(ctx context.Context, status itemStatus) {
+func (o *itemOutput) replay(ctx context.Context, status schedule.Status) {
 	b, key := o.batch, o.batch.key(o.item)
 	rec, err := b.store.Get(ctx, key)
 	switch {
-	case status == itemFailed && (err != nil || !job.Failed(&rec) || len(rec.Value) == 0):
+	case status == schedule.Failed && (err != nil || !job.Failed(&rec) || len(rec.Value) == 0):
 		return // it failed without output
-	case errors.Is(err, idem.ErrNotFound), err == nil && status == itemSkipped && rec.State != idem.Completed:
+	case errors.Is(err, idem.ErrNotFound), err == nil && status == schedule.Skipped && rec.State != idem.Completed:
 		err = incompleteError{errors.New("its record has just changed")}
 	case err == nil:
 		err = o.printStored(ctx, &rec)

@@ -10,6 +10,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/doubt"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/schedule/idset"
+	"github.com/idembolt/idem/internal/schedule/ledger"
 )
 
 // review collects the doubts about a list. Those about a table stand as they are found. Those about
@@ -48,7 +50,7 @@ func judgeHeld(ctx context.Context, v *invocation) error {
 	r, j := &v.list.review, judge{invocation: v}
 	seen := 0
 	for it, err := range r.held.all() {
-		if seen++; err == nil && seen == indexAfter {
+		if seen++; err == nil && seen == ledger.IndexAfter {
 			err = j.scan(ctx)
 		}
 		if err := cmp.Or(context.Cause(ctx), err); err != nil {
@@ -86,8 +88,8 @@ func judged(v *invocation) iter.Seq2[item, error] {
 // judge compares suspect items with the records of the scope.
 type judge struct {
 	*invocation
-	unread  bool         // the rest of the list is unknown
-	holders *items.IDSet // the ids that isDone finds; nil until a scan is cheaper than reads
+	unread  bool       // the rest of the list is unknown
+	holders *idset.Set // the ids that isDone finds; nil until a scan is cheaper than reads
 }
 
 // decide reports the doubts about a suspect item, except those that its record excuses.
@@ -156,7 +158,7 @@ func (j *judge) reruns(it item) (bool, error) {
 	if !onChange && !onInterrupted {
 		return false, nil
 	}
-	rec, err := j.ledger.holderWhileOpen(it.id)
+	rec, err := j.ledger.HolderWhileOpen(it.id)
 	if rec == nil {
 		return true, err
 	}
@@ -176,7 +178,7 @@ func (j *judge) isDone(id string) (bool, error) {
 	case j.holders != nil:
 		return j.holders.Has(id), nil
 	}
-	rec, err := j.ledger.holderWhileOpen(id)
+	rec, err := j.ledger.HolderWhileOpen(id)
 	return rec != nil, err
 }
 
@@ -184,8 +186,8 @@ func (j *judge) scan(ctx context.Context) error {
 	if j.store == nil {
 		return nil
 	}
-	j.holders = &items.IDSet{}
-	return j.ledger.scanHolders(ctx, func(rec *idem.Record) error {
+	j.holders = &idset.Set{}
+	return j.ledger.ScanHolders(ctx, func(rec *idem.Record) error {
 		j.holders.Add(rec.Key.ID)
 		return nil
 	})

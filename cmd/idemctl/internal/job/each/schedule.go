@@ -10,7 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/schedule"
 )
 
 // maxJobs keeps a batch below Go's limit of threads, of which every running item takes one.
@@ -30,7 +32,7 @@ func (f *eachFlags) registerSchedule(cmd *cobra.Command) {
 	flags.Var(secondsFlag{app.NewDurationFlag(&f.delay, 0)}, "delay", "minimum time between the starts of two items; a plain number is seconds")
 	flags.BoolVarP(&f.dryRun, "dry-run", "n", false, "print the commands that would run, and change nothing")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "start no more items after one fails or is interrupted; with one job, wait for an item that runs elsewhere before the next")
-	flags.Var(app.NewCountFlag("limit", &f.limit, noLimit), "limit", "start at most `N` items, the untried ones first unless --fail-fast is given; 0 starts none and reports what remains (default no limit)")
+	flags.Var(app.NewCountFlag("limit", &f.limit, schedule.NoLimit), "limit", "start at most `N` items, the untried ones first unless --fail-fast is given; 0 starts none and reports what remains (default no limit)")
 	flags.Lookup("limit").DefValue = ""
 	flags.Var(app.NewCountFlag("max-failures", &f.maxFailures, 0), "max-failures", "start no more items after `N` have failed or were interrupted in this call (default 0, no limit)")
 	flags.Var(app.NewDurationFlag(&f.waitOthers, 0), "wait", "wait at most this long for items in progress elsewhere (default no limit)")
@@ -43,8 +45,18 @@ func (f *eachFlags) validateSchedule() error {
 	return nil
 }
 
-// inOrder reports whether the items are steps, none of which may start before those above it are done.
-func (f *scheduleFlags) inOrder() bool { return f.failFast && f.jobs == 1 && !f.dryRun }
+// schedule returns the settings of the scheduler.
+func (f *eachFlags) schedule() schedule.Settings {
+	s := schedule.Settings{
+		Workers: f.jobs, Limit: f.limit, MaxFailures: f.maxFailures, Retries: f.retries, RetryDelay: f.retryDelay,
+		Delay: f.delay, Wait: idem.UntilDeadline, DryRun: f.dryRun, FailFast: f.failFast,
+		ReplaysFailures: f.ReplaysFailures(), TakesAll: f.replays(),
+	}
+	if f.WaitSet {
+		s.Wait = f.waitOthers
+	}
+	return s
+}
 
 // tense chooses between the words for what a call does and for what a dry run would do.
 func (f *scheduleFlags) tense(does, would string) string {

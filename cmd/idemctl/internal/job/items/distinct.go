@@ -15,6 +15,11 @@ const SameKey doubt.Kind = "same-key"
 
 const addToKey = "add a column to --key, which runs finished rows again"
 
+const shardBits = 14
+
+// seed is random, so that no table can be made to collide.
+var seed = maphash.MakeSeed()
+
 // firstRow stands for the first row with a key. The seed of the hashes is random, so a collision of keys, which is reported as a
 // conflict, does not recur.
 type firstRow struct {

@@ -1,4 +1,4 @@
-package each
+package ledger
 
 import (
 	"cmp"
@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
+	"github.com/idembolt/idem/internal/schedule/idset"
 )
 
 const (
-	// indexAfter is the number of single reads after which one scan of the scope is likely to be cheaper than a read per item.
-	indexAfter = 1000
+	// IndexAfter is the number of single reads after which one scan of the scope is likely to be cheaper than a read per item.
+	IndexAfter = 1000
 	// scannedPerRead is how many records a scan passes in the time of a single read.
 	scannedPerRead = 8
 	// indexLife bounds how long a purge can go unnoticed.
@@ -25,7 +25,7 @@ const (
 // scopeIndex is the result of one scan of a scope. It lists the records that skip their items, where a miss means nothing, and all
 // that are due for renewal.
 type scopeIndex struct {
-	*ledgerSettings
+	*Settings
 	rows    bool
 	now     time.Time // of the store, when the scan began
 	ended   time.Time
@@ -35,8 +35,8 @@ type scopeIndex struct {
 	seeds   [2]maphash.Seed // random, so that no list can be made to collide
 
 	anyDue       bool
-	dueIDs       items.IDSet      // of the due records that entries cannot find by their id alone
-	dueSpellings *items.Spellings // of all due records; nil unless rows are checked for respelled keys
+	dueIDs       idset.Set // of the due records that entries cannot find by their id alone
+	dueSpellings Spellings // of all due records; nil unless rows are checked for respelled keys
 }
 
 // doneEntry stands for a record by a 96-bit hash of its id and of the fingerprint that an item must have.
@@ -62,14 +62,14 @@ func compareEntries(a, b doneEntry) int {
 
 // newScopeIndex returns an empty index. A record is listed with its fingerprint if rows are compared with it, and otherwise with the
 // zero one.
-func newScopeIndex(s *ledgerSettings, now time.Time, rows bool) *scopeIndex {
+func newScopeIndex(s *Settings, now time.Time, rows bool) *scopeIndex {
 	x := &scopeIndex{
-		ledgerSettings: s, rows: rows, now: now.Truncate(time.Second),
+		Settings: s, rows: rows, now: now.Truncate(time.Second),
 		entries: make([]doneEntry, 0, maxIndexed), // 16 MiB; growing it would need several times as much
 		seeds:   [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
 	}
-	if s.newSpellings != nil && s.renewal != renewNever {
-		x.dueSpellings = s.newSpellings()
+	if s.NewSpellings != nil && s.Renewal != RenewNever {
+		x.dueSpellings = s.NewSpellings()
 	}
 	return x
 }
@@ -93,7 +93,7 @@ func (x *scopeIndex) add(rec *idem.Record) error {
 
 // mayBeDue allows for the rounding of the index's times.
 func (x *scopeIndex) mayBeDue(expires time.Time) bool {
-	return x.isDue(expires, x.now.Add(time.Second))
+	return x.IsDue(expires, x.now.Add(time.Second))
 }
 
 func (x *scopeIndex) hasDue(id string) bool {
@@ -107,10 +107,10 @@ func (x *scopeIndex) hasDue(id string) bool {
 func (x *scopeIndex) addDone(rec idem.Record) (byID bool) {
 	// The verdict must still hold when the index is last used.
 	replays := rec.Predict(x.now.Add(2*indexLife), false, 0) == idem.ActionReplay
-	if !replays || x.Extend(&rec) || len(x.entries) == maxIndexed {
+	if !replays || x.Extend != nil && x.Extend(&rec) || len(x.entries) == maxIndexed {
 		return false
 	}
-	if !x.rows || !comparesContent(&x.Flags, &rec) {
+	if !x.rows || rec.Imported() && !x.ComparesImported {
 		rec.Fingerprint = idem.Fingerprint{}
 	} else if rec.Fingerprint.IsZero() { // it has yet to get its row's
 		return false

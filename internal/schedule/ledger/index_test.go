@@ -1,4 +1,4 @@
-package each
+package ledger
 
 import (
 	"testing"
@@ -8,8 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
 )
@@ -22,14 +20,14 @@ func TestDoneIndexHoldsOnlyCompletedItems(t *testing.T) {
 		require.NoError(t, err)
 		key := func(id string) idem.Key { return idem.Key{Scope: "s", ID: id} }
 		all := []idem.Record{
-			{Key: key("done"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later, Fingerprint: row},
+			{Key: key("done"), State: idem.Completed, Kind: kind.Run, UpdatedAt: now, ExpiresAt: later, Fingerprint: row},
 			{Key: key("imported"), State: idem.Completed, Kind: kind.Imported, UpdatedAt: now, ExpiresAt: later},
 			{Key: key("declined"), State: idem.Completed, Kind: kind.Imported, Note: note.Imported(402), UpdatedAt: now, ExpiresAt: later},
-			{Key: key("short"), State: idem.Completed, Kind: runlog.Kind, UpdatedAt: now, ExpiresAt: later.Add(-time.Minute)},
-			{Key: key("killed"), State: idem.Interrupted, Kind: runlog.Kind, ExpiresAt: later},
-			{Key: key("expiring"), State: idem.Completed, Kind: runlog.Kind, ExpiresAt: now.Add(time.Second)},
+			{Key: key("short"), State: idem.Completed, Kind: kind.Run, UpdatedAt: now, ExpiresAt: later.Add(-time.Minute)},
+			{Key: key("killed"), State: idem.Interrupted, Kind: kind.Run, ExpiresAt: later},
+			{Key: key("expiring"), State: idem.Completed, Kind: kind.Run, ExpiresAt: now.Add(time.Second)},
 			{Key: key("request"), State: idem.Completed, Kind: "http", ExpiresAt: later},
-			{Key: idem.Key{Scope: "s2", ID: "foreign"}, State: idem.Completed, Kind: runlog.Kind, ExpiresAt: later},
+			{Key: idem.Key{Scope: "s2", ID: "foreign"}, State: idem.Completed, Kind: kind.Run, ExpiresAt: later},
 		}
 		for _, rec := range all {
 			_, err := store.Create(t.Context(), rec)
@@ -44,10 +42,9 @@ func TestDoneIndexHoldsOnlyCompletedItems(t *testing.T) {
 			}
 			return ids
 		}
-		settings := ledgerSettings{Flags: job.Flags{Scope: "s", Retention: time.Hour, RetentionSet: true}}
-		scan := func(rows bool) (*ledger, *scopeIndex) {
-			l := newLedger(t.Context(), &memoryTurns{MemoryStore: store}, settings)
-			t.Cleanup(func() { l.finish(false) })
+		scan := func(rows bool) (*Ledger, *scopeIndex) {
+			l := (&memoryTurns{MemoryStore: store}).ledger(t, time.Hour, RenewNever)
+			t.Cleanup(func() { l.Finish(false) })
 			l.rows = rows
 			x, err := l.scan(t.Context())
 			require.NoError(t, err)

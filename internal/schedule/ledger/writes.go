@@ -1,4 +1,4 @@
-package each
+package ledger
 
 import (
 	"cmp"
@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
 	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/result"
+	"github.com/idembolt/idem/internal/schedule/idset"
+	"github.com/idembolt/idem/internal/stores/bulk"
 )
 
 const (
@@ -33,32 +32,33 @@ type expiryWrites struct {
 	pending   []string    // ids to write within keepDelay
 	timer     *time.Timer // flushes them; nil before the first
 	postpones bool
-	postponed []string    // ids to renew later, if at all
-	overflow  items.IDSet // more of those, which a scan finds again
+	postponed []string  // ids to renew later, if at all
+	overflow  idset.Set // more of those, which a scan finds again
 
-	writeResult
+	Result
 }
 
-type writeResult struct {
-	firstExpiry time.Time // of the renewed records
-	notRenewed  error     // the first reason why a listed item may not have been renewed
-	notExtended error     // the same for a longer retention
+// Result is what the writes of a ledger have achieved.
+type Result struct {
+	FirstExpiry time.Time // of the renewed records
+	NotRenewed  error     // the first reason why a listed item may not have been renewed
+	NotExtended error     // the same for a longer retention
 }
 
-func (w *writeResult) fail(err error) { w.notRenewed = cmp.Or(w.notRenewed, err) }
+func (w *Result) fail(err error) { w.NotRenewed = cmp.Or(w.NotRenewed, err) }
 
-// isDue reports whether the call may have to renew a record.
-func (s *ledgerSettings) isDue(expires, now time.Time) bool {
-	if s.renewal == renewNever {
+// IsDue reports whether the call may have to renew a record.
+func (s *Settings) IsDue(expires, now time.Time) bool {
+	if s.Renewal == RenewNever {
 		return false
 	}
 	_, due := expiry.Renewal(expires, now, s.Retention)
 	return due
 }
 
-// keep renews the record that keeps a listed item from running. It reports whether other items may need that now.
-func (l *ledger) keep(it item) (more bool) {
-	if l.renewal == renewNever {
+// Keep renews the record that keeps a listed item from running. It reports whether other items may need that now.
+func (l *Ledger) Keep(it Item) (more bool) {
+	if l.Renewal == RenewNever {
 		return false
 	}
 	l.mu.Lock()
@@ -73,7 +73,7 @@ func (l *ledger) keep(it item) (more bool) {
 		switch {
 		case !w.postpones:
 			l.submit(id)
-		case len(w.postponed) < indexAfter:
+		case len(w.postponed) < IndexAfter:
 			w.postponed = append(w.postponed, id)
 		default:
 			w.overflow.Add(id)
@@ -83,9 +83,9 @@ func (l *ledger) keep(it item) (more bool) {
 	return x == nil || x.anyDue
 }
 
-// inKeyOrder makes the renewals that list asks for when it has returned, unless ctx ends. In the order of a long list, every window
+// InKeyOrder makes the renewals that list asks for when it has returned, unless ctx ends. In the order of a long list, every window
 // would rewrite pages all over the file.
-func (l *ledger) inKeyOrder(ctx context.Context, list func()) {
+func (l *Ledger) InKeyOrder(ctx context.Context, list func()) {
 	l.mu.Lock()
 	l.writes.postpones = true
 	l.mu.Unlock()
@@ -99,17 +99,17 @@ func (l *ledger) inKeyOrder(ctx context.Context, list func()) {
 	l.writePending()
 }
 
-// extendSoon queues the write that a longer retention requires of rec, and reports whether it did. A record that could expire
+// ExtendSoon queues the write that a longer retention requires of rec, and reports whether it did. A record that could expire
 // meanwhile is left to the caller.
-func (l *ledger) extendSoon(rec idem.Record) bool {
+func (l *Ledger) ExtendSoon(rec idem.Record) bool {
 	expires := rec.ExpiresAt
 	longer := l.Extend(&rec)
-	if !longer || !job.Finished(&rec) {
+	if !longer || !rec.State.Finished() {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.writes.notExtended != nil || expires.Sub(idem.StoreNow(l.store)) < safeToQueue {
+	if l.writes.NotExtended != nil || expires.Sub(idem.StoreNow(l.store)) < safeToQueue {
 		return false
 	}
 	l.writes.extends = true
@@ -117,63 +117,41 @@ func (l *ledger) extendSoon(rec idem.Record) bool {
 	return true
 }
 
-// keepScope renews all records of the scope under renewAlways, for a call that cannot determine which of them are listed.
-func (l *ledger) keepScope() {
+// KeepScope renews all records of the scope under RenewAlways, for a call that cannot determine which of them are listed.
+func (l *Ledger) KeepScope() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.renewal != renewAlways || l.ctx.Err() != nil {
+	if l.Renewal != RenewAlways || l.ctx.Err() != nil {
 		return
 	}
-	if err := l.keepCommand(); err != nil {
+	if err := l.keepRecord(); err != nil {
 		l.writes.fail(err)
 		return
 	}
 	l.submitScope(func(string) bool { return true })
 }
 
-// commandNeededUntil returns how long the record of the scope's command must last to outlive the items of this call.
-func (l *ledger) commandNeededUntil(now time.Time) time.Time {
-	return now.Add(expiry.Lifetime(l.Retention, l.Sliding || l.renewal != renewNever)).Add(commandMargin)
-}
-
-// keepCommand renews the record of the scope's command, if there is one, without changing the command.
-func (l *ledger) keepCommand() error {
-	rec, err := l.store.Get(l.ctx, idem.Key{Scope: commandKind, ID: l.Scope})
-	if errors.Is(err, idem.ErrNotFound) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	needed := l.commandNeededUntil(idem.StoreNow(l.store))
-	_, err = l.Amend(l.ctx, l.store, rec, func(next *idem.Record) bool {
-		short := next.ExpiresAt.Before(needed)
-		next.ExpiresAt = needed.Add(commandMargin)
-		return short
-	})
-	return err
-}
-
-// hurry keeps the store from delaying further items, because a stopped call has little time to read the rest of a pipe.
-func (l *ledger) hurry() {
+// Hurry keeps the store from delaying further items, because a stopped call has little time to read the rest of a pipe.
+func (l *Ledger) Hurry() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.writePending()
 	l.writes.postpones = true
-	if l.renewal != renewNever && l.index.Load() != nil {
+	if l.Renewal != RenewNever && l.index.Load() != nil {
 		_, err := l.scan(l.ctx)
 		l.writes.fail(err)
 	}
 }
 
 // flush makes the pending writes now.
-func (l *ledger) flush() {
+func (l *Ledger) flush() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.writePending()
 }
 
 // submit has a record written soon. The caller holds mu.
-func (l *ledger) submit(id string) {
+func (l *Ledger) submit(id string) {
 	w := &l.writes
 	w.pending = append(w.pending, id)
 	switch len(w.pending) {
@@ -185,7 +163,7 @@ func (l *ledger) submit(id string) {
 }
 
 // submitPostponed submits the postponed records until ctx ends. The caller holds mu.
-func (l *ledger) submitPostponed(ctx context.Context) {
+func (l *Ledger) submitPostponed(ctx context.Context) {
 	w := &l.writes
 	for _, id := range w.postponed {
 		l.submit(id)
@@ -194,14 +172,14 @@ func (l *ledger) submitPostponed(ctx context.Context) {
 		l.index.Swap(nil).close() // its memory is needed for the writes
 		l.submitScope(func(id string) bool { return w.overflow.Has(id) && ctx.Err() == nil })
 	}
-	w.postponed, w.overflow = nil, items.IDSet{}
+	w.postponed, w.overflow = nil, idset.Set{}
 }
 
 // submitScope submits the wanted records of the scope that are due. The caller holds mu.
-func (l *ledger) submitScope(wanted func(id string) bool) {
+func (l *Ledger) submitScope(wanted func(id string) bool) {
 	now := idem.StoreNow(l.store)
-	err := l.scanHolders(l.ctx, func(rec *idem.Record) error {
-		if l.isDue(rec.OrdinaryExpiry(), now) && wanted(rec.Key.ID) {
+	err := l.ScanHolders(l.ctx, func(rec *idem.Record) error {
+		if l.IsDue(rec.OrdinaryExpiry(), now) && wanted(rec.Key.ID) {
 			l.submit(rec.Key.ID)
 		}
 		return nil
@@ -210,7 +188,7 @@ func (l *ledger) submitScope(wanted func(id string) bool) {
 }
 
 // writePending writes the submitted records in the order of the store, and many with one sync. The caller holds mu.
-func (l *ledger) writePending() {
+func (l *Ledger) writePending() {
 	w := &l.writes
 	if len(w.pending) == 0 {
 		return
@@ -220,7 +198,7 @@ func (l *ledger) writePending() {
 	err := l.writeAll(slices.Compact(w.pending))
 	l.readsLeft.Add(-int64(len(w.pending))) // single reads would contend with further writes
 	if w.extends {
-		w.notExtended = cmp.Or(w.notExtended, err)
+		w.NotExtended = cmp.Or(w.NotExtended, err)
 	}
 	w.pending, w.extends = w.pending[:0], false
 	w.fail(err)
@@ -233,32 +211,32 @@ type dueRecord struct {
 }
 
 // writeAll moves the expiries of the records.
-func (l *ledger) writeAll(ids []string) error {
+func (l *Ledger) writeAll(ids []string) error {
 	due := make([]dueRecord, len(ids))
 	for i, id := range ids {
 		due[i].id = id
 	}
-	return app.Bulk[dueRecord, time.Time]{
+	return bulk.Change[dueRecord, time.Time]{
 		Key:   l.keyOf,
 		Apply: l.write,
 		Size:  l.sizeOf,
 		Done: func(_ *dueRecord, expires time.Time) {
-			l.writes.firstExpiry = earlierOf(l.writes.firstExpiry, expires)
+			l.writes.FirstExpiry = EarlierOf(l.writes.FirstExpiry, expires)
 		},
-	}.Run(l.ctx, l.store, due)
+	}.Run(l.ctx, l.turns, due)
 }
 
-func (l *ledger) keyOf(d *dueRecord) idem.Key { return idem.Key{Scope: l.Scope, ID: d.id} }
+func (l *Ledger) keyOf(d *dueRecord) idem.Key { return idem.Key{Scope: l.Scope, ID: d.id} }
 
-func (l *ledger) readDue(s idem.Store, d *dueRecord) (idem.Record, error) {
+func (l *Ledger) readDue(s idem.Store, d *dueRecord) (idem.Record, error) {
 	if d.read != nil {
 		return *d.read, nil
 	}
 	return s.Get(l.ctx, l.keyOf(d))
 }
 
-// sizeOf implements app.Bulk.Size.
-func (l *ledger) sizeOf(s idem.Store, d *dueRecord) int {
+// sizeOf implements bulk.Change.Size.
+func (l *Ledger) sizeOf(s idem.Store, d *dueRecord) int {
 	rec, err := l.readDue(s, d)
 	if err != nil {
 		return 0 // write reads it again, and reports the error
@@ -271,7 +249,7 @@ func (l *ledger) sizeOf(s idem.Store, d *dueRecord) int {
 }
 
 // write moves the expiry of a record if that still keeps its item from running. After a renewal, it returns the expiry.
-func (l *ledger) write(s idem.Store, d *dueRecord) (expires time.Time, err error) {
+func (l *Ledger) write(s idem.Store, d *dueRecord) (expires time.Time, err error) {
 	rec, err := l.readDue(s, d)
 	d.read = nil
 	switch {
@@ -284,19 +262,19 @@ func (l *ledger) write(s idem.Store, d *dueRecord) (expires time.Time, err error
 		if l.writes.renews { // that reaches further than a longer retention
 			until, _ := expiry.Renewal(next.OrdinaryExpiry(), idem.StoreNow(s), l.Retention)
 			due = next.Retain(until)
-		} else {
+		} else if l.Extend != nil {
 			due = l.Extend(next)
 		}
-		return due && holdsBack(s, next)
+		return due && l.HoldsBack(s, next)
 	})
-	if l.writes.renews && rec.Version != 0 && holdsBack(s, &rec) {
+	if l.writes.renews && rec.Version != 0 && l.HoldsBack(s, &rec) {
 		expires = rec.ExpiresAt
 	}
 	return expires, err
 }
 
-// finish completes the writes, including the postponed ones if the call renews its items. The ledger then ignores further items.
-func (l *ledger) finish(renews bool) writeResult {
+// Finish completes the writes, including the postponed ones if the call renews its items. The ledger then ignores further items.
+func (l *Ledger) Finish(renews bool) Result {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.watcher.Wait()
@@ -308,5 +286,13 @@ func (l *ledger) finish(renews bool) writeResult {
 		l.submitPostponed(l.ctx)
 	}
 	l.writePending()
-	return w.writeResult
+	return w.Result
+}
+
+// EarlierOf returns the earlier of two times, ignoring a zero one.
+func EarlierOf(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }

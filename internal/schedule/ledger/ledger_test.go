@@ -1,4 +1,4 @@
-package each
+package ledger
 
 import (
 	"context"
@@ -10,36 +10,37 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/stores/bulk"
 )
 
-// memoryTurns is a ledgerStore that counts its groups of writes.
+// memoryTurns is a store that counts its groups of writes.
 type memoryTurns struct {
 	*idem.MemoryStore
 	turns int
 	err   error
 }
 
-// fileMethods completes an app.Store with methods that a ledger does not call.
-type fileMethods struct{ app.Store }
-
-func (m *memoryTurns) Turns(_ context.Context, work func(app.Store) (bool, error)) error {
-	s := struct {
-		*idem.MemoryStore
-		fileMethods
-	}{MemoryStore: m.MemoryStore}
+func (m *memoryTurns) take(_ context.Context, step bulk.Step) error {
 	err := m.err
 	for more := true; more && err == nil; m.turns++ {
-		more, err = work(s)
+		more, err = step(m.MemoryStore, nil)
 	}
 	return err
 }
 
+// ledger returns a ledger that renews its items, or else extends them to the retention.
+func (m *memoryTurns) ledger(t *testing.T, retention time.Duration, renewal Renewal) *Ledger {
+	s := Settings{Scope: "s", Kind: kind.Run, Retention: retention, Renewal: renewal, Amend: idem.Internal.Amend}
+	if renewal == RenewNever {
+		s.Extend = func(rec *idem.Record) bool { return rec.Retain(rec.UpdatedAt.Add(retention)) }
+	}
+	return New(t.Context(), m, m.take, s)
+}
+
 func (m *memoryTurns) complete(t *testing.T, id string, retention time.Duration) idem.Record {
 	rec, err := m.Create(t.Context(), idem.Record{
-		Key: idem.Key{Scope: "s", ID: id}, State: idem.Completed, Kind: runlog.Kind, UpdatedAt: m.Now(), ExpiresAt: m.Now().Add(retention),
+		Key: idem.Key{Scope: "s", ID: id}, State: idem.Completed, Kind: kind.Run, UpdatedAt: m.Now(), ExpiresAt: m.Now().Add(retention),
 	})
 	require.NoError(t, err)
 	return rec
@@ -49,10 +50,10 @@ func TestLedgerKeepsTheItemsOfAnOpenPipe(t *testing.T) {
 	for _, retention := range []time.Duration{6 * time.Second, time.Hour, 30 * 24 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			store := &memoryTurns{MemoryStore: idem.NewMemoryStore(idem.MemoryConfig{})}
-			l := newLedger(t.Context(), store, ledgerSettings{Flags: job.Flags{Scope: "s", Retention: retention}, renewal: renewAlways})
-			defer l.finish(true)
-			for range 2 * indexAfter {
-				l.keep(item{id: "early"})
+			l := store.ledger(t, retention, RenewAlways)
+			defer l.Finish(true)
+			for range 2 * IndexAfter {
+				l.Keep(Item{ID: "early"})
 			}
 			require.NotNil(t, l.trusted())
 			late := store.complete(t, "late", retention)
@@ -60,7 +61,7 @@ func TestLedgerKeepsTheItemsOfAnOpenPipe(t *testing.T) {
 				time.Sleep(retention * 9 / 10)
 				_, err := store.Get(t.Context(), late.Key)
 				require.NoError(t, err, retention)
-				l.keep(item{id: "late"})
+				l.Keep(Item{ID: "late"})
 			}
 		})
 	}
@@ -70,19 +71,19 @@ func TestLedgerExtendsRecordsTogether(t *testing.T) {
 	for _, failure := range []error{nil, idem.ErrFull} {
 		synctest.Test(t, func(t *testing.T) {
 			store := &memoryTurns{MemoryStore: idem.NewMemoryStore(idem.MemoryConfig{}), err: failure}
-			l := newLedger(t.Context(), store, ledgerSettings{Flags: job.Flags{Scope: "s", Retention: 9 * time.Hour, RetentionSet: true}})
-			for id := range 2 * app.WritesAtOnce {
-				require.True(t, l.extendSoon(store.complete(t, fmt.Sprint(id), time.Hour)))
+			l := store.ledger(t, 9*time.Hour, RenewNever)
+			for id := range 2 * bulk.WritesAtOnce {
+				require.True(t, l.ExtendSoon(store.complete(t, fmt.Sprint(id), time.Hour)))
 			}
-			require.False(t, l.extendSoon(store.complete(t, "expiring", time.Minute)))
-			require.Equal(t, failure, l.finish(false).notExtended)
+			require.False(t, l.ExtendSoon(store.complete(t, "expiring", time.Minute)))
+			require.Equal(t, failure, l.Finish(false).NotExtended)
 			if failure != nil {
 				return
 			}
 			time.Sleep(8 * time.Hour)
 			left := 0
-			require.NoError(t, l.scanHolders(t.Context(), func(*idem.Record) error { left++; return nil }))
-			require.Equal(t, []int{2 * app.WritesAtOnce, 2}, []int{left, store.turns})
+			require.NoError(t, l.ScanHolders(t.Context(), func(*idem.Record) error { left++; return nil }))
+			require.Equal(t, []int{2 * bulk.WritesAtOnce, 2}, []int{left, store.turns})
 		})
 	}
 }
@@ -91,7 +92,7 @@ func TestLedgerExtendsFewLargeRecordsAtATime(t *testing.T) {
 	for name, value := range map[string][]byte{"chunks": []byte(`{"stored":{}}`), "inline": make([]byte, 512<<10)} {
 		synctest.Test(t, func(t *testing.T) {
 			store := &memoryTurns{MemoryStore: idem.NewMemoryStore(idem.MemoryConfig{})}
-			l := newLedger(t.Context(), store, ledgerSettings{Flags: job.Flags{Scope: "s", Retention: 9 * time.Hour, RetentionSet: true}})
+			l := store.ledger(t, 9*time.Hour, RenewNever)
 			for id := range 95 {
 				rec := store.complete(t, fmt.Sprint(id), time.Hour)
 				if id%2 == 0 {
@@ -99,9 +100,9 @@ func TestLedgerExtendsFewLargeRecordsAtATime(t *testing.T) {
 				}
 				rec, err := store.Swap(t.Context(), rec.Version, rec)
 				require.NoError(t, err)
-				require.True(t, l.extendSoon(rec))
+				require.True(t, l.ExtendSoon(rec))
 			}
-			require.NoError(t, l.finish(false).notExtended)
+			require.NoError(t, l.Finish(false).NotExtended)
 			require.Equal(t, 6, store.turns, "24 MiB of %s, 4 MiB at a time", name)
 
 			time.Sleep(8 * time.Hour)

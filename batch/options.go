@@ -1,0 +1,96 @@
+package batch
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/schedule"
+)
+
+// Option configures one call of Run. Of two options with the same name, the last one wins, except
+// that With adds to the earlier ones.
+type Option func(*settings)
+
+type settings struct {
+	schedule.Settings
+	limited     bool
+	giveUpAfter int
+	abort       context.Context
+	call        []idem.CallOption
+	onItem      any // a func(Item[T, R]) error, whose types only Run knows
+}
+
+// Workers runs n items at a time. The default is 1. A kill interrupts at most n items.
+func Workers(n int) Option { return func(s *settings) { s.Workers = n } }
+
+// Limit starts at most n items: first the untried ones, and then those that failed longest ago, which
+// it holds in memory until then. A limit of 0 starts none, and only counts what remains.
+func Limit(n int) Option { return func(s *settings) { s.Limit, s.limited = n, true } }
+
+// Retries repeats a failed item up to n times within the call. The delay before a retry doubles each
+// time, up to five minutes. A permanent failure is not repeated, and an unknown outcome only under
+// idem.Rerun.
+func Retries(n int, delay time.Duration) Option {
+	return func(s *settings) { s.Retries, s.RetryDelay = n, delay }
+}
+
+// MaxFailures starts no more items after n have failed or were interrupted in this call. Failures that
+// earlier calls have recorded do not count. The default, 0, means no limit.
+func MaxFailures(n int) Option { return func(s *settings) { s.MaxFailures = n } }
+
+// GiveUpAfter makes an item's failure permanent, as idem.Permanent does, once it has failed in n calls
+// in a row. The Retries of one call count as one failure. The default, 0, means never.
+func GiveUpAfter(n int) Option { return func(s *settings) { s.giveUpAfter = n } }
+
+// DryRun runs nothing and writes nothing. The items that would run have the status WouldRun.
+func DryRun() Option { return func(s *settings) { s.DryRun = true } }
+
+// Abort stops the batch when ctx ends, and also ends the contexts of the running items. An item that
+// then returns its context's error is interrupted.
+func Abort(ctx context.Context) Option { return func(s *settings) { s.abort = ctx } }
+
+// With passes options to the idem.Do of every item, such as idem.WithBackoff or idem.WithRerunOnChange.
+// idem.WithWait limits the whole wait for items in progress elsewhere, which otherwise has no limit.
+func With(opts ...idem.CallOption) Option {
+	return func(s *settings) { s.call = append(s.call, opts...) }
+}
+
+// OnItem calls f with the final outcome of every item, once that is durable. The calls do not overlap,
+// and the batch waits for them. After an error, no more items start, f is not called again, and Run
+// returns the error. T and R must be those of Run.
+func OnItem[T, R any](f func(Item[T, R]) error) Option { return func(s *settings) { s.onItem = f } }
+
+// configure applies the options, and rejects bad ones before anything is read or written.
+func (b *batch[T, R]) configure(ctx context.Context, opts []Option) (err error) {
+	b.Workers, b.Limit = 1, schedule.NoLimit
+	for _, o := range opts {
+		o(&b.settings)
+	}
+	var fits bool
+	b.report, fits = b.onItem.(func(Item[T, R]) error)
+	switch {
+	case b.onItem != nil && !fits:
+		return fmt.Errorf("%w: OnItem has a %T, but this batch needs a %T", idem.ErrInvalidInput, b.onItem, b.report)
+	case b.Workers < 1:
+		return fmt.Errorf("%w: Workers must be at least 1, not %d", idem.ErrInvalidInput, b.Workers)
+	case b.limited && b.Limit < 0, b.Retries < 0, b.RetryDelay < 0, b.MaxFailures < 0, b.giveUpAfter < 0:
+		return fmt.Errorf("%w: Limit, Retries, MaxFailures and GiveUpAfter must not be negative", idem.ErrInvalidInput)
+	}
+	if b.terms, err = idem.Internal.Terms(ctx, b.guard, b.key("id"), b.options(private.Rules{})); err != nil {
+		return err
+	}
+	b.Wait, b.TakesAll = cmp.Or(b.terms.Wait, idem.UntilDeadline), b.terms.Force
+	b.call = append(b.call, idem.WithKeepFailure(), idem.WithWait(0)) // the scheduler waits, so that no worker has to
+	return nil
+}
+
+// options returns the options of an item's call.
+func (b *batch[T, R]) options(r private.Rules) []idem.CallOption {
+	r.Remember, r.SilentReplay = true, true
+	return append(slices.Clip(b.call), private.With(r))
+}

@@ -1,0 +1,46 @@
+package batch
+
+import (
+	"fmt"
+	"runtime/debug"
+)
+
+// panicError is a panic of the caller's code, with the stack of the goroutine in which it began.
+type panicError struct {
+	value any
+	stack []byte
+}
+
+func (p *panicError) Error() string { return fmt.Sprintf("%v\n\n%s", p.value, p.stack) }
+
+// Unwrap returns the value of the panic if that is an error.
+func (p *panicError) Unwrap() error {
+	err, _ := p.value.(error)
+	return err
+}
+
+// protect calls f, which runs the caller's code. A panic stops the batch and is kept for Run. f gets
+// a separate goroutine, so that not even runtime.Goexit can end one of the scheduler's.
+func (b *batch[T, R]) protect(f func() error) (err error) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		returned := false
+		defer func() {
+			if returned {
+				return
+			}
+			p := &panicError{value: recover(), stack: debug.Stack()}
+			if p.value == nil {
+				p.value = "a function of the batch ended its goroutine"
+			}
+			err = p
+			b.panicked.CompareAndSwap(nil, p)
+			b.stop(p)
+		}()
+		err = f()
+		returned = true
+	}()
+	<-done
+	return err
+}

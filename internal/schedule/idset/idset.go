@@ -1,0 +1,52 @@
+// Package idset holds many ids in little memory.
+package idset
+
+import (
+	"hash/maphash"
+	"slices"
+)
+
+// Words is a set of evenly distributed numbers in half the memory of a map. The highest bits select a sorted shard.
+type Words [][]uint64
+
+const shardBits = 14
+
+// From returns the members of a word's shard that are not less than it.
+func (s Words) From(word uint64) []uint64 {
+	if s == nil {
+		return nil
+	}
+	shard := s[word>>(64-shardBits)]
+	i, _ := slices.BinarySearch(shard, word)
+	return shard[i:]
+}
+
+// Add puts a word into the set.
+func (s *Words) Add(word uint64) {
+	if *s == nil {
+		*s = make(Words, 1<<shardBits)
+	}
+	shard := &(*s)[word>>(64-shardBits)]
+	if i, found := slices.BinarySearch(*shard, word); !found {
+		*shard = slices.Insert(*shard, i, word)
+	}
+}
+
+// seed is random, so that no list can be made to collide.
+var seed = maphash.MakeSeed()
+
+// Set is a set of ids that holds 64 bits of each. The zero value is empty.
+type Set struct{ hashes Words }
+
+// Add puts an id into the set.
+func (s *Set) Add(id string) { s.hashes.Add(maphash.String(seed, id)) }
+
+// IsEmpty reports whether no id was added.
+func (s *Set) IsEmpty() bool { return s.hashes == nil }
+
+// Has reports whether the id was added.
+func (s *Set) Has(id string) bool {
+	hash := maphash.String(seed, id)
+	rest := s.hashes.From(hash)
+	return len(rest) > 0 && rest[0] == hash
+}

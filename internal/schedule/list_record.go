@@ -1,0 +1,186 @@
+package schedule
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/expiry"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/platform/proc"
+	"github.com/idembolt/idem/internal/schedule/ledger"
+)
+
+const (
+	// sizeAfter is how long items run before the size of their list is stored. A shorter call needs only the write at its end.
+	sizeAfter = 200 * time.Millisecond
+	// sizeTime bounds a write of the size, on which no item depends.
+	sizeTime = 2 * time.Second
+)
+
+// ListRecord keeps what the record of a batch holds about its list: its size, and the
+// expiry.Listing that keeps --older-than from selecting its items. It is safe for concurrent use.
+type ListRecord struct {
+	Store  idem.Store // nil in a dry run before the store exists
+	Ledger *ledger.Ledger
+
+	since atomic.Pointer[time.Time] // of the first item that the call kept, and then of the last mark
+	marks atomic.Bool               // the mark was stored apart from the size of the list
+}
+
+// publishSize stores the size of the list while items run, for stats and in case of a kill, until the returned function is called.
+func (s *Scheduler[T, D]) publishSize() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var done sync.WaitGroup
+	done.Go(func() {
+		for started := false; !started; started = s.limits.taken.Load() > 0 {
+			if s.DryRun || !retry.Sleep(ctx, sizeAfter) {
+				return
+			}
+			s.List.markFirstItems()
+		}
+		running := summary.StoredList{Process: proc.Self().String()}
+		running.Items = s.Queue.Size()
+		_ = s.List.storeSize(running) // the write at the end reports a failure
+		if running.Items != nil {
+			return
+		}
+		select {
+		case <-s.Queue.sized:
+			running.Items = s.Queue.Size()
+			_ = s.List.storeSize(running)
+		case <-ctx.Done():
+		}
+	})
+	return func() {
+		cancel()
+		done.Wait()
+	}
+}
+
+// RememberSize stops a call that has reached its Limit with ErrLimit, and stores what
+// CountRemaining has found out about the list. warnEmpty may be nil. It is called for an empty list
+// until it has reported a warning about that.
+func (s *Scheduler[T, D]) RememberSize(warnEmpty func() bool) error {
+	sum := s.Tally
+	if s.AtLimit() && !sum.ReachedAll {
+		s.Stop(ErrLimit)
+	}
+	if s.DryRun {
+		return nil
+	}
+	list := summary.StoredList{
+		Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(context.Cause(s.Starting), ErrLimit), Open: sum.open,
+	}
+	if sum.Items == 0 {
+		last := s.List.Read(context.Background())
+		// A limit of 0 only counts, so a batch that was stopped in another way stays unfinished.
+		list.AtLimit = list.AtLimit && (last.AtLimit || last.Remaining() == 0 && last.Process == "")
+		list.WarnedEmpty = last.WarnedEmpty
+	}
+	if sum.ListIsEmpty() && warnEmpty != nil && !list.WarnedEmpty {
+		list.WarnedEmpty = warnEmpty()
+	}
+	if sum.NotStarted != nil {
+		list.NotStarted = new(*sum.NotStarted + sum.unstarted)
+	}
+	if !sum.ReachedAll { // the items that it has not reached are kept too
+		s.List.keepsItem()
+	}
+	return s.List.storeSize(list)
+}
+
+// Read returns the stored list, which is empty if there is no readable one.
+func (l *ListRecord) Read(ctx context.Context) *summary.StoredList {
+	return cmp.Or(summary.ReadList(ctx, l.Store, l.Ledger.Scope), &summary.StoredList{})
+}
+
+// DiscountStarted keeps the stored size of the list, of which n more items have a record now.
+func (l *ListRecord) DiscountStarted(n int64) {
+	list := l.Read(context.Background())
+	if list.Remaining() == 0 {
+		return
+	}
+	list.AtLeast = max(0, list.AtLeast-n)
+	if list.NotStarted != nil {
+		*list.NotStarted = max(0, *list.NotStarted-n)
+	}
+	_ = l.storeSize(*list) // the job's next call counts again
+}
+
+// storeSize replaces the list in the scope's record, and updates its mark if the call keeps items.
+func (l *ListRecord) storeSize(list summary.StoredList) error {
+	return l.update(func(stored *summary.StoredList) {
+		list.Listed = stored.Listed
+		if l.since.Load() != nil {
+			list.Listed = list.Listed.With(idem.StoreNow(l.Store), l.Ledger.Retention)
+		}
+		*stored = list
+	})
+}
+
+// keepsItem notes that the call keeps an item without changing its record. A short call stores the
+// mark with the size of its list, and a long one also on its way.
+func (l *ListRecord) keepsItem() {
+	if l.Ledger.Renewal == ledger.RenewNever {
+		return
+	}
+	since, wait := l.since.Load(), sizeAfter
+	if l.marks.Load() {
+		wait = expiry.ListingSpan
+	}
+	if since != nil && time.Since(*since) < wait {
+		return
+	}
+	now := time.Now().Round(0) // the wall clock also counts the time in which the machine sleeps
+	if l.since.CompareAndSwap(since, &now) && since != nil {
+		l.marks.Store(true)
+		_ = l.MarkListed() // the write at the end reports a failure
+	}
+}
+
+// markFirstItems stores the mark if the call has kept items without doing so, as when a pipe pauses.
+func (l *ListRecord) markFirstItems() {
+	if l.since.Load() != nil && !l.marks.Swap(true) {
+		_ = l.MarkListed() // the write at the end reports a failure
+	}
+}
+
+// MarkListed stores that the call keeps items of its scope now.
+func (l *ListRecord) MarkListed() error {
+	return l.update(func(list *summary.StoredList) {
+		list.Listed = list.Listed.With(idem.StoreNow(l.Store), l.Ledger.Retention)
+	})
+}
+
+// update changes the value of the scope's record, and writes it if it differs. It creates no record.
+func (l *ListRecord) update(change func(*summary.StoredList)) error {
+	ctx, cancel := context.WithTimeout(context.Background(), sizeTime)
+	defer cancel()
+	rec, err := l.Store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: l.Ledger.Scope})
+	for (err == nil || errors.Is(err, idem.ErrConflict)) && rec.Version != 0 {
+		var list summary.StoredList
+		_ = json.Unmarshal(rec.Value, &list) // a record may have no list yet
+		change(&list)
+		var value []byte
+		if value, err = json.Marshal(list); err != nil || bytes.Equal(rec.Value, value) {
+			return err
+		}
+		rec.Value, rec.UpdatedAt = value, idem.StoreNow(l.Store) // import keeps the newer size
+		if rec, err = l.Store.Swap(ctx, rec.Version, rec); err == nil {
+			break
+		}
+	}
+	if errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrConflict) {
+		return nil
+	}
+	return err
+}
