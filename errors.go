@@ -29,6 +29,10 @@ var (
 	// ErrMismatch is returned when the key was used before with other content.
 	// The error is a *MismatchError.
 	ErrMismatch = errors.New("key was used with other content")
+	// ErrOvertaken is returned to a call with WithRerunOnChange and WithWait if a later call has
+	// claimed the key with another input. The function did not run. Do not retry the call: as a new
+	// one, it would replace the newer input. The error also wraps a *MismatchError.
+	ErrOvertaken = errors.New("a later call has overtaken this one")
 	// ErrInterrupted is returned when an attempt ended with its outcome unknown.
 	// The error is a *InterruptedError.
 	ErrInterrupted = errors.New("an earlier attempt was interrupted, its outcome is unknown")

@@ -30,7 +30,7 @@ import (
 //	       per part text name and 16 bytes sum
 //	       if there are steps: uvarint their number, per step text name and value
 //	       if there are names of errors: uvarint their number, per name text;
-//	       the last ones may hold the Floor and the FailureHistory
+//	       the last ones may hold ArrivedAt, the Floor and the FailureHistory
 //	       if there is a fence: uvarint
 //	       if there is a label: text
 //	       uvarint value length, value, end of record
@@ -364,9 +364,10 @@ func storedPunctual(value []byte) bool {
 	return punctual(recordKind, owner)
 }
 
-// A Floor and a FailureHistory are stored as further error names, in that order. Their forms are
-// described in docs/format.md.
+// ArrivedAt, a Floor and a FailureHistory are stored as further error names, in that order. Their
+// forms are described in docs/format.md.
 const (
+	arrivalHead   = "idem.arrived "
 	floorHead     = "floor "
 	failuresHead  = "idem.failures "
 	failuresBase  = 36   // so that the head fits into one name
@@ -374,10 +375,13 @@ const (
 	failuresText  = "|"  // begins each part of the last error, so that none equals a real name
 )
 
-// storedNames returns the record's error names, followed by as much of its floor and its history
-// as fits.
+// storedNames returns the record's error names, followed by as much of its arrival, its floor and
+// its history as fits.
 func storedNames(r *Record) []string {
 	names, h := slices.Clip(r.ErrorNames), r.Failures
+	if !r.ArrivedAt.IsZero() && len(names) < maxErrorNames-2 { // the other two matter more
+		names = append(names, arrivalHead+strconv.FormatInt(clock.Micros(r.ArrivedAt), 10))
+	}
 	if r.Floor != (Floor{}) && r.State != Failed && len(names) < maxErrorNames {
 		names = append(names, floorName(r.Floor))
 	}
@@ -408,9 +412,23 @@ func (r *Record) setStoredNames(names []string) {
 			names = names[:last]
 		}
 	}
-	if len(names) > 0 {
+	if names = r.takeArrival(names); len(names) > 0 {
 		r.ErrorNames = slices.Clip(names)
 	}
+}
+
+// takeArrival sets the arrival that ends the stored names, if any, and returns the names before it.
+func (r *Record) takeArrival(names []string) []string {
+	last := len(names) - 1
+	if last < 0 || !strings.HasPrefix(names[last], arrivalHead) {
+		return names
+	}
+	micros, err := strconv.ParseInt(names[last][len(arrivalHead):], 10, 64)
+	if err != nil {
+		return names
+	}
+	r.ArrivedAt = clock.FromMicros(micros)
+	return names[:last]
 }
 
 func floorName(f Floor) string {

@@ -95,6 +95,9 @@ func anyRecord() *rapid.Generator[Record] {
 		if !r.State.Finished() && len(r.ErrorNames) < maxErrorNames {
 			r.Floor = rapid.Make[Floor]().Draw(t, "floor")
 		}
+		if len(r.ErrorNames) < maxErrorNames-2 {
+			r.ArrivedAt = rapid.OneOf(rapid.Just(time.Time{}), set).Draw(t, "arrival")
+		}
 		for range rapid.IntRange(0, 3).Draw(t, "steps") {
 			step := StepResult{Name: text(MaxStepNameBytes).Draw(t, "step"), Value: rapid.SliceOf(rapid.Byte()).Draw(t, "result")}
 			r.Steps = append(r.Steps, step)
@@ -306,6 +309,7 @@ func TestCodecKeepsEveryField(t *testing.T) {
 	rec.State, rec.Resume, rec.OnInterrupted, rec.fence = Interrupted, true, RecoveryRerun, 5
 	rec.Floor = Floor{Surplus: time.Hour, Retention: time.Minute, BoundHours: 26}
 	rec.Label = "größe.jpg"
+	rec.ArrivedAt = rec.CreatedAt
 	rec.Steps, rec.ErrorNames = []StepResult{{Name: "seat", Value: []byte("1")}}, []string{"declined"}
 	rec.Failures = &FailureHistory{Count: 2, Since: rec.CreatedAt, LastAt: rec.UpdatedAt, LastError: "down", RetryAt: rec.LeaseUntil}
 

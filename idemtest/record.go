@@ -117,6 +117,7 @@ func diff(got, want idem.Record) string {
 		{"CreatedAt", got.CreatedAt, want.CreatedAt},
 		{"StartedAt", got.StartedAt, want.StartedAt},
 		{"UpdatedAt", got.UpdatedAt, want.UpdatedAt},
+		{"ArrivedAt", got.ArrivedAt, want.ArrivedAt},
 		{"LeaseUntil", got.LeaseUntil, want.LeaseUntil},
 		{"ExpiresAt", got.ExpiresAt, want.ExpiresAt},
 	} {

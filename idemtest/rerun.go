@@ -3,8 +3,12 @@ package idemtest
 import (
 	"context"
 	"errors"
+	"slices"
+	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/idembolt/idem"
 )
@@ -13,6 +17,9 @@ import (
 func rerunChecks() []check {
 	return []check{
 		{name: "changed input replaces a finished record", run: everyWay(rerunOnChange)},
+		{name: "failed rerun restores the record", run: everyWay(rerunRestores)},
+		{name: "older input never replaces a newer one", overlaps: true, run: everyWay(rerunOvertaken)},
+		{name: "newest of the waiting inputs runs last", overlaps: true, run: everyWay(rerunQueue)},
 		{name: "force replaces a finished record", run: everyWay(rerunForced)},
 		{name: "forced calls that wait run once each, in turn", overlaps: true, run: everyWay(rerunCrowd)},
 		{name: "kept failure is visible and frees the key", run: everyWay(rerunKeptFailure)},
@@ -35,24 +42,25 @@ type caller struct {
 	t   *testing.T
 	g   *idem.Guard
 	key idem.Key
+	ctx context.Context
 }
 
 func everyWay(scenario func(caller)) func(*testing.T, *subject) {
 	return func(t *testing.T, s *subject) {
 		t.Helper()
-		g := s.guard(t)
+		g := s.guard(t, idem.WithTraceFrom(delay))
 		ways := []string{"Do", "Func", "WithCommit"}
 		if _, err := g.BoltStore(); err == nil {
 			ways = append(ways, "DoTx")
 		}
 		for _, way := range ways {
-			scenario(caller{t, g, key(way)})
+			scenario(caller{t, g, key(way), t.Context()})
 		}
 	}
 }
 
 func (c caller) call(input string, fn work, opts ...idem.CallOption) (string, error) {
-	ctx := c.t.Context()
+	ctx := c.ctx
 	switch c.key {
 	case key("Func"):
 		id := func(string) string { return c.key.ID }
@@ -115,6 +123,85 @@ func rerunOnChange(c caller) {
 	c.runs("a", "3", nil, onChange)
 	c.answers("a", "3", nil)
 	c.answers("b", "", idem.ErrMismatch)
+}
+
+func rerunRestores(c caller) {
+	onChange := idem.WithRerunOnChange()
+	c.runs("a", "1", nil, onChange, idem.WithRetention(day))
+	c.runs("b", "", errRefused, onChange, idem.WithRetention(4*day))
+	c.remains(day)
+	c.answers("a", "1", nil)
+	c.runs("b", "2", idem.Permanent(errRefused), onChange, idem.WithRetention(day))
+	c.runs("c", "", errRefused, onChange, idem.WithRetention(4*day), idem.WithSlidingRetention())
+	if c.key != key("DoTx") { // which writes nothing after an error
+		c.remains(5 * day)
+	}
+	c.answers("b", "2", idem.ErrFailed)
+	c.runs("c", "", errRefused, onChange, idem.WithKeepFailure())
+	c.runs("c", "3", nil)
+}
+
+// inTurn returns the options of a rerun that waits.
+func inTurn(more ...idem.CallOption) []idem.CallOption {
+	return append(more, idem.WithRerunOnChange(), idem.WithWait(idem.UntilDeadline))
+}
+
+// after returns a caller whose calls begin, but reach the store only when later has returned.
+func (c caller) after(later func()) caller {
+	c.ctx = context.WithValue(c.ctx, delayKey{}, later)
+	return c
+}
+
+type delayKey struct{}
+
+// delay is a source of trace ids that implements caller.after.
+func delay(ctx context.Context) string {
+	if later, ok := ctx.Value(delayKey{}).(func()); ok {
+		time.Sleep(10 * time.Millisecond) // so that the store's clock tells the calls apart
+		later()
+	}
+	return ""
+}
+
+func rerunOvertaken(c caller) {
+	overtakenBy := func(later func()) { c.after(later).answers("old", "", idem.ErrOvertaken, inTurn()...) }
+	overtakenBy(func() { c.runs("a", "1", nil, idem.WithRerunOnChange()) })
+	overtakenBy(func() { c.answers("a", "1", nil, inTurn()...) })
+	overtakenBy(func() { c.runs("b", "2", errRefused, inTurn(idem.WithKeepFailure())...) })
+	overtakenBy(func() { c.runs("c", "3", nil, idem.WithForce()) })
+	c.after(func() { c.runs("d", "4", nil, inTurn()...) }).answers("d", "4", nil, inTurn()...)
+	c.after(func() { c.runs("e", "5", nil, inTurn()...) }).runs("f", "6", nil, inTurn(idem.WithForce())...)
+	c.runs("old", "7", nil, inTurn()...)
+}
+
+func rerunQueue(c caller) {
+	const count = 5
+	var mu sync.Mutex
+	var ran []int
+	var calls sync.WaitGroup
+	begun, start := make(chan struct{}), make(chan struct{})
+	held := c.after(func() { begun <- struct{}{}; <-start })
+	for i := range count {
+		calls.Go(func() {
+			runs := false
+			_, err := held.call(strconv.Itoa(i), func() (string, error) {
+				time.Sleep(time.Millisecond) // so that others wait
+				mu.Lock()
+				defer mu.Unlock()
+				runs, ran = true, append(ran, i)
+				return "", nil
+			}, inTurn()...)
+			if runs != (err == nil) || !runs && !errors.Is(err, idem.ErrOvertaken) {
+				c.t.Errorf("%q with input %d = %v (ran: %t), want a run or ErrOvertaken", c.key, i, err, runs)
+			}
+		})
+		<-begun
+	}
+	close(start)
+	calls.Wait()
+	if !slices.IsSorted(ran) || !slices.Contains(ran, count-1) {
+		c.t.Errorf("%q ran the inputs %v, want them in order and up to %d", c.key, ran, count-1)
+	}
 }
 
 func rerunForced(c caller) {

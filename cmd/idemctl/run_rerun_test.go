@@ -30,6 +30,11 @@ func TestRerunsNeverOverlap(t *testing.T) {
 				return append(append([]string{"run", "--key", "k", "--wait", "5m", "--lock-timeout", "5m"}, flags(i)...),
 					"--", "sh", "-c", "mkdir held && echo $0 >>log && sleep 0.05 && rmdir held", strconv.Itoa(i))
 			})
+			if name == "change" { // the others were overtaken
+				require.Equal(t, 4, codes[0]+codes[78], codes)
+				require.Len(t, s.lines("log"), codes[0])
+				return
+			}
 			require.Equal(t, map[int]int{0: 4}, codes)
 			require.ElementsMatch(t, []string{"0", "1", "2", "3"}, s.lines("log"))
 		})

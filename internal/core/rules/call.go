@@ -44,6 +44,9 @@ type Call[Parts, Record any] struct {
 	// Remember gives the call the default retention of idem.OpenShared, on any guard and with any
 	// kind: expiry.JobRetention, sliding. It yields to idem.WithPolicy and idem.WithRetention.
 	Remember bool
+	// Began is when a call began, on this process's clock, if that was before idem.Do. It orders
+	// the calls that wait under idem.WithRerunOnChange.
+	Began time.Time
 	// RecordOnly means that the call renews a record as idem.Internal.AmendRecordOnly does.
 	RecordOnly bool
 	// SilentReplay means that a completed record answers the call without an event, so that no replay is counted.

@@ -22,6 +22,7 @@ type onceRun struct {
 	flags    runFlags
 	signals  *runner.Signals
 	blockers job.Blockers
+	began    time.Time
 }
 
 // do runs or replays, prints what there is to print, and returns the outcome.
@@ -43,6 +44,7 @@ func (r *onceRun) do() runOutcome {
 }
 
 func (r *onceRun) once(ctx context.Context) (res idem.Result[runner.Result], err error) {
+	r.began = time.Now()
 	g, err := r.Open(ctx)
 	if err != nil {
 		return res, err
@@ -71,7 +73,7 @@ func (r *onceRun) execute(ctx context.Context, at *idem.Attempt) (runner.Result,
 
 // call runs, replays or marks the key, as the flags specify.
 func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts) (idem.Result[runner.Result], error) {
-	rules := private.Rules{Turn: r.periodTurn(), Admit: func(context.Context) error { return job.OpenFiles(r.Files) }}
+	rules := private.Rules{Began: r.began, Turn: r.periodTurn(), Admit: func(context.Context) error { return job.OpenFiles(r.Files) }}
 	rules.Supersedes = func(rec idem.Record, changed bool) bool {
 		return r.flags.OwesRerun(&rec) || r.flags.markDone && !changed && job.Failed(&rec)
 	}

@@ -116,6 +116,36 @@ func TestAwaitedKeyAfterItsPeriod(t *testing.T) {
 	}
 }
 
+func TestOvertakenCallDoesNotRun(t *testing.T) {
+	for name, held := range map[string]string{"own key": "job@2001-01-02@UTC", "another period": "job@2001-01-01@UTC"} {
+		t.Run(name, func(t *testing.T) {
+			signals := catchSignals(t)
+			synctest.Test(t, func(t *testing.T) {
+				var said strings.Builder
+				o := newOverlap(t, held, &said, signals)
+				g, err := o.Guard()
+				require.NoError(t, err)
+				o.flags.OnChange = job.RerunChange
+				if held == o.Key.ID {
+					o.flags.Wait = time.Hour
+				}
+				t.Setenv("PATH", t.TempDir()) // starting the command gives exit code 127
+				newer := make(chan error, 1)
+				time.AfterFunc(10*time.Second+time.Microsecond, func() { // between two polls
+					o.finishEarlier()
+					_, err := idem.Do(t.Context(), g, o.Key, job.ArgvInput([]string{"newer"}),
+						func(context.Context, *idem.Attempt) (runner.Result, error) { return runner.Result{}, nil }, idem.WithRerunOnChange())
+					newer <- err
+				})
+				outcome := o.report(o.once(t.Context()))
+				require.NoError(t, <-newer)
+				require.Equal(t, 78, outcome.ExitCode, said.String())
+				require.Equal(t, "overtaken", outcome.Outcome)
+			})
+		})
+	}
+}
+
 func TestAdviceMarksNoLaterPeriod(t *testing.T) {
 	var said strings.Builder
 	r := &onceRun{Call: job.Call{App: &app.App{Err: &said}, Key: idem.Key{Scope: "run", ID: "job@2001-01-02@UTC"}}}

@@ -1,0 +1,81 @@
+package idem
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/idembolt/idem/internal/convention/expiry"
+)
+
+// This file has what keeps WithRerunOnChange from losing a result or the newest input.
+
+// wakeTime is how long a waiting call may take to notice that an attempt has ended.
+const wakeTime = 2 * signalledPoll
+
+// arrival returns the store's time at which the call began, or zero if it cannot replace a result.
+func (g *Guard) arrival(c *call) time.Time {
+	switch {
+	case !c.rerunOnChange && !c.force:
+		return time.Time{}
+	case c.rules.Began.IsZero():
+		return g.now()
+	}
+	return g.now().Add(-time.Since(c.rules.Began)).Truncate(time.Microsecond)
+}
+
+// queues reports whether the call takes turns with others that have different inputs.
+func (c *call) queues() bool {
+	return c.rerunOnChange && !c.force && (c.wait > 0 || c.rules.Turn != nil && c.rules.Turn.WaitedForPeriod)
+}
+
+// precedes reports whether the call arrived before the one that rec stands for. An arrival in the
+// future does not count, or a clock that was set back would block every change.
+func (g *Guard) precedes(c *call, rec *Record) bool {
+	return c.arrived.Before(rec.ArrivedAt) && !rec.ArrivedAt.After(g.now())
+}
+
+// overtaken returns the error of a waiting call whose input would replace a newer one, or nil.
+func (g *Guard) overtaken(ctx context.Context, c *call, rec *Record) error {
+	if !c.queues() || !g.precedes(c, rec) || !c.sharesKind(rec) {
+		return nil
+	}
+	fp := c.fingerprintFor(g.secret, rec)
+	if rec.Fingerprint.Equal(fp) || !c.rerunsFor(rec) {
+		return nil
+	}
+	err := fmt.Errorf("%w: %w", ErrOvertaken, &MismatchError{Record: *rec, Parts: rec.Fingerprint.Diff(fp)})
+	g.emitAnswer(ctx, rec, c.event(EventInProgress, rec, err)) // a mismatch would report a misused key
+	return err
+}
+
+// confirms reports whether a call that rec answers must store its arrival there. Otherwise an older
+// call that is still waiting would replace the input. Later replays write nothing.
+func (c *call) confirms(rec *Record) bool {
+	return c.queues() && rec.State.Finished() && c.arrived.After(rec.ArrivedAt) &&
+		(c.waited > 0 || c.arrived.Before(rec.UpdatedAt.Add(wakeTime)))
+}
+
+// restorable returns a copy of the record that a rerun on change replaces, or nil for another claim.
+func (c *call) restorable(prev *Record) *Record {
+	if !c.rerunOnChange || c.force || !prev.State.Finished() {
+		return nil
+	}
+	return new(prev.clone())
+}
+
+// release frees the key of an attempt that did nothing. It restores the result that the attempt has
+// replaced, and otherwise deletes the claim.
+func (a *Attempt) release(ctx context.Context, version uint64) error {
+	store, now := a.guard.store, a.guard.now()
+	if a.replaced == nil || a.replaced.Expired(now) {
+		return store.Delete(ctx, a.rec.Key, version)
+	}
+	restored := *a.replaced
+	if a.call.renews(&restored, now) {
+		until, _ := expiry.Renewal(restored.OrdinaryExpiry(), now, a.call.policy.Retention)
+		restored.Retain(until)
+	}
+	_, err := store.Swap(ctx, version, restored)
+	return err
+}
