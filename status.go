@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"github.com/idembolt/idem/internal/convention/kind"
-	"github.com/idembolt/idem/internal/convention/note"
 )
 
 // Status is the state that idemctl ls, the admin API and the web UI show for a record. Unlike the
@@ -90,69 +87,4 @@ func (s Status) Outcome(rec *Record) Status {
 		return StatusInterrupted
 	}
 	return s
-}
-
-// Counts are the unexpired keys of a scope by Status.Outcome, as idemctl stats --scope shows them.
-// Table rows, tokens and other data do not count.
-type Counts struct {
-	Done        int64 `json:"done"`
-	Failed      int64 `json:"failed"`
-	Interrupted int64 `json:"interrupted"`
-	Running     int64 `json:"running"`
-	// Retryable counts those of Failed and Interrupted that the next call recovers by itself,
-	// unless their period has ended.
-	Retryable int64 `json:"retryable"`
-}
-
-// Total is the number of keys counted.
-func (c Counts) Total() int64 { return c.Done + c.Failed + c.Interrupted + c.Running }
-
-// Counts reads every record of a scope, and counts its keys. A plain failure leaves a record only
-// under WithKeepFailure. If some records are unreadable, Counts returns the counts of the others
-// together with the error of the first.
-func (g *Guard) Counts(ctx context.Context, scope string) (Counts, error) {
-	if err := (Key{Scope: scope, ID: "any"}).Validate(); err != nil {
-		return Counts{}, err
-	}
-	if err := g.complete.check(ctx, g.store); err != nil {
-		return Counts{}, err
-	}
-	var counts Counts
-	var damage error
-	now := StoreNow(g.store)
-	for rec, err := range g.store.Scan(ctx, Query{Prefix: scope + "/", OmitValues: true}) {
-		switch {
-		case err == nil:
-			status, _ := Internal.Status(ctx, g.store, now, &rec)
-			Internal.Count(&counts, &rec, status)
-		case rec.Key == Key{}:
-			return Counts{}, err
-		case damage == nil:
-			damage = err
-		}
-	}
-	return counts, damage
-}
-
-// Count adds a record with the given status to c, and reports whether it is an unexpired key.
-func (door) Count(c *Counts, rec *Record, status Status) bool {
-	if e := kind.Of(rec.BuiltinKind()); e.Role != kind.Key || e.Unlisted || status == StatusExpired || status == StatusDamaged {
-		return false
-	}
-	switch status.Outcome(rec) {
-	case StatusCompleted:
-		if !note.IsRespelled(rec.Note) { // otherwise its copy counts
-			c.Done++
-		}
-	case StatusProcessing:
-		c.Running++
-	case StatusFailed:
-		c.Failed++
-	default:
-		c.Interrupted++
-	}
-	if status == StatusRetryable {
-		c.Retryable++
-	}
-	return true
 }

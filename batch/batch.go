@@ -46,8 +46,8 @@ var ErrIncomplete = errors.New("not all items are done")
 // again. After a stop, Run reads on for up to a second to count what remains. It does not wait for a
 // sequence that is blocked, whose next yield returns false.
 //
-// A panic in the sequence, id, fn or OnItem stops the batch, and continues in the caller of Run when
-// the other running items have finished. It leaves the item of fn interrupted.
+// A panic in the sequence, id, fn, Label or OnItem stops the batch, and continues in the caller of
+// Run when the other running items have finished. It leaves the item of fn interrupted.
 func Run[T, R any](ctx context.Context, g *idem.Guard, scope string, items iter.Seq[T], id func(T) string,
 	fn func(context.Context, T) (R, error), opts ...Option,
 ) (Summary, error) {

@@ -19,6 +19,7 @@ type batch[T, R any] struct {
 	guard  *idem.Guard
 	scope  string
 	fn     func(context.Context, T) (R, error)
+	label  func(T) string // or nil
 	terms  rules.Terms[idem.Fingerprint]
 	ledger *ledger.Ledger
 
@@ -128,6 +129,9 @@ func (b *batch[T, R]) attempt(ctx context.Context, a schedule.Attempt[entry[T]])
 		return value, err
 	}
 	err := b.protect(func() (err error) {
+		if b.label != nil {
+			opts = append(opts, idem.WithLabel(b.label(a.Item.item)))
+		}
 		res, err = idem.Do(ctx, b.guard, b.key(a.Item.id), a.Item.item, work, opts...)
 		return err
 	})

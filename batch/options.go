@@ -22,6 +22,7 @@ type settings struct {
 	giveUpAfter int
 	abort       context.Context
 	call        []idem.CallOption
+	labelOf     any // a func(T) string
 	onItem      any // a func(Item[T, R]) error, whose types only Run knows
 }
 
@@ -60,6 +61,10 @@ func With(opts ...idem.CallOption) Option {
 	return func(s *settings) { s.call = append(s.call, opts...) }
 }
 
+// Label stores f(item) with each item that starts, as idem.WithLabel does. Workers call f
+// concurrently. T must be that of Run.
+func Label[T any](f func(T) string) Option { return func(s *settings) { s.labelOf = f } }
+
 // OnItem calls f with the final outcome of every item, once that is durable. The calls do not overlap,
 // and the batch waits for them. After an error, no more items start, f is not called again, and Run
 // returns the error. T and R must be those of Run.
@@ -71,11 +76,14 @@ func (b *batch[T, R]) configure(ctx context.Context, opts []Option) (err error) 
 	for _, o := range opts {
 		o(&b.settings)
 	}
-	var fits bool
+	var fits, labelFits bool
+	b.label, labelFits = b.labelOf.(func(T) string)
 	b.report, fits = b.onItem.(func(Item[T, R]) error)
 	switch {
 	case b.onItem != nil && !fits:
 		return fmt.Errorf("%w: OnItem has a %T, but this batch needs a %T", idem.ErrInvalidInput, b.onItem, b.report)
+	case b.labelOf != nil && !labelFits:
+		return fmt.Errorf("%w: Label has a %T, but this batch needs a %T", idem.ErrInvalidInput, b.labelOf, b.label)
 	case b.Workers < 1:
 		return fmt.Errorf("%w: Workers must be at least 1, not %d", idem.ErrInvalidInput, b.Workers)
 	case b.limited && b.Limit < 0, b.Retries < 0, b.RetryDelay < 0, b.MaxFailures < 0, b.giveUpAfter < 0:

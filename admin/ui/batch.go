@@ -8,6 +8,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/period"
+	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
@@ -30,9 +31,9 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 	if err := (idem.Key{Scope: b.Scope, ID: "id"}).Validate(); err != nil {
 		return answer{}, err
 	}
-	called := hasCaller(summary.ReadList(r.Context(), h.guard.Store(), b.Scope)) // first: it may end during the count
+	called := hasCaller(idem.Internal.ReadList(r.Context(), h.guard.Store(), b.Scope)) // first: it may end during the count
 	scope := h.selection(r.Context(), &filter{Selector: selector.Selector{Scope: b.Scope}}, (*selector.Selector).At)
-	b.Watch(summary.ReadList(r.Context(), h.guard.Store(), b.Scope))
+	b.Watch(idem.Internal.ReadList(r.Context(), h.guard.Store(), b.Scope))
 	next, err := h.walk(r.Context(), scope, countTime, func(f *shown.Found) bool {
 		b.Add(&f.Record, f.State, f.OwnerAlive)
 		return true
@@ -46,7 +47,7 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 }
 
 // hasCaller reports whether the call of each that stored a list may be alive, as between two items.
-func hasCaller(list *summary.StoredList) bool {
+func hasCaller(list *worklist.Stored) bool {
 	if list == nil {
 		return false
 	}

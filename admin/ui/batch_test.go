@@ -14,7 +14,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin/ui"
-	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/result"
 )
 
@@ -171,7 +171,7 @@ func TestBatchCountsAReleasedItemAsNotStarted(t *testing.T) {
 	s := newSite(t, ui.Config{})
 	s.item(t, "1", "completed", "", nil)
 	items, notStarted := int64(40), int64(37)
-	list := summary.StoredList{List: summary.List{Items: &items, NotStarted: &notStarted}}
+	list := worklist.Stored{List: worklist.List{Items: &items, NotStarted: &notStarted}}
 	for _, id := range []string{"1", "2", "3"} {
 		list.Open.Add(id)
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/core/retry"
-	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/platform/proc"
 	"github.com/idembolt/idem/internal/schedule/ledger"
 )
@@ -47,7 +47,7 @@ func (s *Scheduler[T, D]) publishSize() (stop func()) {
 			}
 			s.List.markFirstItems()
 		}
-		running := summary.StoredList{Process: proc.Self().String()}
+		running := worklist.Stored{Process: proc.Self().String()}
 		running.Items = s.Queue.Size()
 		_ = s.List.storeSize(running) // the write at the end reports a failure
 		if running.Items != nil {
@@ -77,7 +77,7 @@ func (s *Scheduler[T, D]) RememberSize(warnEmpty func() bool) error {
 	if s.DryRun {
 		return nil
 	}
-	list := summary.StoredList{
+	list := worklist.Stored{
 		Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(context.Cause(s.Starting), ErrLimit), Open: sum.open,
 	}
 	if sum.Items == 0 {
@@ -99,8 +99,8 @@ func (s *Scheduler[T, D]) RememberSize(warnEmpty func() bool) error {
 }
 
 // Read returns the stored list, which is empty if there is no readable one.
-func (l *ListRecord) Read(ctx context.Context) *summary.StoredList {
-	return cmp.Or(summary.ReadList(ctx, l.Store, l.Ledger.Scope), &summary.StoredList{})
+func (l *ListRecord) Read(ctx context.Context) *worklist.Stored {
+	return cmp.Or(idem.Internal.ReadList(ctx, l.Store, l.Ledger.Scope), &worklist.Stored{})
 }
 
 // DiscountStarted keeps the stored size of the list, of which n more items have a record now.
@@ -117,8 +117,8 @@ func (l *ListRecord) DiscountStarted(n int64) {
 }
 
 // storeSize replaces the list in the scope's record, and updates its mark if the call keeps items.
-func (l *ListRecord) storeSize(list summary.StoredList) error {
-	return l.update(func(stored *summary.StoredList) {
+func (l *ListRecord) storeSize(list worklist.Stored) error {
+	return l.update(func(stored *worklist.Stored) {
 		list.Listed = stored.Listed
 		if l.since.Load() != nil {
 			list.Listed = list.Listed.With(idem.StoreNow(l.Store), l.Ledger.Retention)
@@ -156,18 +156,18 @@ func (l *ListRecord) markFirstItems() {
 
 // MarkListed stores that the call keeps items of its scope now.
 func (l *ListRecord) MarkListed() error {
-	return l.update(func(list *summary.StoredList) {
+	return l.update(func(list *worklist.Stored) {
 		list.Listed = list.Listed.With(idem.StoreNow(l.Store), l.Ledger.Retention)
 	})
 }
 
 // update changes the value of the scope's record, and writes it if it differs. It creates no record.
-func (l *ListRecord) update(change func(*summary.StoredList)) error {
+func (l *ListRecord) update(change func(*worklist.Stored)) error {
 	ctx, cancel := context.WithTimeout(context.Background(), sizeTime)
 	defer cancel()
 	rec, err := l.Store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: l.Ledger.Scope})
 	for (err == nil || errors.Is(err, idem.ErrConflict)) && rec.Version != 0 {
-		var list summary.StoredList
+		var list worklist.Stored
 		_ = json.Unmarshal(rec.Value, &list) // a record may have no list yet
 		change(&list)
 		var value []byte

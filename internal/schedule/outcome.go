@@ -3,7 +3,7 @@ package schedule
 import (
 	"time"
 
-	"github.com/idembolt/idem/internal/inspect/summary"
+	"github.com/idembolt/idem/internal/convention/worklist"
 )
 
 // Status is the state of an item in one call.
@@ -64,7 +64,7 @@ type Tally struct {
 
 	unstarted       int64 // failed items without a record
 	notStartedSoFar int64 // a lower bound if NotStarted is unknown
-	open            summary.OpenItems
+	open            worklist.OpenItems
 }
 
 // Add counts the final outcome of the item with the given id.

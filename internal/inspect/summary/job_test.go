@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/convention/period"
+	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/inspect/selector"
 )
 
@@ -90,7 +91,7 @@ func TestStoppedPeriodOfABatch(t *testing.T) {
 	} {
 		now := time.Now()
 		s := New(now, 1, []idem.HourCounts{hourOf(now, first, idem.EventReleased, 10)})
-		s.Only, s.Lists.byScope = c.only, map[string]*StoredList{first: {List: List{AtLeast: 3, AtLimit: c.atLimit}}}
+		s.Only, s.Lists.byScope = c.only, map[string]*worklist.Stored{first: {List: worklist.List{AtLeast: 3, AtLimit: c.atLimit}}}
 		states := map[string]string{first + "/0": "retryable"}
 		for i, state := range c.later {
 			states[fmt.Sprint(next, "/", i)] = state

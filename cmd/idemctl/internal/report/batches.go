@@ -10,6 +10,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
@@ -31,7 +32,7 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 	r.Select(&of.filter)
 	r.Unsized = true
 	b, corrupt := &summary.Batch{Scope: of.filter.Scope, Causes: summary.Causes{LastLines: of.lastLines}}, 0
-	watch := func(s app.Store) error { b.Watch(summary.ReadList(ctx, s, b.Scope)); return nil }
+	watch := func(s app.Store) error { b.Watch(idem.Internal.ReadList(ctx, s, b.Scope)); return nil }
 	if err := r.With(ctx, watch); err != nil {
 		return err
 	}
@@ -125,7 +126,7 @@ func batchTables(pr app.Printer, batches []*summary.Batch, most int, now time.Ti
 }
 
 // listTexts are the cells for the last list of a batch. The numbers have no separators, so that scripts can read them.
-func listTexts(l *summary.List) (notStarted, size string) {
+func listTexts(l *worklist.List) (notStarted, size string) {
 	switch {
 	case l == nil:
 		return "-", "-"

@@ -1,4 +1,4 @@
-package summary
+package worklist
 
 import (
 	"crypto/sha256"
@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	// mostSampled is the number of open items up to which a batch's counts are exact.
-	mostSampled = 1024
+	// MostSampled is the number of open items up to which a batch's counts are exact.
+	MostSampled = 1024
 	hashBytes   = 4
 )
 
-// OpenItems identifies the items of a list that had a record, but were not done, when a call of
-// idemctl each ended. It is a stored format, described in docs/format.md.
+// OpenItems identifies the items of a list that had a record, but were not done, when a call of a
+// batch ended. It is a stored format, described in docs/format.md.
 type OpenItems struct {
 	Count  int64      `json:"count"`
 	Sample itemHashes `json:"sample"` // the lowest hashes of their ids, ascending
@@ -27,8 +27,8 @@ func (o *OpenItems) Add(id string) {
 		return
 	}
 	o.Count++
-	if at < mostSampled {
-		o.Sample = slices.Insert(o.Sample[:min(len(o.Sample), mostSampled-1)], at, hashOfItem(id))
+	if at < MostSampled {
+		o.Sample = slices.Insert(o.Sample[:min(len(o.Sample), MostSampled-1)], at, hashOfItem(id))
 	}
 }
 
@@ -67,23 +67,22 @@ func (h *itemHashes) UnmarshalText(text []byte) error {
 	return err
 }
 
-// openWatch finds out which open items still have a record. It may be nil.
-type openWatch struct {
+// Watch finds out which open items still have a record. It may be nil.
+type Watch struct {
 	sample itemHashes
 	met    map[int]bool // by position in the sample
 }
 
-// Watch makes the batch count an open item of its list as not started if Add does not meet it, as
-// after resolve --retry. It must precede the first Add. A caller that then fails to add all records
-// of the scope must call it again with nil.
-func (b *Batch) Watch(list *StoredList) {
-	b.watched = nil
-	if list != nil && len(list.Open.Sample) > 0 {
-		b.watched = &openWatch{sample: list.Open.Sample, met: map[int]bool{}}
+// Watch returns a watch of the list's open items, or nil if s is nil or has none.
+func (s *Stored) Watch() *Watch {
+	if s == nil || len(s.Open.Sample) == 0 {
+		return nil
 	}
+	return &Watch{sample: s.Open.Sample, met: map[int]bool{}}
 }
 
-func (w *openWatch) meet(id string) {
+// Meet notes that an item has an unexpired record.
+func (w *Watch) Meet(id string) {
 	if w == nil {
 		return
 	}
@@ -94,7 +93,7 @@ func (w *openWatch) meet(id string) {
 
 // addReleased adds the open items without a record to those of list that have not started. It
 // leaves a list alone that a call has replaced during the count.
-func (w *openWatch) addReleased(list *List, open OpenItems) {
+func (w *Watch) addReleased(list *List, open OpenItems) {
 	if w == nil || len(w.met) == len(w.sample) || !slices.Equal(w.sample, open.Sample) {
 		return
 	}

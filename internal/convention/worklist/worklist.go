@@ -1,0 +1,68 @@
+// Package worklist defines what a batch stores about its list of items, and how that and the counts
+// of its keys yield the number of items that have not started.
+package worklist
+
+import "github.com/idembolt/idem/internal/convention/expiry"
+
+// Keys counts the unexpired keys of a scope. idem.Counts documents the fields.
+type Keys struct {
+	Done        int64 `json:"done"`
+	Failed      int64 `json:"failed"`
+	Interrupted int64 `json:"interrupted"`
+	Running     int64 `json:"running"`
+	Retryable   int64 `json:"retryable"`
+}
+
+// Total is the number of keys counted.
+func (k *Keys) Total() int64 { return k.Done + k.Failed + k.Interrupted + k.Running }
+
+// List describes the last list that a batch was given for a scope.
+type List struct {
+	Items      *int64 `json:"items"`       // nil if the list was not read to its end
+	NotStarted *int64 `json:"not_started"` // distinct items without a record; nil if unknown
+	// Estimated reports that no call has counted NotStarted, as while one runs or after it was killed. It is never stored.
+	Estimated bool `json:"estimated,omitempty"`
+	// AtLeast is a lower bound of NotStarted, from a call that stopped counting.
+	AtLeast int64 `json:"not_started_at_least,omitempty"`
+	// AtLimit reports that the call stopped at --limit.
+	AtLimit bool `json:"at_limit,omitempty"`
+}
+
+// Stored is the value of a scope's each.command record.
+type Stored struct {
+	List
+	// Process is the proc.ID of a call that has not ended. It shows that a batch is running between two items.
+	Process string `json:"process,omitempty"`
+	// WarnedEmpty reports that a call has warned of the scope's expiry since a list last had items.
+	WarnedEmpty bool `json:"warned_empty,omitempty"`
+	// Open identifies the unfinished items, so that a reader notices when their records are removed.
+	Open OpenItems `json:"open,omitzero"`
+	// Listed outlasts the list: it describes all calls that have kept items of the scope.
+	Listed expiry.Listing `json:"listed,omitzero"`
+}
+
+// Remaining is the number of items that are known or estimated not to have started. l may be nil.
+func (l *List) Remaining() int64 {
+	switch {
+	case l == nil:
+		return 0
+	case l.NotStarted == nil:
+		return l.AtLeast
+	}
+	return max(*l.NotStarted, l.AtLeast)
+}
+
+// Current returns the list as it is after a count of the scope's keys. It is nil if s is.
+func (s *Stored) Current(keys *Keys, watched *Watch) *List {
+	if s == nil {
+		return nil
+	}
+	list := s.List
+	if list.Items != nil && list.NotStarted == nil {
+		missing := max(0, *list.Items-keys.Total())
+		list.NotStarted, list.Estimated = &missing, true
+	} else {
+		watched.addReleased(&list, s.Open)
+	}
+	return &list
+}

@@ -1,0 +1,100 @@
+package idem
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
+	"github.com/idembolt/idem/internal/convention/worklist"
+)
+
+// Counts are the unexpired keys of a scope by Status.Outcome, as idemctl stats --scope shows them.
+// Table rows, tokens and other data do not count.
+type Counts struct {
+	Done, Failed, Interrupted, Running int64
+	// Retryable counts those of Failed and Interrupted that the next call recovers by itself,
+	// unless their period has ended.
+	Retryable int64
+	// Listed is the length of the last list that package batch or idemctl each was given for the
+	// scope, and NotStarted counts its items without a record. Both are 0 if no list was read to
+	// its end. NotStarted can be an estimate, as while the batch runs or after it was killed.
+	Listed, NotStarted int64
+}
+
+// Counts reads every record of a scope, and counts its keys. A plain failure leaves a record only
+// under WithKeepFailure. If some records are unreadable, Counts returns the counts of the others
+// together with the error of the first.
+func (g *Guard) Counts(ctx context.Context, scope string) (Counts, error) {
+	if err := (Key{Scope: scope, ID: "any"}).Validate(); err != nil {
+		return Counts{}, err
+	}
+	if err := g.complete.check(ctx, g.store); err != nil {
+		return Counts{}, err
+	}
+	var keys worklist.Keys
+	var damage error
+	now, watched := StoreNow(g.store), Internal.ReadList(ctx, g.store, scope).Watch()
+	for rec, err := range g.store.Scan(ctx, Query{Prefix: scope + "/", OmitValues: true}) {
+		switch {
+		case err == nil:
+			status, _ := Internal.Status(ctx, g.store, now, &rec)
+			Internal.Count(&keys, watched, &rec, status)
+		case rec.Key == Key{}:
+			return Counts{}, err
+		default:
+			Internal.Count(&keys, watched, &rec, StatusDamaged)
+			damage = cmp.Or(damage, err)
+		}
+	}
+	counts := Counts{Done: keys.Done, Failed: keys.Failed, Interrupted: keys.Interrupted, Running: keys.Running, Retryable: keys.Retryable}
+	if list := Internal.ReadList(ctx, g.store, scope).Current(&keys, watched); list != nil && list.Items != nil {
+		counts.Listed, counts.NotStarted = *list.Items, *list.NotStarted
+	}
+	return counts, damage
+}
+
+// Count adds a record to c and to watched, and reports whether it is an unexpired key.
+func (door) Count(c *worklist.Keys, watched *worklist.Watch, rec *Record, status Status) bool {
+	if status != StatusExpired {
+		watched.Meet(rec.Key.ID)
+	}
+	if e := kind.Of(rec.BuiltinKind()); e.Role != kind.Key || e.Unlisted || status == StatusExpired || status == StatusDamaged {
+		return false
+	}
+	switch status.Outcome(rec) {
+	case StatusCompleted:
+		if !note.IsRespelled(rec.Note) { // otherwise its copy counts
+			c.Done++
+		}
+	case StatusProcessing:
+		c.Running++
+	case StatusFailed:
+		c.Failed++
+	default:
+		c.Interrupted++
+	}
+	if status == StatusRetryable {
+		c.Retryable++
+	}
+	return true
+}
+
+// ReadList returns the stored list of a scope, or nil if it has no readable one.
+func (door) ReadList(ctx context.Context, s Store, scope string) *worklist.Stored {
+	rec, err := s.Get(ctx, Key{Scope: kind.EachCommand, ID: scope})
+	if err != nil {
+		return nil
+	}
+	return Internal.ListOf(&rec)
+}
+
+// ListOf returns the list in an each.command record, or nil.
+func (door) ListOf(rec *Record) *worklist.Stored {
+	var list worklist.Stored
+	if rec.BuiltinKind() != kind.EachCommand || json.Unmarshal(rec.Value, &list) != nil {
+		return nil
+	}
+	return &list
+}
