@@ -59,6 +59,10 @@ func (c *call) enterPeriod(ctx context.Context) error {
 	if _, builtin := kind.Lookup(c.kind); c.mode != externalEffect || builtin && c.kind != kind.Func {
 		return rules.Misuse(fmt.Errorf("%w: WithOncePer applies only to Do, Func and batches", ErrInvalidInput))
 	}
+	if c.rules.PeriodRetention > 0 {
+		c.policy.Retention, c.retains = c.rules.PeriodRetention, true
+		return nil
+	}
 	var retention time.Duration
 	if c.asked.retention {
 		retention = c.policy.Retention

@@ -88,9 +88,18 @@ func (b *batch[T, R]) run(ctx context.Context, items iter.Seq[T], id func(T) str
 		return context.Cause(b.starting)
 	}
 
-	store := b.guard.Store()
+	running, leave, err := b.enterPeriod(running)
+	if err != nil {
+		return err
+	}
+	defer leave()
+
+	store, renewal := b.guard.Store(), b.Renewal(b.terms.Sliding)
+	if b.terms.Turn != nil { // no call uses the scope after its period
+		renewal = ledger.RenewNever
+	}
 	b.ledger = ledger.New(running, store, bulk.On(store), ledger.Settings{
-		Scope: b.scope, Retention: b.terms.Retention, Sliding: b.terms.Sliding, Renewal: b.Renewal(b.terms.Sliding),
+		Scope: b.scope, Retention: b.terms.Retention, Sliding: b.terms.Sliding, Renewal: renewal,
 		Kind: b.terms.Kind, Unindexed: b.terms.Force, ComparesImported: b.terms.RerunOnChange, Amend: idem.Internal.Amend,
 	})
 	hasNoCommand := func(old *idem.Record) (bool, error) { return old.Fingerprint.IsZero(), nil }

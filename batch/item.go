@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/schedule"
 	"github.com/idembolt/idem/internal/schedule/ledger"
+	"github.com/idembolt/idem/internal/schedule/periodic"
 )
 
 // batch is one call of Run.
@@ -22,6 +24,7 @@ type batch[T, R any] struct {
 	label  func(T) string // or nil
 	terms  rules.Terms[idem.Fingerprint]
 	ledger *ledger.Ledger
+	period *periodic.Call // nil unless the batch runs items in a calendar period
 
 	starting context.Context // ends when no further item may start
 	stop     context.CancelCauseFunc
@@ -110,7 +113,12 @@ func (b *batch[T, R]) attempt(ctx context.Context, a schedule.Attempt[entry[T]])
 	)
 	opts := b.options(private.Rules{
 		Retry: a.Number > 1,
-		Admit: b.admit,
+		Admit: func(ctx context.Context) error {
+			if a.Awaited && b.outwaited() {
+				return rules.ErrOutwaited
+			}
+			return b.admit(ctx)
+		},
 		Replacing: func(rec idem.Record) {
 			if failures = 0; rec.Failures != nil && !rec.State.Finished() {
 				failures = rec.Failures.Count
@@ -143,9 +151,9 @@ func (b *batch[T, R]) attempt(ctx context.Context, a schedule.Attempt[entry[T]])
 	return o
 }
 
-// admit keeps an item from being claimed after a stop.
+// admit keeps an item from being claimed after a stop, or when its period no longer allows it.
 func (b *batch[T, R]) admit(context.Context) error {
-	if err := b.starting.Err(); err != nil {
+	if err := cmp.Or(b.starting.Err(), b.period.Admit(b.starting)); err != nil {
 		return &rules.Refusal{Err: err}
 	}
 	return nil
@@ -185,7 +193,7 @@ func (b *batch[T, R]) rejected(err error) schedule.Outcome[detail[R]] {
 		o.Status = schedule.Waiting
 	case errors.Is(err, idem.ErrFailed):
 		o.Recorded = true
-	case errors.Is(err, idem.ErrMismatch), errors.Is(err, idem.ErrCorrupt), errors.Is(err, idem.ErrHeldByCaller):
+	case errors.Is(err, idem.ErrMismatch), errors.Is(err, idem.ErrCorrupt), errors.Is(err, idem.ErrHeldByCaller), errors.Is(err, rules.ErrOutwaited):
 	case errors.Is(err, idem.ErrInProgress):
 		o.Status = schedule.Elsewhere
 	default:

@@ -57,6 +57,9 @@ func Abort(ctx context.Context) Option { return func(s *settings) { s.abort = ct
 
 // With passes options to the idem.Do of every item, such as idem.WithBackoff or idem.WithRerunOnChange.
 // idem.WithWait limits the whole wait for items in progress elsewhere, which otherwise has no limit.
+//
+// idem.WithOncePer runs every item once in each period, as idemctl each --once-per does. Each period is
+// a scope, such as "dump@2026-12-28@UTC", and a call keeps the period in which it began.
 func With(opts ...idem.CallOption) Option {
 	return func(s *settings) { s.call = append(s.call, opts...) }
 }
@@ -100,5 +103,8 @@ func (b *batch[T, R]) configure(ctx context.Context, opts []Option) (err error) 
 // options returns the options of an item's call.
 func (b *batch[T, R]) options(r private.Rules) []idem.CallOption {
 	r.Remember, r.SilentReplay = true, true
+	if b.terms.Turn != nil {
+		r.PeriodRetention = b.terms.Retention
+	}
 	return append(slices.Clip(b.call), private.With(r))
 }

@@ -56,6 +56,9 @@ type Call[Parts, Record any] struct {
 	Losing func(takeover time.Time)
 	// Turn is that of a call in a calendar period.
 	Turn *Turn
+	// PeriodRetention, if not 0, means that the key's scope already has the period of
+	// idem.WithOncePer, which then only sets this retention.
+	PeriodRetention time.Duration
 
 	// Note is stored in the attempt's record.
 	Note string

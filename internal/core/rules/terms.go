@@ -9,6 +9,8 @@ type Terms[Fingerprint any] struct {
 	Retention, Wait, Backoff      time.Duration
 	Sliding, Force, RerunOnChange bool
 	RerunsInterrupted             bool
+	// Turn has the period of idem.WithOncePer, and is nil without that.
+	Turn *Turn
 	// Fingerprint returns what the claim of such a call would store for an input.
 	Fingerprint func(input any) (Fingerprint, error)
 }

@@ -128,7 +128,7 @@ func (w *worker) admitItem(context.Context) error {
 	if err := w.starting.Err(); err != nil {
 		return &rules.Refusal{Err: err}
 	}
-	if err := w.period.admit(w.starting); err != nil {
+	if err := periodFailure(w.period.Admit(w.starting)); err != nil {
 		w.stop(err)
 		return &rules.Refusal{Err: err}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
@@ -100,4 +101,15 @@ func TestAwaitedItemAfterItsPeriod(t *testing.T) {
 			require.Equal(t, tt.ran, strings.Join(ran, " "))
 		})
 	}
+}
+
+// periodicFlags returns the flags of a call that begins at an offset from now.
+func periodicFlags(t *testing.T, offset time.Duration, args string) *eachFlags {
+	t.Helper()
+	f, a, cmd := new(eachFlags), &app.App{Getenv: func(string) string { return "" }}, new(cobra.Command)
+	f.register(a, cmd)
+	require.NoError(t, cmd.ParseFlags(strings.Fields("--scope dump --once-per hour --tz UTC "+args)))
+	f.WaitSet, f.RetentionSet = cmd.Flags().Changed("wait"), cmd.Flags().Changed("retention")
+	require.NoError(t, f.beginPeriod(a, time.Now().Add(offset)))
+	return f
 }

@@ -1,45 +1,46 @@
-package each
+package periodic
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runlog"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/period"
+	"github.com/idembolt/idem/internal/stores/bulk"
 )
 
-// periodicFlags returns the flags of a call that begins at an offset from now.
-func periodicFlags(t *testing.T, offset time.Duration, args string) *eachFlags {
+// callAt returns an hourly call that begins at an offset from now, after an optional change.
+func callAt(t *testing.T, store idem.Store, offset time.Duration, change func(*Call, *period.Schedule)) *Call {
 	t.Helper()
-	f, a, cmd := new(eachFlags), &app.App{Getenv: func(string) string { return "" }}, new(cobra.Command)
-	f.register(a, cmd)
-	require.NoError(t, cmd.ParseFlags(strings.Fields("--scope dump --once-per hour --tz UTC "+args)))
-	f.WaitSet, f.RetentionSet = cmd.Flags().Changed("wait"), cmd.Flags().Changed("retention")
-	require.NoError(t, f.beginPeriod(a, time.Now().Add(offset)))
-	return f
+	c := &Call{Store: store, Turns: bulk.On(store), Job: "dump", Kind: kind.Run, Wait: idem.UntilDeadline}
+	s := period.Schedule{Unit: period.Hour, Zone: period.ZoneAt(time.UTC)}
+	if change != nil {
+		change(c, &s)
+	}
+	var err error
+	c.Period, err = s.Begin(t.Context(), time.Now().Add(offset))
+	require.NoError(t, err)
+	c.Scope, c.Retention = period.Scope(c.Job, c.Period.Name), c.Period.Retention
+	require.NoError(t, c.openLocks())
+	return c
 }
 
-func periodLockAt(t *testing.T, store idem.Store, offset time.Duration, args string) *periodLock {
-	t.Helper()
-	call, err := newPeriodLock(store, periodicFlags(t, offset, args))
-	require.NoError(t, err)
-	return call
+func waiting(d time.Duration) func(*Call, *period.Schedule) {
+	return func(c *Call, _ *period.Schedule) { c.Wait = d }
 }
 
 func TestTurnWaitsForAnotherPeriod(t *testing.T) {
 	for _, tt := range []struct {
-		name, args    string
+		name          string
+		change        func(*Call, *period.Schedule)
 		offset, lasts time.Duration // of the other call
 		waits         bool
 		failure       string
@@ -47,21 +48,22 @@ func TestTurnWaitsForAnotherPeriod(t *testing.T) {
 		{name: "earlier", offset: -time.Hour, lasts: time.Minute, waits: true},
 		{name: "later", offset: time.Hour, lasts: time.Minute, waits: true},
 		{name: "same period", lasts: time.Minute},
-		{name: "another unit", args: "--once-per day", offset: -time.Hour, lasts: time.Minute},
-		{name: "another job", args: "--scope dump2", offset: -time.Hour, lasts: time.Minute},
-		{name: "no wait", args: "--wait 0", offset: -time.Hour, lasts: time.Minute, failure: "in progress elsewhere"},
-		{name: "short wait", args: "--wait 9s", offset: -time.Hour, lasts: time.Minute, waits: true, failure: "in progress elsewhere"},
-		{name: "period ends", args: "--wait 5h", offset: -time.Hour, lasts: 2 * time.Hour, waits: true, failure: "the period ended"},
+		{name: "another unit", change: func(_ *Call, s *period.Schedule) { s.Unit = period.Day }, offset: -time.Hour, lasts: time.Minute},
+		{name: "another job", change: func(c *Call, _ *period.Schedule) { c.Job = "dump2" }, offset: -time.Hour, lasts: time.Minute},
+		{name: "no wait", change: waiting(0), offset: -time.Hour, lasts: time.Minute, failure: "in progress elsewhere"},
+		{name: "short wait", change: waiting(9 * time.Second), offset: -time.Hour, lasts: time.Minute, waits: true, failure: "in progress elsewhere"},
+		{name: "period ends", change: waiting(5 * time.Hour), offset: -time.Hour, lasts: 2 * time.Hour, waits: true, failure: "the period ended"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := idem.NewMemoryStore(idem.MemoryConfig{})
-				other, call := periodLockAt(t, store, tt.offset, ""), periodLockAt(t, store, 0, tt.args)
-				require.NoError(t, other.await(t.Context(), nil))
+				other, call := callAt(t, store, tt.offset, nil), callAt(t, store, 0, tt.change)
+				require.NoError(t, other.await(t.Context()))
 				defer other.release()
 				defer time.AfterFunc(tt.lasts, other.release).Stop()
 				noted := false
-				err := call.await(t.Context(), func(string) { noted = true })
+				call.Note = func(string) { noted = true }
+				err := call.await(t.Context())
 				require.Equal(t, tt.waits, noted)
 				if tt.failure != "" {
 					require.ErrorContains(t, err, tt.failure)
@@ -76,15 +78,15 @@ func TestTurnWaitsForAnotherPeriod(t *testing.T) {
 }
 
 func TestTurnsThatStartTogether(t *testing.T) {
-	for args, want := range map[string]int32{"": 8, "--wait 0": 1} {
+	for wait, want := range map[time.Duration]int32{idem.UntilDeadline: 8, 0: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			store := slowCreates{idem.NewMemoryStore(idem.MemoryConfig{})}
 			var calls sync.WaitGroup
 			var running, ran atomic.Int32
 			for hour := range time.Duration(8) {
-				call := periodLockAt(t, store, hour*time.Hour, args)
+				call := callAt(t, store, hour*time.Hour, waiting(wait))
 				calls.Go(func() {
-					if call.await(t.Context(), func(string) {}) != nil {
+					if call.await(t.Context()) != nil {
 						return
 					}
 					defer call.release()
@@ -121,27 +123,28 @@ func (otherHost) Alive(owner string) bool { return owner == "other" }
 
 func TestTurnOfCallTakenForDead(t *testing.T) {
 	store := idem.NewMemoryStore(idem.MemoryConfig{})
-	stalled, next := periodLockAt(t, store, -time.Hour, ""), periodLockAt(t, otherHost{store}, 0, "--wait 0")
-	require.NoError(t, stalled.await(t.Context(), nil))
+	stalled, next := callAt(t, store, -time.Hour, nil), callAt(t, otherHost{store}, 0, waiting(0))
+	require.NoError(t, stalled.await(t.Context()))
 	defer stalled.release()
 	require.NoError(t, stalled.confirm(t.Context()))
-	require.NoError(t, next.await(t.Context(), nil))
+	require.NoError(t, next.await(t.Context()))
 	defer next.release()
 	require.ErrorContains(t, stalled.confirm(t.Context()), "a call of another period may be running")
 }
 
 func TestPeriodRenewer(t *testing.T) {
-	for _, args := range []string{"", "--retention 1h", "--retention 2d"} {
+	for _, retention := range []time.Duration{0, time.Hour, 48 * time.Hour} {
+		retaining := func(_ *Call, s *period.Schedule) { s.Retention = retention }
 		synctest.Test(t, func(t *testing.T) {
-			store := &memoryTurns{MemoryStore: idem.NewMemoryStore(idem.MemoryConfig{})}
-			f, now := periodicFlags(t, 0, args), idem.StoreNow(store)
+			store := idem.NewMemoryStore(idem.MemoryConfig{})
+			f, now := callAt(t, store, 0, retaining), idem.StoreNow(store)
 			done, err := store.Create(t.Context(), idem.Record{
 				Key: idem.Key{Scope: f.Scope, ID: "a"}, State: idem.Completed, Kind: kind.Run,
 				CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(f.Retention),
 			})
 			require.NoError(t, err)
 			time.Sleep(30 * time.Minute)
-			o := startPeriodRenewer(t.Context(), store, periodicFlags(t, 0, args))
+			o := startRenewer(t.Context(), callAt(t, store, 0, retaining))
 			time.Sleep(100 * time.Hour)
 			o.stop()
 			require.NoError(t, o.confirm())
@@ -156,42 +159,13 @@ func TestPeriodRenewer(t *testing.T) {
 
 func TestTurnWaitsForTheItemOfADeadCall(t *testing.T) {
 	store := idem.NewMemoryStore(idem.MemoryConfig{})
-	dead, next := periodLockAt(t, store, -time.Hour, ""), periodLockAt(t, otherHost{store}, 0, "--wait 0")
-	require.NoError(t, dead.await(t.Context(), nil))
+	dead, next := callAt(t, store, -time.Hour, nil), callAt(t, otherHost{store}, 0, waiting(0))
+	require.NoError(t, dead.await(t.Context()))
 	defer dead.release()
 	_, err := store.Create(t.Context(), idem.Record{
-		Key: idem.Key{Scope: dead.flags.Scope, ID: "a"}, State: idem.Processing, Kind: kind.Run, Owner: "other#1",
+		Key: idem.Key{Scope: dead.Scope, ID: "a"}, State: idem.Processing, Kind: kind.Run, Owner: "other#1",
 		LeaseUntil: store.Now().Add(time.Minute), ExpiresAt: store.Now().Add(time.Hour),
 	})
 	require.NoError(t, err)
-	require.ErrorContains(t, next.await(t.Context(), nil), "in progress elsewhere")
-}
-
-// memoryTurns is a periodStore whose writes can fail.
-type memoryTurns struct {
-	*idem.MemoryStore
-	err error
-}
-
-// fileMethods completes an app.Store with methods that a ledger does not call.
-type fileMethods struct{ app.Store }
-
-func (m *memoryTurns) Turns(_ context.Context, work func(app.Store) (bool, error)) error {
-	s := struct {
-		*idem.MemoryStore
-		fileMethods
-	}{MemoryStore: m.MemoryStore}
-	err := m.err
-	for more := true; more && err == nil; {
-		more, err = work(s)
-	}
-	return err
-}
-
-func (m *memoryTurns) complete(t *testing.T, id string, retention time.Duration) idem.Record {
-	rec, err := m.Create(t.Context(), idem.Record{
-		Key: idem.Key{Scope: "s", ID: id}, State: idem.Completed, Kind: runlog.Kind, UpdatedAt: m.Now(), ExpiresAt: m.Now().Add(retention),
-	})
-	require.NoError(t, err)
-	return rec
+	require.ErrorContains(t, next.await(t.Context()), "in progress elsewhere")
 }
