@@ -24,7 +24,7 @@ type batch struct {
 }
 
 // Ended reports whether the scope is a period that has ended.
-func (b batch) Ended() bool { return b.Commands && period.Ended(b.Scope, "") }
+func (b batch) Ended() bool { return (b.Commands || b.List != nil) && period.Ended(b.Scope, "") }
 
 func (h *Handler) batch(r *http.Request) (answer, error) {
 	b := batch{Batch: &summary.Batch{Scope: r.FormValue("scope")}, Now: idem.StoreNow(h.guard.Store())}

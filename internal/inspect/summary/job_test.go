@@ -15,6 +15,7 @@ import (
 	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 func command(t *testing.T, key, state string) *idem.Record {
@@ -171,4 +172,13 @@ func TestRerunIsNotedFromTheThirdAttempt(t *testing.T) {
 
 func hourOf(at time.Time, scope string, event idem.EventKind, count uint64) idem.HourCounts {
 	return idem.HourCounts{Hour: at.Truncate(time.Hour), Scopes: map[string]idem.CallCounts{scope: {Events: map[idem.EventKind]uint64{event: count}}}}
+}
+
+func TestNoRetryIsPromisedAfterThePeriodOfAFunction(t *testing.T) {
+	for scope, lapsed := range map[string]int64{"dump@2001-01-01@UTC": 1, "dump@3d-2001-01-01@UTC": 1, "dump@year-2999@UTC": 0, "dump@2001-01@acme": 0} {
+		var b Batch
+		failure := idem.Record{Key: idem.Key{Scope: scope, ID: "a"}, Kind: "func", State: idem.Interrupted, Resume: true, Error: "no"}
+		b.Add(&failure, string(shown.Retryable), nil)
+		require.Equal(t, lapsed, b.Lapsed, scope)
+	}
 }
