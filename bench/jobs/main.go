@@ -29,7 +29,7 @@ type bench struct {
 	rounds   int
 }
 
-const allRows = "shared,each-new,each-sync,each-done,each-large,run-io,run-large,run-start," +
+const allRows = "shared,each-new,each-sync,each-done,each-large,batch-done,run-io,run-large,run-start," +
 	"crowd,crowd-each,crowd-shared,crowd-busy,crowd-wait,service,maintenance"
 
 var rows = map[string]struct {
@@ -41,6 +41,7 @@ var rows = map[string]struct {
 	"each-sync":    {(*bench).eachSync, []int{1000}},
 	"each-done":    {(*bench).eachDone, []int{100_000}},
 	"each-large":   {(*bench).eachLarge, []int{1_000_000}},
+	"batch-done":   {(*bench).batchDone, []int{1_000_000}},
 	"run-io":       {(*bench).runIO, []int{20}},
 	"run-large":    {(*bench).runLarge, []int{1_000_000}},
 	"run-start":    {(*bench).runStart, []int{50}},
@@ -66,6 +67,9 @@ func main() {
 func run() (err error) {
 	if task := os.Getenv(sharerEnv); task != "" {
 		return share(task)
+	}
+	if task := os.Getenv(listerEnv); task != "" {
+		return listRows(task)
 	}
 	var b bench
 	only := flag.String("only", allRows, "`rows` to measure")

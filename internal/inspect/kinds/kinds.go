@@ -41,6 +41,11 @@ var all = []describer{
 	{name: kind.Imported},
 	{kind.EachCommand, "a batch", func(f *shown.Found, _ time.Time, d *Detail) error {
 		d.Brief, d.Members["scope"] = "command of a batch", f.Key.ID
+		if f.Fingerprint.IsZero() {
+			d.Brief = "list of a batch"
+			d.Add("Purpose", "not an item: it has the size of the list that a program's batch was given for scope %s", f.Key.ID)
+			return nil
+		}
 		d.Add("Purpose", "not an item: idemctl each uses it to detect a changed command in scope %s", f.Key.ID)
 		return nil
 	}},

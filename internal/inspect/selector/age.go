@@ -40,11 +40,13 @@ type scopeMark struct {
 // cutoff. An unfinished key counts from its last change, or a job that it blocks every night would
 // hide it from an operator who looks for old ones.
 func (j *jobKeys) keptAfter(ctx context.Context, store idem.Store, rec *idem.Record, cutoff time.Time) (bool, error) {
-	if !rec.State.Finished() || rec.BuiltinKind() != kind.Run && !rec.Imported() {
+	builtin := rec.BuiltinKind()
+	ofCommand, ofFunction := builtin == kind.Run || rec.Imported(), builtin == kind.Func
+	if !rec.State.Finished() || !ofCommand && !ofFunction {
 		return false, nil
 	}
 	replays := expiry.Listing{Until: rec.LastReplayAt, Retention: expiry.JobRetention} // by idemctl run
-	if replays.MayFollow(cutoff, rec.ExpiresAt) {
+	if ofCommand && replays.MayFollow(cutoff, rec.ExpiresAt) {
 		return true, nil
 	}
 	mark, err := j.markOf(ctx, store, rec.Key.Scope)

@@ -94,7 +94,7 @@ func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 
 func (v view) batchSections(top int) (counts, causes section) {
 	counts, causes = batchTables(v.printer, v.batches(top), errorsPerBatch, v.now())
-	counts.title = "Batches of commands, unfinished first"
+	counts.title = "Batches, unfinished first"
 	causes.caption = "Errors by batch"
 	last := &counts
 	if len(causes.rows) > 0 {
