@@ -1,9 +1,13 @@
 package idem
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"sync"
+	"time"
 
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/engine"
 )
 
@@ -65,8 +69,8 @@ func (g *Guard) lookCarrying(ctx context.Context, c *call) (Record, error) {
 	return rec, err
 }
 
-// writeClaimCarrying is writeClaim for a call that may carry a success. If the store rejects the
-// pair, it writes the success alone and reports a conflict with prev, so that the call starts over.
+// writeClaimCarrying is writeClaim for a call that may carry a success. If it writes the success
+// but leaves no claim, it reports a conflict with prev, so that the call starts over.
 func (g *Guard) writeClaimCarrying(ctx context.Context, c *call, prev, claim *Record) (Record, error) {
 	s := c.carried()
 	if s == nil {
@@ -82,15 +86,30 @@ func (g *Guard) writeClaimCarrying(ctx context.Context, c *call, prev, claim *Re
 	if err != nil {
 		return Record{}, err
 	}
-	reported := false
+	stands, err := g.reportUnderClaim(s, pair[0], newUnusedClaim(claim, prev, true, errSlowReport), c.policy.Lease)
+	if !stands {
+		return *prev, cmp.Or(err, ErrConflict)
+	}
+	return pair[1], nil
+}
+
+// longestReport is how long an unused claim waits for the report of the success that it carried.
+const longestReport = time.Second
+
+var errSlowReport = errors.New("reporting the previous item took too long")
+
+// reportUnderClaim reports a success, which runs the program's callbacks. It withdraws the claim if
+// they panic or are slow, because nothing renews its lease, and others would find it interrupted.
+func (g *Guard) reportUnderClaim(s *success, stored Record, u unusedClaim, lease time.Duration) (stands bool, err error) {
+	withdraw := sync.OnceValue(func() error { return g.undoPatiently(u) })
+	timer := time.AfterFunc(min(longestReport, lease/3), func() { _ = withdraw() }) // its error is read below
 	defer func() {
-		if !reported { // a callback or an observer is panicking
-			_ = g.undo(ctx, c, newUnusedClaim(claim, prev, true, errPanic))
+		if stands = timer.Stop() && stands; !stands && withdraw() != nil {
+			err = &rules.Stranded{Cause: u.cause, Undo: withdraw()}
 		}
 	}()
-	s.report(pair[0], nil)
-	reported = true
-	return pair[1], nil
+	s.report(stored, nil)
+	return true, nil
 }
 
 // pairWriter is a file store. A type that embeds one may override its writes, so isBareFile must hold too.

@@ -185,6 +185,16 @@ func TestClaimCarriesSuccess(t *testing.T) {
 			require.Equal(c, old.Value, c.stored("second").Value)
 			c.requireRecorded()
 		},
+		"a slow report": func(c *carrying) {
+			c.onRecorded = func() {
+				require.Eventually(c, func() bool { return c.stored("second").Version == 0 }, time.Minute, 10*time.Millisecond)
+			}
+			_, err := c.second(c.Context(), private.Rules{})
+			require.NoError(c, err)
+			require.Equal(c, 1, c.stored("second").Attempt)
+			require.True(c, c.ran)
+			c.requireRecorded()
+		},
 		"a failed sync": func(c *carrying) {
 			c.syncs.failNext.Store(true)
 			_, err := c.second(c.Context(), private.Rules{})

@@ -70,7 +70,7 @@ type Call[Parts, Record any] struct {
 	// call on the same guard as Carry, or flush it.
 	Defer func(Success)
 	// Recorded receives the record and the error of a deferred success once it has been written. A
-	// claim that carried it is withdrawn if Recorded panics. Defer requires it.
+	// claim that carried it is withdrawn if Recorded panics or is slow. Defer requires it.
 	Recorded func(Record, error)
 	// Carry is written in one commit with the call's claim, or before the call waits. The caller must
 	// flush it when idem.Do returns or panics, because a call may end without a claim.
