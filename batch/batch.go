@@ -112,7 +112,7 @@ func (b *batch[T, R]) run(ctx context.Context, items iter.Seq[T], id func(T) str
 		Settings: b.Settings, Starting: b.starting, Stop: b.stop,
 		Queue:     schedule.ReadAhead(ctx, schedule.Source[entry[T]]{Items: b.entries(items, id), Ahead: readAhead}),
 		Postponed: &postponed[T]{}, Tally: &b.tally, List: &schedule.ListRecord{Store: store, Ledger: b.ledger},
-		LookUp: b.lookUp, Attempt: b.attempt, Count: b.count,
+		LookUp: b.lookUp, Attempt: b.attempt, Count: b.count, Flush: b.flush,
 	}
 	s.Run(running)
 	s.CountRemaining(ctx, schedule.Probe[entry[T]]{Indexed: b.indexed, Skips: b.skips})

@@ -110,7 +110,13 @@ func (b *batch[T, R]) attempt(ctx context.Context, a schedule.Attempt[entry[T]])
 		res      idem.Result[R]
 		ran      bool
 		failures int // of the calls in a row that have failed, if this attempt does
+		deferred schedule.Deferred[detail[R]]
 	)
+	ended := func(rec idem.Record, err error) schedule.Outcome[detail[R]] {
+		o := b.ended(&rec, err)
+		o.Detail.value = res.Value
+		return o
+	}
 	opts := b.options(private.Rules{
 		Retry: a.Number > 1,
 		Admit: func(ctx context.Context) error {
@@ -119,6 +125,9 @@ func (b *batch[T, R]) attempt(ctx context.Context, a schedule.Attempt[entry[T]])
 			}
 			return b.admit(ctx)
 		},
+		Carry:    a.Carry,
+		Defer:    func(s rules.Success) { deferred.Success = s },
+		Recorded: func(rec idem.Record, err error) { deferred.Finish(ended(rec, err)) },
 		Replacing: func(rec idem.Record) {
 			if failures = 0; rec.Failures != nil && !rec.State.Finished() {
 				failures = rec.Failures.Count
@@ -146,9 +155,15 @@ func (b *batch[T, R]) attempt(ctx context.Context, a schedule.Attempt[entry[T]])
 	if !ran {
 		return b.rejected(err)
 	}
-	o := b.ended(&res.Record, err)
-	o.Detail.value = res.Value
-	return o
+	if deferred.Success != nil {
+		return schedule.Outcome[detail[R]]{Deferred: &deferred}
+	}
+	return ended(res.Record, err)
+}
+
+// flush writes a success that no claim has carried.
+func (b *batch[T, R]) flush(s rules.Success) {
+	_ = b.protect(func() error { s.Flush(); return nil }) // Run continues the panic of an observer
 }
 
 // admit keeps an item from being claimed after a stop, or when its period no longer allows it.

@@ -71,6 +71,9 @@ func Label[T any](f func(T) string) Option { return func(s *settings) { s.labelO
 // OnItem calls f with the final outcome of every item, once that is durable. The calls do not overlap,
 // and the batch waits for them. After an error, no more items start, f is not called again, and Run
 // returns the error. T and R must be those of Run.
+//
+// In a file, the next item may already be claimed, because it shares a sync with this outcome. To stop,
+// f must therefore return an error: exiting interrupts that item, and closing the guard waits for it.
 func OnItem[T, R any](f func(Item[T, R]) error) Option { return func(s *settings) { s.onItem = f } }
 
 // configure applies the options, and rejects bad ones before anything is read or written.

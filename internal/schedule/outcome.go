@@ -38,6 +38,9 @@ type Outcome[D any] struct {
 	EarlierKey bool // the outcome is that of a record under another spelling of the key
 
 	Detail D
+
+	// Deferred, unless nil, replaces all other fields. Only Work.Attempt may set it.
+	Deferred *Deferred[D]
 }
 
 // isOpen reports whether the item is known to have a record, and is not done.

@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // Item is one unit of work.
@@ -68,6 +69,8 @@ type Work[T Item, D any] struct {
 	Attempted func(it T, slot int, o Outcome[D])
 	// Finish precedes Count for a taken item.
 	Finish func(context.Context, T, Outcome[D])
+	// Flush flushes the success of an Outcome.Deferred. Without it, Attempt must defer nothing.
+	Flush func(rules.Success)
 	// Awaiting announces a long wait for items that are in progress elsewhere.
 	Awaiting func(items int)
 }
@@ -141,12 +144,19 @@ func (s *Scheduler[T, D]) Run(ctx context.Context) {
 	s.awaitOthers(ctx)
 }
 
+// maxWaiting bounds the tasks that wait for a worker.
+const maxWaiting = 1024
+
 // dispatch runs the pending items, Workers at a time. An item holds its worker from before its
 // claim until its outcome is durable, which bounds the number of items that a crash interrupts.
 func (s *Scheduler[T, D]) dispatch(ctx context.Context, next func() (task[T], bool)) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	tasks, slots := make(chan task[T]), 0
+	waiting := 0
+	if s.Flush != nil { // workers that share a sync all ask for their next task immediately after it
+		waiting = min(s.Workers, maxWaiting)
+	}
+	tasks, slots := make(chan task[T], waiting), 0
 	defer close(tasks)
 	for s.Starting.Err() == nil && !s.AtLimit() {
 		t, ok := next()
@@ -176,8 +186,8 @@ func (s *Scheduler[T, D]) dispatch(ctx context.Context, next func() (task[T], bo
 		default:
 			if slots < s.Workers {
 				slots++
-				w := &Worker[T]{Slot: slots, tasks: tasks}
-				workers.Go(func() { s.serve(ctx, w) })
+				slot := slots
+				workers.Go(func() { s.serve(ctx, tasks, slot) })
 			}
 			s.start(t, tasks)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // maxRetryDelay is where the delay between attempts stops doubling.
@@ -13,8 +14,9 @@ const maxRetryDelay = 5 * time.Minute
 
 // Attempt is one try at an item.
 type Attempt[T any] struct {
-	Item   T
-	Worker *Worker[T]
+	Item T
+	// Slot numbers the workers, from 1.
+	Slot int
 	// Number counts the attempts at the item in this call, from 1.
 	Number int
 	// WillRetry means that another attempt may follow a failure.
@@ -23,55 +25,54 @@ type Attempt[T any] struct {
 	Awaited bool
 	// Begin must be called when the item is claimed and its work starts.
 	Begin func()
+	// Carry is the worker's previous success, for rules.Call.Carry, or nil.
+	Carry rules.Success
 }
 
-// Worker runs one item at a time.
-type Worker[T any] struct {
-	// Slot numbers the workers, from 1.
-	Slot int
-
-	tasks    <-chan task[T]
-	reserved *task[T]
+// Deferred stands for the outcome of an attempt that has succeeded, until that is durable. The
+// worker's next attempt carries it if a task is waiting, and otherwise Work.Flush writes it.
+type Deferred[D any] struct {
+	Success rules.Success
+	finish  func(Outcome[D]) // nil after Finish
 }
 
-// Reserve returns the item that the worker attempts next, if one is available without waiting. The
-// worker gets no other item before that one, but does not attempt it if the batch has stopped. Only
-// an attempt of the worker may call Reserve.
-func (w *Worker[T]) Reserve() (it T, ok bool) {
-	if w.reserved == nil {
+// Finish delivers the outcome once the success has been written.
+func (d *Deferred[D]) Finish(o Outcome[D]) {
+	finish := d.finish
+	d.finish = nil
+	finish(o)
+}
+
+// flush finishes a deferred outcome, which may be nil, unless a claim has carried it.
+func (s *Scheduler[T, D]) flush(d *Deferred[D]) {
+	if d == nil || d.finish == nil {
+		return
+	}
+	if s.Flush(d.Success); d.finish != nil { // a panic has kept the outcome from being delivered
+		d.Finish(Outcome[D]{Status: Interrupted, Ran: true})
+	}
+}
+
+// serve runs tasks until the dispatcher has no more. It never waits for one with a deferred outcome.
+func (s *Scheduler[T, D]) serve(ctx context.Context, tasks <-chan task[T], slot int) {
+	var last *Deferred[D]
+	defer func() { s.flush(last) }()
+	for open := true; open; {
+		var t task[T]
 		select {
-		case t, open := <-w.tasks:
-			if !open {
-				return it, false
-			}
-			w.reserved = &t
+		case t, open = <-tasks:
 		default:
-			return it, false
+			s.flush(last)
+			t, open = <-tasks
+		}
+		if open {
+			last = s.work(ctx, t, slot, last)
 		}
 	}
-	return w.reserved.item, true
 }
 
-// next waits for a task, unless the worker has reserved one.
-func (w *Worker[T]) next() (t task[T], ok bool) {
-	if w.reserved != nil {
-		t, w.reserved = *w.reserved, nil
-		return t, true
-	}
-	t, ok = <-w.tasks
-	return t, ok
-}
-
-// serve runs tasks until the dispatcher has no more.
-func (s *Scheduler[T, D]) serve(ctx context.Context, w *Worker[T]) {
-	for t, ok := w.next(); ok; t, ok = w.next() {
-		s.work(ctx, t, w)
-		s.working.Done()
-	}
-}
-
-// work runs a task.
-func (s *Scheduler[T, D]) work(ctx context.Context, t task[T], w *Worker[T]) {
+// work runs a task and finishes the previous outcome. It returns the task's outcome if that is deferred.
+func (s *Scheduler[T, D]) work(ctx context.Context, t task[T], slot int, previous *Deferred[D]) *Deferred[D] {
 	started, announced := t.started, false
 	t.started = nil
 	announce := func(runs bool) {
@@ -83,16 +84,30 @@ func (s *Scheduler[T, D]) work(ctx context.Context, t task[T], w *Worker[T]) {
 			started <- runs
 		}
 	}
-	defer announce(false)
-	o := s.attempts(ctx, Attempt[T]{Item: t.item, Worker: w, Awaited: t.awaited, Begin: func() { announce(true) }})
-	if s.Attempted != nil {
-		s.Attempted(t.item, w.Slot, o)
+	a := Attempt[T]{Item: t.item, Slot: slot, Awaited: t.awaited, Begin: func() { announce(true) }}
+	if previous != nil {
+		a.Carry = previous.Success
 	}
-	if o.Status == Pending {
-		s.leave(t)
-		return
+	o := s.attempts(ctx, a)
+	s.flush(previous)
+	finish := func(o Outcome[D]) {
+		defer s.working.Done()
+		defer announce(false)
+		if s.Attempted != nil {
+			s.Attempted(t.item, slot, o)
+		}
+		if o.Status == Pending {
+			s.leave(t)
+			return
+		}
+		s.finish(ctx, t, o)
 	}
-	s.finish(ctx, t, o)
+	if o.Deferred == nil {
+		finish(o)
+	} else {
+		o.Deferred.finish = finish
+	}
+	return o.Deferred
 }
 
 // attempts attempts an item, up to Retries more times.
