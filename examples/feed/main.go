@@ -8,9 +8,10 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"time"
+	"slices"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/batch"
 	"github.com/idembolt/idem/idemhttp"
 )
 
@@ -24,41 +25,38 @@ func main() {
 }
 
 func feed(ctx context.Context, mode string, urls []string) error {
-	guard, err := idem.OpenShared("feed.db", idem.WithRetention(30*24*time.Hour))
+	guard, err := idem.OpenShared("feed.db")
 	if err != nil {
 		return err
 	}
-	var failures error
-	if mode == "list" {
-		failures = list(ctx, guard)
+	switch entries := slices.Values(urls); mode {
+	case "post":
+		_, err = batch.Run(ctx, guard, "feed", entries, idem.IDFor, post)
+	case "seed":
+		_, err = batch.Run(ctx, guard, "feed", entries, idem.IDFor, func(context.Context, string) (int, error) { return 0, nil })
+	case "dry-run":
+		_, err = batch.Run(ctx, guard, "feed", entries, idem.IDFor, post, batch.DryRun(), batch.OnItem(show))
+	case "forget":
+		for url := range entries {
+			err = errors.Join(err, guard.Forget(ctx, idem.Key{Scope: "feed", ID: idem.IDFor(url)}))
+		}
+	case "list":
+		err = list(ctx, guard)
+	default:
+		err = fmt.Errorf("%s is not a mode", mode)
 	}
-	for _, url := range urls {
-		failures = errors.Join(failures, entry(ctx, guard, mode, url))
-	}
-	return errors.Join(failures, guard.Close())
+	return errors.Join(err, guard.Close())
 }
 
-func entry(ctx context.Context, guard *idem.Guard, mode, url string) error {
-	key := idem.Key{Scope: "feed", ID: idem.IDFor(url)}
-	switch mode {
-	case "post", "seed":
-		_, err := idem.Do(ctx, guard, key, nil, func(ctx context.Context, _ *idem.Attempt) (_ struct{}, err error) {
-			if mode == "post" {
-				_, err = idemhttp.Send(ctx, func(ctx context.Context) (int, error) {
-					return fmt.Println("posted", url) // post here, with ctx
-				})
-			}
-			return struct{}{}, err
-		}, idem.WithSlidingRetention())
-		return err
-	case "dry-run":
-		action, _, err := guard.Predict(ctx, key, nil)
-		fmt.Println(action, url)
-		return err
-	case "forget":
-		return guard.Forget(ctx, key)
-	}
-	return fmt.Errorf("%s is not a mode that takes a URL", mode)
+func post(ctx context.Context, url string) (int, error) {
+	return idemhttp.Send(ctx, func(ctx context.Context) (int, error) {
+		return fmt.Println("posted", url) // post here, with ctx
+	})
+}
+
+func show(entry batch.Item[string, int]) error {
+	_, err := fmt.Println(entry.Status, entry.Input)
+	return err
 }
 
 func list(ctx context.Context, guard *idem.Guard) error {
@@ -66,11 +64,7 @@ func list(ctx context.Context, guard *idem.Guard) error {
 		if err != nil {
 			return err
 		}
-		state := rec.State
-		if state == idem.Processing && !idem.Running(guard.Store(), rec) {
-			state = idem.Interrupted // a killed process cannot update its record
-		}
-		fmt.Println(state, rec.Key.ID)
+		fmt.Println(idem.StatusOf(ctx, guard.Store(), rec), rec.Key.ID)
 	}
 	return nil
 }

@@ -1,9 +1,9 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,18 +15,26 @@ func TestShareAndResume(t *testing.T) {
 	path, errRefused := filepath.Join(t.TempDir(), "invitations.db"), errors.New("connection refused")
 	var tried []string
 	run := func(list string, send func(string) error) error {
-		return invite(t.Context(), path, strings.NewReader(list), func(address string) error {
+		return invite(t.Context(), path, list, func(_ context.Context, address string) (struct{}, error) {
 			tried = append(tried, address)
-			return send(address)
+			return struct{}{}, send(address)
 		})
 	}
 
+	second, reachedEnd := make(chan error, 1), make(chan struct{})
 	require.NoError(t, run("ann\nbob\n", func(string) error { // a second copy runs while the first works on ann
-		require.ErrorIs(t, run("ann\nbob\ncy\ndi\n", func(address string) error {
-			return map[string]error{"cy": errRefused, "di": idem.Unknown(errors.New("no reply"))}[address]
-		}), errRefused)
+		go func() {
+			second <- run("ann\nbob\ncy\ndi\n", func(address string) error {
+				if address == "di" {
+					close(reachedEnd)
+				}
+				return map[string]error{"cy": errRefused, "di": idem.Unknown(errors.New("no reply"))}[address]
+			})
+		}()
+		<-reachedEnd
 		return nil
 	}))
+	require.ErrorIs(t, <-second, errRefused)
 	require.Equal(t, []string{"ann", "bob", "cy", "di"}, tried)
 
 	tried = nil

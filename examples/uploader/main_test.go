@@ -4,11 +4,13 @@ import (
 	"context"
 	"io"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/batch"
 )
 
 func TestStopAndUploadOnlyEdits(t *testing.T) {
@@ -19,17 +21,18 @@ func TestStopAndUploadOnlyEdits(t *testing.T) {
 		write(name, "draft")
 	}
 	// run returns the files that were sent. The upload of b ends with failure; context.Canceled stands for Ctrl-C.
-	run := func(failure error, opts ...idem.CallOption) (sent string) {
+	run := func(failure error, opts ...batch.Option) (sent string) {
 		ctx, ctrlC := context.WithCancel(t.Context())
 		defer ctrlC()
-		err := uploadAll(ctx, "uploads.db", files, func(_ context.Context, name string, _ []byte) error {
+		err := uploadAll(ctx, "uploads.db", files, func(_ context.Context, f file) (string, error) {
+			name := filepath.Base(f.Path)
 			if sent += name; name != "b" {
-				return nil
+				return "", nil
 			}
 			if failure == context.Canceled { //nolint:errorlint // identity is meant
 				ctrlC()
 			}
-			return failure
+			return "", failure
 		}, opts...)
 		require.ErrorIs(t, err, failure)
 		return sent
@@ -42,5 +45,5 @@ func TestStopAndUploadOnlyEdits(t *testing.T) {
 	require.Empty(t, run(nil))
 	write("c", "final")
 	require.Equal(t, "c", run(nil))
-	require.Equal(t, "abc", run(nil, idem.WithForce()))
+	require.Equal(t, "abc", run(nil, batch.With(idem.WithForce())))
 }

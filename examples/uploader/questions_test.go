@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/batch"
 )
 
 // TestQuestions runs the README's commands after a night in which one file healed and one did not.
@@ -31,13 +32,15 @@ func TestQuestions(t *testing.T) {
 	for _, name := range files {
 		require.NoError(t, os.WriteFile(name, []byte(name), 0o600))
 	}
-	require.ErrorIs(t, uploadAll(t.Context(), "uploads.db", files, sendOffline), errOffline)
+	night := func(context.Context, file) (string, error) { return "", errOffline }
+	require.ErrorIs(t, uploadAll(t.Context(), "uploads.db", files, night), errOffline)
 	ageFailures(t, 8*time.Hour)
-	morning := func(_ context.Context, name string, _ []byte) error {
-		return map[string]error{"stuck": io.ErrClosedPipe}[name]
+	morning := func(_ context.Context, f file) (string, error) {
+		return "", map[string]error{"stuck": io.ErrClosedPipe}[filepath.Base(f.Path)]
 	}
-	require.ErrorIs(t, uploadAll(t.Context(), "uploads.db", files, morning, idem.WithBackoff(time.Hour)), io.ErrClosedPipe)
-	require.ErrorIs(t, uploadAll(t.Context(), "uploads.db", files, morning, idem.WithBackoff(time.Hour)), idem.ErrInProgress)
+	backoff := batch.With(idem.WithBackoff(time.Hour))
+	require.ErrorIs(t, uploadAll(t.Context(), "uploads.db", files, morning, backoff), io.ErrClosedPipe)
+	require.ErrorIs(t, uploadAll(t.Context(), "uploads.db", files, morning, backoff), idem.ErrInProgress)
 
 	for i, want := range []string{
 		`(?s)closed pipe +upload/\S+stuck\n.*have healed.*503 Service Unavailable +upload/\S+healed\n`,

@@ -120,7 +120,7 @@ func testFeedModes(t *testing.T, root string) {
 	page := strings.Join([]string{
 		"```sh", "go build -o bin/ github.com/idembolt/idem/examples/feed",
 		"bin/feed seed old", "bin/feed dry-run old new", "bin/feed post old new", "```",
-		"```text", "replay old", "run new", "posted new", "```",
+		"```text", "skipped old", "would run new", "posted new", "```",
 		"```sh", "bin/feed list", "bin/feed forget old", "bin/feed post old new", "```",
 		"```text", "completed new", "completed old", "posted old", "```",
 	}, "\n")

@@ -21,7 +21,12 @@ func TestReadmeProgram(t *testing.T) {
 	needs.Programs(t, "go")
 	t.Parallel()
 	const core = `^completed "sent" 1h0m0s <nil>\n<nil>\n$`
-	outputs := [][]string{{`^charged under .* false <nil>\n$`, `^charged under .* true <nil>\n$`}, {}, {core, core}}
+	outputs := [][]string{
+		{`^charged under .* false <nil>\n$`, `^charged under .* true <nil>\n$`},
+		{`^2 items: 2 completed\n$`, `^2 items: 2 skipped\n$`},
+		{},
+		{core, core},
+	}
 	blocks := strings.Split(readme.Text(t), "```go\n")[1:]
 	require.Len(t, blocks, len(outputs))
 	for i, block := range blocks {
@@ -32,7 +37,7 @@ func TestReadmeProgram(t *testing.T) {
 		out, err := exec.Command("go", "build", "-o", binary, source).CombinedOutput()
 		require.NoError(t, err, string(out))
 		for _, want := range outputs[i] {
-			run := exec.Command(binary)
+			run := exec.Command(binary, "a.jpg", "b.jpg")
 			run.Dir = dir
 			out, err := run.CombinedOutput()
 			require.NoError(t, err, string(out))
