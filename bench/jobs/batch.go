@@ -89,16 +89,15 @@ func (b *bench) completedBatch(ctx context.Context, size int) ([]string, error) 
 // completedTable returns the command line of an each whose rows are completed.
 func (b *bench) completedTable(ctx context.Context, size int) ([]string, error) {
 	path, table := b.path("rows", size), b.path("table", size)
-	err := errors.Join(
-		os.WriteFile(table, append([]byte("name,owner\n"), lines(size, "%[1]s,owner")...), 0o600),
-		os.WriteFile(b.path("job"), []byte("#!/bin/sh\n: >ran\n"), 0o700))
+	rows := append([]byte("name,owner\n"), lines(size, "%[1]s,owner")...)
+	err := errors.Join(os.WriteFile(table, rows, 0o600), os.WriteFile(b.path("job"), []byte("#!/bin/sh\n: >ran\n"), 0o700))
 	if err != nil {
 		return nil, err
 	}
-	each := slices.Insert(b.runner("each", path, "./job"), 2, "--format", "csv", "--key", "{name}", "--file", table)
+	each := slices.Insert(b.runner("each", path, "./job"), 2, "--format", "csv", "--key", "{name}")
 	each = append(each[:len(each)-1], "{name}", "{owner}")
-	if err := b.feed(ctx, nil, slices.Insert(slices.Clone(each), 2, "--mark-done")...); err != nil {
+	if err := b.feed(ctx, rows, slices.Insert(slices.Clone(each), 2, "--mark-done")...); err != nil {
 		return nil, err
 	}
-	return each, aged.Merge(ctx, path)
+	return slices.Insert(each, 2, "--file", table), aged.Merge(ctx, path)
 }
