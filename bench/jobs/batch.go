@@ -86,18 +86,38 @@ func (b *bench) completedBatch(ctx context.Context, size int) ([]string, error) 
 	return []string{"env", fmt.Sprintf("%s=%d %q", listerEnv, size, path), self}, aged.Merge(ctx, path)
 }
 
-// completedTable returns the command line of an each whose rows are completed.
+// completedTable returns the command line of an each whose rows are completed. To save time, only the
+// first row runs. The others get copies of its record, with the fingerprints that marking gives them.
 func (b *bench) completedTable(ctx context.Context, size int) ([]string, error) {
-	path, table := b.path("rows", size), b.path("table", size)
-	rows := append([]byte("name,owner\n"), lines(size, "%[1]s,owner")...)
-	err := errors.Join(os.WriteFile(table, rows, 0o600), os.WriteFile(b.path("job"), []byte("#!/bin/sh\n: >ran\n"), 0o700))
+	path, marked, table := b.path("rows", size), b.path("marked", size), b.path("table", size)
+	rows := func(n int) []byte { return append([]byte("name,owner\n"), lines(n, "%[1]s,owner")...) }
+	each := func(db string, flags ...string) []string {
+		return slices.Concat([]string{b.idemctl, "each", "--db", db, "--scope", scope, "-j", "8", "--format", "csv", "--key", "{name}"},
+			flags, []string{"--", "./job", "{name}", "{owner}"})
+	}
+	err := errors.Join(
+		os.WriteFile(table, rows(size), 0o600),
+		os.WriteFile(b.path("job"), []byte("#!/bin/sh\n: >ran\n"), 0o700),
+		b.feed(ctx, rows(1), each(path)...),
+		os.Remove(b.path("ran")),
+		b.feed(ctx, nil, "cp", path, marked), // for its secret
+		b.feed(ctx, rows(size), each(marked, "--mark-done")...))
 	if err != nil {
 		return nil, err
 	}
-	each := slices.Insert(b.runner("each", path, "./job"), 2, "--format", "csv", "--key", "{name}")
-	each = append(each[:len(each)-1], "{name}", "{owner}")
-	if err := b.feed(ctx, rows, slices.Insert(slices.Clone(each), 2, "--mark-done")...); err != nil {
+	marks, err := idem.OpenBoltStore(ctx, marked, idem.BoltConfig{})
+	if err != nil {
 		return nil, err
 	}
-	return slices.Insert(each, 2, "--file", table), aged.Merge(ctx, path)
+	others := aged.New(scope, size-1)
+	others.ID = func(n int) string { return item(n + 1) }
+	others.Fingerprint = func(key idem.Key) idem.Fingerprint {
+		rec, _ := marks.Get(ctx, key) // without it, the measured call writes one
+		return rec.Fingerprint
+	}
+	others.Template, err = marks.Get(ctx, idem.Key{Scope: scope, ID: item(0)})
+	if others.FirstExpiry = others.Template.ExpiresAt; err == nil { // as in the batch, no renewal is due
+		err = others.Write(ctx, path)
+	}
+	return each(path, "--file", table), errors.Join(err, marks.Close(), aged.Merge(ctx, path))
 }

@@ -24,6 +24,8 @@ type Store struct {
 	Template idem.Record
 	// ID returns the id of the n-th record.
 	ID func(n int) string
+	// Fingerprint, unless nil, replaces that of the template.
+	Fingerprint func(idem.Key) idem.Fingerprint
 	// The records were created at even intervals during the Age before Now.
 	Now time.Time
 	Age time.Duration
@@ -51,6 +53,9 @@ func (s Store) Record(n int) idem.Record {
 	part := func(span time.Duration) time.Duration { return span / time.Duration(s.Records) * time.Duration(n) }
 	rec := s.Template
 	rec.Key.ID = s.ID(n)
+	if s.Fingerprint != nil {
+		rec.Fingerprint = s.Fingerprint(rec.Key)
+	}
 	rec.CreatedAt = s.Now.Add(part(s.Age) - s.Age)
 	rec.StartedAt, rec.UpdatedAt = rec.CreatedAt, rec.CreatedAt
 	rec.ExpiresAt = s.FirstExpiry.Add(part(s.ExpirySpan))
