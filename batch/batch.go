@@ -36,7 +36,7 @@ var ErrIncomplete = errors.New("not all items are done")
 // process is running is awaited at the end.
 //
 // A duplicate runs once, and counts as skipped. An item fails without running if its id is invalid,
-// or if an earlier item had the same id and another input. That takes 16 bytes of memory for each id.
+// or if an earlier item had the same id and another input. That takes up to 16 bytes of memory for each id.
 //
 // Unless the guard or With has a policy or a retention, an item is remembered until 400 days after
 // the last call that listed it.

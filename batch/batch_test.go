@@ -125,8 +125,11 @@ func TestChangedInput(t *testing.T) {
 	}
 	_, err := run(docs)
 	require.NoError(t, err)
+	counts, err := run(append(docs[:1500:1500], doc{"1499", "other"}))
+	require.ErrorIs(t, err, idem.ErrMismatch)
+	require.Equal(t, "1,501 items: 1,500 skipped, 1 failed", counts)
 	docs[1499].Text = "new"
-	counts, err := run(docs)
+	counts, err = run(docs)
 	require.ErrorIs(t, err, idem.ErrMismatch)
 	require.Equal(t, "1,500 items: 1,499 skipped, 1 failed", counts)
 	counts, err = run(docs, idem.WithRerunOnChange())
