@@ -43,8 +43,12 @@ var ErrIncomplete = errors.New("not all items are done")
 //
 // Run reads items in a separate goroutine, ahead of the workers, so the sequence must not reuse the
 // memory of an item. An item that has not started leaves no record, and a later call must list it
-// again. After a stop, Run reads on for up to a second to count what remains. It does not wait for a
-// sequence that is blocked, whose next yield returns false.
+// again. The length of the sequence is unknown until Run has read its end.
+//
+// After a stop, Run reads on for up to a second to count what remains. It does not wait for a
+// sequence that is blocked, whose next yield returns false. If the sequence returns without another
+// item after ctx has ended, it may have been cut short, so its length stays unknown. If it yields
+// more, as from a buffered channel, Run takes its end for that of the list.
 //
 // A panic in the sequence, id, fn, Label or OnItem stops the batch, and continues in the caller of
 // Run when the other running items have finished. It leaves the item of fn interrupted.
@@ -110,7 +114,7 @@ func (b *batch[T, R]) run(ctx context.Context, items iter.Seq[T], id func(T) str
 
 	s := &schedule.Scheduler[entry[T], detail[R]]{
 		Settings: b.Settings, Starting: b.starting, Stop: b.stop,
-		Queue:     schedule.ReadAhead(ctx, schedule.Source[entry[T]]{Items: b.entries(items, id), Ahead: readAhead}),
+		Queue:     schedule.ReadAhead(ctx, schedule.Source[entry[T]]{Items: b.entries(items, id), Ahead: readAhead, Unbuffered: true}),
 		Postponed: &postponed[T]{}, Tally: &b.tally, List: &schedule.ListRecord{Store: store, Ledger: b.ledger},
 		LookUp: b.lookUp, Attempt: b.attempt, Count: b.count, Flush: b.flush,
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"math"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -204,6 +205,52 @@ func TestStopping(t *testing.T) {
 			require.ErrorIs(t, err, context.DeadlineExceeded)
 			require.Equal(t, batch.Summary{Counts: want, Stopped: true, Listed: 5, Remaining: 3, NotStarted: 3}, summary)
 			require.Len(t, j.ran, 2)
+		})
+	}
+}
+
+func TestCancelledBatchCountsWhatRemains(t *testing.T) {
+	// Each sequence yields n items, or fewer if it watches ctx, and then calls end. 24 of them start.
+	for name, c := range map[string]struct {
+		n                 int
+		watches           bool
+		end               func(ctx, test context.Context)
+		pause             time.Duration
+		listed, remaining int
+	}{
+		"slice":                 {n: 2000, listed: 2000, remaining: 1976},
+		"just over the queue":   {n: 100, listed: 100, remaining: 76},
+		"cut short by ctx":      {n: 2000, watches: true, listed: -1, remaining: -1},
+		"idle until ctx ends":   {n: 24, end: func(ctx, _ context.Context) { <-ctx.Done() }, listed: -1, remaining: -1},
+		"blocked after its end": {n: 2000, end: func(_, test context.Context) { <-test.Done() }, listed: -1, remaining: -1},
+		"endless":               {n: math.MaxInt, pause: time.Millisecond, listed: -1, remaining: -1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				j, began := newJob(t), time.Now()
+				j.work = func(context.Context, string) error { time.Sleep(200 * time.Millisecond); return nil }
+				ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+				defer cancel()
+				summary, err := j.runOn(ctx, func(yield func(string) bool) {
+					for i := 0; i < c.n && (!c.watches || ctx.Err() == nil) && yield(strconv.Itoa(i)); i++ {
+						time.Sleep(c.pause)
+					}
+					if c.end != nil {
+						c.end(ctx, t.Context())
+					}
+				}, batch.Workers(8))
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+				require.Less(t, time.Since(began), 2*time.Second)
+				require.Len(t, j.ran, 24)
+				require.Equal(t, batch.Summary{
+					Items: 24, Completed: 24, Stopped: true, Listed: c.listed, Remaining: c.remaining, NotStarted: c.remaining,
+				}, summary)
+				if c.listed >= 0 {
+					counts, err := j.guard.Counts(t.Context(), "s")
+					require.NoError(t, err)
+					require.Equal(t, idem.Counts{Done: 24, Listed: int64(c.listed), NotStarted: int64(c.remaining)}, counts)
+				}
+			})
 		})
 	}
 }

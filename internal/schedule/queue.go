@@ -15,6 +15,9 @@ type Source[T any] struct {
 	Ahead int
 	// Size is the length of a list that is finite and cannot stall, and otherwise nil.
 	Size *int64
+	// Unbuffered means that an item which follows the user's stop shows that the stop has not cut the
+	// list short. That is not so for a pipe, whose items outlast its writer.
+	Unbuffered bool
 }
 
 // Queue reads a list ahead of the batch, so that a list that stalls never keeps the batch from stopping.
@@ -37,6 +40,7 @@ func ReadAhead[T any](signalled context.Context, from Source[T]) *Queue[T] {
 	go func() {
 		defer close(q.items)
 		var n int64
+		survived := q.finite
 		for it, err := range from.Items {
 			if err != nil {
 				q.err = err
@@ -46,6 +50,7 @@ func ReadAhead[T any](signalled context.Context, from Source[T]) *Queue[T] {
 			if open.Err() != nil {
 				return
 			}
+			survived = survived || from.Unbuffered && signalled.Err() != nil
 			select {
 			case q.items <- it:
 				n++
@@ -53,7 +58,7 @@ func ReadAhead[T any](signalled context.Context, from Source[T]) *Queue[T] {
 				return
 			}
 		}
-		if q.finite || signalled.Err() == nil { // Ctrl-C also ends the writer of a pipe, wherever it is
+		if survived || signalled.Err() == nil { // Ctrl-C also ends a pipe's writer, or a sequence that watches for it
 			q.size.Store(&n)
 			close(q.sized)
 		}
