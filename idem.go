@@ -17,7 +17,8 @@
 //	})
 //
 // For HTTP handlers, the middleware of [github.com/idembolt/idem/idemhttp] makes that call for
-// each request's Idempotency-Key header.
+// each request's Idempotency-Key header. [github.com/idembolt/idem/batch] makes it for each item of
+// a list, and resumes where it stopped. [WithOncePer] runs a key once per day or other period.
 //
 // docs/library.md builds a service and a resumable CLI. docs/concepts.md defines the terms.
 //

@@ -82,7 +82,8 @@ var (
 	Payments = Policy{Retention: 72 * time.Hour, Lease: time.Minute, RetryWindow: 48 * time.Hour, presetLease: time.Minute}
 	// Orders keeps records for 24 hours and fails closed.
 	Orders = Policy{Retention: 24 * time.Hour, Lease: time.Minute, RetryWindow: 12 * time.Hour, presetLease: time.Minute}
-	// API keeps records for 24 hours and fails closed. It is the default.
+	// API keeps records for 24 hours and fails closed. It is the default, except that under
+	// OpenShared or WithRerunOnChange, Do and Func keep a key until 400 days after its last call.
 	API = Policy{Retention: 24 * time.Hour, Lease: 30 * time.Second, RetryWindow: 12 * time.Hour, presetLease: 30 * time.Second}
 )
 

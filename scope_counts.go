@@ -18,8 +18,9 @@ type Counts struct {
 	// unless their period has ended.
 	Retryable int64
 	// Listed is the length of the last list that package batch or idemctl each was given for the
-	// scope, and NotStarted counts its items without a record. Both are 0 if no list was read to
-	// its end. NotStarted can be an estimate, as while the batch runs or after it was killed.
+	// scope, and NotStarted counts its items without a record. Both are 0 if that list was not
+	// read to its end, as for a long sequence while its batch runs or after a kill, so NotStarted
+	// means nothing unless Listed is positive. It can be an estimate, as while the batch runs.
 	Listed, NotStarted int64
 }
 
