@@ -12,7 +12,7 @@ import (
 // The folders of internal, by their side of the root package. docs/architecture.md describes them.
 var (
 	foldersBelow = []string{"convention", "core", "engine", "human", "input", "platform"}
-	foldersAbove = []string{"inspect", "private", "protocol", "result", "stores", "testkit"}
+	foldersAbove = []string{"inspect", "private", "protocol", "result", "schedule", "stores", "testkit"}
 )
 
 // folderOf returns the folder of internal that holds a package, or "".
