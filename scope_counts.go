@@ -18,9 +18,9 @@ type Counts struct {
 	// unless their period has ended.
 	Retryable int64
 	// Listed is the length of the last list that package batch or idemctl each was given for the
-	// scope, and NotStarted counts its items without a record. Both are 0 if that list was not
-	// read to its end, as for a long sequence while its batch runs or after a kill, so NotStarted
-	// means nothing unless Listed is positive. It can be an estimate, as while the batch runs.
+	// scope, and NotStarted counts its items without a record. Both are 0 if there is no list.
+	// If it was not read to its end, as for a long sequence while its batch runs, Listed is -1 and
+	// NotStarted is a lower bound. Otherwise NotStarted can be an estimate, as after a kill.
 	Listed, NotStarted int64
 }
 
@@ -50,8 +50,11 @@ func (g *Guard) Counts(ctx context.Context, scope string) (Counts, error) {
 		}
 	}
 	counts := Counts{Done: keys.Done, Failed: keys.Failed, Interrupted: keys.Interrupted, Running: keys.Running, Retryable: keys.Retryable}
-	if list := Internal.ReadList(ctx, g.store, scope).Current(&keys, watched); list != nil && list.Items != nil {
-		counts.Listed, counts.NotStarted = *list.Items, *list.NotStarted
+	if list := Internal.ReadList(ctx, g.store, scope).Current(&keys, watched); list != nil {
+		counts.Listed, counts.NotStarted = -1, list.Remaining()
+		if list.Items != nil {
+			counts.Listed = *list.Items
+		}
 	}
 	return counts, damage
 }

@@ -245,11 +245,15 @@ func TestCancelledBatchCountsWhatRemains(t *testing.T) {
 				require.Equal(t, batch.Summary{
 					Items: 24, Completed: 24, Stopped: true, Listed: c.listed, Remaining: c.remaining, NotStarted: c.remaining,
 				}, summary)
-				if c.listed >= 0 {
-					counts, err := j.guard.Counts(t.Context(), "s")
-					require.NoError(t, err)
-					require.Equal(t, idem.Counts{Done: 24, Listed: int64(c.listed), NotStarted: int64(c.remaining)}, counts)
+				counts, err := j.guard.Counts(t.Context(), "s")
+				require.NoError(t, err)
+				want := idem.Counts{Done: 24, Listed: int64(c.listed), NotStarted: int64(c.remaining)}
+				if c.listed < 0 { // a lower bound
+					require.Equal(t, c.n > 24, counts.NotStarted > 0)
+					require.LessOrEqual(t, counts.NotStarted, int64(c.n-24))
+					want.NotStarted = counts.NotStarted
 				}
+				require.Equal(t, want, counts)
 			})
 		})
 	}
