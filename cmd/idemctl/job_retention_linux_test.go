@@ -83,24 +83,31 @@ func TestRenewedKeyEqualsItsEarlierExport(t *testing.T) {
 	require.NotContains(t, j.on(0, "idemctl -q import old.jsonl", ""), "exit")
 }
 
-func TestLargeOutputExpiresBeforeItsKey(t *testing.T) {
-	for name, c := range map[string]struct {
-		line      string
-		whole, by int // days
-	}{
-		"run":  {plainJobs["run"], 0, 2},
-		"each": {strings.Replace(plainJobs["each, a pipe"], "FLAGS", "--replay-output FLAGS", 1), 29, 31},
-	} {
+// replayingJobs print the stored output of a finished key.
+var replayingJobs = map[string]string{
+	"run":  plainJobs["run"],
+	"each": strings.Replace(plainJobs["each, a pipe"], "FLAGS", "--replay-output FLAGS", 1),
+}
+
+func TestLargeOutputStaysAfterItsLastReplay(t *testing.T) {
+	for name, line := range replayingJobs {
 		for origin, flags := range map[string]string{"new": "", "existing": "--retention 30d"} {
 			t.Run(name+"/"+origin, func(t *testing.T) {
 				j := newRetentionJob(t)
 				j.fault("*) seq 100000")
-				first := j.on(0, c.line, flags)
-				require.Equal(t, first, j.on(c.whole, c.line, ""))
-				if flags != "" {
-					c.by = 31
+				first := j.on(0, line, flags)
+				for _, day := range []int{29, 58, 87} {
+					require.True(t, strings.HasSuffix(j.on(day, line, ""), first), "day %d", day)
 				}
-				later := j.on(c.by, c.line, "")
+				j.advanceTo(88)
+				before := j.versions()
+				j.on(88, line, "")
+				for key, version := range j.versions() {
+					if key.Scope == "run.chunk" {
+						require.Equal(t, before[key], version, "most calls rewrite no output")
+					}
+				}
+				later := j.on(88+38, line, "")
 				require.Contains(t, later, "a part of the recorded output is missing")
 				require.Regexp(t, `exit \d+\n$`, later)
 				require.Equal(t, flags == "", strings.Contains(later, "1\n2\n3\n"), "the beginning stays in a new record")
@@ -110,12 +117,37 @@ func TestLargeOutputExpiresBeforeItsKey(t *testing.T) {
 	}
 }
 
-func TestOldReplayIsNotSilent(t *testing.T) {
+func TestEveryCallOfRunRenewsItsOutput(t *testing.T) {
+	j := newRetentionJob(t)
+	line := plainJobs["run"]
+	j.fault("*) seq 100000")
+	first := j.on(0, line, "")
+	require.Empty(t, j.on(29, line, "--silent-replay"))
+	require.Contains(t, j.on(58, line+" changed", ""), "different input")
+	require.True(t, strings.HasSuffix(j.on(87, line, ""), first))
+}
+
+func TestFailureKeepsItsEndAfterItsOutputExpires(t *testing.T) {
+	for name, line := range replayingJobs {
+		t.Run(name, func(t *testing.T) {
+			j := newRetentionJob(t)
+			j.fault("*) seq 100000; exit 3")
+			j.on(0, line, "--on-failure replay")
+			require.Equal(t, 1, strings.Count(j.on(0, line, ""), "\n100000\n"))
+			later := j.on(31, line, "")
+			require.Contains(t, later, "of output are missing here")
+			require.Contains(t, later, "\n100000\n")
+		})
+	}
+}
+
+func TestOldReplayWarnsUnlessSilent(t *testing.T) {
 	j := newRetentionJob(t)
 	line := plainJobs["run"]
 	j.on(0, line, "")
 	require.Empty(t, j.on(0, line, "--silent-replay"))
-	require.Regexp(t, `^idemctl: job/a did not run, .* \d{4}-\d\d-\d\d: --once-per .* --retention .*\n$`, j.on(7, line, "--silent-replay"))
+	require.Regexp(t, `^idemctl: job/a did not run, .* \d{4}-\d\d-\d\d: --once-per .* --silent-replay .*\n`, j.on(7, line, ""))
+	require.Empty(t, j.on(7, line, "--silent-replay"))
 	require.Empty(t, j.on(7, line, "--silent-replay --on-change rerun"))
 	require.Empty(t, j.on(7, line, "--silent-replay --retention 3d"))
 	require.Empty(t, j.on(9, line, "--silent-replay --retention 3d"))
@@ -126,19 +158,18 @@ func TestOldReplayIsNotSilent(t *testing.T) {
 
 func TestShorterRetention(t *testing.T) {
 	run, each := plainJobs["run"], plainJobs["each, a pipe"]
-	const extend, kept = "idemctl -q extend job/a --retention 50d --yes >/dev/null", "keeps it until"
+	const extend = "idemctl -q extend job/a --retention 50d --yes >/dev/null"
 	first := func(line string) string { return strings.Replace(line, "FLAGS", "--retention 30d", 1) }
 	for name, c := range map[string]struct {
 		before []string
 		line   string
 		runs   int
-		says   string
 	}{
 		"run shortens its default":     {before: []string{run}, line: run, runs: 2},
 		"run shortens its retention":   {before: []string{first(run)}, line: run, runs: 2},
 		"run shortens its renewal":     {before: []string{first(run), run}, line: run, runs: 2},
-		"run keeps an extension":       {before: []string{first(run), extend}, line: run, runs: 1, says: kept},
-		"run keeps it after a renewal": {before: []string{first(run), extend, run}, line: run, runs: 1, says: kept},
+		"run keeps an extension":       {before: []string{first(run), extend}, line: run, runs: 1},
+		"run keeps it after a renewal": {before: []string{first(run), extend, run}, line: run, runs: 1},
 		"each shortens nothing":        {before: []string{each}, line: each, runs: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -149,8 +180,7 @@ func TestShorterRetention(t *testing.T) {
 			j.on(0, c.line, "--retention 1d")
 			out := j.on(2, c.line, "--retention 1d")
 			require.Equal(t, c.runs, j.runs())
-			require.Contains(t, out, c.says)
-			require.Equal(t, c.says != "", strings.Contains(out, "idemctl: "), out)
+			require.NotContains(t, out, "idemctl: ")
 		})
 	}
 }

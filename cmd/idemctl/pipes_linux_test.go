@@ -200,6 +200,19 @@ func TestRecipeMigrationsStopAtResolvedFailure(t *testing.T) {
 	}
 }
 
+func TestRecipeMigrationsStopAtEditedStep(t *testing.T) {
+	needs.Page(t)
+	t.Parallel()
+	j := newCronJob(t, printedScript(t, "migrate.sh"))
+	j.list("a", "c")
+	j.succeed("sh job.sh release")
+	j.list("a", "b", "c")
+	j.succeed("echo : edited >>release/migrations/a.sh; ! sh job.sh release")
+	require.Equal(t, "a\nc\n", j.machine.file(t, "log"))
+	j.succeed("sed 's/--input/--on-change accept &/' job.sh | sh -s release && sh job.sh release")
+	require.Equal(t, "a\nc\nb\n", j.machine.file(t, "log"), "a late step runs out of order")
+}
+
 func TestRecipeLastSuccessOfWeeklyJob(t *testing.T) {
 	needs.Page(t)
 	t.Parallel()

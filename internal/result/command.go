@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // This file defines the stored form of a command's result, which idemctl run and idemctl each write.
@@ -27,7 +28,9 @@ type Command struct {
 	// Chunks is the recorded output in the order it was read. If Stored is set, that continues it.
 	Chunks []Piece       `json:"chunks,omitempty"`
 	Stored *StoredOutput `json:"stored,omitempty"`
-	// NotKept is the number of bytes printed after what was recorded.
+	// End is the last output of a command that did not succeed, if Chunks lacks some of it.
+	End *OutputEnd `json:"end,omitempty"`
+	// NotKept is the number of bytes printed after Chunks and Stored, including those in End.
 	NotKept   int64         `json:"not_kept,omitempty"`
 	StartedAt time.Time     `json:"started_at"`
 	Duration  time.Duration `json:"duration_ns"` // 0 if an operator resolved the key
@@ -49,8 +52,8 @@ type Command struct {
 	// Inputs has the hashes of --input files, masked and tagged by their size, times and inode. It
 	// only saves reading them, and may be dropped.
 	Inputs [][]byte `json:"inputs,omitempty"`
-	// InputChanged means that an --input file changed while the command ran under --on-change
-	// rerun, so that the next such call runs it again.
+	// InputChanged means that an --input file changed while the command ran. Calls then follow
+	// --on-change, whatever the file's content.
 	InputChanged bool `json:"input_changed,omitempty"`
 }
 
@@ -71,6 +74,12 @@ type StoredOutput struct {
 	Bytes   int64  `json:"bytes"` // of all recorded output, including the result's Chunks
 }
 
+// OutputEnd is the last output of a command. It can repeat a part of the other recorded output.
+type OutputEnd struct {
+	Offset int64   `json:"offset"` // the number of bytes printed before it
+	Chunks []Piece `json:"chunks"`
+}
+
 // OfCommand returns the result in a command's record, in any state. It reports false if the record holds none.
 func OfCommand(rec *idem.Record) (res Command, ok bool) {
 	ok = rec.BuiltinKind() == kind.Run && json.Unmarshal(rec.Value, &res) == nil
@@ -83,7 +92,7 @@ func Unflushed(rec *idem.Record) bool {
 	return ok && res.Unflushed
 }
 
-// OutputBytes is how much recorded output the result has or refers to.
+// OutputBytes is how much recorded output the result has or refers to, apart from End.
 func (r *Command) OutputBytes() (n int64) {
 	if r.Stored != nil {
 		return r.Stored.Bytes
@@ -92,6 +101,36 @@ func (r *Command) OutputBytes() (n int64) {
 		n += int64(len(c.Data))
 	}
 	return n
+}
+
+// KeptBytes is OutputBytes plus what only End has.
+func (r *Command) KeptBytes() int64 {
+	start := r.OutputBytes()
+	if r.End == nil {
+		return start
+	}
+	end := (&Command{Chunks: r.End.Chunks}).OutputBytes()
+	return min(start+end, r.End.Offset+end)
+}
+
+// Missing is how many bytes of the output were not recorded. If Cut is set, it is a lower bound.
+func (r *Command) Missing() int64 {
+	if r.End == nil {
+		return r.NotKept
+	}
+	gap := max(0, r.End.Offset-r.OutputBytes())
+	if r.Cut {
+		return gap + 1
+	}
+	return gap
+}
+
+// DescribeMissing names the output that was not recorded, as the subject of a sentence.
+func (r *Command) DescribeMissing() string {
+	if r.End == nil {
+		return "the last " + human.Bytes(r.Missing()) + " of the output"
+	}
+	return human.Bytes(r.Missing()) + " in the middle of the output"
 }
 
 // RefersToOutput returns the version of the separately stored output that a record refers to.

@@ -8,13 +8,43 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/human"
 )
 
 // ErrOutputIncomplete is the error for output of which a part is missing or corrupt.
 var ErrOutputIncomplete = errors.New("a part of the recorded output is missing")
 
 // ReadOutput passes the output of key's result to write, in order and in constant memory. write must not keep the data.
+// If output is missing before End, a line on standard error takes its place.
 func (r *Command) ReadOutput(ctx context.Context, s idem.Store, key idem.Key, write func(Piece)) error {
+	var read int64
+	err := r.ReadStart(ctx, s, key, func(c Piece) {
+		read += int64(len(c.Data))
+		write(c)
+	})
+	if r.End == nil || err != nil && !errors.Is(err, ErrOutputIncomplete) {
+		return err
+	}
+	if gap := r.End.Offset - read; gap > 0 {
+		line := Piece{Stderr, fmt.Appendf(nil, "\n[idemctl: %s of output are missing here]\n", human.Bytes(gap))}
+		if r.Merged {
+			line.Stream = Stdout
+		}
+		write(line)
+	}
+	repeated := max(0, read-r.End.Offset)
+	for _, c := range r.End.Chunks {
+		n := min(repeated, int64(len(c.Data)))
+		repeated -= n
+		if c.Data = c.Data[n:]; len(c.Data) > 0 {
+			write(c)
+		}
+	}
+	return err
+}
+
+// ReadStart is ReadOutput without End.
+func (r *Command) ReadStart(ctx context.Context, s idem.Store, key idem.Key, write func(Piece)) error {
 	for _, c := range r.Chunks {
 		write(c)
 	}

@@ -19,6 +19,8 @@ var finishedWork = map[string]string{
 	"run":            `idemctl run --key plain -- sh -c 'echo plain >>ran'`,
 	"healed failure": `job() { idemctl run --key healed -- sh -c '[ -e up ] || { : >up; exit 69; }; echo healed >>ran'; }; job || job`,
 	"changed input":  `[ -e in ] || echo 1 >in; idemctl run --key input --input in --on-change rerun -- sh -c 'echo input >>ran'`,
+	"marked input":   `[ -e own ] || : >own; idemctl run --key marked --input own -- sh -c 'echo marked >>ran; echo 1 >own' || [ $? = 125 ]`,
+	"cut failure":    `idemctl run --key cut --max-output 100 --on-failure replay -- sh -c 'echo cut >>ran; seq 1000; exit 3' || [ $? = 3 ]`,
 	"period":         `idemctl run --key monthly --once-per month --tz UTC -- sh -c 'echo monthly >>ran'`,
 	"each":           `seq 60 | idemctl each --scope items -j 4 -- sh -c 'echo "item-$0" >>ran' {}`,
 	"rows":           `printf 'id,n\na,1\nb,2\n' | idemctl each --scope rows --format csv --key {id} --on-change rerun -- sh -c 'echo "row-$0" >>ran' {id}`,

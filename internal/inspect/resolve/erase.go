@@ -112,7 +112,7 @@ func eraseValue(rec *idem.Record) error {
 func statusOnly(rec *idem.Record) ([]byte, error) {
 	if res, ok := result.OfCommand(rec); ok {
 		res.NotKept += res.OutputBytes()
-		res.Chunks, res.Stored = nil, nil
+		res.Chunks, res.Stored, res.End = nil, nil, nil
 		return json.Marshal(res)
 	}
 	switch {

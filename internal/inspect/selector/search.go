@@ -98,13 +98,20 @@ func (s search) inOutput(ctx context.Context, store idem.Store, rec *idem.Record
 		return false, nil
 	}
 	stdout, stderr := stream{search: s}, stream{search: s}
-	err := res.ReadOutput(ctx, store, rec.Key, func(c result.Piece) {
+	add := func(c result.Piece) {
 		if c.Stream == result.Stderr {
 			stderr.add(c.Data)
 		} else {
 			stdout.add(c.Data)
 		}
-	})
+	}
+	err := res.ReadStart(ctx, store, rec.Key, add)
+	if res.End != nil && !stdout.found && !stderr.found {
+		stdout, stderr = stream{search: s}, stream{search: s} // no match spans the gap
+		for _, c := range res.End.Chunks {
+			add(c)
+		}
+	}
 	if errors.Is(err, result.ErrOutputIncomplete) {
 		err = nil
 	}

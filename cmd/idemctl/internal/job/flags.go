@@ -2,7 +2,6 @@ package job
 
 import (
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,7 +36,7 @@ type Flags struct {
 	maxOutput   int64
 	giveUpAfter int // 0 means never
 
-	outputRetention time.Duration // of large output; 0 means as long as its record
+	retainsByDefault bool
 }
 
 // The values of --on-failure, --on-interrupted and --on-change.
@@ -48,6 +47,7 @@ const (
 	RerunInterrupted = "rerun"
 	failChange       = "fail"
 	RerunChange      = "rerun"
+	AcceptChange     = "accept"
 )
 
 const (
@@ -58,8 +58,7 @@ const (
 // FlagVariant is where the flags that run and each share differ between the two.
 type FlagVariant struct {
 	RetentionUsage string
-	Changed        string   // completes "WHAT to do" in the usage of --on-change
-	OnChange       []string // its values besides fail, the default
+	Changed        string // completes "WHAT to do" in the usage of --on-change
 }
 
 // RegisterShared adds the flags that run and each share.
@@ -75,9 +74,7 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 	f.outcomes.register(cmd)
 	flags.StringArrayVar(&f.Inputs, "input", nil, "a `FILE` or directory whose content must be the same in later calls; may be repeated")
 	f.registerSync(cmd)
-	changes := append([]string{failChange}, v.OnChange...)
-	last := len(changes) - 1
-	app.AddChoice(cmd, "on-change", &f.OnChange, failChange, "`WHAT` to do "+v.Changed+": "+strings.Join(changes[:last], ", ")+" or "+changes[last], changes...)
+	app.AddChoice(cmd, "on-change", &f.OnChange, failChange, "`WHAT` to do "+v.Changed+": fail, rerun or accept", failChange, RerunChange, AcceptChange)
 	flags.Var(app.NewDurationFlag(&f.Retention, expiry.JobRetention), "retention", v.RetentionUsage)
 	flags.Lookup("retention").DefValue = "" // the usage has the whole rule
 	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per command, up to 1GiB")

@@ -2,23 +2,23 @@ package job
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
+	"encoding/json"
 	"io/fs"
 	"os"
 	"slices"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/internal/result"
 )
 
-// ErrInputChanged is matched by the error of a command that succeeded while an --input file
-// changed. The command may have read only a part of the file, so its key is interrupted.
-var ErrInputChanged = errors.New("an input changed while the command ran")
-
-// OwnInputAdvice is the hint that goes with ErrInputChanged.
-const OwnInputAdvice = "no --input for a file that the command itself writes to"
+const (
+	// SomeInput stands for the file in messages, because the mark of a change does not name it.
+	SomeInput = "an --input"
+	// ChangedWhileRunning describes a success that is marked as changed.
+	ChangedWhileRunning = "the command succeeded, but " + SomeInput + " changed while it ran, so it may have read only a part of the file"
+	// ChangeAdvice lists the ways on from a success whose input has changed.
+	ChangeAdvice = "--on-change rerun to run it again, or --on-change accept to keep it done"
+)
 
 // watchedFile is an --input file as it was when its command started.
 type watchedFile struct {
@@ -49,31 +49,47 @@ func (f watchedFile) hasSameContent() bool {
 	return err == nil && bytes.Equal(sum, f.sum)
 }
 
-// checkInputs judges a command that has succeeded by its --input files.
+// inputChanged reports whether an --input file has changed since the command started.
 //
 // A formatter rewrites its input on every run. So that it comes to rest under --on-change rerun,
 // the run that follows a change is done if it leaves the content as it was.
-func (r *Call) checkInputs(res *runner.Result) error {
-	i := slices.IndexFunc(r.watched, func(f watchedFile) bool {
+func (r *Call) inputChanged() bool {
+	return slices.ContainsFunc(r.watched, func(f watchedFile) bool {
 		return f.changed() && (!r.followsChange || !f.hasSameContent())
 	})
-	switch {
-	case i < 0:
-		return nil
-	case r.Flags.OnChange == RerunChange:
-		res.InputChanged = true
-		return nil
-	}
-	why := fmt.Sprintf("succeeded, but its --input %s changed while it ran", r.watched[i].Path)
-	return &runner.CutShortError{Why: why, Cause: ErrInputChanged}
 }
 
-// OwesRerun reports whether the flags make a call run again what rec has completed, because an
-// input changed during that run.
-func (f *Flags) OwesRerun(rec *idem.Record) bool {
-	if f.OnChange != RerunChange || len(f.Inputs) == 0 || rec.State != idem.Completed {
+// MarkedChanged reports whether the call compares inputs, and one changed during the run that rec
+// has completed.
+func (f *Flags) MarkedChanged(rec *idem.Record) bool {
+	if len(f.Inputs) == 0 || rec.State != idem.Completed {
 		return false
 	}
 	res, ok := result.OfCommand(rec)
 	return ok && res.InputChanged
+}
+
+// OwesRerun reports whether the flags make a call run again what rec has completed, because it is
+// marked as changed.
+func (f *Flags) OwesRerun(rec *idem.Record) bool {
+	return f.OnChange == RerunChange && f.MarkedChanged(rec)
+}
+
+// RejectsChange reports whether the flags make a call fail at rec, because it is marked as changed.
+func (f *Flags) RejectsChange(rec *idem.Record) bool {
+	return f.OnChange == failChange && f.MarkedChanged(rec)
+}
+
+// Adopt gives a finished record the fingerprint of its present input. Under --on-change accept, the
+// record is then no longer marked as changed.
+func (f *Flags) Adopt(rec *idem.Record, fp idem.Fingerprint) {
+	rec.Fingerprint = fp
+	res, ok := result.OfCommand(rec)
+	if !ok || !res.InputChanged || f.OnChange != AcceptChange {
+		return
+	}
+	res.InputChanged = false
+	if value, err := json.Marshal(res); err == nil {
+		rec.Value = value
+	}
 }

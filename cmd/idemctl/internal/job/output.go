@@ -50,7 +50,10 @@ func (r *Call) keepOutput(ctx, rest context.Context, at *idem.Attempt, res *runn
 
 // lifetime is how long the call's large output is kept: under a chosen retention, as long as a new record.
 func (r *Call) lifetime() time.Duration {
-	return cmp.Or(r.Flags.outputRetention, expiry.Lifetime(r.Flags.Retention, r.Flags.Sliding))
+	if r.Flags.RetainsByDefault() {
+		return outputRetention
+	}
+	return expiry.Lifetime(r.Flags.Retention, r.Flags.Sliding)
 }
 
 // storingMark is the scope and the beginning of the id of records that say of a key that

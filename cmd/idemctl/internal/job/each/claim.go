@@ -91,7 +91,8 @@ func (w *worker) rejected(it item, rec *idem.Record, err error) itemOutcome {
 	case !job.AnswersCommands(rec) || rec.Resume:
 		w.stop(err)
 		return itemOutcome{}
-	case errors.As(err, &mismatch) && job.Finished(rec) && w.flags.OnChange == acceptChange:
+	case errors.As(err, &mismatch) && job.Finished(rec) && w.flags.OnChange == job.AcceptChange,
+		w.flags.OnChange != job.RerunChange && w.flags.MarkedChanged(rec):
 		own := *rec // compareContent edits it
 		o, err := w.finder.compareContent(it, &own)
 		if err != nil {

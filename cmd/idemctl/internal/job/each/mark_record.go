@@ -1,13 +1,11 @@
 package each
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -122,7 +120,7 @@ func (m *marker) markDone(s idem.Store, it *markedItem, rec *idem.Record, comple
 	case err != nil:
 		return markResult{}, err
 	case action == rejectContent:
-		return markResult{status: schedule.Failed, reason: strings.Join(changes, ", ") + " changed since it ran: pass --on-change accept to keep it done"}, nil
+		return markResult{status: schedule.Failed, reason: m.flags.describeChange(rec, changes) + ": pass --on-change accept to keep it done"}, nil
 	case action == keepContent:
 		return m.keep(s, rec, nil)
 	}
@@ -192,7 +190,9 @@ func (m *marker) keep(s idem.Store, rec *idem.Record, fp *idem.Fingerprint) (mar
 		if m.flags.Sliding {
 			next.ExpiresAt, due = expiry.Renewal(next.ExpiresAt, idem.StoreNow(s), m.flags.Retention)
 		}
-		next.Fingerprint = *cmp.Or(fp, &next.Fingerprint)
+		if fp != nil {
+			m.flags.Adopt(next, *fp)
+		}
 		return !overtaken && (due || fp != nil)
 	})
 	if err == nil && (overtaken || kept.Version == 0 || !job.Finished(&kept)) {

@@ -61,8 +61,8 @@ const (
 	rejectContent                      // the item fails
 )
 
-// onContent returns the guard's action on a finished record, extended by the two cases in which
-// each stores a new fingerprint without a run.
+// onContent returns the guard's action on a finished record, extended by the mark of an input that
+// changed during the run, and by the cases in which each stores a new fingerprint without a run.
 func (p predictor) onContent(ctx context.Context, c content, rec *idem.Record) (contentAction, []string, error) {
 	claim := c.claim(p.flags)
 	claim.rules.Retry = true // a finished record has no wait, so this only spares a look at the clock
@@ -72,11 +72,15 @@ func (p predictor) onContent(ctx context.Context, c content, rec *idem.Record) (
 		return rejectContent, nil, err
 	case action.Retries():
 		return rerunContent, nil, nil
+	case action.Finished() && p.flags.RejectsChange(rec):
+		return rejectContent, []string{job.SomeInput}, nil
+	case action.Finished() && p.flags.OnChange == job.AcceptChange && p.flags.MarkedChanged(rec):
+		return adoptContent, []string{job.SomeInput}, nil
 	case action.Finished() && c.unknownTo(rec) && comparesContent(p.flags, rec):
 		return adoptContent, nil, nil // from now on, a change is noticed
 	case action.Finished():
 		return keepContent, nil, nil
-	case p.flags.OnChange != acceptChange:
+	case p.flags.OnChange != job.AcceptChange:
 		return rejectContent, changes, nil
 	case job.Failed(rec): // it stays a failure of the old content, so that rerun still runs the new one
 		return keepContent, nil, nil

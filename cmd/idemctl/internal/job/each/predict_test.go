@@ -39,7 +39,7 @@ func TestPredictorOnContent(t *testing.T) {
 		rec := idem.Record{Key: idem.Key{Scope: "s", ID: "a"}, Version: 1, Kind: tt.kind, State: tt.state, ExpiresAt: time.Now().Add(time.Hour)}
 		rec.Fingerprint, err = idem.NewFingerprint(store.Secret(), tt.recorded)
 		require.NoError(t, err)
-		for i, onChange := range []string{"fail", job.RerunChange, acceptChange} {
+		for i, onChange := range []string{"fail", job.RerunChange, job.AcceptChange} {
 			p := predictor{guard, &job.Flags{OnChange: onChange}}
 			action, _, err := p.onContent(t.Context(), content{parts: row("name", "Ann")}, &rec)
 			require.NoError(t, err)

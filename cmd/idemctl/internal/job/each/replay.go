@@ -10,7 +10,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/internal/schedule"
 )
@@ -47,6 +46,9 @@ func (o *itemOutput) printStored(ctx context.Context, rec *idem.Record) error {
 	if err != nil {
 		return incompleteError{err}
 	}
+	if err := b.flags.RenewOutput(ctx, b.store, rec); err != nil && ctx.Err() == nil {
+		b.report.warn(err.Error())
+	}
 	c := o.beginCapture()
 	to := runner.NewPrinter(&c.stdout, &c.stderr)
 	err = res.ReadOutput(ctx, b.store, rec.Key, to.Print)
@@ -64,8 +66,8 @@ func (o *itemOutput) printStored(ctx context.Context, rec *idem.Record) error {
 		return err
 	case res.Cut:
 		return incompleteError{fmt.Errorf("%w: omit --replay-output, or purge the key to run the item again", runner.ErrCut)}
-	case res.NotKept > 0:
-		return incompleteError{fmt.Errorf("the last %s were not stored", human.Bytes(res.NotKept))}
+	case res.Missing() > 0:
+		return incompleteError{fmt.Errorf("%s were not stored", res.DescribeMissing())}
 	case res.Duration == 0 && res.OutputBytes() == 0:
 		return incompleteError{errors.New("it was resolved, marked as done or imported without output")}
 	}

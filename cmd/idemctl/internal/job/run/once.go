@@ -58,6 +58,10 @@ func (r *onceRun) once(ctx context.Context) (res idem.Result[runner.Result], err
 	if r.Ran != nil {
 		res.Value = *r.Ran
 	}
+	if err == nil && res.Replayed && r.flags.OnChange == job.AcceptChange {
+		res.Record, err = r.acceptInputs(ctx, res.Record, parts)
+		res.Replayed = err == nil
+	}
 	return res, err
 }
 
@@ -76,6 +80,9 @@ func (r *onceRun) call(ctx context.Context, g *idem.Guard, parts idem.Parts) (id
 	rules := private.Rules{Began: r.began, Turn: r.periodTurn(), Admit: func(context.Context) error { return job.OpenFiles(r.Files) }}
 	rules.Supersedes = func(rec idem.Record, changed bool) bool {
 		return r.flags.OwesRerun(&rec) || r.flags.markDone && !changed && job.Failed(&rec)
+	}
+	if r.flags.OnChange == job.AcceptChange {
+		rules.Uncompared = acceptsPart
 	}
 	if r.flags.markDone {
 		rules.Admit, rules.Note = nil, note.MarkedDone

@@ -15,12 +15,8 @@ import (
 	"github.com/idembolt/idem/internal/private"
 )
 
-const (
-	// outputRetention is how long large output is kept without --retention.
-	outputRetention = 24 * time.Hour
-	// staleAfter is the age from which a replay without --retention may stand for a missed run.
-	staleAfter = 24 * time.Hour
-)
+// staleAfter is the age from which a replay without --retention may stand for a missed run.
+const staleAfter = 24 * time.Hour
 
 // chooseRetention sets the retention of a call without --retention and without a period.
 func (f *runFlags) chooseRetention() {
@@ -28,7 +24,7 @@ func (f *runFlags) chooseRetention() {
 		f.Retention = idem.MaxRetention
 		return
 	}
-	f.RetainByDefault(outputRetention)
+	f.RetainByDefault()
 	// run renews its record itself, because the guard would not update the mark of its expiry.
 	f.Retention, f.Sliding = expiry.Lifetime(f.Retention, true), false
 }
@@ -37,29 +33,27 @@ func (f *runFlags) chooseRetention() {
 // nothing, because no call uses the key afterwards.
 func (f *runFlags) mayShorten() bool { return f.RetentionSet && !f.period.Calendar() }
 
-// retain applies the call's retention to a record that has answered the call, and returns the
-// record as it is then. The answer does not depend on the write.
-func (r *onceRun) retain(rec *idem.Record) *idem.Record {
-	if probe := *rec; !r.moveExpiry(&probe) && !r.isTooLate(rec) {
-		return rec
+// retain applies the call's retention to a record that has answered the call, and to its output.
+// The answer does not depend on the writes.
+func (r *onceRun) retain(rec *idem.Record) {
+	ctx := r.signals.Context()
+	if probe := *rec; r.moveExpiry(&probe) || r.isTooLate(rec) {
+		if err := r.updateExpiry(ctx, rec); err != nil && !errors.Is(err, idem.ErrNotFound) {
+			r.App.Warn("%s", render.Printable(fmt.Sprintf("the expiry of %s was not updated: %v", r.Key, err)))
+		}
 	}
-	kept, err := r.updateExpiry(r.signals.Context(), rec)
-	if err != nil && !errors.Is(err, idem.ErrNotFound) {
-		r.App.Warn("%s", render.Printable(fmt.Sprintf("the expiry of %s was not updated: %v", r.Key, err)))
+	if err := r.flags.RenewOutput(ctx, r.Store, rec); err != nil && ctx.Err() == nil {
+		r.App.Warn("%s", render.Printable(err.Error()))
 	}
-	if err != nil || kept.Version == 0 {
-		return rec
-	}
-	return &kept
 }
 
 // updateExpiry reads the record again, because the guard's answer may differ from what is stored,
 // as for an imported failure.
-func (r *onceRun) updateExpiry(ctx context.Context, answer *idem.Record) (idem.Record, error) {
+func (r *onceRun) updateExpiry(ctx context.Context, answer *idem.Record) error {
 	rec, err := r.Store.Get(ctx, r.Key)
 	switch {
 	case err != nil:
-		return rec, err
+		return err
 	case r.isTooLate(&rec) && job.Finished(&rec) && rec.UpdatedAt.Equal(answer.UpdatedAt):
 		return r.shorten(ctx, rec)
 	}
@@ -87,8 +81,8 @@ func (r *onceRun) moveExpiry(rec *idem.Record) bool {
 	return due && job.AnswersCommands(rec) && rec.Retain(until)
 }
 
-func (r *onceRun) lengthen(ctx context.Context, rec idem.Record) (idem.Record, error) {
-	return r.flags.Amend(ctx, r.Store, rec, func(next *idem.Record) bool {
+func (r *onceRun) lengthen(ctx context.Context, rec idem.Record) error {
+	_, err := r.flags.Amend(ctx, r.Store, rec, func(next *idem.Record) bool {
 		least := leastExpiry(next)
 		if !r.moveExpiry(next) {
 			return false
@@ -96,11 +90,12 @@ func (r *onceRun) lengthen(ctx context.Context, rec idem.Record) (idem.Record, e
 		markExpiry(next, least)
 		return true
 	})
+	return err
 }
 
 // shorten lets rec expire after --retention from now, as far as run has set its expiry. An
 // interrupted record stays as long as before, and only its outcome gets the earlier expiry.
-func (r *onceRun) shorten(ctx context.Context, rec idem.Record) (idem.Record, error) {
+func (r *onceRun) shorten(ctx context.Context, rec idem.Record) error {
 	next := rec.Carried()
 	least := leastExpiry(&next)
 	until := r.Store.Now().Add(r.flags.Retention).Truncate(time.Microsecond)
@@ -108,7 +103,7 @@ func (r *onceRun) shorten(ctx context.Context, rec idem.Record) (idem.Record, er
 		until = least
 	}
 	if rec.Version == 0 || !until.Before(rec.OrdinaryExpiry()) {
-		return rec, nil
+		return nil
 	}
 	if rec.State != idem.Interrupted || rec.Resume {
 		next.ExpiresAt = until
@@ -116,11 +111,11 @@ func (r *onceRun) shorten(ctx context.Context, rec idem.Record) (idem.Record, er
 	next.GraceUntil = time.Time{}
 	next.SetOrdinaryExpiry(until, r.flags.Retention)
 	markExpiry(&next, least)
-	stored, err := r.Store.Swap(ctx, rec.Version, next)
+	_, err := r.Store.Swap(ctx, rec.Version, next)
 	if errors.Is(err, idem.ErrConflict) { // the other write stands until the next call
-		return stored, nil
+		return nil
 	}
-	return stored, err
+	return err
 }
 
 // shortenReplaced precedes the guard, which would pass the expiry of a record that it replaces on
@@ -135,7 +130,7 @@ func (r *onceRun) shortenReplaced(ctx context.Context, parts idem.Parts) {
 	}
 	released := rec.Resume && job.ActionOn(r.Store, &rec).Retries()
 	if released || r.reruns(&rec, parts) || job.Finished(&rec) && r.flags.OnChange == job.RerunChange {
-		_, _ = r.shorten(ctx, rec)
+		_ = r.shorten(ctx, rec)
 	}
 }
 
@@ -180,25 +175,8 @@ func markExpiry(rec *idem.Record, least time.Time) {
 
 // explainReplay warns, even under --quiet, of a replay where the user may expect a run.
 func (r *onceRun) explainReplay(rec *idem.Record) {
-	key, now := render.Printable(r.Key.String()), r.Store.Now()
-	switch {
-	case r.flags.markDone:
-	case r.flags.RetainsByDefault() && now.Sub(rec.UpdatedAt) > staleAfter:
+	if r.flags.RetainsByDefault() && r.Store.Now().Sub(rec.UpdatedAt) > staleAfter {
 		r.App.Warn("%s did not run, because it has a result of %s: --once-per repeats a job; "+
-			"--retention silences this line, but lets the job run again after that time", key, date(rec.UpdatedAt))
-	case r.keptByOthers(rec, now):
-		r.App.Warn("%s did not run although --retention has passed, because an operator or an earlier release keeps it until %s; "+
-			"to run it now, pass --force", key, date(leastExpiry(rec)))
+			"--silent-replay omits this line and the output", render.Printable(r.Key.String()), rec.UpdatedAt.Local().Format(time.DateOnly))
 	}
 }
-
-// keptByOthers reports whether the command would have run again under this call's --retention, but
-// for an expiry that run may not shorten.
-func (r *onceRun) keptByOthers(rec *idem.Record, now time.Time) bool {
-	const slack = time.Second // a record may expire while it is replayed
-	end := rec.UpdatedAt.Add(r.flags.Retention)
-	least := leastExpiry(rec)
-	return r.flags.mayShorten() && now.After(end) && least.After(now) && least.Sub(end) > slack
-}
-
-func date(t time.Time) string { return t.Local().Format(time.DateOnly) }

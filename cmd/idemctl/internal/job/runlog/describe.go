@@ -30,22 +30,26 @@ func Describe(f *shown.Found) *kinds.Detail {
 		d = kinds.Unreadable("a run")
 		return &d
 	}
-	chunks, size := 0, kinds.Bytes(r.OutputBytes())
+	chunks, size := 0, kinds.Bytes(r.KeptBytes())
 	if r.Stored != nil {
 		chunks = r.Stored.Records
 	}
 	d.Brief = fmt.Sprintf("exit %d", r.ExitCode)
-	d.Members = map[string]any{"exit_code": r.ExitCode, "output_bytes": size, "output_not_kept": r.NotKept, "chunks": chunks}
+	d.Members = map[string]any{"exit_code": r.ExitCode, "output_bytes": size, "output_not_kept": r.Missing(), "chunks": chunks}
 	d.Add("Exit code", "%d", r.ExitCode)
 	if r.FailedCalls > 0 {
 		d.Members["failed_calls"] = r.FailedCalls
 		d.Add("Failed calls", "%d", r.FailedCalls)
 	}
+	if r.InputChanged {
+		d.Members["input_changed"] = true
+		d.Add("Input", "changed while the command ran")
+	}
 	switch {
 	case r.Cut:
 		d.Add("Output", "%v, and the rest was cut", size)
-	case r.NotKept > 0:
-		d.Add("Output", "%v, and %v that were not kept", size, kinds.Bytes(r.NotKept))
+	case r.Missing() > 0:
+		d.Add("Output", "%v, and %v that were not kept", size, kinds.Bytes(r.Missing()))
 	default:
 		d.Add("Output", "%v", size)
 	}

@@ -79,6 +79,42 @@ func (s *Spool) Reader() (io.Reader, error) {
 	return s.file, err
 }
 
+// truncate drops all but the first n bytes of output, which must be fewer than it has.
+func (s *Spool) truncate(n int64) error {
+	file, err := s.Reader()
+	if err != nil {
+		return err
+	}
+	frames, start := bufio.NewReader(file), int64(0) // of the current frame in the file
+	for s.bytes = 0; ; {
+		header, err := binary.ReadUvarint(frames)
+		if err != nil {
+			return err
+		}
+		length := int64(header >> 1)
+		if s.bytes+length > n {
+			return s.replaceFrom(start, result.Stdout+result.Stream(header&1), io.LimitReader(frames, n-s.bytes))
+		}
+		if _, err := frames.Discard(int(length)); err != nil {
+			return err
+		}
+		s.bytes += length
+		start += int64(len(binary.AppendUvarint(nil, header))) + length
+	}
+}
+
+// replaceFrom ends the file at an offset, and then adds the output in rest.
+func (s *Spool) replaceFrom(offset int64, stream result.Stream, rest io.Reader) error {
+	data, err := io.ReadAll(rest)
+	if err != nil {
+		return err
+	}
+	if _, err := s.file.Seek(offset, io.SeekStart); err != nil {
+		return err
+	}
+	return errors.Join(s.file.Truncate(offset), s.Add(stream, data))
+}
+
 // Close removes the file. A nil Spool has none.
 func (s *Spool) Close() {
 	if s != nil {
