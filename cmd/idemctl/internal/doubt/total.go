@@ -11,6 +11,10 @@ import (
 var totalWords = []string{
 	"total", "totals", "subtotal", "grandtotal", "sum", "summe", "gesamt", "totale", "totaal",
 	"итого", "合计", "总计", "小计", "合計", "總計", "小計", "합계",
+	// The last row of a pivot table.
+	"totalresult", "totalgénéral", "gesamtergebnis", "gesamtsumme", "totalgeneral", "sumatotal",
+	"totalgeral", "totalecomplessivo", "totalegenerale", "eindtotaal", "totalsumma", "hovedtotal",
+	"sumakońcowa", "celkovýsoučet", "végösszeg", "geneltoplam", "общийитог", "総計", "총합계",
 }
 
 // OfTotal returns a doubt if a cell of a row's key is a word for a total, apart from its case,

@@ -5,11 +5,8 @@ import (
 	"unicode"
 )
 
-// Two of the descriptions that Undecorate returns.
-const (
-	DecorationInvisible = "an invisible character"
-	DecorationFormula   = `the form ="…"`
-)
+// DecorationInvisible is one of the descriptions that Undecorate returns.
+const DecorationInvisible = "an invisible character"
 
 // Undecorate removes what spreadsheets and statements add to a value, and describes the outermost addition, or returns "" for none.
 func Undecorate(cell string) (plain, decoration string) {
@@ -25,7 +22,7 @@ func Undecorate(cell string) (plain, decoration string) {
 		return strings.TrimSuffix(text, "'"), "a leading apostrophe"
 	}
 	if text, found := strings.CutPrefix(cell, `="`); found && strings.HasSuffix(text, `"`) {
-		return strings.TrimSuffix(text, `"`), DecorationFormula
+		return strings.TrimSuffix(text, `"`), `the form ="…"`
 	}
 	if whole, zeros, _ := strings.Cut(cell, "."); zeros != "" && strings.Trim(zeros, "0") == "" && IsDigits(strings.TrimPrefix(whole, "-")) {
 		return whole, "a decimal point"

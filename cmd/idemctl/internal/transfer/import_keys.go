@@ -42,7 +42,7 @@ func (k *keyFlags) add(cmd *cobra.Command) {
 	k.set.StringToStringVar(&k.Statuses, "map-status", nil, "with --scope: `VALUE=STATUS` reads a status as completed, failed, processing or skip; * is any other value")
 	k.set.Lookup("map-status").DefValue = ""
 	app.AddEncoding(cmd, &k.Encoding, "with --scope: `ENCODING` of keys without a byte order mark, such as windows-1252, gb18030 or shift_jis (default utf-8)")
-	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `with --scope: trim keys, and remove what spreadsheets and statements add, as in ="007", '007 and 7.0`)
+	k.set.BoolVar(&k.CleanKeys, "clean-keys", false, `with --scope: trim keys, and remove what spreadsheets and statements add, as in ="007", '007 and 7.0, but not 7.00`)
 	app.AddChoice(cmd, "date-order", &k.DateOrder, "", "with --scope: `ORDER` of dates such as 01/02/2026, if the file does not show it: dmy or mdy", sheet.DayFirst, sheet.MonthFirst)
 	k.set.Var(app.NewTextFlag("tz", &k.zone), "tz", "with --scope: time `ZONE` of dates without one; without it, creation dates are read as UTC")
 	k.set.Var(app.NewDurationFlag(&k.Retention, 0), "retention", "with --scope: keep every key at least this long from now; without it, keys that have no expiry are kept for 400d")

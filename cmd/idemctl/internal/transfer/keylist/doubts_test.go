@@ -15,7 +15,7 @@ func TestAFlagAnswersADoubt(t *testing.T) {
 		{"key", "id,order_no\n1,a\n", "", "column:key=order_no", "a"},
 		{"key", "id,order_no\n1,a\n", "", "column:key=id", "1"},
 		{"status", "key,pay_status\na,ok\nb,failed\n", "", "column:status=pay_status", "a b:failed"},
-		{"status", "key,billing_state\na,CA\n", "", "column:status=", "a"},
+		{"status", "key,billing_status\na,gold\n", "", "column:status=", "a"},
 		{"status", "key,status,sent_at\na,done,\n", "", "column:status=status", "a"},
 		{"retry", codes, "", "map:429=skip map:503=skip", "a"},
 		{"retry", codes, "map:429=skip", "map:503=failed", "a c:failed"},

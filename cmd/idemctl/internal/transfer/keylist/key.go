@@ -16,24 +16,27 @@ const cleanKeysFix = "pass --clean-keys if callers send the plain value"
 var uuid = lazyRegexp(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
 // cleaned returns a field that becomes part of the key. It changes it only on request, since
-// callers may send it that way, and it keeps what Options.AsIs accepts.
+// callers may send it that way, and removes only what doubtSpelling would name.
 func (p *parser) cleaned(text string) string {
 	if !p.CleanKeys {
 		return text
 	}
 	text = p.AsIs.Trim(text)
-	bare, decoration := sheet.Undecorate(text)
-	kind := doubtDecorated
-	switch decoration {
-	case sheet.DecorationInvisible:
-		kind = doubt.Invisible
-	case sheet.DecorationFormula:
-		kind = doubt.Formula
-	}
-	if !p.AsIs.Has(kind) {
+	if bare, decoration := undecorated(text); decoration != "" && !p.AsIs.Has(doubtDecorated) {
 		text = bare
 	}
 	return p.AsIs.Clean(text)
+}
+
+// undecorated is sheet.Undecorate for only the additions that raise doubtDecorated. A data frame
+// writes 1001 as 1001.0, whereas 9.00 is an amount.
+func undecorated(text string) (bare, decoration string) {
+	bare, decoration = sheet.Undecorate(text)
+	isQuoted := strings.HasPrefix(text, "'") || strings.HasPrefix(text, "`")
+	if decoration == sheet.DecorationInvisible || !isQuoted && text != bare+".0" {
+		return text, ""
+	}
+	return bare, decoration
 }
 
 // keyOf derives the key from its cleaned fields.
@@ -117,10 +120,7 @@ func (p *parser) doubtSpelling(field int, text string) {
 	if found != nil {
 		text = doubt.Clean(text)
 	}
-	whole, decoration := sheet.Undecorate(text)
-	isQuoted := strings.HasPrefix(text, "'") || strings.HasPrefix(text, "`")
-	// A data frame writes 1001 as 1001.0, whereas 9.00 is an amount.
-	if decoration != "" && !p.CleanKeys && (isQuoted || text == whole+".0") {
+	if _, decoration := undecorated(text); decoration != "" && !p.CleanKeys {
 		p.suspect(doubt.Doubt{
 			Kind: doubtDecorated, Line: p.line, Key: key, Fix: cleanKeysFix,
 			Cause: fmt.Sprintf("the %s %.60q has %s", fieldNames[field], text, decoration),

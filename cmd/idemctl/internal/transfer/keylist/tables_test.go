@@ -135,7 +135,7 @@ func TestRealTables(t *testing.T) {
 		{"Chinese statuses", inGB18030(t, "单号,状态\n甲𠀀,成功\n乙,失败\n"), "column:key=单号 column:status=状态 map:成功=completed map:失败=failed gb18030", "甲𠀀 乙:failed", ""},
 
 		{"decorated", "key\n=\"007\"\n'008\n9.0\n\u200b10\n1.05\n", "", "=\"007\" '008 9.0 \u200b10 1.05", "--as-is formula|--as-is decorated|--as-is invisible"},
-		{"decorated, cleaned", "key\n\"=\"\"007\"\"\"\n'008'\n9.00\n\u200b`10\n1.05\n", "clean", "007 008 9 10 1.05", ""},
+		{"decorated, cleaned", "key\n\"=\"\"007\"\"\"\n'008'\n9.0\n\u200b`10\n1.05\n4.00\n\u200b5.00\nx\U000e007f\n", "clean", "007 008 9 10 1.05 4.00 5.00 x\U000e007f", ""},
 		{"decorated list", "1001.0\n", "", "1001.0", "decimal point"},
 		{"decorated JSON", `{"key":1001.0,"status_code":200.0}`, "clean", "1001", ""},
 
