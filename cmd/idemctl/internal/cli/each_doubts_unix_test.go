@@ -70,7 +70,24 @@ func (j doubtedJob) rejects(list, line string) string {
 	return stderr
 }
 
-func TestEachRunsNothingFromADoubt(t *testing.T) {
+// holds returns the output and the warning of a call that must hold back an item.
+func (j doubtedJob) holds(list, line string) (stdout, stderr string) {
+	j.Helper()
+	code, stdout, stderr := j.call(list, line)
+	require.Equal(j, app.ExitFailure, code, stderr)
+	require.Contains(j, stderr, "because of a doubt")
+	return stdout, stderr
+}
+
+// holdsAll returns the warning of a call that must hold back every item that is not done.
+func (j doubtedJob) holdsAll(list, line string) string {
+	j.Helper()
+	stdout, stderr := j.holds(list, line)
+	require.Empty(j, stdout)
+	return stderr
+}
+
+func TestEachRunsNothingFromADoubtAboutTheTable(t *testing.T) {
 	t.Parallel()
 	const head, tail = "id,to,note\n1,a,\n", "9,z,\n"
 	for _, c := range []struct{ kind, list, line string }{
@@ -80,13 +97,6 @@ func TestEachRunsNothingFromADoubt(t *testing.T) {
 		{"total", head + "Total,5,\n" + tail, eachRow},
 		{"same-key", head + "1,a,deposit\n" + tail, eachRow},
 		{"same-key", "{\"id\":1,\"a\":1}\n\n{\"id\":1,\"b\":1}\n{\"id\":9}\n", eachJSON},
-		{"invisible", head + "2\u200b,b,\n" + tail, eachRow},
-		{"invisible", "1\n\n\u200e2\n9\n", eachLine},
-		{"space", "1\n\n2 \n9\n", eachLine},
-		{"space", "{\"id\":1}\n\n{\"id\":\" 2\"}\n{\"id\":9}\n", eachJSON},
-		{"formula", head + "=\"007\",b,\n" + tail, eachRow},
-		{"cell-error", head + "2,#N/A,\n" + tail, eachRow},
-		{"rounded", head + "2,4.91512E+12,\n" + tail, eachRow},
 	} {
 		fromFileAndPipe(t, c.kind, func(j doubtedJob) {
 			code, stdout, stderr := j.call(c.list, "--as-is encoding "+c.line)
@@ -101,6 +111,82 @@ func TestEachRunsNothingFromADoubt(t *testing.T) {
 			require.Regexp(j, `(?m)^9`, j.runs(c.list, "--as-is "+c.kind+" "+c.line))
 		})
 	}
+}
+
+func TestEachHoldsBackOnlyTheRowOfADoubtfulValue(t *testing.T) {
+	t.Parallel()
+	const head, tail = "id,to,note\n1,a,\n", "9,z,\n"
+	for _, c := range []struct{ kind, list, line string }{
+		{"invisible", head + "2\u200b,b,\n" + tail, eachRow},
+		{"invisible", "1\n\n\u200e2\n9\n", eachLine},
+		{"space", "1\n\n2 \n9\n", eachLine},
+		{"space", "{\"id\":1}\n\n{\"id\":\" 2\"}\n{\"id\":9}\n", eachJSON},
+		{"formula", head + "=\"007\",b,\n" + tail, eachRow},
+		{"cell-error", head + "2,#N/A,\n" + tail, eachRow},
+		{"rounded", head + "2,4.91512E+12,\n" + tail, eachRow},
+	} {
+		fromFileAndPipe(t, c.kind, func(j doubtedJob) {
+			require.Contains(j, j.rejects(c.list, "--mark-done "+c.line), "--as-is "+c.kind)
+			require.Contains(j, j.rejects(c.list, "--mark-pending "+c.line), "--as-is "+c.kind)
+			stdout, _ := j.holds(c.list, "--dry-run "+c.line)
+			require.Regexp(j, `\Aecho 1( a)?\necho 9( z)?\n\z`, stdout)
+			stdout, _ = j.holds(c.list, "--fail-fast "+c.line)
+			require.Regexp(j, `\A1( a)?\n\z`, stdout)
+			stdout, stderr := j.holds(c.list, "--max-failures 1 "+c.line)
+			require.Regexp(j, `\A9( z)?\n\z`, stdout)
+			require.Regexp(j, "line 3: .*--as-is "+c.kind, stderr)
+			stdout, _ = j.holds(c.list, "-o json "+c.line)
+			require.Regexp(j, `"held_back": ?1\b`, stdout)
+			require.Equal(j, 1, strings.Count(j.runs(c.list, "--as-is "+c.kind+" "+c.line), "\n"))
+			require.Empty(j, j.runs(c.list, c.line))
+		})
+	}
+}
+
+// overSSH returns the words of a command that begins with a stand-in for ssh, which joins its
+// arguments for a shell as ssh does.
+func (j doubtedJob) overSSH() string {
+	path := filepath.Join(j.dir, "ssh")
+	require.NoError(j, os.Symlink("/bin/sh", path))
+	return " -- " + path + " " + j.file("host", `exec sh -c "$*"`) + " "
+}
+
+func TestEachRunsNoValueAsCode(t *testing.T) {
+	t.Parallel()
+	fromFileAndPipe(t, "rows", func(j doubtedJob) {
+		const list = "id,to\n$1,\"1,20\"\n2,$120.00\n3,\n4,Jose\u0301@例.cn\n"
+		line := "--format csv --key {id}" + j.overSSH() + "echo {to} x{print=}"
+		stdout, stderr := j.holds(list, line)
+		require.Equal(j, "1,20 x{print=}\nJose\u0301@例.cn x{print=}\n", stdout)
+		require.Regexp(j, `line 3: "\$120.00" contains "\$".*ssh runs \(also line 4\).*--as-is code`, stderr)
+	})
+	fromFileAndPipe(t, "null", func(j doubtedJob) {
+		line := "-0" + j.overSSH() + "echo {/}"
+		stdout, _ := j.holds("a b/c\x00d;echo e\x00", line)
+		require.Equal(j, "c\n", stdout)
+		require.Equal(j, "d\ne\n", j.runs("d;echo e\x00", "--as-is code "+line))
+		require.Empty(j, j.runs("d;echo e\x00", line))
+	})
+	fromFileAndPipe(t, "second list", func(j doubtedJob) {
+		stdout, stderr := j.holds("a b\n", "--file "+j.file("second", "c\na b\n")+j.overSSH()+"echo {2}")
+		require.Equal(j, "c\n", stdout)
+		require.Regexp(j, "line 2: in --file .*second", stderr)
+	})
+	fromFileAndPipe(t, "changed input", func(j doubtedJob) {
+		line := "--on-change rerun --input " + j.file("input", "1") + j.overSSH() + "echo {}"
+		j.runs("a b\n", "--as-is code "+line)
+		require.Empty(j, j.runs("a b\n", line))
+		j.file("input", "22")
+		j.holdsAll("a b\n", line)
+	})
+	fromFileAndPipe(t, "interrupted", func(j doubtedJob) {
+		line := j.overSSH() + "echo {}; exit 137"
+		for _, flags := range []string{"--as-is code", ""} {
+			code, _, stderr := j.call("a b\n", flags+line)
+			require.Equal(j, app.ExitRunInterrupted, code, stderr)
+		}
+		j.holdsAll("a b\n", "--on-interrupted rerun"+line)
+	})
 }
 
 func TestEachHasNoDoubtAboutOrdinaryLists(t *testing.T) {
@@ -123,19 +209,25 @@ func TestEachAdvisesNothingThatRepeatsWork(t *testing.T) {
 		j.runs("a \n", "--as-is space "+eachLine)
 		require.Equal(j, "b\n", j.runs("a \nb\n", eachLine))
 		for _, list := range []string{"a \nc \n", "c \na \n"} {
-			require.Regexp(j, "cleaning .* would run it again", j.rejects(list, eachLine))
+			require.Regexp(j, "cleaning .* would run it again", j.holdsAll(list, eachLine))
+			require.Regexp(j, "cleaning .* would run it again", j.rejects(list, "--mark-done "+eachLine))
 		}
 		j.runs("a \n", "--mark-pending "+eachLine)
 	})
 	fromFileAndPipe(t, "done without the character", func(j doubtedJob) {
 		j.runs("id,to\n1,a\n", eachRow)
-		require.Contains(j, j.rejects("id,to\n1,a\n1\u200b,a\n", eachRow), "--as-is invisible would repeat")
+		require.Contains(j, j.holdsAll("id,to\n1,a\n1\u200b,a\n", eachRow), "--as-is invisible would repeat")
+	})
+	fromFileAndPipe(t, "done later in the call", func(j doubtedJob) {
+		stdout, stderr := j.holds("a \na\n", eachLine)
+		require.Equal(j, "a\n", stdout)
+		require.Contains(j, stderr, "--as-is space would repeat")
 	})
 	fromFileAndPipe(t, "done row", func(j doubtedJob) {
 		const rerun = "--on-change rerun " + eachRow
 		j.runs("id,to\n1,#N/A\n2,b\n", "--as-is cell-error "+eachRow)
 		require.Empty(j, j.runs("id,to\n1,#N/A\n2,b\n", rerun))
-		require.Contains(j, j.rejects("id,to\n1,#N/A\n2,#N/A\n", rerun), "line 3")
+		require.Contains(j, j.holdsAll("id,to\n1,#N/A\n2,#N/A\n", rerun), "line 3")
 	})
 	fromFileAndPipe(t, "other used values", func(j doubtedJob) {
 		j.runs("id,to\n1,a\n", eachRow)
@@ -155,10 +247,14 @@ func TestEachDoubtsEveryListOfACombination(t *testing.T) {
 	t.Parallel()
 	fromFileAndPipe(t, "second", func(j doubtedJob) {
 		line := "--file " + j.file("sizes", "S \nM\n") + " " + eachLine
-		require.Regexp(j, `line 1: in --file .*sizes, the key "S "`, j.rejects("red\n", line))
+		stdout, stderr := j.holds("red\n", line)
+		require.Equal(j, "red M\n", stdout)
+		require.Regexp(j, `line 1: in --file .*sizes, the key "S "`, stderr)
 		j.runs("red\n", "--as-is space "+line)
 		require.Empty(j, j.runs("red\n", line))
-		require.Contains(j, j.rejects("red\nblue\n", line), "would run it again")
+		stdout, stderr = j.holds("red\nblue\n", line)
+		require.Equal(j, "blue M\n", stdout)
+		require.Contains(j, stderr, "would run it again")
 	})
 }
 
@@ -174,5 +270,6 @@ func TestEachJudgesManySuspectItems(t *testing.T) {
 	require.Zero(t, code, stderr)
 	require.Empty(t, j.runs(list.String(), eachLine))
 	require.Regexp(t, `line 1: the key "new " .*\(also line 1102\).*line 2 is done.*would repeat`,
-		j.rejects("new \n"+list.String()+"last \n", eachLine))
+		j.rejects("new \n"+list.String()+"last \n", "--mark-done "+eachLine))
+	require.Regexp(t, `1,?100 items.*\n.*line 1: .* and more`, j.holdsAll(strings.ReplaceAll(list.String(), "x ", "y "), eachLine))
 }

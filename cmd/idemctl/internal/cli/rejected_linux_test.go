@@ -31,8 +31,9 @@ func TestRejectedEachRenewsItsScope(t *testing.T) {
 
 func TestDoubtfulListRenewsItsScope(t *testing.T) {
 	for name, c := range map[string]struct{ healthy, doubtful, flags string }{
-		"value": {"a", "#N/A", ""},
-		"table": {"v a", "v Total", "--format csv --key {v}"},
+		"value":       {"a", "#N/A", ""},
+		"cleaned key": {"a", "a\u200b", ""},
+		"table":       {"v a", "v Total", "--format csv --key {v}"},
 	} {
 		forFileAndPipe(t, name, func(t *testing.T, m mailer) {
 			require.Zero(t, m.each(c.healthy, c.flags).code)

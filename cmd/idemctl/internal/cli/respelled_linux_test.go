@@ -88,7 +88,7 @@ func TestRowsOfASavedSheetAreHeldBack(t *testing.T) {
 	require.NoError(t, json.Unmarshal(data, &pairs))
 	amounts := []string{"1200", "1,200.00", "1.20E+03", "$1,200", "1 200 kr", "CHF 1'200", "TRUE", "#N/A", ""}
 	dates := []string{"01/05/26", "5-Jan-26", "Jan 5, 2026", "Montag, 5. Januar 2026", "Jan-26", "2026年1月5日", "12:00:00 AM", "46027"}
-	const asIs = "--as-is=formula,cell-error,invisible,space" // these doubts would reject the row before it is compared
+	const asIs = "--as-is=formula,cell-error,invisible,space" // these doubts would hold the row back before it is compared
 	random := rand.New(rand.NewPCG(5, 8))
 	for _, pair := range pairs {
 		m := newMailer(t)

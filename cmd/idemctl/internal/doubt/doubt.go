@@ -1,5 +1,5 @@
 // Package doubt finds and reports signs that a file is not read as its user means it. A doubt
-// rejects the file, unless --as-is names its kind.
+// rejects the file or holds back a row, unless --as-is names its kind.
 package doubt
 
 import "slices"
@@ -26,13 +26,16 @@ const (
 	Rounded   Kind = "rounded"    // a value is a long number that has lost digits
 )
 
+// Code is the doubt about a value that would change the code into which a command puts it.
+const Code Kind = "code"
+
 var (
 	tableKinds = []Kind{Shifted, Quote, Header, Total, Encoding}
 	valueKinds = []Kind{Invisible, Space, Formula, CellError, Rounded}
 )
 
 // OfValue reports whether the kind concerns one value, rather than how the file is read.
-func (k Kind) OfValue() bool { return slices.Contains(valueKinds, k) }
+func (k Kind) OfValue() bool { return k == Code || slices.Contains(valueKinds, k) }
 
 // Doubt is one sign that a file is misread.
 type Doubt struct {

@@ -43,8 +43,19 @@ func TestOrdinaryValuesHaveNoDoubt(t *testing.T) {
 	}
 }
 
+func TestValuesThatChangeCode(t *testing.T) {
+	for _, value := range []string{"a_b@c%d+e=f:g./h-1", "Jose\u0301", "张伟", "٣"} {
+		require.Empty(t, OfCode(1, value, "psql", false), value)
+	}
+	for _, value := range []string{"", "a b", "$1", "O'Neil", "~", "a*", "#", "a\n", `a\b`, "\xff", "a\u00a0", "€"} {
+		require.Equal(t, []Kind{Code}, kindsOf(OfCode(1, value, "ssh", true)), value)
+	}
+	require.Empty(t, OfCode(1, "1,200", "ssh", true))
+	require.Equal(t, []Kind{Code}, kindsOf(OfCode(1, "1,200", "psql", false)))
+}
+
 func TestWordsForATotal(t *testing.T) {
-	for _, key := range []string{"Total", "TOTAL:", "Grand Total", "Sub-total", "合 计：", "Итого"} {
+	for _, key := range []string{"Total", "TOTAL:", "Grand Total", "Sub-total", "合 计：", "Итого", "Total général", "Gesamtergebnis", "Общий итог"} {
 		require.Equal(t, []Kind{Total}, kindsOf(OfTotal(1, key)), key)
 	}
 	for _, key := range []string{"", "6", "Total 5", "TotalEnergies", "total@example.com", "Summer"} {

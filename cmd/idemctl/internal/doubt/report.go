@@ -55,15 +55,22 @@ func (r *Report) Err() error {
 	if r.findings == nil {
 		return nil
 	}
-	err := &Error{}
+	return &Error{Messages: r.Messages()}
+}
+
+// Messages returns one message for each kind of doubt so far.
+func (r *Report) Messages() (messages []string) {
 	for _, f := range r.findings {
-		err.Messages = append(err.Messages, f.describe()+": "+r.advise(f))
+		messages = append(messages, f.describe()+": "+r.advise(f))
 	}
-	return err
+	return messages
 }
 
 func (r *Report) advise(f finding) string {
 	fix, accept := f.first.Fix, fmt.Sprintf("pass --as-is %s to accept it", f.first.Kind)
+	if f.first.Kind == Code {
+		accept = "pass --as-is code to run it as code, which can do other work than you mean"
+	}
 	protects := r.done.Key != "" && (f.first.Kind.OfValue() || f.first.Key != "")
 	if protects {
 		fix = fmt.Sprintf("correct only these lines, because line %d is done under the key %.60q, "+

@@ -22,6 +22,7 @@ type dispatcher struct {
 
 	scheduler  schedule.Scheduler[task, itemDetail]
 	postponed  *postponedItems
+	doubted    sortedList   // the items that a doubt holds back
 	output     *batchOutput // while process runs
 	replayable atomic.Int64 // the failures that a flag can make permanent
 }
@@ -43,7 +44,7 @@ func (t task) Position() int64 { return t.number }
 func (d *dispatcher) process(ctx context.Context, queue *schedule.Queue[task], waited time.Duration) {
 	d.output = openOutput(d.invocation)
 	defer d.output.close()
-	d.postponed = newPostponedItems(d.output)
+	d.postponed, d.doubted = newPostponedItems(d.output), sortedList{compare: byPosition}
 	d.scheduler = schedule.Scheduler[task, itemDetail]{
 		Settings: d.flags.schedule(), Queue: queue, Postponed: d.postponed, Tally: &d.report.sum.Tally, List: d.listed,
 		Starting: d.starting, Stop: d.stop, Waited: waited,
@@ -67,6 +68,7 @@ func (d *dispatcher) process(ctx context.Context, queue *schedule.Queue[task], w
 func (d *dispatcher) close() {
 	if d != nil {
 		d.postponed.close()
+		d.doubted.close()
 		d.scheduler.Queue.Close()
 	}
 }
@@ -122,6 +124,9 @@ func (d *dispatcher) finish(ctx context.Context, t task, o itemOutcome) {
 // count adds the final outcome of an item to the summary.
 func (d *dispatcher) count(t task, o itemOutcome) {
 	o.Detail.renewing = !o.Ran && d.ledger.IsDue(o.Expires, d.began)
+	if o.Detail.doubts != nil {
+		d.addDoubted(t.item, o.Detail.doubts)
+	}
 	d.report.count(d.key(t.item), o)
 }
 

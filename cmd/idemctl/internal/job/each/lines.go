@@ -11,60 +11,44 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/items"
 )
 
-// lines yields the items of a plain list. Those that checkLines has seen have no suspicion.
+// lines yields the items of a plain list.
 func (l *list) lines(from io.Reader, yield func(item, error) bool) {
-	var n int64
 	for line, err := range items.Read(from, l.null) {
 		if err != nil {
 			yield(item{}, err)
 			return
 		}
-		n++
-		if !l.itemsOfLine(line, n > l.checked, yield) {
+		if !l.itemsOfLine(line, yield) {
 			return
 		}
 	}
 }
 
-// checkLines counts the lines of a regular file, and holds its suspect items for review. The batch
-// reports a malformed line when it gets there.
-func (l *list) checkLines(file io.Reader) (held error) {
-	hold := func(it item, _ error) bool {
-		held = l.review.hold(it)
-		return held == nil
-	}
-	for line, err := range items.Read(file, l.null) {
-		l.checked++
-		suspect := err == nil && len(l.doubtsOf(line, l.firstName))+len(l.otherDoubts) > 0
-		if suspect && !l.itemsOfLine(line, true, hold) {
-			break
-		}
-	}
-	return held
-}
-
 // loadOther reads a list after the first.
 func (l *list) loadOther(from io.Reader, name string) error {
 	var all []string
+	doubted := map[string][]doubt.Doubt{}
 	for line, err := range items.Read(from, l.null) {
 		if err != nil {
 			return fmt.Errorf("--file %s: %w", name, err)
 		}
 		all = append(all, line.Text)
-		if doubts := l.doubtsOf(line, name); len(doubts) > 0 {
-			l.otherDoubts[line.Text] = append(l.otherDoubts[line.Text], doubts...)
+		if doubts := l.doubtsOf(line, len(l.others)+1, name); len(doubts) > 0 {
+			doubted[line.Text] = append(doubted[line.Text], doubts...)
 		}
 	}
-	l.others = append(l.others, all)
+	l.others, l.otherDoubts = append(l.others, all), append(l.otherDoubts, doubted)
 	return nil
 }
 
-// doubtsOf returns the doubts about a line. They name its file, unless that is "".
-func (l *list) doubtsOf(line items.Line, file string) []doubt.Doubt {
-	if l.null {
-		return nil
+// doubtsOf returns the doubts about a line of the list with the given index. They name its file,
+// unless that is "".
+func (l *list) doubtsOf(line items.Line, index int, file string) (doubts []doubt.Doubt) {
+	asIs := l.review.report.AsIs
+	if !l.null {
+		doubts = line.Doubts(asIs)
 	}
-	doubts := line.Doubts(l.review.report.AsIs)
+	doubts = append(doubts, items.CodeDoubts(line.Number, line.Text, index, l.command.pastes, asIs)...)
 	for i := range doubts {
 		if file != "" {
 			doubts[i].Cause = fmt.Sprintf("in --file %s, %s", file, doubts[i].Cause)
@@ -75,11 +59,8 @@ func (l *list) doubtsOf(line items.Line, file string) []doubt.Doubt {
 
 // itemsOfLine yields a line of the first list, or its combinations with the other lists. It reports
 // whether yield wants more.
-func (l *list) itemsOfLine(line items.Line, examine bool, yield func(item, error) bool) bool {
-	var doubts []doubt.Doubt
-	if examine {
-		doubts = l.doubtsOf(line, l.firstName)
-	}
+func (l *list) itemsOfLine(line items.Line, yield func(item, error) bool) bool {
+	doubts := l.doubtsOf(line, 0, l.firstName)
 	if l.others == nil {
 		it := item{id: idem.IDFor(line.Text), text: line.Text}
 		if len(doubts) > 0 {
@@ -89,9 +70,7 @@ func (l *list) itemsOfLine(line items.Line, examine bool, yield func(item, error
 	}
 	for values := range items.Combine([]string{line.Text}, l.others) {
 		it := item{id: items.CombinedID(values), text: strings.Join(values, " "), values: values}
-		if examine {
-			it.suspicion = l.suspectCombination(values, doubts)
-		}
+		it.suspicion = l.suspectCombination(values, doubts)
 		if !yield(it, nil) {
 			return false
 		}
@@ -102,8 +81,8 @@ func (l *list) itemsOfLine(line items.Line, examine bool, yield func(item, error
 // suspectCombination adds the doubts about the other values to those about the first. It returns
 // nil if there are none.
 func (l *list) suspectCombination(values []string, doubts []doubt.Doubt) *items.Suspicion {
-	for _, value := range values[1:] {
-		doubts = append(slices.Clip(doubts), l.otherDoubts[value]...)
+	for i, value := range values[1:] {
+		doubts = append(slices.Clip(doubts), l.otherDoubts[i][value]...)
 	}
 	if len(doubts) == 0 {
 		return nil

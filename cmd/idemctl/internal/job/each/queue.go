@@ -26,7 +26,7 @@ func readAhead(signalled context.Context, v *invocation) *schedule.Queue[task] {
 				return
 			}
 			if it.number > kept { // all of a pipe, and what was appended to a file
-				v.ledger.Keep(it.listed())
+				it.keep(v.ledger)
 			}
 			if !yield(task{item: it}, nil) {
 				return

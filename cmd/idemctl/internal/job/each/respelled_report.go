@@ -18,6 +18,7 @@ const shownRows = 3
 
 // heldBackRows collects the rows whose keys may be respelled.
 type heldBackRows struct {
+	count    int64
 	byCells  [cellsMatch + 1]int64
 	examples []string
 }
@@ -31,6 +32,7 @@ var likenessTexts = [...]string{
 
 // add counts a row. It is an example if it is among the first, or the first whose cells compare in this way.
 func (h *heldBackRows) add(id string, earlier *similarRecord) {
+	h.count++
 	if h.byCells[earlier.cells]++; len(h.examples) >= shownRows && h.byCells[earlier.cells] > 1 {
 		return
 	}
@@ -53,7 +55,7 @@ func (b *batch) reportRespelled() {
 	if more := s.sameRows - shownRows; more > 0 {
 		b.report.note("the same applies to " + human.Plural(more, "more row") + " with a respelled key")
 	}
-	if s.HeldBack == 0 {
+	if s.heldBackRows.count == 0 {
 		return
 	}
 	where, same := "no longer in the file", "--on-respelled same"
@@ -61,11 +63,11 @@ func (b *batch) reportRespelled() {
 		where, same = "not among the rows piped so far", "the table with --file and "+same
 	}
 	title := "1 row is held back, because its key"
-	if s.HeldBack > 1 {
-		title = human.Count(s.HeldBack) + " rows are held back, because each key"
+	if s.heldBackRows.count > 1 {
+		title = human.Count(s.heldBackRows.count) + " rows are held back, because each key"
 	}
 	lines := append([]string{title + " may be a respelling of one that is " + where + ":"}, s.heldBackRows.examples...)
-	if s.HeldBack > int64(len(s.heldBackRows.examples)) {
+	if s.heldBackRows.count > int64(len(s.heldBackRows.examples)) {
 		var counts []string
 		for cells := cellsMatch; cells > otherRow; cells-- {
 			if n := s.heldBackRows.byCells[cells]; n > 0 {

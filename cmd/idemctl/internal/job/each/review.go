@@ -14,8 +14,9 @@ import (
 	"github.com/idembolt/idem/internal/schedule/ledger"
 )
 
-// review collects the doubts about a list. Those about a table stand as they are found. Those about
-// a value depend on the records of the scope, so their items are held until the store is open.
+// review collects the doubts that reject a list. Most stand as they are found. Those about the
+// encoding, and in a call that marks those about a value, depend on the records of the scope, so
+// their items are held until the store is open.
 type review struct {
 	report doubt.Report
 	held   sortedList // in the order of the list
@@ -66,13 +67,13 @@ func judgeHeld(ctx context.Context, v *invocation) error {
 	return nil
 }
 
-// judged yields the items of the batch, and ends with an error at the first that shows a doubt. That
-// concerns a pipe and what was appended to a file, because the rest has been judged before.
+// judged yields the items of the batch, and ends with an error at the first that shows a doubt
+// about the table. That concerns only a pipe, because a file has been judged before.
 func judged(v *invocation) iter.Seq2[item, error] {
-	r, j := &v.list.review, judge{invocation: v, unread: true}
+	r, j := &v.list.review, judge{invocation: v}
 	return func(yield func(item, error) bool) {
 		for it, err := range v.list.itemsOf(v.list.from) {
-			if err == nil && it.suspicion != nil {
+			if err == nil && it.suspicion != nil && it.suspicion.UTF8Key != "" && v.list.checked == 0 {
 				err = j.decide(it)
 			}
 			if err = r.err(err); !yield(it, err) || err != nil {
@@ -88,21 +89,20 @@ func judged(v *invocation) iter.Seq2[item, error] {
 // judge compares suspect items with the records of the scope.
 type judge struct {
 	*invocation
-	unread  bool       // the rest of the list is unknown
 	holders *idset.Set // the ids that isDone finds; nil until a scan is cheaper than reads
 }
 
-// decide reports the doubts about a suspect item, except those that its record excuses.
+// decide reports the doubts about a suspect item that reject the list, unless its record excuses them.
 func (j *judge) decide(it item) error {
 	done, err := j.isDone(it.id)
 	if err != nil {
 		return err
 	}
-	if done {
+	if done && j.flags.marks() {
 		return j.excuse(it)
 	}
 	s, report := it.suspicion, &j.list.review.report
-	if s.UTF8Key != "" {
+	if !done && s.UTF8Key != "" {
 		garbled, err := j.isDone(idem.IDFor(s.UTF8Key))
 		if err != nil {
 			return err
@@ -112,21 +112,24 @@ func (j *judge) decide(it item) error {
 			return nil
 		}
 	}
-	return j.uphold(it)
+	if !j.flags.marks() {
+		return nil
+	}
+	return j.uphold(it, report)
 }
 
 // uphold reports the doubts about the values of an item that is not done.
-func (j *judge) uphold(it item) (err error) {
+func (j *judge) uphold(it item, to *doubt.Report) (err error) {
 	repeats := false
 	if id := it.suspicion.CleanID; id != it.id {
 		repeats, err = j.isDone(id)
 	}
 	for _, d := range it.suspicion.Doubts {
 		d.Repeats = repeats && d.Key != ""
-		if j.unread && d.Key != "" {
-			d.Fix += " in this line only, because cleaning a later key that is done would run it again"
+		if !j.flags.marks() && d.Key != "" {
+			d.Fix += " only there, because cleaning a key that is done would run it again"
 		}
-		j.list.review.report.Add(d)
+		to.Add(d)
 	}
 	return err
 }

@@ -17,23 +17,33 @@ type Suspicion struct {
 	UTF8Key string        // what the bytes of a decoded key spell in UTF-8, or ""
 }
 
-// Doubts returns the doubts about a line whose kinds are not accepted.
+// Doubts returns the doubts about a line as a key, except the accepted kinds.
 func (l Line) Doubts(asIs doubt.AsIs) []doubt.Doubt {
 	return unaccepted(doubt.OfKey(l.Number, l.Text), asIs)
+}
+
+// CodeDoubts returns the doubts about the value with the given index in a command's code, unless
+// they are accepted.
+func CodeDoubts(line int, value string, index int, pastes []placeholder.Paste, asIs doubt.AsIs) []doubt.Doubt {
+	for _, p := range pastes {
+		if p.Index != index || asIs.Has(doubt.Code) {
+			continue
+		}
+		if doubts := doubt.OfCode(line, placeholder.Modify(value, p.Modifier), p.Program, p.Shell); doubts != nil {
+			return doubts
+		}
+	}
+	return nil
 }
 
 func unaccepted(doubts []doubt.Doubt, asIs doubt.AsIs) []doubt.Doubt {
 	return slices.DeleteFunc(doubts, func(d doubt.Doubt) bool { return asIs.Has(d.Kind) })
 }
 
-// examine reports a row of totals, and returns the suspicion about a row's values, or nil. values
-// has one for each of Columns, without its modifier.
-func (r *rowReader) examine(values []string) *Suspicion {
-	var doubts []doubt.Doubt
-	decoded := false
+// reportTotal reports a row of totals. values has one for each of Columns, without its modifier.
+func (r *rowReader) reportTotal(values []string) {
 	for i, value := range values {
 		if r.Columns[i].Use != placeholder.InKey {
-			doubts = append(doubts, doubt.OfCell(r.line, value)...)
 			continue
 		}
 		for _, d := range doubt.OfTotal(r.line, value) {
@@ -42,12 +52,27 @@ func (r *rowReader) examine(values []string) *Suspicion {
 			}
 			r.report.Add(d)
 		}
-		doubts = append(doubts, doubt.OfKey(r.line, value)...)
-		if _, ok := r.lines.InUTF8(value); ok && !r.report.AsIs.Has(doubt.Encoding) {
-			decoded = true
+	}
+}
+
+// suspect returns the suspicion about a row, or nil. values are those of reportTotal.
+func (r *rowReader) suspect(values []string) *Suspicion {
+	var doubts []doubt.Doubt
+	decoded := false
+	for i, value := range values {
+		switch b := r.bindings[i]; {
+		case b.cell < 0:
+		case r.Columns[i].Use != placeholder.InKey:
+			doubts = append(doubts, doubt.OfCell(r.line, value)...)
+			doubts = append(doubts, CodeDoubts(r.line, placeholder.Modify(value, b.modifier), i, r.Pastes, r.AsIs)...)
+		default:
+			doubts = append(doubts, doubt.OfKey(r.line, value)...)
+			if _, ok := r.lines.InUTF8(value); ok && !r.AsIs.Has(doubt.Encoding) {
+				decoded = true
+			}
 		}
 	}
-	if doubts = unaccepted(doubts, r.report.AsIs); len(doubts) == 0 && !decoded {
+	if doubts = unaccepted(doubts, r.AsIs); len(doubts) == 0 && !decoded {
 		return nil
 	}
 	s := &Suspicion{Line: r.line, Doubts: doubts, CleanID: idem.IDFor(r.keyAfter(doubt.Clean, values))}

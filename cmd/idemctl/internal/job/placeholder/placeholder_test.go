@@ -117,24 +117,50 @@ func TestRejected(t *testing.T) {
 	}
 }
 
-func TestWarnings(t *testing.T) {
+func TestPastes(t *testing.T) {
+	const shell, other = " shell", " other"
 	for command, want := range map[string]string{
-		`flock  -w  5  lock  -c  cat {}`: "flock runs", `su  -  bob  -c  cat {} {.}`: "su runs", `sudo  su  --command=cat {}`: "su runs",
-		`ssh  -p  22  host  cat`: "ssh runs", `timeout  5  ssh  host  sh  -c  cat "$1"  sh  {}`: "ssh runs", `flock  lock  ssh  h  cat  {}`: "ssh runs",
-		`python3.12  -uc  open("{}")`: "python3.12 runs", `awk  -F  ,  /{}/  f`: "awk runs", `psql  db  -c  select {}`: "psql runs",
+		`flock  -w  5  lock  -c  cat {}`: "flock" + shell, `su  -  bob  -c  cat {} {.}`: "su" + shell, `sudo  su  --command=cat {}`: "su" + shell,
+		`ssh  -p  22  host  cat`: "ssh" + shell, `timeout  5  ssh  host  sh  -c  'cat "$1"'  sh  {}`: "ssh" + shell, `flock  lock  ssh  h  cat  {}`: "ssh" + shell,
+		`python3.12  -uc  open("{}")`: "python3.12" + other, `awk  -F  ,  /{}/  f`: "awk" + other, `psql  db  -c  select {}`: "psql" + other,
+		`ssh  h  psql -c 'select {}'`: "ssh" + other,
 
 		`flock  lock  gzip  -c  {}`: "", `ssh  -i  {}.pem  {}  uptime`: "", `su  -c  id  {}`: "", `python3  job.py  -c  {}`: "", `python3  -c  pass  {}`: "",
 		`awk  -v  x={}  {print x}`: "", `jq  --arg  x  {}  .a`: "", `awk  -f  job.awk  {}`: "", `cp  ssh  a  {}`: "", `ssh  host  echo  {#}`: "",
 	} {
 		p := Parser{Lists: 1}
 		_, _, err := p.Command(split(command))
-		require.NoError(t, err, command)
-		if want == "" {
-			require.Empty(t, p.Warnings, command)
+		require.NoError(t, cmp.Or(err, p.Split), command)
+		got := ""
+		for _, paste := range p.Pastes {
+			got = paste.Program + map[bool]string{true: shell, false: other}[paste.Shell]
+		}
+		require.Equal(t, want, got, command)
+		require.Equal(t, strings.HasSuffix(want, other), len(p.Warnings) > 0, command)
+	}
+}
+
+func TestScriptsBehindSSH(t *testing.T) {
+	const plain = `ssh HOST 'COMMAND {}'`
+	for command, advice := range map[string]string{
+		`ssh  h  sh  -c  gzip {}`: plain, `ssh  h  sh  -c  gzip "$1"  sh  {}`: plain, `ssh  h  sh  -c  gzip "$1"  {}`: plain,
+		`ssh  h  sh  -c  "gzip $1"  sh  {}`: plain, `ssh  h  sh  -c  'gzip "$1"'  {}`: plain, `ssh  h  sh  -c  'gzip {}'`: plain,
+		`ssh  h  sh  -c`: plain, `ssh  {}  sh  -c  cd x;make`: plain, `timeout  5  ssh  h  sudo  sh  -c  gzip "$1"  sh`: plain,
+		`ssh  h  bash  -e  -o  pipefail  -c  a {} | b`: `ssh HOST "bash -e -o pipefail -c 'COMMAND {}'"`,
+
+		`ssh  h  gzip {}`: "", `ssh  h  bash -e -o pipefail -c 'a {} | b'`: "", `ssh  h  sh  -c  'gzip "$1"'  sh  {}`: "",
+		`ssh  {}  bash  -lc  uptime`: "", `ssh  {}  sh  -c  "cd $HOME; make"`: "", `ssh  h  sh  job.sh  {}`: "",
+		`sh  -c  ssh h gzip "$1"  sh  {}`: "", `ssh  h  f={}; gzip "${f%.tar.gz}"`: "",
+	} {
+		p := Parser{Lists: 1}
+		_, _, err := p.Command(split(command))
+		if err = cmp.Or(p.Split, err, p.InScript); advice == "" {
+			require.NoError(t, err, command)
 			continue
 		}
-		require.Len(t, p.Warnings, 1, command)
-		require.Contains(t, p.Warnings[0], want, command)
+		var rejected *Error
+		require.ErrorAs(t, err, &rejected, command)
+		require.Equal(t, advice, rejected.Try, command)
 	}
 }
 

@@ -94,7 +94,7 @@ func (p *Parser) inScript(typed string) {
 	case p.Only == "":
 		try += ", or for text: -I @@ -- " + p.advisedShell() + " 'SCRIPT' sh @@"
 	}
-	p.InScript = cmp.Or(p.InScript, mistake(try,
+	p.InScript = cmp.Or(p.InScript, p.checkRemotePlaceholder(), mistake(try,
 		"%s is not replaced in the script of a shell, which would run the item as code: "+
 			"pass it after the script; if it is text, %s", typed, ifText))
 }
@@ -113,6 +113,9 @@ func (p *Parser) checkParameters(args []string, t Template) error {
 		return nil
 	}
 	code := expanded(args[at])
+	if p.remote { // the login shell removes the outer quotes
+		code = expanded(strings.Trim(args[at], "'"))
+	}
 	uses, needed := parameter().FindAllStringSubmatch(code, -1), 0
 	for _, use := range uses {
 		if n, _ := strconv.Atoi(use[1] + use[2]); use[3] == "" && !ownParameters().MatchString(code) {
@@ -126,8 +129,8 @@ func (p *Parser) checkParameters(args []string, t Template) error {
 	later := strings.Join(args[at+2:], " ")
 	lost := !readsItem().MatchString(args[at]) && slices.ContainsFunc(t[at+1], func(p piece) bool { return p.isValue() && !strings.Contains(later, p.text) })
 	if needed > given || lost && len(uses) > 0 {
-		return mistake(p.advisedShell()+" 'SCRIPT' sh "+strings.Join(args[at+1:], " "),
-			"the script would receive %s as $0, not as $1: put a name, such as sh, after the script", args[at+1])
+		return cmp.Or(p.checkRemotePlaceholder(), mistake(p.advisedShell()+" 'SCRIPT' sh "+strings.Join(args[at+1:], " "),
+			"the script would receive %s as $0, not as $1: put a name, such as sh, after the script", args[at+1]))
 	}
 	return nil
 }
