@@ -24,6 +24,16 @@ func (l *list) lines(from io.Reader, yield func(item, error) bool) {
 	}
 }
 
+// countLines counts the lines of a regular file. The batch reports a malformed one when it gets there.
+func (l *list) countLines(file io.Reader) {
+	for _, err := range items.Read(file, l.null) {
+		l.checked++
+		if err != nil {
+			return
+		}
+	}
+}
+
 // loadOther reads a list after the first.
 func (l *list) loadOther(from io.Reader, name string) error {
 	var all []string
