@@ -414,7 +414,8 @@ func TestBadArgumentsAndDryRunsWriteNothing(t *testing.T) {
 	_, err := batch.Run(t.Context(), j.guard, "a/b", maps.Keys(map[string]int{"a": 1}), itself, j.fn)
 	require.ErrorIs(t, err, idem.ErrInvalidKey)
 	j.expect("3 items: 3 would run", nil, abc, batch.DryRun())
-	for rec := range j.guard.Store().Scan(t.Context(), idem.Query{}) {
+	for rec, err := range j.guard.Store().Scan(t.Context(), idem.Query{}) {
+		require.NoError(t, err)
 		t.Errorf("%s was stored", rec.Key)
 	}
 }

@@ -90,7 +90,7 @@ func (a appendsInt) AppendText(b []byte) ([]byte, error) { return fmt.Appendf(b,
 
 var declaredShapes = []any{
 	Customer{}, Strict{}, Amount(0), Loop{}, endpoint{}, besideAddr{}, besideCustomer{}, besideStrict{}, belowCustomer{}, onlyAmount{}, viaPointer{},
-	foreign{}, appendsOnly{}, appendsInt(0), color(0), intPointer(nil), label(""), unnamed{},
+	foreign{cents: 1}, appendsOnly{}, appendsInt(0), color(0), intPointer(nil), label(""), unnamed{},
 	struct{ Customer }{}, struct{ *Customer }{}, struct{ Amount }{}, struct{ time.Time }{}, struct{ bare }{}, struct{ *bare }{}, struct{ label }{},
 	struct{ json.Number }{},
 	struct {
