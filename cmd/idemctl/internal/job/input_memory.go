@@ -9,6 +9,7 @@ import (
 	"crypto/subtle"
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -49,6 +50,7 @@ func (m InputMemory) Knows(path string) bool { return m.sumOf(stampOf(path, time
 // Read hashes one --input, unless it is a file whose hash is remembered.
 func (m InputMemory) Read(a *app.App, path string) (Input, error) {
 	in := Input{Path: path, stamp: stampOf(path, time.Now())} // first, so that any later write outdates it
+	in.summed, _ = os.Stat(path)                              // reading reports the error
 	if in.sum = m.sumOf(in.stamp); in.sum != nil {
 		return in, nil
 	}

@@ -25,13 +25,17 @@ type watchedFile struct {
 	Input
 
 	before fs.FileInfo
+	// outdated means that the content changed before the command started, as while the call waited.
+	outdated bool
 }
 
 // watchFiles returns the inputs that are regular files.
 func watchFiles(inputs []Input) (files []watchedFile) {
 	for _, in := range inputs {
 		if info, err := os.Stat(in.Path); err == nil && info.Mode().IsRegular() {
-			files = append(files, watchedFile{Input: in, before: info})
+			f := watchedFile{Input: in, before: info}
+			f.outdated = in.summed != nil && differ(in.summed, info) && !f.hasSameContent()
+			files = append(files, f)
 		}
 	}
 	return files
@@ -40,22 +44,23 @@ func watchFiles(inputs []Input) (files []watchedFile) {
 // changed reports whether the path leads to a file of another size or modification time.
 func (f watchedFile) changed() bool {
 	now, err := os.Stat(f.Path)
-	return err == nil && now.Mode().IsRegular() &&
-		(now.Size() != f.before.Size() || !now.ModTime().Equal(f.before.ModTime()))
+	return err == nil && now.Mode().IsRegular() && differ(f.before, now)
 }
+
+func differ(a, b fs.FileInfo) bool { return a.Size() != b.Size() || !a.ModTime().Equal(b.ModTime()) }
 
 func (f watchedFile) hasSameContent() bool {
 	sum, _, err := fileSum(f.Path)
 	return err == nil && bytes.Equal(sum, f.sum)
 }
 
-// inputChanged reports whether an --input file has changed since the command started.
+// inputChanged reports whether an --input file has changed since the call read it.
 //
 // A formatter rewrites its input on every run. So that it comes to rest under --on-change rerun,
 // the run that follows a change is done if it leaves the content as it was.
 func (r *Call) inputChanged() bool {
 	return slices.ContainsFunc(r.watched, func(f watchedFile) bool {
-		return f.changed() && (!r.followsChange || !f.hasSameContent())
+		return f.outdated || f.changed() && (!r.followsChange || !f.hasSameContent())
 	})
 }
 
