@@ -107,7 +107,7 @@ func (b *batch[T, R]) run(ctx context.Context, items iter.Seq[T], id func(T) str
 		Kind: b.terms.Kind, Unindexed: b.terms.Force, ComparesImported: b.terms.RerunOnChange, Amend: idem.Internal.Amend,
 	})
 	hasNoCommand := func(old *idem.Record) (bool, error) { return old.Fingerprint.IsZero(), nil }
-	if err := b.ledger.RecordBatch(b.starting, idem.Fingerprint{}, "", b.DryRun, hasNoCommand); err != nil {
+	if _, err := b.ledger.RecordBatch(b.starting, idem.Fingerprint{}, "", b.DryRun, hasNoCommand); err != nil {
 		b.ledger.Finish(false)
 		return fmt.Errorf("store the record of the batch: %w", err)
 	}

@@ -151,7 +151,7 @@ func TestLimitsAndBackoff(t *testing.T) {
 		j := newJob(t)
 		j.failWith(map[string]error{"a": errBusy, "b": errBusy})
 		require.Equal(t, []string{"a"}, j.expect("1 item: 1 failed", errBusy, abc, batch.MaxFailures(1)))
-		for _, next := range []string{"b", "c", "a", "b"} { // the untried ones, and then the oldest failure
+		for _, next := range []string{"a", "b", "b", "c", "a", "b"} { // each fails twice, and then the oldest failure is next
 			time.Sleep(time.Second)
 			j.ran = nil
 			_, err := j.run(abc, batch.Limit(1))

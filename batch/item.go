@@ -91,7 +91,7 @@ func (b *batch[T, R]) lookUp(e entry[T]) (o schedule.Outcome[detail[R]], _ error
 	case action == idem.ActionWait && rec.State == idem.Processing:
 		o.Status = schedule.Elsewhere
 	case action.Retries() && !rec.State.Finished():
-		o.FailedAt = schedule.LastFailure(&rec)
+		o.FailedAt = schedule.RepeatedFailure(&rec)
 	case !b.DryRun: // the claim decides, and returns the error of a stored failure
 	case action == idem.ActionWait:
 		wait := private.RetryAt(&rec, b.terms.Backoff).Sub(idem.StoreNow(b.guard.Store()))

@@ -29,8 +29,9 @@ type settings struct {
 // Workers runs n items at a time. The default is 1. A kill interrupts at most n items.
 func Workers(n int) Option { return func(s *settings) { s.Workers = n } }
 
-// Limit starts at most n items: first the untried ones, and then those that failed longest ago, which
-// it holds in memory until then. A limit of 0 starts none, and only counts what remains.
+// Limit starts at most n items. Those that have failed in at least two calls in a row wait in memory
+// until the list has ended, and then start with the oldest failure. A limit of 0 starts none, and
+// only counts what remains.
 func Limit(n int) Option { return func(s *settings) { s.Limit, s.limited = n, true } }
 
 // Retries repeats a failed item up to n times within the call. The delay before a retry doubles each

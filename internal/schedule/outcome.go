@@ -27,7 +27,7 @@ type Outcome[D any] struct {
 	Reason  string    // of a failure or an interruption
 	Expires time.Time // of a record that keeps the item from running
 
-	FailedAt time.Time // of the last attempt at a pending item; zero if it is untried
+	FailedAt time.Time // of a pending item that keeps failing: see RepeatedFailure
 	Due      time.Time // of a waiting item, which a dry run first finds pending
 
 	Ran        bool

@@ -1,16 +1,38 @@
 package schedule
 
-import "time"
+import (
+	"time"
 
-// Postponed holds the failed items that a call with a Limit retries after its untried ones, so that
-// items which always fail cannot use up every call's limit.
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/note"
+)
+
+// Postponed holds the items that a call with a Limit retries after all others, so that items which
+// always fail cannot use up every call's limit.
 type Postponed[T any] interface {
 	Add(it T, failedAt time.Time) error
 	// Next returns the item that failed longest ago. No item is added afterwards.
 	Next() (it T, ok bool, err error)
 }
 
-// PutsUntriedFirst reports whether the call postpones failed items.
+// RepeatedFailure returns the Outcome.FailedAt of an item whose record lets it run again: the time of
+// its last attempt if at least two in a row have failed, and otherwise zero. After one failure, an
+// item keeps its place, or a list that grows as fast as the Limit would never retry it.
+func RepeatedFailure(rec *idem.Record) time.Time {
+	failures := 0
+	if rec.Failures != nil {
+		failures = rec.Failures.Count
+	}
+	if rec.State == idem.Processing { // the history lacks the attempts whose process died
+		failures = max(failures+1, rec.Attempt)
+	}
+	if failures < 2 || rec.Note == note.MarkedPending && rec.Error == note.MarkedPending {
+		return time.Time{}
+	}
+	return rec.UpdatedAt
+}
+
+// PutsUntriedFirst reports whether the call postpones the items that keep failing.
 func (s *Settings) PutsUntriedFirst() bool { return s.Limit != NoLimit && !s.FailFast }
 
 // nextPostponed returns the next task after the end of the list.

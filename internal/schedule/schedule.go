@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/core/rules"
 )
@@ -344,12 +342,4 @@ func (s *Scheduler[T, D]) count(it T, o Outcome[D]) {
 		s.List.keepsItem()
 	}
 	s.Count(it, o)
-}
-
-// LastFailure returns the Outcome.FailedAt of an item whose record lets it run again.
-func LastFailure(rec *idem.Record) time.Time {
-	if rec.Note == note.MarkedPending {
-		return time.Time{}
-	}
-	return rec.UpdatedAt
 }

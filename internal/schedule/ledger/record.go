@@ -14,25 +14,31 @@ import (
 const recordMargin = 30 * 24 * time.Hour
 
 // RecordBatch stores the record of the batch, with the fingerprint and the note of its command if it
-// has one. If the scope has a record, replaces decides. A dry run only asks it.
-func (l *Ledger) RecordBatch(ctx context.Context, fp idem.Fingerprint, note string, dryRun bool, replaces func(old *idem.Record) (bool, error)) error {
+// has one. If the scope has a record, replaces decides. A dry run only asks it. RecordBatch returns
+// since when the scope has had that command.
+func (l *Ledger) RecordBatch(ctx context.Context, fp idem.Fingerprint, note string, dryRun bool,
+	replaces func(old *idem.Record) (bool, error),
+) (since time.Time, _ error) {
 	key := idem.Key{Scope: kind.EachCommand, ID: l.Scope}
 	old, err := l.store.Get(ctx, key)
 	for err == nil || errors.Is(err, idem.ErrNotFound) || errors.Is(err, idem.ErrConflict) {
 		if old.Version != 0 {
 			if ok, err := replaces(&old); err != nil || !ok {
-				return err
+				return time.Time{}, err
 			}
 		}
 		same := old.Fingerprint.Equal(fp) && old.Note == note
 		now := idem.StoreNow(l.store)
 		needed := l.recordNeededUntil(now)
+		if since = now; same && old.Version != 0 {
+			since = old.StartedAt
+		}
 		if dryRun || same && old.ExpiresAt.After(needed) {
-			return nil
+			return since, nil
 		}
 		rec := idem.Record{
 			Key: key, State: idem.Completed, Kind: kind.EachCommand, Attempt: 1, Fingerprint: fp, Note: note, Value: old.Value,
-			CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: needed.Add(recordMargin),
+			CreatedAt: now, StartedAt: since, UpdatedAt: now, ExpiresAt: needed.Add(recordMargin),
 		}
 		if old.ExpiresAt.After(rec.ExpiresAt) {
 			rec.ExpiresAt = old.ExpiresAt
@@ -43,10 +49,10 @@ func (l *Ledger) RecordBatch(ctx context.Context, fp idem.Fingerprint, note stri
 			old, err = l.store.Swap(ctx, old.Version, rec)
 		}
 		if err == nil {
-			return nil
+			return since, nil
 		}
 	}
-	return err
+	return time.Time{}, err
 }
 
 // recordNeededUntil returns how long the record of the batch must last to outlive the items of this call.

@@ -68,6 +68,32 @@ func TestEachBacksOffUntilItsInputChanges(t *testing.T) {
 	m.again(soon).runs("id,v 1,good 2,killed", flags, 76, "killed")
 }
 
+func TestEachBacksOffUntilItsCommandChanges(t *testing.T) {
+	for name, c := range map[string]struct{ flags, list, item string }{
+		"lines": {"", "a\nb\n", "{}"},
+		"rows":  {"--format csv --key {v}", "v\na\nb\n", "{v}"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMailer(t)
+			each := func(flags, exit string, code, runs int) printed {
+				t.Helper()
+				args := strings.Fields("each --scope s " + backsOff + c.flags + " " + flags)
+				p := m.again(soon).call(c.list, append(args, "--", "sh", "-c", `echo "$1" >>"$0"; exit `+exit, m.log, c.item)...)
+				require.Equal(t, code, p.code, p.err)
+				require.Len(t, m.sent(), runs)
+				return p
+			}
+			each("", "1", 1, 2)
+			require.Contains(t, each("--dry-run", "2", 0, 2).err, "2 would run")
+			each("", "1", 75, 2)
+			each("--limit 1", "2", 1, 3)
+			each("--retention 1000d", "2", 1, 4) // it renews the record of the command, and reaches b
+			each("--retention 1500d", "2", 75, 4)
+			each("--accept-command", "0", 0, 6)
+		})
+	}
+}
+
 func TestRunBacksOff(t *testing.T) {
 	m := newMailer(t)
 	run := func(after time.Duration, flags, arg string, code, runs int) printed {

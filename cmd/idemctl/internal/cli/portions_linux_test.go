@@ -37,10 +37,11 @@ func (m mailer) runs(list, flags string, code int, want string) printed {
 	return p
 }
 
-func TestLimitStartsUntriedItemsFirst(t *testing.T) {
+func TestLimitStartsRepeatedFailuresLast(t *testing.T) {
 	forFileAndPipe(t, "failed", func(t *testing.T, m mailer) {
 		const list = "bad1 bad2 bad1 bad3 a b c"
 		m.runs(list, "--limit 2", 1, "bad1 bad2")
+		m.runs(list, "--limit 3", 1, "bad1 bad2 bad3")
 		m.runs(list, "--limit 2", 1, "bad3 a")
 		require.Contains(t, m.runs(list, "--limit 1", 0, "b").err, "1 not started, 3 more unfinished")
 		require.Regexp(t, `\A.* c\n.* bad1\n\z`, m.runs(list, "--limit 2 --dry-run", 0, "").out)
@@ -51,9 +52,20 @@ func TestLimitStartsUntriedItemsFirst(t *testing.T) {
 		m.runs(list+" d", "", 1, "bad1 bad2 bad3 d")
 		m.runs("b", "--mark-pending", 0, "")
 		m.runs(list, "--limit 1", 0, "b")
+		m.runs("bad4", "--mark-done", 0, "")
+		m.runs("bad4", "--mark-pending", 0, "")
+		m.runs("bad4 e", "--limit 1", 1, "bad4")
+		m.runs("bad4 e", "--limit 1", 1, "bad4")
+		m.runs("bad4 e", "--limit 1", 0, "e")
+	})
+	forFileAndPipe(t, "failed once", func(t *testing.T, m mailer) {
+		m.runs("bad", "--limit 2 --retries 1 --retry-delay 0", 1, "bad bad")
+		require.NoError(t, os.WriteFile(m.log+".up", nil, 0o600))
+		m.runs("bad a b", "--limit 2", 0, "bad a")
 	})
 	forFileAndPipe(t, "interrupted", func(_ *testing.T, m mailer) {
 		const flags = "--limit 1 --on-interrupted rerun"
+		m.runs("killed a", flags, 76, "killed")
 		m.runs("killed a", flags, 76, "killed")
 		m.runs("killed a", flags, 0, "a")
 		m.runs("killed a", flags, 76, "killed")

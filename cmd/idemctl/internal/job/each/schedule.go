@@ -32,7 +32,7 @@ func (f *eachFlags) registerSchedule(cmd *cobra.Command) {
 	flags.Var(secondsFlag{app.NewDurationFlag(&f.delay, 0)}, "delay", "minimum time between the starts of two items; a plain number is seconds")
 	flags.BoolVarP(&f.dryRun, "dry-run", "n", false, "print the commands that would run, and change nothing")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "start no more items after one fails or is interrupted; with one job, wait for an item that runs elsewhere before the next")
-	flags.Var(app.NewCountFlag("limit", &f.limit, schedule.NoLimit), "limit", "start at most `N` items, the untried ones first unless --fail-fast is given; 0 starts none and reports what remains (default no limit)")
+	flags.Var(app.NewCountFlag("limit", &f.limit, schedule.NoLimit), "limit", "start at most `N` items, those that have failed twice in a row last unless --fail-fast is given; 0 starts none and reports what remains (default no limit)")
 	flags.Lookup("limit").DefValue = ""
 	flags.Var(app.NewCountFlag("max-failures", &f.maxFailures, 0), "max-failures", "start no more items after `N` have failed or were interrupted in this call (default 0, no limit)")
 	flags.Var(app.NewDurationFlag(&f.waitOthers, 0), "wait", "wait at most this long for items in progress elsewhere (default no limit)")
