@@ -19,12 +19,34 @@ const (
 
 // eachSync measures the price of the flush that precedes a recorded success.
 func (b *bench) eachSync(ctx context.Context, size int) error {
+	job := b.flushJobs(ctx, "flush", size)
+	err := compare(fmt.Sprintf("%d commands that write nothing", size), 3*b.rounds,
+		job("default", ":"), job("--no-sync", ":", "--no-sync"))
+	if err != nil {
+		return err
+	}
+	return compare(fmt.Sprintf("%d small files", size), b.rounds,
+		job("default", writeFile), job("--no-sync", writeFile, "--no-sync"), job("--sync", writeFile, "--sync", b.dir),
+		job("sync -f", writeFile+` && exec sync -f "$0"`, "--no-sync"))
+}
+
+// eachBusy measures that price while another program keeps the disk busy, which makes every flush slow.
+func (b *bench) eachBusy(ctx context.Context, size int) error {
+	job := b.flushJobs(ctx, "busy", size)
+	return b.besideWriter(ctx, func() error {
+		return compare(fmt.Sprintf("%d small files beside a busy writer", size), b.rounds,
+			job("default", writeFile), job("--no-sync", writeFile, "--no-sync"))
+	})
+}
+
+// flushJobs returns a function that makes contenders, each of which runs a script for new items.
+func (b *bench) flushJobs(ctx context.Context, row string, size int) func(name, script string, flags ...string) contender {
 	series := 0
-	job := func(name, script string, flags ...string) contender {
+	return func(name, script string, flags ...string) contender {
 		series++
 		id := series
 		return contender{name, size, func(round int) error {
-			dir := b.path("flush", size, id, round)
+			dir := b.path(row, size, id, round)
 			if err := os.Mkdir(dir, 0o700); err != nil {
 				return err
 			}
@@ -32,21 +54,6 @@ func (b *bench) eachSync(ctx context.Context, size int) error {
 			return b.feed(ctx, list(size), slices.Concat(each, flags, []string{"--", "sh", "-c", script, dir, "{}"})...)
 		}}
 	}
-	err := compare(fmt.Sprintf("%d commands that write nothing", size), 3*b.rounds,
-		job("default", ":"), job("--no-sync", ":", "--no-sync"))
-	if err != nil {
-		return err
-	}
-	err = compare(fmt.Sprintf("%d small files", size), b.rounds,
-		job("default", writeFile), job("--no-sync", writeFile, "--no-sync"), job("--sync", writeFile, "--sync", b.dir),
-		job("sync -f", writeFile+` && exec sync -f "$0"`, "--no-sync"))
-	if err != nil {
-		return err
-	}
-	return b.besideWriter(ctx, func() error {
-		return compare(fmt.Sprintf("%d small files beside a busy writer", size), b.rounds,
-			job("default", writeFile), job("--no-sync", writeFile, "--no-sync"))
-	})
 }
 
 // besideWriter calls measure while this process keeps writing to the same file system.

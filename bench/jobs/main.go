@@ -29,7 +29,7 @@ type bench struct {
 	rounds   int
 }
 
-const allRows = "shared,each-new,each-sync,each-done,each-large,batch-done,run-io,run-large,run-start," +
+const allRows = "shared,each-new,each-sync,each-busy,each-done,each-large,batch-done,run-io,run-large,run-start," +
 	"crowd,crowd-each,crowd-shared,crowd-busy,crowd-wait,service,maintenance"
 
 var rows = map[string]struct {
@@ -39,6 +39,7 @@ var rows = map[string]struct {
 	"shared":       {(*bench).shared, []int{500, 3000}},
 	"each-new":     {(*bench).eachNew, []int{10_000}},
 	"each-sync":    {(*bench).eachSync, []int{1000}},
+	"each-busy":    {(*bench).eachBusy, []int{5000}},
 	"each-done":    {(*bench).eachDone, []int{100_000}},
 	"each-large":   {(*bench).eachLarge, []int{1_000_000}},
 	"batch-done":   {(*bench).batchDone, []int{1_000_000}},

@@ -40,6 +40,8 @@ type Command struct {
 	Cut bool `json:"cut,omitempty"`
 	// Unflushed means that the command succeeded, but the flush failed, so its files may be lost.
 	Unflushed bool `json:"unflushed,omitempty"`
+	// AwaitsFlush is set only in the claim of a command that has succeeded, while its files await a flush.
+	AwaitsFlush *Mount `json:"awaits_flush,omitempty"`
 	// FailedCalls is how many calls of the key have counted towards --give-up-after.
 	FailedCalls int `json:"failed_calls,omitempty"`
 	// OwnExpiry marks the expiry that run has given to the record.
@@ -55,6 +57,13 @@ type Command struct {
 	// InputChanged means that an --input file changed while the command ran. Calls then follow
 	// --on-change, whatever the file's content.
 	InputChanged bool `json:"input_changed,omitempty"`
+}
+
+// Mount is a file system for as long as it stays mounted, and so keeps the writes that are not flushed.
+type Mount struct {
+	Boot string `json:"boot"`
+	ID   string `json:"mount"` // unique within the boot
+	Dir  string `json:"dir"`   // a directory on it
 }
 
 // InputUse is what a command did with a pipe on its standard input. It is empty if there

@@ -63,12 +63,15 @@ type Work[T Item, D any] struct {
 	MayFailFast func(T) bool
 	// Retrying announces that an attempt is repeated after the delay.
 	Retrying func(failed Attempt[T], o Outcome[D], delay time.Duration)
-	// Attempted follows a worker's last attempt at an item, or takes its place after a stop.
+	// Attempted follows a worker's last attempt at an item, or takes its place after a stop. If the
+	// attempt vacates its slot, Attempted is called then, with the outcome that is expected.
 	Attempted func(it T, slot int, o Outcome[D])
 	// Finish precedes Count for a taken item.
 	Finish func(context.Context, T, Outcome[D])
 	// Flush flushes the success of an Outcome.Deferred. Without it, Attempt must defer nothing.
 	Flush func(rules.Success)
+	// Draining announces that the call now waits for the items that it has started. It may be repeated.
+	Draining func()
 	// Awaiting announces a long wait for items that are in progress elsewhere.
 	Awaiting func(items int)
 }
@@ -146,10 +149,14 @@ func (s *Scheduler[T, D]) Run(ctx context.Context) {
 const maxWaiting = 1024
 
 // dispatch runs the pending items, Workers at a time. An item holds its worker from before its
-// claim until its outcome is durable, which bounds the number of items that a crash interrupts.
+// claim until its outcome is durable or it calls Attempt.Vacate, which bounds the number of items that
+// a crash interrupts.
 func (s *Scheduler[T, D]) dispatch(ctx context.Context, next func() (task[T], bool)) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
+	if s.Draining != nil {
+		defer s.Draining()
+	}
 	waiting := 0
 	if s.Flush != nil { // workers that share a sync all ask for their next task immediately after it
 		waiting = min(s.Workers, maxWaiting)
@@ -184,8 +191,7 @@ func (s *Scheduler[T, D]) dispatch(ctx context.Context, next func() (task[T], bo
 		default:
 			if slots < s.Workers {
 				slots++
-				slot := slots
-				workers.Go(func() { s.serve(ctx, tasks, slot) })
+				s.startWorker(ctx, &workers, tasks, slots)
 			}
 			s.start(t, tasks)
 		}

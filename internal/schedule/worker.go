@@ -3,6 +3,7 @@ package schedule
 import (
 	"context"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/idembolt/idem/internal/core/retry"
@@ -25,6 +26,9 @@ type Attempt[T any] struct {
 	Awaited bool
 	// Begin must be called when the item is claimed and its work starts.
 	Begin func()
+	// Vacate may be called once, by a work that has succeeded and has only to wait. The next item then
+	// gets the slot, and this attempt is the item's last. It must not defer its outcome.
+	Vacate func()
 	// Carry is the worker's previous success, for rules.Call.Carry, or nil.
 	Carry rules.Success
 }
@@ -53,11 +57,29 @@ func (s *Scheduler[T, D]) flush(d *Deferred[D]) {
 	}
 }
 
-// serve runs tasks until the dispatcher has no more. It never waits for one with a deferred outcome.
-func (s *Scheduler[T, D]) serve(ctx context.Context, tasks <-chan task[T], slot int) {
+// worker is a goroutine that runs the tasks of one slot.
+type worker struct {
+	slot    int
+	vacate  func() // passes the slot to a new worker
+	vacated bool
+}
+
+// startWorker adds a worker to the group.
+func (s *Scheduler[T, D]) startWorker(ctx context.Context, group *sync.WaitGroup, tasks <-chan task[T], slot int) {
+	w := &worker{slot: slot}
+	w.vacate = func() {
+		w.vacated = true
+		s.startWorker(ctx, group, tasks, slot)
+	}
+	group.Go(func() { s.serve(ctx, tasks, w) })
+}
+
+// serve runs tasks until the dispatcher has no more, or one vacates the slot. It never waits for a
+// task with a deferred outcome.
+func (s *Scheduler[T, D]) serve(ctx context.Context, tasks <-chan task[T], w *worker) {
 	var last *Deferred[D]
 	defer func() { s.flush(last) }()
-	for open := true; open; {
+	for open := true; open && !w.vacated; {
 		var t task[T]
 		select {
 		case t, open = <-tasks:
@@ -66,13 +88,13 @@ func (s *Scheduler[T, D]) serve(ctx context.Context, tasks <-chan task[T], slot 
 			t, open = <-tasks
 		}
 		if open {
-			last = s.work(ctx, t, slot, last)
+			last = s.work(ctx, t, w, last)
 		}
 	}
 }
 
 // work runs a task and finishes the previous outcome. It returns the task's outcome if that is deferred.
-func (s *Scheduler[T, D]) work(ctx context.Context, t task[T], slot int, previous *Deferred[D]) *Deferred[D] {
+func (s *Scheduler[T, D]) work(ctx context.Context, t task[T], w *worker, previous *Deferred[D]) *Deferred[D] {
 	started, announced := t.started, false
 	t.started = nil
 	announce := func(runs bool) {
@@ -84,17 +106,23 @@ func (s *Scheduler[T, D]) work(ctx context.Context, t task[T], slot int, previou
 			started <- runs
 		}
 	}
-	a := Attempt[T]{Item: t.item, Slot: slot, Awaited: t.awaited, Begin: func() { announce(true) }}
+	a := Attempt[T]{Item: t.item, Slot: w.slot, Awaited: t.awaited, Begin: func() { announce(true) }}
+	a.Vacate = func() {
+		if s.Attempted != nil {
+			s.Attempted(t.item, w.slot, Outcome[D]{Status: Completed, Ran: true})
+		}
+		w.vacate()
+	}
 	if previous != nil {
 		a.Carry = previous.Success
 	}
-	o := s.attempts(ctx, a)
+	o := s.attempts(ctx, a, w)
 	s.flush(previous)
 	finish := func(o Outcome[D]) {
 		defer s.working.Done()
 		defer announce(false)
-		if s.Attempted != nil {
-			s.Attempted(t.item, slot, o)
+		if s.Attempted != nil && !w.vacated {
+			s.Attempted(t.item, w.slot, o)
 		}
 		if o.Status == Pending {
 			s.leave(t)
@@ -111,13 +139,13 @@ func (s *Scheduler[T, D]) work(ctx context.Context, t task[T], slot int, previou
 }
 
 // attempts attempts an item, up to Retries more times.
-func (s *Scheduler[T, D]) attempts(ctx context.Context, a Attempt[T]) (o Outcome[D]) {
+func (s *Scheduler[T, D]) attempts(ctx context.Context, a Attempt[T], w *worker) (o Outcome[D]) {
 	delay := s.RetryDelay
 	for a.Number = 1; s.Starting.Err() == nil; a.Number++ {
 		a.WillRetry = a.Number <= s.Retries
 		o = s.Attempt(ctx, a)
 		a.Awaited = false // an item that has started keeps its retries
-		if !o.Ran || !o.Retryable || !a.WillRetry || s.Starting.Err() != nil {
+		if !o.Ran || !o.Retryable || !a.WillRetry || w.vacated || s.Starting.Err() != nil {
 			break
 		}
 		if s.Retrying != nil {

@@ -20,9 +20,9 @@ const RerunAdvice = "Repeat this call to run the interrupted work again. Calls w
 // longestMarking bounds the wait for a store that neither accepts nor rejects a write.
 const longestMarking = time.Second
 
-// Blockers are interrupted attempts that began under --on-interrupted rerun, and have blocked a
-// call that does not rerun them. Their records still predict that the next call recovers, so no
-// report shows them as a problem. It is safe for concurrent use.
+// Blockers are interrupted attempts that began under --on-interrupted rerun, or that Recovery could
+// not complete, and have blocked a call that does not rerun them. Their records still predict
+// that the next call recovers, so no report shows them as a problem. It is safe for concurrent use.
 type Blockers struct {
 	mu     sync.Mutex
 	owners map[idem.Key]string
@@ -30,7 +30,7 @@ type Blockers struct {
 
 // Add considers an interrupted attempt that has blocked a call which does not rerun it.
 func (b *Blockers) Add(rec *idem.Record) {
-	if rec.Kind != runlog.Kind || rec.OnInterrupted != idem.RecoveryRerun {
+	if rec.Kind != runlog.Kind || rec.OnInterrupted != idem.RecoveryRerun && rec.OnInterrupted != idem.RecoveryReconcile {
 		return
 	}
 	b.mu.Lock()

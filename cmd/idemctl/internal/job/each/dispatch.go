@@ -56,6 +56,7 @@ func (d *dispatcher) process(ctx context.Context, queue *schedule.Queue[task], w
 		Attempted:   d.attempted,
 		Finish:      d.finish,
 		Count:       d.count,
+		Draining:    d.worker.files.Hurry,
 		Awaiting:    d.noteWait,
 	}
 	if wantsProgress(d.app) {

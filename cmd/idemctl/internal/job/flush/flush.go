@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Error reports a failed flush. Any file that was written since Open may be lost, even if it can still be read.
@@ -43,13 +44,18 @@ type Group struct {
 	turn    chan struct{} // held during a flush; unlike a mutex, it serves callers in order
 	begun   atomic.Uint64 // the number of flushes
 	failure atomic.Pointer[Error]
+
+	waiting  atomic.Int64 // the callers of FlushAmong
+	hurried  atomic.Bool
+	wake     chan struct{} // tells gather that one of those has changed
+	pauseEnd time.Time     // belongs to the holder of turn
 }
 
 // NewGroup returns a Group, which must be closed. It does not access the directories.
 func NewGroup(dirs []string) *Group { return newGroup(dirs, openVolume) }
 
 func newGroup(dirs []string, open func(dir string) (volume, error)) *Group {
-	g := &Group{dirs: dirs, turn: make(chan struct{}, 1)}
+	g := &Group{dirs: dirs, turn: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	g.open = sync.OnceValue(func() error {
 		for _, dir := range dirs {
 			v, err := open(dir)
@@ -70,16 +76,29 @@ func (g *Group) Open() error { return cmp.Or(g.open(), g.Err()) }
 // wrote is whether the command is known to have written. A named directory is flushed regardless,
 // because the kernel counts no rename, no removal and no write of another process.
 func (g *Group) Flush(wrote bool) {
-	if len(g.dirs) == 0 || g.byDefault && !wrote {
-		return
+	if g.Needed(wrote) {
+		g.FlushAmong(1)
 	}
+}
+
+// FlushAmong is Flush for a caller that has written, and can wait for others to share the flush. That
+// begins when it has the given number of callers, when the pause after the previous one has passed,
+// or after Hurry.
+func (g *Group) FlushAmong(callers int64) {
 	earlier := g.begun.Load()
+	g.waiting.Add(1)
+	g.wakeUp()
 	g.turn <- struct{}{}
-	defer func() { <-g.turn }()
+	defer func() {
+		g.waiting.Add(-1)
+		<-g.turn
+	}()
 	if g.begun.Load() > earlier || g.Err() != nil {
 		return
 	}
+	g.gather(callers)
 	g.begun.Add(1)
+	defer func(began time.Time) { g.pauseEnd = time.Now().Add(min(pauseFactor*time.Since(began), longestPause)) }(time.Now())
 	for i, v := range g.volumes {
 		if err := v.Flush(); err != nil {
 			failure := &Error{Err: err}
@@ -91,6 +110,42 @@ func (g *Group) Flush(wrote bool) {
 		}
 	}
 }
+
+// A flush delays every other sync on its disk, including those of the store. Without a pause, slow
+// flushes would follow each other, and leave a batch no time to run.
+const (
+	pauseFactor  = 8 // times the duration of the previous flush
+	longestPause = 10 * time.Second
+)
+
+// gather waits until a flush may begin. The caller has the turn.
+func (g *Group) gather(callers int64) {
+	pause := time.NewTimer(time.Until(g.pauseEnd))
+	defer pause.Stop()
+	for g.waiting.Load() < callers && !g.hurried.Load() {
+		select {
+		case <-g.wake:
+		case <-pause.C:
+			return
+		}
+	}
+}
+
+// Hurry keeps all flushes from waiting for further callers.
+func (g *Group) Hurry() {
+	g.hurried.Store(true)
+	g.wakeUp()
+}
+
+func (g *Group) wakeUp() {
+	select {
+	case g.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Needed reports whether Flush has anything to do.
+func (g *Group) Needed(wrote bool) bool { return len(g.dirs) > 0 && (wrote || !g.byDefault) }
 
 // Err returns an *Error if any flush has failed.
 func (g *Group) Err() error {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -41,6 +42,36 @@ func TestCallersShareOnlyALaterFlush(t *testing.T) {
 			require.NoError(t, <-results)
 		}
 	})
+}
+
+func TestFlushAfterASlowOneWaitsForMoreCallers(t *testing.T) {
+	for name, release := range map[string]func(*Group){
+		"enough callers": func(g *Group) { go g.FlushAmong(3) },
+		"pause":          func(*Group) { time.Sleep(pauseFactor * time.Second) },
+		"hurry":          (*Group).Hurry,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				v := make(heldVolume)
+				g := newGroup([]string{"out"}, func(string) (volume, error) { return v, nil })
+				require.NoError(t, g.Open())
+				go g.FlushAmong(3)
+				time.Sleep(time.Second)
+				v <- nil
+				go g.FlushAmong(3)
+				go g.FlushAmong(3)
+				synctest.Wait()
+				require.EqualValues(t, 1, g.begun.Load())
+
+				release(g)
+				synctest.Wait()
+				require.EqualValues(t, 2, g.begun.Load())
+				v <- nil
+				synctest.Wait()
+				require.Zero(t, g.waiting.Load(), "one flush serves them all")
+			})
+		})
+	}
 }
 
 func TestOneFailureStandsForLaterFlushes(t *testing.T) {

@@ -8,3 +8,5 @@ import "errors"
 const Supported = false
 
 func openVolume(string) (volume, error) { return nil, errors.ErrUnsupported }
+
+func mountID(string) string { return "" }

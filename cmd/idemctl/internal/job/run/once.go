@@ -53,8 +53,17 @@ func (r *onceRun) once(ctx context.Context) (res idem.Result[runner.Result], err
 	if err != nil {
 		return res, err
 	}
+	recovery := job.Recovery{Store: r.Store, Scope: r.Key.Scope} // the key may be an item of each
+	if r.flags.OnInterrupted == job.RerunInterrupted {           // the guard would not stop at its record
+		if _, err := recovery.Get(ctx, r.Key); errors.Is(err, idem.ErrLocked) { // as in input
+			return res, err
+		}
+	}
 	r.shortenReplaced(ctx, parts)
 	res, err = r.call(ctx, g, parts)
+	if r.Ran == nil && recovery.Replaces(ctx, &res.Record) {
+		res, err = r.call(ctx, g, parts)
+	}
 	if r.Ran != nil {
 		res.Value = *r.Ran
 	}
