@@ -63,6 +63,11 @@ func TestBaselineRepeatsNoFinishedKey(t *testing.T) {
 			}
 		})
 	}
+	t.Run("successes that await a flush", func(t *testing.T) {
+		needs.Programs(t, "strace")
+		check(t, "idem.db", `seq 3 | strace -f -qq -o trace -e trace=syncfs -e inject=syncfs:delay_enter=2s idemctl each --scope killed -- `+
+			`sh -c 'echo "$0" | tee "out$0" >>ran; [ "$0" != 3 ] || kill -KILL $PPID' {} || [ $? = 137 ]`)
+	})
 	t.Run("Go tool", func(t *testing.T) { check(t, "", "tool shared") })
 	t.Run("killed service", func(t *testing.T) { check(t, "", "tool killed") })
 }
