@@ -45,7 +45,7 @@ func TestRecipesThroughBadNights(t *testing.T) {
 				"dumps":   {"ABC! ABC! ABC! abc abc", "r r r - -"},
 				"files":   {"ABC! ABC! ABC! abc -", "r k k - -"},
 				"sheet":   {"ABC! ABC! ABC! abc -", "r k k - -"},
-				"quota":   {"AB! AC! BC! ab c", "pr kpr kp k -"},
+				"quota":   {"AB! AB! AC! bc a", "pr kp kpr k -"},
 				"migrate": {"A! ! ! ! !", "iu iu iu iu iu"},
 			},
 		},
