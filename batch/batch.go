@@ -98,7 +98,7 @@ func (b *batch[T, R]) run(ctx context.Context, items iter.Seq[T], id func(T) str
 	}
 	defer leave()
 
-	store, renewal := b.guard.Store(), b.Renewal(b.terms.Sliding)
+	store, renewal := b.guard.Store(), schedule.RenewalOf(b.Settings, b.terms.Sliding)
 	if b.terms.Turn != nil { // no call uses the scope after its period
 		renewal = ledger.RenewNever
 	}

@@ -50,9 +50,9 @@ func (s *Scheduler[T, D]) exhausts(o *Outcome[D]) bool {
 // Failures returns how many items have counted towards MaxFailures.
 func (s *Scheduler[T, D]) Failures() int64 { return s.limits.failures.Load() }
 
-// Renewal returns whether a call renews the records of its items. sliding means that their retention
+// RenewalOf returns whether a call renews the records of its items. sliding means that their retention
 // counts from the last call that listed them.
-func (s *Settings) Renewal(sliding bool) ledger.Renewal {
+func RenewalOf(s Settings, sliding bool) ledger.Renewal {
 	switch {
 	case s.DryRun || s.Limit == 0:
 		return ledger.RenewNever
