@@ -114,6 +114,9 @@ func TestNextCallCompletesWhatAwaitedTheFlush(t *testing.T) {
 	list, args := s.killedBatch()
 	require.Empty(t, s.keysIn("s", "completed"))
 	require.Equal(t, []string{"s/9"}, s.keysIn("s", "interrupted"))
+	_, record, advice := s.run("get", "s/8")
+	require.Contains(t, record, "completes it after a flush")
+	require.Contains(t, advice, "The command has succeeded")
 
 	_, dry := s.eachOf(10, writingItem, "--dry-run")
 	_, _, errOut := s.run(dry...)

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/inspect/shown"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // ValidUntil is when the key becomes new again.
@@ -20,6 +21,7 @@ func (e *Entry) ValidUntil() time.Time { return shown.ValidUntil(&e.Record) }
 func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 	action := e.Action()
 	does, until, after := shown.ActionWords(action), pr.Moment(e.ValidUntil(), now), shown.ActionWords(idem.ActionRun)
+	command, _ := result.OfCommand(&e.Record) // zero for any other kind
 	switch builtin := e.BuiltinKind(); {
 	case !kind.IsKey(builtin) || kind.Unlisted(builtin):
 		return e.NextCall()
@@ -27,6 +29,10 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 		return does + ", until the attempt ends or its lease expires"
 	case action == idem.ActionRun, action == idem.ActionRerun:
 		return shown.NextCall(&e.Record, does) + resolve.StillRunning(&e.Record)
+	case action == idem.ActionReconcile && command.AwaitsFlush != nil:
+		return shown.NextCall(&e.Record, "completes it after a flush, or finds it interrupted if its files may be lost")
+	case action == idem.ActionReplay && command.InputChanged:
+		does = "fails for the changed input, unless it has --on-change rerun or accept,"
 	case action == idem.ActionReplay && e.ValueOmitted > 0:
 		does = "reports " + shown.WithoutResult + ","
 	}
