@@ -36,6 +36,7 @@ func TestFeedRecipe(t *testing.T) {
 		`call() { printf '{"id":"%s","title":"%s"}\n' "$@" >feed && sh feed.sh; }`,
 		"call a first b bad c bad d dropped e draft # exit status 1",
 		"call a edited e final f sixth # exit status 1",
+		"call g seventh # exit status 1",
 		"call g seventh",
 		"call a again g seventh # exit status 1",
 		"call b corrected # exit status 1",
