@@ -196,7 +196,7 @@ func (s *subject) wantUniform(t *testing.T, call string, got idem.Record) {
 	t.Helper()
 	want := s.uniform(got.Attempt)
 	want.Version, want.CreatedAt, want.StartedAt = got.Version, got.CreatedAt, got.StartedAt
-	want.UpdatedAt, want.LeaseUntil, want.ExpiresAt = got.UpdatedAt, got.LeaseUntil, got.ExpiresAt
+	want.UpdatedAt, want.LeaseUntil, want.ExpiresAt, want.ArrivedAt = got.UpdatedAt, got.LeaseUntil, got.ExpiresAt, got.ArrivedAt
 	if d := diff(got, want); d != "" {
 		t.Errorf("%s returned a mix of two versions of %q: %s", call, got.Key, d)
 	}
