@@ -35,12 +35,12 @@ func (h *Handler) withDates(r *http.Request, answer any) any {
 	case []OutboxStats:
 		o := offset()
 		for i := range v {
-			o.Convert(v[i].OldestCreatedAt)
+			o.Convert(v[i].OldestCreatedAt, v[i].FailingSince)
 		}
 	case OutboxPage:
 		o := offset()
 		for i := range v.Events {
-			o.Convert(v.Events[i].CreatedAt, v.Events[i].ParkedAt)
+			o.Convert(v.Events[i].CreatedAt, v.Events[i].FailingSince, v.Events[i].ParkedAt)
 		}
 	case []idem.HourCounts:
 		return offset().History(v)

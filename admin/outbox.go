@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/stores/capability"
 	"github.com/idembolt/idem/outbox"
 )
@@ -31,6 +32,8 @@ type OutboxStats struct {
 	Waiting         uint64     `json:"waiting"`
 	OldestCreatedAt *time.Time `json:"oldest_created_at"` // of those that wait; null if none does
 	LagMS           *int64     `json:"lag_ms"`            // its age
+	Error           *string    `json:"error"`             // why events wait; null if none of them has failed
+	FailingSince    *time.Time `json:"failing_since"`     // see outbox.Stats
 	Parked          uint64     `json:"parked"`
 	Published       uint64     `json:"published"`
 	FailedAttempts  uint64     `json:"failed_attempts"`
@@ -47,6 +50,7 @@ type OutboxEvent struct {
 	TraceID       *string    `json:"trace_id"`
 	Attempts      int        `json:"attempts"` // failures that count towards parking
 	Error         *string    `json:"error"`    // see outbox.Entry.LastError
+	FailingSince  *time.Time `json:"failing_since"`
 	ParkedAt      *time.Time `json:"parked_at"`
 	PayloadBytes  int        `json:"payload_bytes"`
 	HeaderNames   []string   `json:"header_names"`
@@ -102,6 +106,10 @@ func (door) OutboxesOf(s idem.Store) (o Outboxes, ok bool) {
 
 func newOutboxStats(bucket string, s outbox.Stats) OutboxStats {
 	in := OutboxStats{Bucket: bucket, Waiting: s.Depth, Parked: s.Parked, Published: s.Published, FailedAttempts: s.Failed}
+	in.Error = optional(human.MaskURLs(s.LastError)) // earlier releases stored whole URLs
+	if !s.FailingSince.IsZero() {
+		in.FailingSince = &s.FailingSince
+	}
 	if !s.Oldest.IsZero() {
 		lag := s.Lag.Milliseconds()
 		in.OldestCreatedAt, in.LagMS = &s.Oldest, &lag
@@ -119,6 +127,9 @@ func newOutboxEvent(e *outbox.Entry, payloads bool) OutboxEvent {
 	slices.Sort(out.HeaderNames)
 	if created := e.Event.CreatedAt; e.Event.AggregateType != "" { // bytes that are no event have no time
 		out.CreatedAt = &created
+	}
+	if since := e.FailingSince; !since.IsZero() {
+		out.FailingSince = &since
 	}
 	if parked := e.ParkedAt; !parked.IsZero() {
 		out.ParkedAt = &parked

@@ -142,7 +142,7 @@ func scanEvent(row pgx.CollectableRow) (e storedEvent, err error) {
 		e.Event.TraceID = *traceID
 	}
 	if lastError != nil {
-		e.LastError = *lastError
+		e.LastError, e.FailingSince = decodeCause(*lastError)
 	}
 	if headers != nil {
 		if err := json.Unmarshal(headers, &e.Event.Headers); err != nil { // written by somebody else
@@ -196,8 +196,10 @@ func (o *Outbox) Stats(ctx context.Context) (s outbox.Stats, err error) {
 		var depth, parked, published, failed int64
 		var oldest time.Time
 		var lag float64
-		err := conn.QueryRow(ctx, o.sql.stats).Scan(&depth, (*instant)(&oldest), &lag, &parked, &published, &failed)
+		var cause string
+		err := conn.QueryRow(ctx, o.sql.stats).Scan(&depth, (*instant)(&oldest), &lag, &cause, &parked, &published, &failed)
 		s = outbox.Stats{Depth: uint64(depth), Parked: uint64(parked), Published: uint64(published), Failed: uint64(failed)}
+		s.LastError, s.FailingSince = decodeCause(cause)
 		if depth > 0 {
 			s.Oldest, s.Lag = oldest.UTC(), time.Duration(lag*float64(time.Second))
 		}

@@ -41,11 +41,14 @@ SELECT id, aggregatetype, aggregateid, type, payload, headers::jsonb, traceid, c
 		list:       `SELECT` + columns + `FROM idem.outbox WHERE` + waiting + `AND number > $1::bigint ORDER BY number LIMIT $2::bigint`,
 		listParked: `SELECT` + columns + `FROM idem.outbox WHERE parked_at IS NOT NULL AND (id, number) > ($1::text, $2::bigint) ORDER BY id, number LIMIT $3::bigint`,
 
-		stats: `SELECT count(*), timestamptz_send(min(created)),
-	coalesce(greatest(extract(epoch FROM clock_timestamp() - min(created)), 0), 0)::float8,
+		stats: `SELECT depth, timestamptz_send(oldest),
+	coalesce(greatest(extract(epoch FROM clock_timestamp() - oldest), 0), 0)::float8,
+	coalesce((SELECT last_error FROM idem.outbox WHERE number = failing), ''),
 	(SELECT count(*) FROM idem.outbox WHERE parked_at IS NOT NULL),
 	(SELECT coalesce(sum(published), 0)::bigint FROM idem.outbox_relays), (SELECT coalesce(sum(failed), 0)::bigint FROM idem.outbox_relays)
-FROM idem.outbox WHERE` + waiting,
+FROM (
+	SELECT count(*) AS depth, min(created) AS oldest, min(number) FILTER (WHERE last_error <> '') AS failing FROM idem.outbox WHERE` + waiting + `
+) AS backlog`,
 		used: `SELECT EXISTS (SELECT FROM idem.outbox) OR EXISTS (SELECT FROM idem.outbox_relays)`,
 
 		lockParked: `SELECT pg_advisory_xact_lock(key) FROM (

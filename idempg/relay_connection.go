@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/core/relaying"
 )
 
 // maxSilence bounds a relay's statements. The server gives a connection up after 20 seconds, see settleDown.
@@ -101,6 +102,11 @@ func (r *relayRun) settle() error {
 		if err := r.writeFailures(); err != nil {
 			return err
 		}
+		for _, f := range r.failures {
+			if f.parked {
+				r.settings.WarnAlways(r.publishing, relaying.Parked, f.id, f.text)
+			}
+		}
 		r.failures = nil
 	}
 	if len(r.published) > 0 || r.failed > 0 {
@@ -130,7 +136,11 @@ func (r *relayRun) writeFailures() error {
 	var parked []bool
 	for _, f := range r.failures {
 		numbers, attempts, outages = append(numbers, f.number), append(attempts, int32(f.attempts)), append(outages, int32(f.outages))
-		texts = append(texts, strings.ReplaceAll(f.text, "\x00", "")) // which the server cannot store
+		text := strings.ReplaceAll(f.text, "\x00", "") // which the server cannot store
+		if !f.parked {
+			text = encodeCause(text, f.since)
+		}
+		texts = append(texts, text)
 		pauses, parked = append(pauses, f.pause.Seconds()), append(parked, f.parked)
 	}
 	return r.exec(r.outbox.sql.fail, numbers, attempts, outages, texts, pauses, parked)

@@ -1,6 +1,7 @@
 package idempg
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -63,10 +64,17 @@ type unsaid struct {
 
 type failure struct {
 	number            int64
+	id                string
 	attempts, outages int
 	text              string
+	since             time.Time // of the event's first failure
 	pause             time.Duration
 	parked            bool
+}
+
+// failureOf returns what is stored of an event's failures.
+func failureOf(e *storedEvent) failure {
+	return failure{number: int64(e.Number), id: e.Event.ID, attempts: e.Attempts, outages: e.outages, text: e.LastError, since: e.FailingSince}
 }
 
 // aggregate is one whose events the relay has.
@@ -125,7 +133,8 @@ func (r *relayRun) dispatch() error {
 		a := r.ready[i]
 		if a.events[0].suspect {
 			// Its attempt is counted before it fails: if the process dies of it nobody can.
-			if err := r.exec(r.outbox.sql.suspect, int64(a.events[0].Number), "the process ended while it was published"); err != nil {
+			cause := encodeCause("the process ended while it was published", cmp.Or(a.events[0].FailingSince, r.outbox.store.Now()))
+			if err := r.exec(r.outbox.sql.suspect, int64(a.events[0].Number), cause); err != nil {
 				return err
 			}
 			r.suspect = a
@@ -161,17 +170,12 @@ func (r *relayRun) takeResults() {
 	for _, res := range r.results.take() {
 		r.lastResult, r.failing = time.Now(), res.failure != nil
 		a := res.of
-		first := &a.events[0]
-		f := failure{number: int64(first.Number), attempts: first.Attempts, outages: first.outages, text: first.LastError}
+		f := failureOf(&a.events[0])
 		switch {
 		case res.failure == nil:
 			r.published = append(r.published, f.number)
 			r.wakeBacklog(a.kind)
 		case r.publishing.Err() != nil: // it was told to give up
-			r.failures = append(r.failures, f)
-		case res.failure.Unavailable:
-			f.pause = r.settings.Backoff(f.outages)
-			f.outages++
 			r.failures = append(r.failures, f)
 		default:
 			count := &f.outages
@@ -181,8 +185,11 @@ func (r *relayRun) takeResults() {
 			f.pause = r.settings.Backoff(*count)
 			*count++
 			f.text, f.parked = res.failure.Text, r.settings.Parks(res.failure, f.attempts)
+			f.since = cmp.Or(f.since, r.outbox.store.Now())
 			r.failures = append(r.failures, f)
-			r.failed++
+			if !res.failure.Unavailable {
+				r.failed++
+			}
 		}
 		a.events = a.events[1:]
 		if res.last {
@@ -195,8 +202,9 @@ func (r *relayRun) takeResults() {
 
 // park moves an aggregate's first event out of the way without another attempt.
 func (r *relayRun) park(a *aggregate, text string) {
-	first := &a.events[0]
-	r.failures = append(r.failures, failure{number: int64(first.Number), attempts: first.Attempts, outages: first.outages, text: text, parked: true})
+	f := failureOf(&a.events[0])
+	f.text, f.parked = text, true
+	r.failures = append(r.failures, f)
 	r.letGo(a)
 }
 

@@ -61,7 +61,7 @@ func TestCorruptEventIsParked(t *testing.T) {
 				parked := parkedEvents(t, o)
 				require.Len(t, parked, 1)
 				require.Contains(t, parked[0].LastError, "checksum")
-				require.Equal(t, 1, strings.Count(log.String(), "an event is corrupt, and is parked"))
+				require.Equal(t, 1, strings.Count(log.String(), "an event is parked"))
 			})
 		})
 	}

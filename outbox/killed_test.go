@@ -272,5 +272,5 @@ func TestKillingEvent(t *testing.T) {
 		require.Contains(t, e.LastError, "process ended")
 	}
 	require.Equal(t, []string{"poison-1"}, parked)
-	require.Contains(t, log.String(), "an event is parked after a crash")
+	require.Regexp(t, "an event is parked.*process ended", log.String())
 }

@@ -9,8 +9,10 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// WithLogger logs to h, as warnings, why events or messages wait or are given up: at most one line a second of each kind, with how many were left
-// out. Ids are hashed, as by idem.WithLogger. The default, and nil, logs nothing. A publish that has not returned for a minute is logged once.
+// WithLogger logs to h, as warnings, why events or messages wait: at most one line a second of each
+// kind, with how many were left out. Every parked event gets the line "outbox: an event is parked",
+// and every dead letter has a line too. A publish that has not returned for a minute is logged once.
+// Ids are hashed, as by idem.WithLogger. The default, and nil, logs nothing.
 func WithLogger(h slog.Handler) RelayOption {
 	var l *failureLog
 	if h != nil {
@@ -38,12 +40,23 @@ func (s Settings) Warn(ctx context.Context, what, id, failure string) {
 		return
 	}
 	if leftOut, due := s.log.due(what); due {
-		var key slog.Attr
-		if id != "" {
-			key.Value = idem.Key{ID: id}.LogValue()
-		}
-		s.log.to.LogAttrs(ctx, slog.LevelWarn, what, key, slog.String("error", failure), slog.Int("left_out", leftOut))
+		s.log.write(ctx, what, id, failure, leftOut)
 	}
+}
+
+// WarnAlways is Warn without the limit of one line a second, for what is given up.
+func (s Settings) WarnAlways(ctx context.Context, what, id, failure string) {
+	if s.log != nil {
+		s.log.write(ctx, what, id, failure, 0)
+	}
+}
+
+func (l *failureLog) write(ctx context.Context, what, id, failure string, leftOut int) {
+	var key slog.Attr
+	if id != "" {
+		key.Value = idem.Key{ID: id}.LogValue()
+	}
+	l.to.LogAttrs(ctx, slog.LevelWarn, what, key, slog.String("error", failure), slog.Int("left_out", leftOut))
 }
 
 func (l *failureLog) due(what string) (leftOut int, due bool) {

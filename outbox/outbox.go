@@ -112,9 +112,13 @@ type Entry struct {
 	// Event is zero if Err is set, but for the ID of a parked one.
 	Event Event
 	// Attempts is how many failures count towards parking it: see WithMaxAttempts. LastError is
-	// that of the last failure, counted or not, unless it was marked Unavailable.
+	// the cause of the last failure, counted or not. In a file, a failure that does not count replaces
+	// it only if the cause has changed, and an outage is stored with one event of each aggregate type.
 	Attempts  int
 	LastError string
+	// FailingSince is when the first failure of a waiting event was stored, in UTC with microseconds.
+	// It is zero if there was none, or if that is unknown.
+	FailingSince time.Time
 	// ParkedAt is when it was moved out of the way, in UTC with microseconds. It is
 	// zero for an event that waits.
 	ParkedAt time.Time
@@ -126,6 +130,8 @@ type Entry struct {
 	size    int    // in the file
 	suspect bool   // a relay that tried it did not get to say how it went
 	dropped bool   // the relay has dropped Event during a back-off, and must read it again
+
+	previousError string // of the last uncounted failure in this run, stored or not
 }
 
 // List returns up to limit events that are waiting, in order, beginning behind the
@@ -186,27 +192,11 @@ func decodeEntries(pairs, notes []idem.Pair) []Entry {
 		}
 		if len(notes) > 0 && string(notes[0].Key) == string(p.Key) {
 			note := decodeNote(notes[0])
-			e.Attempts, e.LastError, e.suspect = note.Count, note.Error, note.Crashed
+			e.Attempts, e.LastError, e.FailingSince, e.suspect = note.Count, note.Error, note.since(), note.Crashed
 		}
 		entries = append(entries, e)
 	}
 	return entries
-}
-
-// attemptNote is what is kept of an event's failed attempts.
-type attemptNote struct {
-	Count   int    `json:"n"`
-	Error   string `json:"e"`
-	Crashed bool   `json:"x,omitempty"` // the last one ended with the process
-}
-
-// decodeNote reads a note, best effort: without it the event gets a few attempts
-// more.
-func decodeNote(p idem.Pair) (note attemptNote) {
-	if unmarshal(p.Key, p.Value, &note) != nil {
-		return attemptNote{}
-	}
-	return note
 }
 
 // numberBytes is the length of the keys that Append makes.

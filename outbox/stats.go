@@ -27,10 +27,15 @@ type Stats struct {
 	// if there is none.
 	Oldest time.Time
 	Lag    time.Duration
+	// LastError is why events wait, and FailingSince since when. They are those of the first waiting
+	// [Entry] that has an error, and zero if none has.
+	LastError    string
+	FailingSince time.Time
 	// Parked is the number of events that are parked now.
 	Parked uint64
-	// Published counts events, Failed attempts. Of those before a crash the last
-	// ones may be missing; what is published again counts once.
+	// Published counts events, Failed attempts, except those marked Unavailable. A file gets these
+	// counts with the relay's next commit, so the last ones before a crash may be missing. What is
+	// published again counts once.
 	Published, Failed uint64
 }
 
@@ -67,6 +72,9 @@ func (o *Outbox) Stats(ctx context.Context) (Stats, error) {
 		}
 		if !state.Unnumbered {
 			s.Depth = highest - min(highest, state.Removed)
+		}
+		if err := o.firstCause(tx, &s); err != nil {
+			return err
 		}
 		return o.oldest(tx, &s)
 	})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/url"
 	"strconv"
 	"time"
 
@@ -63,22 +64,28 @@ func (h *Handler) confirmEvent(r *http.Request, c confirmation) (answer, error) 
 }
 
 func (h *Handler) retry(r *http.Request) (answer, error) {
-	return h.changeEvent(r, "retry", func(o admin.Outboxes, e *outboxEvent) error {
-		return o.RetryEvent(r.Context(), e.Bucket, *e.ID)
+	return h.changeEvent(r, "retry", func(o admin.Outboxes, e *outboxEvent) (url.Values, error) {
+		last, err := lastWaiting(r.Context(), o, e.Bucket)
+		if err != nil {
+			return nil, err
+		}
+		return url.Values{"retried": {*e.ID}, "behind": {strconv.FormatUint(last, 10)}}, o.RetryEvent(r.Context(), e.Bucket, *e.ID)
 	})
 }
 
 func (h *Handler) drop(r *http.Request) (answer, error) {
-	return h.changeEvent(r, "drop", func(o admin.Outboxes, e *outboxEvent) error {
+	return h.changeEvent(r, "drop", func(o admin.Outboxes, e *outboxEvent) (url.Values, error) {
+		done := url.Values{"done": {"drop"}}
 		if e.Parked {
-			return o.DropEvent(r.Context(), e.Bucket, *e.ID)
+			return done, o.DropEvent(r.Context(), e.Bucket, *e.ID)
 		}
-		return o.DropWaitingEvent(r.Context(), e.Bucket, *e.ID, e.Number)
+		return done, o.DropWaitingEvent(r.Context(), e.Bucket, *e.ID, e.Number)
 	})
 }
 
 // changeEvent makes a change, unless the event was parked again since the person has looked at it.
-func (h *Handler) changeEvent(r *http.Request, what string, change func(admin.Outboxes, *outboxEvent) error) (answer, error) {
+// The change returns the parameters with which the list then reports it.
+func (h *Handler) changeEvent(r *http.Request, what string, change func(admin.Outboxes, *outboxEvent) (url.Values, error)) (answer, error) {
 	e, err := h.changedEvent(r, what)
 	if err != nil {
 		return answer{}, err
@@ -90,8 +97,9 @@ func (h *Handler) changeEvent(r *http.Request, what string, change func(admin.Ou
 		}
 	}
 	o, err := h.outboxes()
+	var done url.Values
 	if err == nil {
-		err = change(o, e)
+		done, err = change(o, e)
 	}
 	h.tell(r, what, idem.Key{Scope: cmp.Or(e.Bucket, outbox.DefaultBucket), ID: *e.ID}, err)
 	switch {
@@ -102,7 +110,7 @@ func (h *Handler) changeEvent(r *http.Request, what string, change func(admin.Ou
 	case err != nil:
 		return answer{}, err
 	}
-	return answer{goTo: e.List(e.Parked) + "&done=" + what}, nil
+	return answer{goTo: e.List(e.Parked) + "&" + done.Encode()}, nil
 }
 
 func (h *Handler) retryAllForm(r *http.Request) (answer, error) {

@@ -38,7 +38,7 @@ import (
 func pattern(ts *testscript.TestScript, neg bool, args []string) {
 	writers := map[string]func(context.Context, *idem.BoltStore, []string) error{
 		"fsm": writeFSM, "table": writeTable, "debounce": writeDebounce, "inbox": writeInbox, "intent": writeIntent,
-		"http": writeHTTP, "event": writeEvent, "park": park, "raw": writeRaw,
+		"http": writeHTTP, "event": writeEvent, "park": park, "outage": outage, "raw": writeRaw,
 	}
 	if neg || len(args) < 3 {
 		ts.Fatalf("usage: pattern FILE PACKAGE ARG…")
@@ -225,6 +225,24 @@ func park(ctx context.Context, s *idem.BoltStore, args []string) error {
 		}
 		unwatch()
 	}
+}
+
+// outage runs a relay until an attempt has found the receiver unavailable.
+func outage(ctx context.Context, s *idem.BoltStore, args []string) error {
+	o, err := outbox.New(s)
+	if err != nil {
+		return err
+	}
+	running, stop := context.WithTimeout(ctx, time.Minute)
+	defer stop()
+	relay, err := outbox.NewRelay(o, func(context.Context, outbox.Event) error {
+		stop()
+		return outbox.Unavailable(errors.New(args[0]))
+	})
+	if err != nil {
+		return err
+	}
+	return relay.Run(running)
 }
 
 func writeRaw(ctx context.Context, s *idem.BoltStore, args []string) error {

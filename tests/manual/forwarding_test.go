@@ -30,7 +30,7 @@ const deliver = `
 // parkSales is a script that has a receiver reject two sales until they are parked.
 const parkSales = `
 	printf '1 tea\n2 milk\n' | bin/till
-	idemctl outbox ls --db till.db 2>&1 >/dev/null | grep "relay's log"
+	idemctl outbox ls --db till.db 2>&1 >/dev/null | grep 'holds back any later events'
 	while idemctl outbox ls --db till.db | grep Sold; do sleep 0.2 | OFFICE_URL=$REFUSING_URL bin/till; done
 	idemctl outbox ls --db till.db 2>&1 >/dev/null | grep 'has 2 parked events'`
 

@@ -38,6 +38,10 @@ func Run(t *testing.T, open func(*testing.T) Outbox) {
 	for _, c := range hungCases {
 		t.Run(c.name, func(t *testing.T) { c.run(t, open(t)) })
 	}
+	for name, mark := range failureMarks {
+		t.Run("the cause of "+name, func(t *testing.T) { showsCause(t, open(t), mark) })
+	}
+	t.Run("every parked event is logged", func(t *testing.T) { logsParked(t, open(t)) })
 	t.Run("one worker serves all types", func(t *testing.T) { oneWorker(t, open(t)) })
 	t.Run("drop without a relay", func(t *testing.T) { dropWithoutRelay(t, open(t)) })
 	t.Run("drop during the back-off", func(t *testing.T) { dropDuringBackoff(t, open(t)) })

@@ -111,8 +111,9 @@ func newOutboxStatsCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stats",
 		Short: "Count waiting, parked and published events",
-		Long: `Counts waiting and parked events and shows the age of the oldest waiting event.
-Published events and failed attempts are totals since the outbox was created.`,
+		Long: `Counts waiting and parked events, and shows why events wait and since when.
+Published events and failed attempts are totals since the outbox was created.
+Attempts during an outage of the receiver are not counted.`,
 		Example: "  idemctl outbox stats\n  idemctl outbox stats --bucket mails -o json",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.stats(cmd.Context()) },
@@ -137,7 +138,7 @@ func (c *outboxCommand) stats(ctx context.Context) error {
 	}
 	in := stats[0]
 	if pr.IsJSON() {
-		pr.Offset.Convert(in.OldestCreatedAt)
+		pr.Offset.Convert(in.OldestCreatedAt, in.FailingSince)
 		return pr.WriteJSON(c.Out, in)
 	}
 	b := app.NewBlock(pr, now)
@@ -148,6 +149,10 @@ func (c *outboxCommand) stats(ctx context.Context) error {
 		b.Moment("Oldest", *in.OldestCreatedAt)
 		b.Add("Lag", render.AgeCell(time.Duration(*in.LagMS)*time.Millisecond))
 	}
+	if in.FailingSince != nil {
+		b.Moment("Failing since", *in.FailingSince)
+	}
+	b.Line("Error", *app.OrEmpty(in.Error))
 	count("Parked", in.Parked)
 	count("Published", in.Published)
 	count("Failed attempts", in.FailedAttempts)

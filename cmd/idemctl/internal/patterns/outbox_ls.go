@@ -73,11 +73,11 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 	}
 	c.limit = records.Limit(c.limit, pr.Term)
 	var now time.Time
-	var parked uint64
+	var in admin.OutboxStats
 	if err := c.read(ctx, func(s app.Store, o admin.Outboxes) error {
 		now, pr.Offset = s.Now(), shown.OffsetOfStore(ctx, s)
 		if stats, err := o.OutboxStats(ctx, c.bucket); err == nil { // a note must not fail the list
-			parked = stats[0].Parked
+			in = stats[0]
 		}
 		return nil
 	}); err != nil {
@@ -98,7 +98,7 @@ func (c *outboxLsCommand) run(ctx context.Context) error {
 	c.footer(out.Count(), found)
 	forPeople := pr.Format == render.FormatTable || pr.Format == render.FormatWide
 	if forPeople && !c.parked {
-		c.noteBacklog(out.Count(), parked)
+		c.noteBacklog(out.Count(), &in, pr, now)
 	}
 	if found.Damaged > 0 {
 		return app.Fail(app.ExitFailure, "", "%s cannot be read", human.Plural(found.Damaged, "event"))
@@ -148,13 +148,19 @@ func (c *outboxLsCommand) footer(count int, found records.Listed) {
 }
 
 // noteBacklog points to what a list of waiting events does not show.
-func (c *outboxLsCommand) noteBacklog(listed int, parked uint64) {
+func (c *outboxLsCommand) noteBacklog(listed int, in *admin.OutboxStats, pr app.Printer, now time.Time) {
+	if in.Error != nil {
+		since := ""
+		if in.FailingSince != nil {
+			since = " since " + pr.Moment(*in.FailingSince, now)
+		}
+		c.Note("Publishing has been failing%s: %s", since, render.Escape(*in.Error))
+	}
 	if listed > 0 {
-		c.Note("The relay's log explains why events wait.")
 		c.noteOldest()
 	}
-	if parked > 0 {
-		c.Note("%s has %s, which --parked lists.", render.Escape(c.bucket), human.Plural(int(parked), "parked event"))
+	if in.Parked > 0 {
+		c.Note("%s has %s, which --parked lists.", render.Escape(c.bucket), human.Plural(int(in.Parked), "parked event"))
 	}
 }
 

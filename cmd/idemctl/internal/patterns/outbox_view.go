@@ -68,7 +68,7 @@ func (c *outboxLsCommand) view(pr app.Printer, now time.Time) render.View[admin.
 		Name:   func(e event) string { return *app.OrEmpty(e.ID) },
 		Fields: append(fields, fault, trace),
 		JSON: func(e event) any {
-			pr.Offset.Convert(e.CreatedAt, e.ParkedAt)
+			pr.Offset.Convert(e.CreatedAt, e.FailingSince, e.ParkedAt)
 			return e
 		},
 	}

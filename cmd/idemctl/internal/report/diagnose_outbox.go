@@ -26,9 +26,18 @@ func diagnoseOutboxes(a *app.App, f *findings, s *statistics) {
 		}
 		if o.LagMS != nil && time.Duration(*o.LagMS)*time.Millisecond > longLag {
 			seen := fmt.Sprintf("%s not published%s; the oldest was created %s", app.IsAre(int64(o.Waiting), "event"), where, human.Relative(*o.OldestCreatedAt, s.now()))
+			fix := "Check that the relay is running, and that its publishes return."
+			if o.Error != nil {
+				seen += "; publishing fails"
+				if o.FailingSince != nil {
+					seen += ", which began " + human.Relative(*o.FailingSince, s.now())
+				}
+				seen += ": " + render.Escape(*o.Error)
+				fix = "Fix that cause. A running relay then publishes the events."
+			}
 			f.add(severityWarning, "outbox-lag", seen, advice{
 				why:      "Consumers have not received these events. One that keeps failing holds back the later events of its aggregate.",
-				fix:      "Check in the service's log that the relay is running and can reach the broker. The list names the oldest event, and how to drop it if it can never be published.",
+				fix:      fix + " The list names the oldest event, and how to drop it if it can never be published.",
 				commands: []string{a.Hint("outbox ls" + flag)},
 			})
 		}

@@ -28,6 +28,15 @@ func TestDiagnoseOutboxes(t *testing.T) {
 	require.Equal(t, `3 events are not published in 'it'\''s'; the oldest was created 1h ago`, names["outbox-lag"].Seen)
 
 	require.Empty(t, outboxes(admin.OutboxStats{Bucket: "outbox", Waiting: 1}, time.Minute))
+
+	failing := admin.OutboxStats{Bucket: "outbox", Waiting: 1, Error: new("the answer was 401\x1b")}
+	require.Empty(t, outboxes(failing, time.Minute), "a short outage is no alarm")
+	names = found(t, func(s *statistics) {
+		failing.LagMS, failing.OldestCreatedAt = new((3 * time.Hour).Milliseconds()), new(s.now().Add(-3*time.Hour))
+		failing.FailingSince = new(s.now().Add(-2 * time.Hour))
+		s.outboxes = []admin.OutboxStats{failing}
+	})
+	require.Equal(t, `1 event is not published; the oldest was created 3h ago; publishing fails, which began 2h ago: the answer was 401\x1b`, names["outbox-lag"].Seen)
 }
 
 func TestFullDiskNamesALargeBacklog(t *testing.T) {

@@ -123,7 +123,7 @@ func TestDoubleClick(t *testing.T) {
 		{"resolve all", "bulk?do=resolve&all=yes&scope=order", desk.chooseOutcome, "Resolved 2 records", counts{completed: 2, parked: 2}},
 		{"remove all", removeAll, nil, "Removed 2 records", counts{parked: 2}},
 		{"continue", removeAll, desk.failOnce, "Removed 2 records", counts{parked: 2}},
-		{"retry", "retry?id=e-1", nil, "at the end of the outbox now", counts{interrupted: 2, parked: 1, queued: 1}},
+		{"retry", "retry?id=e-1", nil, "e-1 was requeued, and is waiting", counts{interrupted: 2, parked: 1, queued: 1}},
 		{"drop", "drop?id=e-1", nil, "The event was dropped", counts{interrupted: 2, parked: 1}},
 		{"retry all", "retry-all", nil, "Parked events were requeued", counts{interrupted: 2, queued: 2}},
 	} {
