@@ -96,6 +96,7 @@ func TestOfflineRelay(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, size, stats.Depth)
 		require.Zero(t, stats.Failed)
+		require.Contains(t, stats.LastError, "lookup")
 		require.Less(t, requests.Load(), int32(100))
 	})
 }

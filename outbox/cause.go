@@ -36,6 +36,7 @@ func (s *session) note(e *Entry) {
 	if e.FailingSince.IsZero() {
 		e.FailingSince = s.outbox.now()
 	}
+	delete(s.lostNotes, e.Number)
 	s.next.notes[e.Number] = attemptNote{Count: e.Attempts, Error: e.LastError, Since: e.FailingSince.UnixMicro(), Crashed: e.suspect}
 }
 
@@ -52,7 +53,8 @@ func (s *session) noteCause(a *aggregate, f *Failure) {
 	if cleared {
 		e.suspect = false
 	}
-	if cleared || e.FailingSince.IsZero() || relaying.CauseChanged(e.LastError, e.previousError, f.Text) {
+	_, lost := s.lostNotes[e.Number]
+	if cleared || lost || e.FailingSince.IsZero() || relaying.CauseChanged(e.LastError, e.previousError, f.Text) {
 		e.LastError = f.Text
 		s.note(e)
 	}

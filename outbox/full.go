@@ -47,7 +47,8 @@ func (s *session) write(ctx context.Context, m *marks) error {
 			return err
 		}
 		s.settings.Warn(ctx, "outbox: the relay has no space to record failures or park events", "", err.Error())
-		m.notes, m.parked, m.unparked = nil, nil, m.parked
+		m.notes, m.unnoted = nil, m.notes
+		m.parked, m.unparked = nil, m.parked
 	}
 	return s.writeRemovals(ctx, m)
 }

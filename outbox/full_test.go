@@ -78,3 +78,16 @@ func TestLastTryFollowsTheRead(t *testing.T) {
 		require.NoError(t, s.stop(nil))
 	})
 }
+
+func TestCauseIsStoredAgainAfterAFullDisk(t *testing.T) {
+	t.Parallel()
+	s := newSession(&Relay{}, "")
+	a := &aggregate{queue: []*Entry{{Number: 1, FailingSince: time.Now()}}}
+	fail := func() map[uint64]attemptNote {
+		s.noteCause(a, &Failure{Text: "no route", Unavailable: true})
+		return s.takeMarks().notes
+	}
+	require.NoError(t, s.endMark(marks{unnoted: fail()}))
+	require.Equal(t, "no route", fail()[1].Error)
+	require.Empty(t, fail())
+}
