@@ -18,24 +18,33 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/cli"
 )
 
-// corruptible starts a server. corrupt changes a byte of a record beyond what a listing downloads.
+// corruptible starts a server. corrupt changes a byte of a record beyond what a listing downloads,
+// and fails the test unless it has changed exactly one record.
 type corruptible func(t *testing.T) (db string, corrupt func(key string))
 
 func corruptiblePostgres(t *testing.T) (string, func(string)) {
 	p := newPostgres(t)
 	p.Run(t)
 	return p.url("idem"), func(key string) {
-		p.must(t, `UPDATE idem.records SET data = set_byte(data, 9000, get_byte(data, 9000) # 1) WHERE key = '\x`+hex.EncodeToString([]byte(key))+`'`)
+		out, err := p.try(`UPDATE idem.records SET data = set_byte(data, 9000, get_byte(data, 9000) # 1) WHERE key = '\x` + hex.EncodeToString([]byte(key)) + `'`)
+		require.NoError(t, err, out)
+		require.Regexp(t, `(?m)^UPDATE 1$`, out, "records corrupted for %q", key)
 	}
 }
 
 func corruptibleRedis(t *testing.T) (string, func(string)) {
 	r := newRedis(t, "")
 	return r.url(t, "default", false), func(key string) {
-		const script = `for _, name in ipairs(redis.call('KEYS', '*')) do
-			if name:sub(-#ARGV[1]) == ARGV[1] then redis.call('SETRANGE', name, 9000, '\255') end
-		end`
-		r.do(t, "EVAL", script, "0", "r:"+key)
+		const script = `local corrupted = 0
+		for _, name in ipairs(redis.call('KEYS', '*')) do
+			if name:sub(-#ARGV[1]) == ARGV[1] then
+				local old = redis.call('GETRANGE', name, 9000, 9000):byte()
+				redis.call('SETRANGE', name, 9000, string.char(255 - old))
+				corrupted = corrupted + 1
+			end
+		end
+		return corrupted`
+		require.Regexp(t, `(?m)^1$`, r.do(t, "EVAL", script, "0", "r:"+key), "records corrupted for %q", key)
 	}
 }
 
@@ -62,7 +71,9 @@ func TestCorruptionInALargeRecord(t *testing.T) {
 				run(t, 0, db, "run", "--key", "large", "--", "seq", lines)
 				bad := "run/large"
 				if part == "chunk" {
-					bad, _, _ = strings.Cut(run(t, 0, db, "-q", "ls", "--kind", "run.chunk", "-o", "name"), "\n")
+					names, err := command(db, "ls", "--kind", "run.chunk", "-o", "name").Output()
+					require.NoError(t, err)
+					bad, _, _ = strings.Cut(string(names), "\n")
 				}
 				corrupt(bad)
 				for _, access := range [][]string{{"--db", db}, {"--addr", serveAdmin(t, db)}} {
