@@ -76,7 +76,7 @@ func (c *Exporter) write(ctx context.Context, w io.Writer) (end archive.End, err
 		return out.Write(f)
 	}
 	if header.Buckets {
-		err = c.readAll(ctx, r.Info, out, record)
+		err = c.readAll(ctx, out, record)
 	} else {
 		err = c.readRecords(ctx, r, record)
 	}

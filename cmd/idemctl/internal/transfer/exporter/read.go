@@ -1,9 +1,9 @@
 package exporter
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"sync"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
@@ -16,15 +16,30 @@ import (
 )
 
 // readAll exports records and buckets of one moment.
-func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive.Writer, record func(*shown.Found) error) error {
-	s, err := c.Hold(ctx, app.Read)
-	if err != nil {
+func (c *Exporter) readAll(ctx context.Context, out *archive.Writer, record func(*shown.Found) error) error {
+	var cut error // hidden from Use, which would start again after a part was written
+	err := c.Use(ctx, app.Read, func(s app.Store) error {
+		begun, write := false, frameWriter(ctx, s, out, record)
+		err := dumpStore(ctx, s, func(f transfer.Frame) error { begun = true; return write(f) })
+		if begun {
+			cut, err = err, nil
+		}
 		return err
+	})
+	return cmp.Or(cut, err)
+}
+
+// dumpStore closes a file as soon as it has a snapshot of it.
+func dumpStore(ctx context.Context, s app.Store, each func(transfer.Frame) error) error {
+	if service, ok := s.(*admin.Client); ok {
+		return admin.Internal.Dump(ctx, service, each)
 	}
-	release := sync.OnceFunc(func() { _ = s.Close() })
-	defer release()
+	return dump.Read(ctx, s, func() { _ = s.Close() }, each)
+}
+
+func frameWriter(ctx context.Context, s app.Store, out *archive.Writer, record func(*shown.Found) error) func(transfer.Frame) error {
 	judge := shown.NewJudge(s)
-	each := func(f transfer.Frame) error {
+	return func(f transfer.Frame) error {
 		switch {
 		case f.Entry != nil:
 			return out.WriteEntry(f.Entry)
@@ -37,10 +52,6 @@ func (c *Exporter) readAll(ctx context.Context, info idem.BoltInfo, out *archive
 		found := judge.Look(ctx, rec, corruption)
 		return record(&found)
 	}
-	if service, ok := s.(*admin.Client); ok {
-		return admin.Internal.Dump(ctx, service, each)
-	}
-	return dump.Read(ctx, s, release, each)
 }
 
 // readRecords exports the records that match the filter, with their parts. It reads a held file from a snapshot.
