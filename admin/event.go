@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/human"
 )
 
-// Event is an idem.Event in JSON, as the stream of events has one in each line.
+// Event is an idem.Event in JSON, as the stream of events has one in each line. Like a stored error,
+// its Error has only the scheme and host of each URL.
 type Event struct {
 	At            string            `json:"at"`
 	Kind          idem.EventKind    `json:"event"`
@@ -36,7 +38,7 @@ func newEvent(e idem.Event, now time.Time) Event {
 		out.Key = e.Key.String()
 	}
 	if e.Err != nil {
-		out.Error = idem.Internal.WithoutLabel(e.Err)
+		out.Error = human.MaskURLs(idem.Internal.WithoutLabel(e.Err))
 	}
 	return out
 }

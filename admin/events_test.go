@@ -174,3 +174,18 @@ func TestAttempts(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, now.InProgress)
 }
+
+func TestEventsMaskURLs(t *testing.T) {
+	t.Parallel()
+	a := newAPI(t, admin.Config{})
+	next := follow(t, a)
+	failure := errors.New(`Post "https://u:s3cret@a.example/?k=s3cret": no answer`)
+	for id, answer := range map[string]error{"released": failure, "interrupted": idem.Unknown(failure), "failed": idem.Permanent(failure)} {
+		call(t, a.guard, "charge", id, answer)
+		e, err, _ := next()
+		require.NoError(t, err)
+		require.Equal(t, id, e.Kind.String())
+		require.Contains(t, e.Error, `Post "https://…@a.example/…": no answer`)
+		require.NotContains(t, e.Error, "s3cret")
+	}
+}
