@@ -87,7 +87,7 @@ func TestBulkAppliesOnlyThePreview(t *testing.T) {
 			if id == "changes" || id == "other error" {
 				require.Equal(t, "interrupted", after[id], id)
 			} else if strings.HasPrefix(id, "run.chunk/") {
-				require.NotContains(t, after, id, "the output goes with its record")
+				require.Equal(t, verdict == "completed", after[id] != "", "%s: only a success keeps its output", verdict)
 			} else {
 				require.Equal(t, want, after[id], "%s: %s", verdict, id)
 			}

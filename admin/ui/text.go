@@ -21,7 +21,7 @@ func functions() template.FuncMap {
 		"visible": visible, "count": human.Count[int], "total": human.Count[uint64], "size": human.Bytes[int], "bytes": human.Bytes[int64], "ago": human.RelativeInWords, "exact": exact, "machine": machine,
 		"recordLink": recordLink, "known": summary.Why, "batchLink": batchLink, "itemsLink": itemsLink, "shownState": shownState, "cause": causeAndLine, "pick": pick,
 		"progress": progress, "briefly": briefly, "nextCall": nextCall, "number": human.Count[int64], "plural": human.Plural[int64], "int64": func(n int) int64 { return int64(n) },
-		"failure": failure, "ifNotKept": ifNotKept, "withoutResult": func() string { return shown.WithoutResult },
+		"failure": failure, "masked": human.MaskURLs, "ifNotKept": ifNotKept, "withoutResult": func() string { return shown.WithoutResult },
 		"outboxLink": func(bucket string, parked bool) string { return eventLink{Bucket: bucket}.List(parked) },
 	}
 }

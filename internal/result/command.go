@@ -33,7 +33,7 @@ type Command struct {
 	// NotKept is the number of bytes printed after Chunks and Stored, including those in End.
 	NotKept   int64         `json:"not_kept,omitempty"`
 	StartedAt time.Time     `json:"started_at"`
-	Duration  time.Duration `json:"duration_ns"` // 0 if an operator resolved the key
+	Duration  time.Duration `json:"duration_ns"` // 0 unless the output is that of a real run
 	// Merged means that standard error was recorded as part of standard output.
 	Merged bool `json:"merged,omitempty"`
 	// Cut means that reading ended while a background process was still writing. NotKept is then a positive lower bound.

@@ -32,7 +32,8 @@ const (
 // Resolution is what an operator has established about interrupted work.
 type Resolution struct {
 	Outcome Outcome
-	// Value is a function's result as JSON, a command's output or a response's body. It is nil if unknown.
+	// Value is a function's result as JSON, a command's output or a response's body. It is nil if unknown:
+	// see Keeps.
 	Value []byte
 	// Raw stores Value unchanged, because it already has the form that duplicates read.
 	Raw bool
@@ -49,7 +50,8 @@ type Resolution struct {
 	// Encode, if set, replaces the encoding of every record. Otherwise Encoders replace it by kind.
 	Encode   Encoder
 	Encoders map[string]Encoder
-	// Warn receives the error if a key was released but its reason could not be stored. Apply requires it.
+	// Warn receives the error if a key was resolved, but the reason for its release could not be stored or
+	// its output not renewed. Apply requires it.
 	Warn func(key idem.Key, err error)
 }
 
@@ -90,6 +92,11 @@ func (r *Resolution) Apply(ctx context.Context, s idem.Store, rec *idem.Record) 
 	resolved, err := r.resolve(ctx, s, rec, verdict)
 	if err == nil && HasChunks(rec) {
 		_ = Sweep(ctx, oneTurn(s), []idem.Key{rec.Key}) // the verdict stands, and the rest expires
+	}
+	if err == nil && r.Keeps(rec) {
+		if err := renewOutput(ctx, s, &resolved); err != nil {
+			r.Warn(rec.Key, err)
+		}
 	}
 	if err == nil && r.Outcome == Released {
 		if err := KeepReleaseReason(ctx, s, rec.Key, r.Reason); err != nil {

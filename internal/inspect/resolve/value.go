@@ -8,6 +8,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/input/fields"
 	"github.com/idembolt/idem/internal/result"
 )
@@ -34,13 +35,15 @@ func (r *Resolution) stored(ctx context.Context, rec *idem.Record) ([]byte, erro
 	response := r.Status != 0 || len(r.Header) > 0
 	text := r.Value
 	if !done {
-		text = []byte(r.Message)
+		text = []byte(human.MaskURLs(r.Message))
 	}
 	switch {
 	case response && rec.Kind != kind.HTTP && !rec.Imported(): // an application's "http" key may store responses, too
 		return nil, ErrNotHTTP
 	case r.Outcome == Released:
 		return nil, nil
+	case r.Keeps(rec):
+		return keptValue(rec)
 	case r.Encode != nil:
 		return r.Encode(ctx, rec, done, string(text))
 	case r.Encoders[rec.Kind] != nil:
