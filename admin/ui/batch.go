@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 	"github.com/idembolt/idem/internal/platform/proc"
+	"github.com/idembolt/idem/internal/result"
 )
 
 // batch is the page of one scope.
@@ -40,6 +41,9 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 	})
 	if b.Finish(); next != "" {
 		b.Watch(nil)
+	}
+	for _, g := range b.Errors {
+		_, g.LastLine = result.SplitError(&h.reread(r.Context(), g.Example).Record) // shown with the example
 	}
 	b.ReadList(r.Context(), h.guard.Store())
 	b.Partly, b.Active = next != "", b.Running > 0 || called

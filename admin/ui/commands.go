@@ -2,18 +2,35 @@ package ui
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/human"
+	"github.com/idembolt/idem/internal/inspect/resolve"
 )
 
 // invoker is the store of idemctl ui.
 type invoker interface {
 	// Invocation returns the program and the flags that reach the store from any directory.
 	Invocation() string
+	// Restart returns the arguments that start the same web UI with writes allowed.
+	Restart() string
+	// Unwritable reports whether a service holds the file, and no socket leads to it.
+	Unwritable(ctx context.Context) bool
+}
+
+// lacksSocket reports whether this process keeps the guard's file locked, and serves no socket for it.
+func (h *Handler) lacksSocket(info *idem.BoltInfo) bool {
+	_, held := h.guard.Store().(*idem.BoltStore)
+	_, err := os.Lstat(info.Path + admin.SocketSuffix)
+	return held && errors.Is(err, fs.ErrNotExist)
 }
 
 // invocationOf returns the beginning of a command for a store's file, or "" if it has none.
@@ -53,22 +70,22 @@ func (d detail) offers() (all []offer) {
 		ended, resumed := "", "The next call "+nextCall(d.Found, "does the work")+"."
 		if steps := progress(d.Found); steps != nil {
 			ended, resumed = steps.IfEnded(), steps.IfResumed()
-		} else if !d.IsCommand() {
+		} else if !d.IsCommand() && !resolve.HasResult(&d.Record) {
 			ended = "This stores no result."
 		}
-		resolve := func(outcome, reason string) string {
+		command := func(outcome, reason string) string {
 			return human.ShellArgs("resolve", key, outcome+" "+human.ShellFlag("--reason", reason))
 		}
 		all = []offer{
 			{
 				"Check the external system first, and give your evidence as the reason. If the work was done, use this command. " + ended,
-				resolve("--completed", "checked: the work was done"),
+				command("--completed", "checked: the work was done"),
 			},
 			{
 				"If it failed permanently, use this one. " + ended,
-				resolve(human.ShellFlag("--failed", "it failed permanently"), "checked: the work failed"),
+				command(human.ShellFlag("--failed", "it failed permanently"), "checked: the work failed"),
 			},
-			{"If nothing happened, use this one. " + resumed, resolve("--retry", "checked: nothing happened")},
+			{"If nothing happened, use this one. " + resumed, command("--retry", "checked: nothing happened")},
 		}
 	}
 	if d.State != idem.Processing.String() {

@@ -4,17 +4,15 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"iter"
+	"errors"
+	"io"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/core/retry"
 )
-
-// follower is a store that tells what happens in another process.
-type follower interface {
-	Events(ctx context.Context) iter.Seq2[admin.Event, error]
-}
 
 // eventSourcer is a store whose service can start and stop.
 type eventSourcer interface {
@@ -28,8 +26,8 @@ func (h *Handler) events(*http.Request) (answer, error) {
 // lineTime is how long a browser may take to accept an event.
 const lineTime = 10 * time.Second
 
-// stream sends events as lines of JSON until the browser goes. An empty line reports that it is
-// listening, and the last line may be an error.
+// stream sends events as lines of JSON until the browser goes. An empty line reports that the
+// service is still listening, and the last line may be an error.
 func (h *Handler) stream(w http.ResponseWriter, r *http.Request) {
 	if h.config.HideValues {
 		w = concealedStream{w}
@@ -39,12 +37,12 @@ func (h *Handler) stream(w http.ResponseWriter, r *http.Request) {
 		service, err := s.EventSource(r.Context())
 		if err != nil {
 			w.Header().Set("Content-Type", streamType)
-			endStream(w, err)
+			_ = endStream(w, err) // the browser has gone
 			return
 		}
-		h.relay(w, r, func(ctx context.Context) iter.Seq2[admin.Event, error] { return service.Events(ctx) })
-	case follower:
-		h.relay(w, r, s.Events)
+		h.relay(w, r, service)
+	case *admin.Client:
+		h.relay(w, r, s)
 	default:
 		own := r.Clone(r.Context())
 		own.URL.Path = "/v1/events"
@@ -54,30 +52,51 @@ func (h *Handler) stream(w http.ResponseWriter, r *http.Request) {
 
 const streamType = "application/x-ndjson"
 
-// relay passes on the events of another process.
-func (h *Handler) relay(w http.ResponseWriter, r *http.Request, follow func(context.Context) iter.Seq2[admin.Event, error]) {
+// pulseTime is how often relay asks whether a service still answers. See silenceTime in page.js.
+const pulseTime = 5 * time.Second
+
+// relay passes on the events of another process. The stream of a service that hangs stays open,
+// so relay sends an empty line only after the service has answered a request.
+func (h *Handler) relay(w http.ResponseWriter, r *http.Request, service *admin.Client) {
+	var (
+		pulse   sync.WaitGroup
+		writing sync.Mutex
+	)
+	defer pulse.Wait()
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(h.open, cancel)()
 	w.Header().Set("Content-Type", streamType)
-	control, lines := http.NewResponseController(w), json.NewEncoder(w)
-	events := follow(ctx)
-	_, _ = w.Write([]byte("\n")) // the next write reports a failure
-	_ = control.Flush()
-	for event, err := range events {
+	control := http.NewResponseController(w)
+	send := func(write func() error) {
+		writing.Lock()
+		defer writing.Unlock()
 		_ = control.SetWriteDeadline(time.Now().Add(lineTime))
+		if write() != nil || control.Flush() != nil {
+			cancel()
+		}
+	}
+	emptyLine := func() error { _, err := io.WriteString(w, "\n"); return err }
+	events := service.Events(ctx)
+	send(emptyLine)
+	pulse.Go(func() {
+		for retry.Sleep(ctx, pulseTime) {
+			if _, err := service.Info(ctx); !errors.Is(err, admin.ErrUnreachable) && ctx.Err() == nil {
+				send(emptyLine)
+			}
+		}
+	})
+	for event, err := range events {
 		if err != nil {
-			endStream(w, err)
+			send(func() error { return endStream(w, err) })
 			return
 		}
-		if lines.Encode(event) != nil || control.Flush() != nil {
-			return
-		}
+		send(func() error { return json.NewEncoder(w).Encode(event) })
 	}
 }
 
-func endStream(w http.ResponseWriter, err error) {
-	_ = json.NewEncoder(w).Encode(map[string]admin.Error{"error": {Code: "ended", Message: err.Error()}})
+func endStream(w http.ResponseWriter, err error) error {
+	return json.NewEncoder(w).Encode(map[string]admin.Error{"error": {Code: "ended", Message: err.Error()}})
 }
 
 // concealedStream applies conceal to the errors of events. Each Write must have whole lines.

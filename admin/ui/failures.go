@@ -11,7 +11,7 @@ import (
 
 // failure returns the error that a list shows: the present one, or else the last of the history.
 func failure(f *shown.Found) string {
-	if text := cause(f); text != "" {
+	if text := causeAndLine(f); text != "" {
 		return briefly(text)
 	}
 	if text := summary.EarlierError(&f.Record); text != "" {

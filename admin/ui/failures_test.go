@@ -46,3 +46,16 @@ func TestPagesShowTheFailureHistory(t *testing.T) {
 		require.Contains(t, s.page(t, "records?failing_for=1h"), `name="failing_for" value="1h"`)
 	}
 }
+
+func TestListsShowTheLastLine(t *testing.T) {
+	t.Parallel()
+	for _, hidden := range []bool{false, true} {
+		s := newSite(t, ui.Config{HideValues: hidden})
+		s.item(t, "1", "interrupted", "exit code 3\nno such file", nil)
+		for _, path := range []string{"", "records", "batch?scope=order"} {
+			page := s.page(t, path)
+			require.Contains(t, page, "exit code 3", path)
+			require.Equal(t, !hidden, strings.Contains(page, "no such file"), "%q, HideValues: %t", path, hidden)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/convention/period"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
@@ -64,6 +65,11 @@ func (h *Handler) count(ctx context.Context) (*tally, error) {
 			return nil, err
 		}
 	}
+	for _, e := range sum.Interrupted.First {
+		if e.Error != "" {
+			e.Error = summary.FullError(&h.reread(ctx, e.Key().String()).Record)
+		}
+	}
 	if h.config.HideValues {
 		h.concealSummary(ctx, sum)
 	}
@@ -71,34 +77,31 @@ func (h *Handler) count(ctx context.Context) (*tally, error) {
 	return h.counted, nil
 }
 
-// concealSummary applies conceal to the labels and errors that the overview shows. A summary does
-// not name the kinds of their records, so concealSummary reads those.
-func (h *Handler) concealSummary(ctx context.Context, sum *summary.Summary) {
-	read := func(key idem.Key) *shown.Found {
-		rec, err := h.guard.Store().Get(ctx, key)
-		if err != nil {
-			return &shown.Found{} // its error stays blank
-		}
-		found := h.judge().Look(ctx, rec, nil)
-		h.conceal(&found)
-		return &found
+// reread returns a record that a summary names, as a page may show it. A summary has neither its
+// kind nor its command's last line. The result is empty if the record cannot be read.
+func (h *Handler) reread(ctx context.Context, name string) *shown.Found {
+	key, _ := idem.ParseKey(name) // Get fails for an invalid key
+	rec, err := h.guard.Store().Get(ctx, key)
+	if err != nil {
+		return &shown.Found{}
 	}
+	found := h.judge().Look(ctx, rec, nil)
+	h.conceal(&found)
+	return &found
+}
+
+// concealSummary applies conceal to the labels and the errors of batches that the overview shows.
+func (h *Handler) concealSummary(ctx context.Context, sum *summary.Summary) {
 	steps := &sum.Attention.Steps
 	for _, e := range slices.Concat(sum.Interrupted.First, steps.Forward.First, steps.Undoing.First) {
 		e.Label = ""
-	}
-	for _, e := range sum.Interrupted.First {
-		if e.Error != "" {
-			e.Error = read(e.Key()).Error
-		}
 	}
 	for _, b := range sum.Batches.First {
 		if len(b.Errors) == 0 {
 			continue
 		}
 		b.Errors = b.Errors[:1]
-		key, _ := idem.ParseKey(b.Errors[0].Example) // read fails for an invalid key
-		b.Errors[0].Error = cause(read(key))
+		b.Errors[0].Error = cause(h.reread(ctx, b.Errors[0].Example))
 	}
 }
 
@@ -112,6 +115,37 @@ type overview struct {
 
 	Outboxes []admin.OutboxStats // that have something to show
 
+}
+
+// HasReruns reports whether the batches on the page have more interrupted items than there are keys
+// to resolve. A batch also counts the items that its next call may run again.
+func (o *overview) HasReruns() bool {
+	var items int64
+	for _, b := range o.Batches.First {
+		items += b.Interrupted
+	}
+	return items > o.Count(idem.Interrupted.String())
+}
+
+// Heading states how many keys an operator must resolve.
+func (o *overview) Heading() string {
+	n, state := o.Count(idem.Interrupted.String()), "interrupted"
+	if o.HasReruns() {
+		state = "waiting to be resolved"
+	}
+	heading := human.Plural(n, "key") + " are " + state
+	switch {
+	case n == 0 && o.Next != "":
+		return "No key is " + state + " so far"
+	case n == 0:
+		return "No key is " + state
+	case n == 1:
+		heading = "1 key is " + state
+	}
+	if o.Next != "" {
+		return "At least " + heading
+	}
+	return heading
 }
 
 // ListsPeriodicKey reports whether one of the interrupted keys on the page has a period.

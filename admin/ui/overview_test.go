@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -67,4 +68,28 @@ func TestOverviewMasksURLsInErrors(t *testing.T) {
 			require.Equal(t, !hidden, strings.Contains(page, "s3cret"), "%s, HideValues: %t", state, hidden)
 		}
 	}
+}
+
+func TestCountsAgree(t *testing.T) {
+	t.Parallel()
+	g, err := idem.Open(filepath.Join(t.TempDir(), "idem.db"))
+	require.NoError(t, err)
+	page := ui.New(g, ui.Config{})
+	s := &site{httptest.NewServer(http.StripPrefix("/idem", page)), g}
+	t.Cleanup(func() { require.NoError(t, page.Close()); s.Close(); require.NoError(t, g.Close()) })
+	for range 2 {
+		_, err := s.do(t, "done", nil)
+		require.NoError(t, err)
+	}
+	require.Contains(t, s.page(t, "record?key=order/done"), "Answered 1 replay,")
+
+	s.item(t, "1", "interrupted", "killed", nil)
+	s.item(t, "2", "interrupted", "killed", nil)
+	require.Contains(t, s.page(t, "batch?scope=order"), "<strong>2</strong>")
+	rec, err := g.Store().Get(t.Context(), key("2"))
+	require.NoError(t, err)
+	rec.OnInterrupted = idem.RecoveryRerun
+	_, err = g.Store().Swap(t.Context(), rec.Version, rec)
+	require.NoError(t, err)
+	require.Regexp(t, `(?s)<h1>1 key is waiting to be resolved.*safe to repeat.*interrupted">2<`, s.page(t, ""))
 }

@@ -36,7 +36,8 @@ type frame struct {
 	Body     any
 	Problems []string // what a person should know of the store
 	Offers   []offer  // for a read-only page
-	Idemctl  bool     // idemctl ui serves the page
+	Restart  string   // see invoker; "" unless idemctl ui serves the page
+	Locked   bool     // a service without a socket keeps idemctl from changing the store
 	Revisit  string   // see revisit
 
 	offset     shown.ClockOffset
@@ -67,12 +68,13 @@ func (h *Handler) write(w http.ResponseWriter, r *http.Request, a answer, err er
 	f := frame{Title: a.title, Page: a.page, Writes: h.config.AllowWrites, Values: !h.config.HideValues, Body: a.body, offset: h.offset(r.Context())}
 	if info, err := h.info(r.Context()); err == nil {
 		f.Store, f.Problems, f.invocation = info.Path, info.Warnings, invocationOf(&info)
+		f.Locked = h.lacksSocket(&info)
 		if info.ID != "" { // it is a file, not the address of a service
 			f.Store = filepath.Base(info.Path)
 		}
 	}
 	if s, ok := h.guard.Store().(invoker); ok {
-		f.Idemctl, f.invocation = true, s.Invocation()
+		f.Restart, f.invocation, f.Locked = s.Restart(), s.Invocation(), s.Unwritable(r.Context())
 	}
 	f.Offers, f.Revisit = a.offers, h.revisit(r)
 	var page bytes.Buffer

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"iter"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -113,13 +112,6 @@ func unmask(t *testing.T, store *idem.BoltStore) {
 	}))
 }
 
-// followedService gives the web UI the events of a service, as idemctl ui does.
-type followedService struct{ *admin.Client }
-
-func (s followedService) Events(ctx context.Context) iter.Seq2[admin.Event, error] {
-	return s.Client.Events(ctx)
-}
-
 func TestSummariesMaskURLs(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -146,7 +138,7 @@ func TestSummariesMaskURLs(t *testing.T) {
 	client, err := admin.Dial(t.Context(), filepath.Join(s.dir, "idem.db"))
 	require.NoError(t, err)
 	defer func() { _ = client.Close() }()
-	remote, err := idem.New(followedService{client})
+	remote, err := idem.New(client)
 	require.NoError(t, err)
 	for name, shown := range map[string]*idem.Guard{"own store": g, "service": remote} {
 		t.Run(name, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/platform/waitline"
 )
 
@@ -35,6 +36,12 @@ func HolderHint(path, ifService string) string {
 		return ifService
 	}
 	return "again later, because a backup or a check may hold the file. To wait for it, see --lock-timeout in idemctl help stores"
+}
+
+// IsHeldByService reports whether s is the file at path, read without the lock that a service keeps.
+// Outside Linux, any holder but a job counts as a service.
+func IsHeldByService(s idem.Store, path string) bool {
+	return IsHeld(s) && !engine.HasSharedLog(path) && (runtime.GOOS != "linux" || isHeldByService(path))
 }
 
 func isHeldByService(path string) bool {

@@ -63,6 +63,7 @@ func (c *uiCommand) run(ctx context.Context) error {
 	if _, err := c.NewPrinter("ui"); err != nil {
 		return err
 	}
+	restart := c.restart()
 	if c.listen == "" {
 		c.listen = "127.0.0.1:0"
 	}
@@ -73,6 +74,7 @@ func (c *uiCommand) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	store.restart = restart
 	guard, err := app.NewGuard(store)
 	if err != nil {
 		return err
@@ -90,6 +92,18 @@ func (c *uiCommand) run(ctx context.Context) error {
 		return errors.Join(err, l.Close(), page.Close())
 	}
 	return servePage(ctx, l, d, page)
+}
+
+// restart returns the arguments of this call with --allow-writes, apart from those for the store.
+func (c *uiCommand) restart() string {
+	args := "ui --allow-writes"
+	if c.hideValues {
+		args += " --hide-values"
+	}
+	if c.listen != "" {
+		args += " " + app.FlagHint("--listen", c.listen)
+	}
+	return args
 }
 
 const (

@@ -44,11 +44,14 @@ func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/", http.StatusSeeOther)
 		return
 	}
-	if c, err := r.Cookie(d.cookie()); err != nil || !d.knows(c.Value) {
+	switch c, err := r.Cookie(d.cookie()); {
+	case err == nil && d.knows(c.Value):
+		d.next.ServeHTTP(w, r)
+	case err == nil, r.URL.Query().Has("token"):
+		http.Error(w, "This sign-in has expired. Open the new URL that idemctl ui printed at its latest start.", http.StatusForbidden)
+	default:
 		http.Error(w, "To sign in, open the URL that idemctl ui printed.", http.StatusForbidden)
-		return
 	}
-	d.next.ServeHTTP(w, r)
 }
 
 func (d *door) knows(secret string) bool {

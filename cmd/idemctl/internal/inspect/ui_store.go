@@ -18,26 +18,27 @@ import (
 
 // pageStore is an app.Handle with what the page of ui shows beside records.
 type pageStore struct {
-	*app.Handle
-	reader     *app.Handle // never waits for a service's lock
-	onServer   bool
-	invocation string
+	*app.Handle             // reads, and never waits for a service's lock
+	writer      *app.Handle // see change; the same handle unless writes are allowed
+	onServer    bool
+	invocation  string
+	restart     string
 }
 
-// openPageStore fails unless the store can be reached now.
+// openPageStore fails unless the store can be read now.
 func openPageStore(ctx context.Context, a *app.App, writes bool) (s pageStore, err error) {
-	if s.reader, err = a.Open(ctx, app.Read); err != nil {
+	if s.Handle, err = a.Open(ctx, app.Read); err != nil {
 		return s, err
 	}
-	if s.invocation, err = invocation(a, s.reader.Path); err != nil {
+	if s.invocation, err = invocation(a, s.Path); err != nil {
 		return s, err
 	}
-	s.Handle, s.onServer = s.reader, a.OnServer()
-	if writes {
-		s.Handle, err = a.Open(ctx, app.Write|app.Transient)
+	s.writer, s.onServer = s.Handle, a.OnServer()
+	if err := s.Read(ctx, func(app.Store) error { return nil }); err != nil || !writes {
 		return s, err
 	}
-	return s, s.Read(ctx, func(app.Store) error { return nil })
+	s.writer, err = a.Open(ctx, app.Write) // it does not open the file, which a service may hold now
+	return s, err
 }
 
 // invocation returns the beginning of a command for the store that app.DBPath has named. The command
@@ -60,6 +61,40 @@ func invocation(a *app.App, store string) (_ string, err error) {
 
 // Invocation returns the program and the flags with which the web UI begins a printed command.
 func (s pageStore) Invocation() string { return s.invocation }
+
+// Restart returns the arguments that start this web UI with --allow-writes.
+func (s pageStore) Restart() string { return s.restart }
+
+// Unwritable reports whether a service without a reachable socket holds the file.
+func (s pageStore) Unwritable(ctx context.Context) bool {
+	held, err := look(ctx, s, func(now app.Store) (bool, error) { return app.IsHeldByService(now, s.Path), nil })
+	return held && err == nil
+}
+
+// change reaches the store anew for each change, because a service may have stopped since the last
+// one, and a write that finds it gone is not repeated.
+func (s pageStore) change(ctx context.Context, write func(app.Store) error) error {
+	h := s.writer.WithLockTimeout(s.writer.Config.LockTimeout)
+	defer h.Close()
+	return h.Use(ctx, write)
+}
+
+// Create implements idem.Store.
+func (s pageStore) Create(ctx context.Context, rec idem.Record) (stored idem.Record, err error) {
+	err = s.change(ctx, func(now app.Store) (err error) { stored, err = now.Create(ctx, rec); return err })
+	return stored, err
+}
+
+// Swap implements idem.Store.
+func (s pageStore) Swap(ctx context.Context, version uint64, rec idem.Record) (stored idem.Record, err error) {
+	err = s.change(ctx, func(now app.Store) (err error) { stored, err = now.Swap(ctx, version, rec); return err })
+	return stored, err
+}
+
+// Delete implements idem.Store.
+func (s pageStore) Delete(ctx context.Context, key idem.Key, version uint64) error {
+	return s.change(ctx, func(now app.Store) error { return now.Delete(ctx, key, version) })
+}
 
 func look[T any](ctx context.Context, s pageStore, read func(app.Store) (T, error)) (found T, err error) {
 	err = s.Read(ctx, func(now app.Store) (err error) { found, err = read(now); return err })
@@ -96,12 +131,12 @@ func (s pageStore) Summarize(ctx context.Context, sum *summary.Summary) error {
 // Turn keeps the file open for several calls, and then lets other processes have it.
 func (s pageStore) Turn(ctx context.Context, calls func(idem.Store) error) error {
 	defer retry.Sleep(ctx, app.YieldTime)
-	return s.Use(ctx, func(now app.Store) error { return calls(now) })
+	return s.change(ctx, func(now app.Store) error { return calls(now) })
 }
 
 // Discard removes a record that cannot be read.
 func (s pageStore) Discard(ctx context.Context, key idem.Key) error {
-	return s.Use(ctx, func(now app.Store) error { return now.Discard(ctx, key) })
+	return s.change(ctx, func(now app.Store) error { return now.Discard(ctx, key) })
 }
 
 // OutboxStats implements admin.Outboxes.
@@ -118,17 +153,17 @@ func (s pageStore) OutboxEvents(ctx context.Context, q admin.OutboxQuery) (admin
 
 // RetryEvent implements admin.Outboxes.
 func (s pageStore) RetryEvent(ctx context.Context, bucket, id string) error {
-	return s.Use(ctx, func(now app.Store) error { return app.Outboxes(now).RetryEvent(ctx, bucket, id) })
+	return s.change(ctx, func(now app.Store) error { return app.Outboxes(now).RetryEvent(ctx, bucket, id) })
 }
 
 // DropEvent implements admin.Outboxes.
 func (s pageStore) DropEvent(ctx context.Context, bucket, id string) error {
-	return s.Use(ctx, func(now app.Store) error { return app.Outboxes(now).DropEvent(ctx, bucket, id) })
+	return s.change(ctx, func(now app.Store) error { return app.Outboxes(now).DropEvent(ctx, bucket, id) })
 }
 
 // DropWaitingEvent implements admin.Outboxes.
 func (s pageStore) DropWaitingEvent(ctx context.Context, bucket, id string, number uint64) error {
-	return s.Use(ctx, func(now app.Store) error { return app.Outboxes(now).DropWaitingEvent(ctx, bucket, id, number) })
+	return s.change(ctx, func(now app.Store) error { return app.Outboxes(now).DropWaitingEvent(ctx, bucket, id, number) })
 }
 
 var (
@@ -142,7 +177,7 @@ func (s pageStore) EventSource(ctx context.Context) (service *admin.Client, err 
 	if s.onServer {
 		return nil, errNoEvents
 	}
-	err = s.reader.Read(ctx, func(now app.Store) (err error) {
+	err = s.Read(ctx, func(now app.Store) (err error) {
 		service, _ = now.(*admin.Client)
 		switch {
 		case service != nil:

@@ -4,6 +4,7 @@ package ui
 
 import (
 	"bufio"
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,7 +31,11 @@ case $1 in
 esac`
 
 // workshop is a directory in which idemctl runs.
-type workshop struct{ dir, idemctl string }
+type workshop struct {
+	dir, idemctl string
+	server       string // if set, the URL of the store instead of the file jobs.db
+	addr         string // if set, the admin API through which the web UI reaches the store
+}
 
 func newWorkshop(t *testing.T) workshop {
 	t.Helper()
@@ -44,7 +49,11 @@ func newWorkshop(t *testing.T) workshop {
 }
 
 func (w workshop) command(t *testing.T, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(t.Context(), w.idemctl, append([]string{"--db", "jobs.db"}, args...)...)
+	store := []string{"--db", cmp.Or(w.server, "jobs.db")}
+	if w.addr != "" && args[0] == "ui" {
+		store = []string{"--addr", w.addr}
+	}
+	cmd := exec.CommandContext(t.Context(), w.idemctl, append(store, args...)...)
 	cmd.Dir = w.dir
 	return cmd
 }
@@ -61,21 +70,32 @@ func (w workshop) ran(item string) int {
 	return strings.Count(string(lines), item+"\n")
 }
 
-// signIn starts idemctl ui and shows it in a new tab.
-func (w workshop) signIn(t *testing.T, flags ...string) *tab {
+// startUI starts idemctl ui, and returns the URL that it prints.
+func (w workshop) startUI(t *testing.T, flags ...string) (cmd *exec.Cmd, address string) {
 	t.Helper()
-	cmd := w.command(t, append([]string{"ui"}, flags...)...)
+	cmd = w.command(t, append([]string{"ui"}, flags...)...)
 	printed, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills it
 	line, err := bufio.NewReader(printed).ReadString('\n')
 	require.NoError(t, err)
+	return cmd, strings.TrimSpace(line)
+}
+
+// signIn starts idemctl ui and shows it in a new tab.
+func (w workshop) signIn(t *testing.T, flags ...string) *tab {
+	t.Helper()
+	_, address := w.startUI(t, flags...)
 	b := newTab(t)
-	address, token, _ := strings.Cut(strings.TrimSpace(line), "?")
-	b.url = address
-	b.open(t, "?"+token)
+	b.signIn(t, address)
 	return b
+}
+
+func (b *tab) signIn(t *testing.T, address string) {
+	t.Helper()
+	b.url, _, _ = strings.Cut(address, "?")
+	b.do(t, chromedp.Navigate(address))
 }
 
 // reach waits for a heading, and checks the page at two widths. With IDEM_SHOTS=DIR it leaves pictures there.
@@ -86,7 +106,7 @@ func (b *tab) reach(t *testing.T, name, heading string) {
 	for _, look := range []struct {
 		name  string
 		width int64
-	}{{"narrow", 360}, {"wide", 1200}} {
+	}{{"narrow", 360}, {"wide", 1280}} {
 		b.do(t, chromedp.EmulateViewport(look.width, 800))
 		require.LessOrEqual(t, eval[int64](t, b, `document.documentElement.scrollWidth`), look.width, "%s %s", look.name, name)
 		if dir := os.Getenv("IDEM_SHOTS"); dir != "" {

@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -34,6 +36,8 @@ type tab struct {
 	guard *idem.Guard
 	url   string
 
+	excused []string // parts of the console's messages about failures that the test provokes
+
 	mu       sync.Mutex
 	problems []string // what the console tells, such as a breach of the policy of the page
 }
@@ -55,7 +59,9 @@ func newTabBehind(t *testing.T, middleware func(http.Handler) http.Handler) *tab
 	var listener sync.WaitGroup
 	t.Cleanup(func() { // after the browser's end
 		listener.Wait()
-		require.Empty(t, b.problems)
+		require.Empty(t, slices.DeleteFunc(b.problems, func(problem string) bool {
+			return slices.ContainsFunc(b.excused, func(part string) bool { return strings.Contains(problem, part) })
+		}))
 	})
 	b.ctx = browser.Start(t)
 	console := chromedp.Console(b.ctx)

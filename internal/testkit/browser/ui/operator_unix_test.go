@@ -27,6 +27,13 @@ func TestOperator(t *testing.T) {
 		"events":   workshop.eventsOutlastARestart,
 		"commands": workshop.printedCommandsWork,
 		"refresh":  workshop.runningBatchRefreshes,
+		"locked":   workshop.serviceWithoutASocket,
+		"hang":     workshop.hangingServiceIsNotLive,
+		"sign-in":  workshop.signInExpires,
+		"file":     workshop.resolveAndRemove,
+		"socket":   workshop.throughASocket,
+		"address":  workshop.throughAnAddress,
+		"postgres": workshop.onPostgreSQL,
 	} {
 		t.Run(name, func(t *testing.T) { story(workshop{dir: needs.SocketDir(t), idemctl: built.idemctl}, t) })
 	}
@@ -44,20 +51,19 @@ func (w workshop) serve(t *testing.T, opts ...idem.Option) *tab {
 func (w workshop) eventsOutlastARestart(t *testing.T) {
 	service := w.serve(t, admin.Socket(admin.Config{}))
 	b := w.signIn(t, "--hide-values")
-	status := func(text string) { b.wait(t, `document.getElementById("status").textContent.includes("`+text+`")`) }
 	b.open(t, "events")
-	status("Live")
+	b.waitForStatus(t, "Live")
 	require.Error(t, w.each(t, "thumbnails", "missing.jpg").Run())
 	b.waitForText(t, "exit code 2")
 	require.NotContains(t, b.text(t, "#log"), "no such file")
 
 	require.NoError(t, service.guard.Close())
-	status("no service has the file open")
+	b.waitForStatus(t, "no service has the file open")
 	service = w.serve(t)
-	status("no admin socket")
+	b.waitForStatus(t, "no admin socket")
 	require.NoError(t, service.guard.Close())
 	service = w.serve(t, admin.Socket(admin.Config{}))
-	status("Live")
+	b.waitForStatus(t, "Live")
 	_, err := service.call(t, "1", errors.New("first line\nsecond line"))
 	require.Error(t, err)
 	b.waitForText(t, "second line")
