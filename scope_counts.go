@@ -11,14 +11,15 @@ import (
 )
 
 // Counts are the unexpired keys of a scope by Status.Outcome, as idemctl stats --scope shows them.
-// Table rows, tokens and other data do not count.
+// Table rows, tokens and other data do not count. Failed includes the items that the last call of a
+// batch rejected for a changed input, or held back without a record, as for an invalid id.
 type Counts struct {
 	Done, Failed, Interrupted, Running int64
 	// Retryable counts those of Failed and Interrupted that the next call recovers by itself,
 	// unless their period has ended.
 	Retryable int64
 	// Listed is the length of the last list that package batch or idemctl each was given for the
-	// scope, and NotStarted counts its items without a record. Both are 0 if there is no list.
+	// scope, and NotStarted counts its other items without a record. Both are 0 if there is no list.
 	// If it was not read to its end, as for a long sequence while its batch runs, Listed is -1 and
 	// NotStarted is a lower bound. Otherwise NotStarted can be an estimate, as after a kill.
 	Listed, NotStarted int64
@@ -36,7 +37,8 @@ func (g *Guard) Counts(ctx context.Context, scope string) (Counts, error) {
 	}
 	var keys worklist.Keys
 	var damage error
-	now, watched := StoreNow(g.store), Internal.ReadList(ctx, g.store, scope).Watch()
+	now := StoreNow(g.store)
+	watched := Internal.ReadList(ctx, g.store, scope).Watch(now)
 	for rec, err := range g.store.Scan(ctx, Query{Prefix: scope + "/", OmitValues: true}) {
 		switch {
 		case err == nil:
@@ -49,8 +51,9 @@ func (g *Guard) Counts(ctx context.Context, scope string) (Counts, error) {
 			damage = cmp.Or(damage, err)
 		}
 	}
+	list := Internal.ReadList(ctx, g.store, scope).Current(&keys, watched)
 	counts := Counts{Done: keys.Done, Failed: keys.Failed, Interrupted: keys.Interrupted, Running: keys.Running, Retryable: keys.Retryable}
-	if list := Internal.ReadList(ctx, g.store, scope).Current(&keys, watched); list != nil {
+	if list != nil {
 		counts.Listed, counts.NotStarted = -1, list.Remaining()
 		if list.Items != nil {
 			counts.Listed = *list.Items
@@ -59,10 +62,11 @@ func (g *Guard) Counts(ctx context.Context, scope string) (Counts, error) {
 	return counts, damage
 }
 
-// Count adds a record to c and to watched, and reports whether it is an unexpired key.
+// Count adds a record to c and to watched, and reports whether it is an unexpired key. If the
+// last call found the item changed, Count gives rec the error that idemctl run would have stored.
 func (door) Count(c *worklist.Keys, watched *worklist.Watch, rec *Record, status Status) bool {
-	if status != StatusExpired {
-		watched.Meet(rec.Key.ID)
+	if status != StatusExpired && watched.Meet(rec.Key.ID, status == StatusCompleted) {
+		rec.Error = note.InputChanged
 	}
 	if e := kind.Of(rec.BuiltinKind()); e.Role != kind.Key || e.Unlisted || status == StatusExpired || status == StatusDamaged {
 		return false
@@ -79,7 +83,7 @@ func (door) Count(c *worklist.Keys, watched *worklist.Watch, rec *Record, status
 	default:
 		c.Interrupted++
 	}
-	if status == StatusRetryable {
+	if status == StatusRetryable && !Internal.AwaitsFlush(rec, status) {
 		c.Retryable++
 	}
 	return true

@@ -5,6 +5,10 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
+	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // Status is the state that idemctl ls, the admin API and the web UI show for a record. Unlike the
@@ -77,14 +81,30 @@ func isOutdated(ctx context.Context, s Store, now time.Time, rec *Record, action
 
 // Outcome returns the status under which Counts and idemctl stats count the work of a record that
 // has the status s. It is never StatusRetryable: such an attempt has failed or was interrupted. An
-// imported response with an error status is completed, but its work has failed.
+// imported response with an error status is completed, but its work has failed. So has a completed
+// command whose changed input idemctl run has rejected. A command that had succeeded when its batch
+// was killed is completed, unless a restart may have lost its files.
 func (s Status) Outcome(rec *Record) Status {
 	_, resolved := rec.Settled()
 	switch {
-	case s == StatusRetryable && rec.Resume && !resolved, s == StatusCompleted && rec.importedFailure() != "":
+	case s == StatusRetryable && rec.Resume && !resolved, s == StatusCompleted && (rec.Error == note.InputChanged || rec.importedFailure() != ""):
 		return StatusFailed
+	case Internal.AwaitsFlush(rec, s) && ranInThisBoot(rec):
+		return StatusCompleted
 	case s == StatusRetryable:
 		return StatusInterrupted
 	}
 	return s
+}
+
+// AwaitsFlush reports whether a record with the status s is the claim of a command that has
+// succeeded, and whose process died before it flushed the command's files. No other record of a
+// command has that recovery, so the answer does not need the record's value.
+func (door) AwaitsFlush(rec *Record, s Status) bool {
+	return s == StatusRetryable && rec.State == Processing && rec.OnInterrupted == RecoveryReconcile && rec.BuiltinKind() == kind.Run
+}
+
+func ranInThisBoot(rec *Record) bool {
+	id, err := proc.ParseID(proc.OfOwner(rec.Owner))
+	return err == nil && id.InThisBoot()
 }

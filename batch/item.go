@@ -6,6 +6,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/core/rules"
@@ -45,9 +46,13 @@ type detail[R any] struct {
 
 func (b *batch[T, R]) key(id string) idem.Key { return idem.Key{Scope: b.scope, ID: id} }
 
-// indexed reports whether the ledger's index shows that an item is done.
-func (b *batch[T, R]) indexed(e entry[T]) bool {
-	_, done := b.ledger.Completed(e.listed(), func() (idem.Fingerprint, error) { return e.fp, e.invalid })
+// indexed returns the expiry of an item's record if the ledger's index shows that the item is done.
+func (b *batch[T, R]) indexed(e entry[T]) (time.Time, bool) {
+	return b.ledger.Completed(e.listed(), func() (idem.Fingerprint, error) { return e.fp, e.invalid })
+}
+
+func (b *batch[T, R]) isIndexed(e entry[T]) bool {
+	_, done := b.indexed(e)
 	return done
 }
 
@@ -73,11 +78,13 @@ func (b *batch[T, R]) lookUp(e entry[T]) (o schedule.Outcome[detail[R]], _ error
 		return o, e.invalid
 	}
 	if e.invalid != nil {
-		o.Status, o.Invalid, o.NotStarted, o.Detail.err = schedule.Failed, true, errors.Is(e.invalid, idem.ErrInvalidKey), e.invalid
+		o.Status, o.Invalid, o.Detail.err = schedule.Failed, true, e.invalid
+		o.Changed = errors.Is(e.invalid, idem.ErrMismatch)
+		o.HeldBack = !o.Changed
 		return o, nil
 	}
-	if b.indexed(e) {
-		o.Status = schedule.Skipped
+	if expires, done := b.indexed(e); done {
+		o.Status, o.Expires = schedule.Skipped, expires
 		return o, nil
 	}
 	action, rec, err := b.predict(b.starting, e, nil)
@@ -87,7 +94,7 @@ func (b *batch[T, R]) lookUp(e entry[T]) (o schedule.Outcome[detail[R]], _ error
 		return b.rejected(err), nil
 	case action == idem.ActionReplay && !adopts:
 		b.ledger.Skipped(e.listed())
-		o.Status = schedule.Skipped
+		o.Status, o.Expires = schedule.Skipped, rec.ExpiresAt
 	case action == idem.ActionWait && rec.State == idem.Processing:
 		o.Status = schedule.Elsewhere
 	case action.Retries() && !rec.State.Finished():
@@ -153,7 +160,9 @@ func (b *batch[T, R]) attempt(ctx context.Context, a schedule.Attempt[entry[T]])
 		return err
 	})
 	if !ran {
-		return b.rejected(err)
+		o := b.rejected(err)
+		o.Expires = res.Record.ExpiresAt
+		return o
 	}
 	if deferred.Success != nil {
 		return schedule.Outcome[detail[R]]{Deferred: &deferred}
@@ -185,7 +194,7 @@ func (b *batch[T, R]) ended(rec *idem.Record, err error) schedule.Outcome[detail
 		o.Status = schedule.Interrupted
 		b.stop(err)
 	case rec.State == idem.Completed: // even if its result could not be stored
-		o.Status, o.Detail.err = schedule.Completed, nil
+		o.Status, o.Expires, o.Detail.err = schedule.Completed, rec.ExpiresAt, nil
 	case rec.State == idem.Interrupted && !rec.Resume:
 		o.Status, o.Retryable = schedule.Interrupted, b.terms.RerunsInterrupted
 	default:
@@ -208,7 +217,9 @@ func (b *batch[T, R]) rejected(err error) schedule.Outcome[detail[R]] {
 		o.Status = schedule.Waiting
 	case errors.Is(err, idem.ErrFailed):
 		o.Recorded = true
-	case errors.Is(err, idem.ErrMismatch), errors.Is(err, idem.ErrCorrupt), errors.Is(err, idem.ErrHeldByCaller), errors.Is(err, rules.ErrOutwaited):
+	case errors.Is(err, idem.ErrMismatch):
+		o.Changed = true
+	case errors.Is(err, idem.ErrCorrupt), errors.Is(err, idem.ErrHeldByCaller), errors.Is(err, rules.ErrOutwaited):
 	case errors.Is(err, idem.ErrInProgress):
 		o.Status = schedule.Elsewhere
 	default:

@@ -46,7 +46,7 @@ func (b *batch[T, R]) entries(items iter.Seq[T], id func(T) string) iter.Seq2[en
 					e.fp, e.invalid = b.terms.Fingerprint(item)
 				}
 				// The record of a completed item rejects another input, so skipping it takes no memory here.
-				guarded := e.invalid != nil || !b.terms.RerunOnChange && !seen.ids.Has(e.id) && b.indexed(e)
+				guarded := e.invalid != nil || !b.terms.RerunOnChange && !seen.ids.Has(e.id) && b.isIndexed(e)
 				if !guarded && !seen.add(e.id, e.fp) {
 					e.invalid = fmt.Errorf("%w: an earlier item of the sequence has the same id and another input", idem.ErrMismatch)
 				}

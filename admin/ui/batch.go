@@ -34,13 +34,13 @@ func (h *Handler) batch(r *http.Request) (answer, error) {
 	}
 	called := hasCaller(idem.Internal.ReadList(r.Context(), h.guard.Store(), b.Scope)) // first: it may end during the count
 	scope := h.selection(r.Context(), &filter{Selector: selector.Selector{Scope: b.Scope}}, (*selector.Selector).At)
-	b.Watch(idem.Internal.ReadList(r.Context(), h.guard.Store(), b.Scope))
+	b.Watch(idem.Internal.ReadList(r.Context(), h.guard.Store(), b.Scope), b.Now)
 	next, err := h.walk(r.Context(), scope, countTime, func(f *shown.Found) bool {
 		b.Add(&f.Record, f.State, f.OwnerAlive)
 		return true
 	})
 	if b.Finish(); next != "" {
-		b.Watch(nil)
+		b.Unwatch()
 	}
 	for _, g := range b.Errors {
 		_, g.LastLine = result.SplitError(&h.reread(r.Context(), g.Example).Record) // shown with the example

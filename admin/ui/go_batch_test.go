@@ -21,3 +21,21 @@ func TestBatchOfAProgram(t *testing.T) {
 	require.Contains(t, s.page(t, "batch?scope=upload"), "The last list had 5 items; not started: 3.")
 	require.Contains(t, s.page(t, ""), `<h2 id="batches">`)
 }
+
+func TestBatchShowsWhatItsLastCallRejected(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, ui.Config{})
+	run := func(items ...string) error {
+		_, err := batch.Run(t.Context(), s.guard, "upload", slices.Values(items), func(item string) string { return item[1:] },
+			func(context.Context, string) (int, error) { return 0, nil })
+		return err
+	}
+	require.NoError(t, run("1edited", "1same"))
+	require.ErrorIs(t, run("2edited", "1same", "1"), batch.ErrIncomplete)
+	page := s.page(t, "batch?scope=upload")
+	require.Contains(t, page, "The last call held back 1 item")
+	require.Contains(t, page, "the input no longer matches")
+	failed := s.page(t, "records?scope=upload&items=yes&shown=failed")
+	require.Contains(t, failed, "edited")
+	require.NotContains(t, failed, "upload/same")
+}

@@ -67,4 +67,14 @@ func TestGoBatchHasTheCountsAndLabelsOfIdemctl(t *testing.T) {
 
 	require.NoError(t, g.Forget(t.Context(), idem.Key{Scope: "upload", ID: "c"}))
 	agree(idem.Counts{Done: 1, Failed: 1, Interrupted: 1, Retryable: 1, Listed: 6, NotStarted: 3})
+
+	pay := func(amounts ...string) {
+		_, _ = batch.Run(t.Context(), g, "upload", slices.Values(amounts), func(a string) string { return a[:len(a)-1] },
+			func(context.Context, string) (int, error) { return 0, nil }) // the counts show the outcome
+	}
+	pay("x1", "y1", "z1")
+	pay("x2", "y1", "z1", "1") // a changed input, and an empty id
+	agree(idem.Counts{Done: 3, Failed: 3, Interrupted: 1, Retryable: 1, Listed: 4})
+	require.NoError(t, g.Forget(t.Context(), idem.Key{Scope: "upload", ID: "y"}))
+	agree(idem.Counts{Done: 2, Failed: 3, Interrupted: 1, Retryable: 1, Listed: 4, NotStarted: 1})
 }

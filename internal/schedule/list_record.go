@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/platform/proc"
@@ -78,7 +79,10 @@ func (s *Scheduler[T, D]) RememberSize(warnEmpty func() bool) error {
 		return nil
 	}
 	list := worklist.Stored{
-		Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(context.Cause(s.Starting), ErrLimit), Open: sum.open,
+		Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(context.Cause(s.Starting), ErrLimit), Outcomes: sum.outcomes,
+	}
+	if _, end := period.OfKey(s.List.Ledger.Scope, ""); !end.IsZero() && end.Before(list.DoneUntil) {
+		list.DoneUntil = end.UTC() // no call lists the items afterwards
 	}
 	if sum.Items == 0 {
 		last := s.List.Read(context.Background())
@@ -103,11 +107,15 @@ func (l *ListRecord) Read(ctx context.Context) *worklist.Stored {
 	return cmp.Or(idem.Internal.ReadList(ctx, l.Store, l.Ledger.Scope), &worklist.Stored{})
 }
 
-// DiscountStarted keeps the stored size of the list, of which n more items have a record now.
-func (l *ListRecord) DiscountStarted(n int64) {
+// NoteMarkedDone keeps the stored size of the list, of which n more items have a record now, and
+// whose changed items with the given ids were accepted.
+func (l *ListRecord) NoteMarkedDone(n int64, accepted []string) {
 	list := l.Read(context.Background())
-	if list.Remaining() == 0 {
+	if min(n, list.Remaining()) == 0 && len(accepted) == 0 {
 		return
+	}
+	for _, id := range accepted {
+		list.ChangedItems.Remove(id)
 	}
 	list.AtLeast = max(0, list.AtLeast-n)
 	if list.NotStarted != nil {
@@ -120,6 +128,9 @@ func (l *ListRecord) DiscountStarted(n int64) {
 func (l *ListRecord) storeSize(list worklist.Stored) error {
 	return l.update(func(stored *worklist.Stored) {
 		list.Listed = stored.Listed
+		if list.Process != "" { // the call has yet to find out
+			list.HeldBackItems, list.ChangedItems = stored.HeldBackItems, stored.ChangedItems
+		}
 		if l.since.Load() != nil {
 			list.Listed = list.Listed.With(idem.StoreNow(l.Store), l.Ledger.Retention)
 		}

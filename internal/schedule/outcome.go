@@ -35,6 +35,8 @@ type Outcome[D any] struct {
 	Recorded   bool // the failure is the permanent one of an earlier call
 	Invalid    bool // the failure is that the item has no key, or none of its own
 	NotStarted bool // the item has no record, although it has failed
+	HeldBack   bool // like NotStarted, but the next call rejects the item too
+	Changed    bool // the failure is that the item's input does not match its record
 	EarlierKey bool // the outcome is that of a record under another spelling of the key
 
 	Detail D
@@ -45,9 +47,14 @@ type Outcome[D any] struct {
 
 // isOpen reports whether the item is known to have a record, and is not done.
 func (o *Outcome[D]) isOpen() bool {
-	failed := o.Status == Failed && (o.Ran || o.Recorded)
+	failed := o.Status == Failed && (o.Ran || o.Recorded || o.Changed && !o.Invalid)
 	unfinished := o.Status == Interrupted || o.Status == Elsewhere || o.Status == Waiting
 	return !o.EarlierKey && (failed || unfinished)
+}
+
+// isDone reports whether the item is known to have a completed record. A duplicate has no expiry.
+func (o *Outcome[D]) isDone() bool {
+	return !o.EarlierKey && (o.Status == Completed || o.Status == Skipped) && !o.Expires.IsZero()
 }
 
 // Tally counts the items of one call. Its JSON is a part of the summary of idemctl each.
@@ -67,7 +74,7 @@ type Tally struct {
 
 	unstarted       int64 // failed items without a record
 	notStartedSoFar int64 // a lower bound if NotStarted is unknown
-	open            worklist.OpenItems
+	outcomes        worklist.Outcomes
 }
 
 // Add counts the final outcome of the item with the given id.
@@ -82,8 +89,11 @@ func (t *Tally) Add[D any](id string, o *Outcome[D]) {
 		t.Skipped++
 	case Failed:
 		t.Failed++
-		if o.NotStarted {
+		if o.NotStarted || o.HeldBack && t.outcomes.HeldBackItems.Add(id) {
 			t.unstarted++
+		}
+		if o.Changed {
+			t.outcomes.ChangedItems.Add(id)
 		}
 	case Interrupted:
 		t.Interrupted++
@@ -94,7 +104,9 @@ func (t *Tally) Add[D any](id string, o *Outcome[D]) {
 	case Marked:
 	}
 	if o.isOpen() {
-		t.open.Add(id)
+		t.outcomes.Open.Add(id)
+	} else if o.isDone() {
+		t.outcomes.AddDone(id, o.Expires)
 	}
 }
 

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/schedule/ledger"
 )
 
@@ -15,8 +17,8 @@ const stallTime = 200 * time.Millisecond
 
 // Probe compares the items that a call did not get to with the store, and changes nothing.
 type Probe[T any] struct {
-	// Indexed reports whether the ledger's index shows that an item is done.
-	Indexed func(T) bool
+	// Indexed returns the expiry of an item's record if the ledger's index shows that it is done.
+	Indexed func(T) (expires time.Time, done bool)
 	// Skips reports whether an item is done, given a record that keeps it from running.
 	Skips func(context.Context, T, *idem.Record) (bool, error)
 }
@@ -26,6 +28,7 @@ type remainingCounter[T Item] struct {
 	Probe[T]
 	list  *ListRecord
 	tally *Tally
+	last  func() *worklist.Stored // whose rejected items stay so until a call reaches them
 
 	seen                   int
 	recorded               []digest // the scope's keys, sorted; nil until a scan is cheaper than a read per item
@@ -47,6 +50,7 @@ func (s *Scheduler[T, D]) CountRemaining(signalled context.Context, probe Probe[
 	}
 	defer cancel()
 	r := remainingCounter[T]{Probe: probe, list: s.List, tally: sum}
+	r.last = sync.OnceValue(func() *worklist.Stored { return s.List.Read(ctx) })
 	defer func() {
 		if sum.NotStarted == nil {
 			sum.notStartedSoFar = int64(len(distinct(r.notStarted)))
@@ -97,7 +101,9 @@ func (r *remainingCounter[T]) addSetAside(ctx context.Context, left []T, postpon
 }
 
 func (r *remainingCounter[T]) add(ctx context.Context, it T) error {
-	if r.Indexed(it) {
+	found := &r.tally.outcomes
+	if expires, done := r.Indexed(it); done {
+		found.AddDone(it.ID(), expires)
 		return nil
 	}
 	store, l, d := r.list.Store, r.list.Ledger, digestOf(it.ID())
@@ -105,13 +111,16 @@ func (r *remainingCounter[T]) add(ctx context.Context, it T) error {
 		r.scan(ctx)
 	}
 	rec, err := idem.Record{}, idem.ErrNotFound
-	if _, found := slices.BinarySearchFunc(r.recorded, d, compareDigests); store != nil && (found || r.recorded == nil) {
+	if _, recorded := slices.BinarySearchFunc(r.recorded, d, compareDigests); store != nil && (recorded || r.recorded == nil) {
 		rec, err = store.Get(ctx, idem.Key{Scope: l.Scope, ID: it.ID()})
 	}
 	skips := false
 	switch {
 	case errors.Is(err, idem.ErrNotFound), errors.Is(err, idem.ErrInvalidKey):
 		r.notStarted = append(r.notStarted, d)
+		if store != nil && r.last().HeldBackItems.Has(it.ID()) {
+			found.HeldBackItems.Add(it.ID())
+		}
 		return nil
 	case errors.Is(err, idem.ErrCorrupt):
 		err = nil
@@ -119,9 +128,13 @@ func (r *remainingCounter[T]) add(ctx context.Context, it T) error {
 		held := rec // so that only an item with a record allocates one
 		skips, err = r.Skips(ctx, it, &held)
 	}
-	if !skips {
-		r.unfinished = append(r.unfinished, d)
-		r.tally.open.Add(it.ID())
+	if skips {
+		found.AddDone(it.ID(), rec.ExpiresAt)
+		return err
+	}
+	r.unfinished = append(r.unfinished, d)
+	if found.Open.Add(it.ID()); r.last().ChangedItems.Has(it.ID()) {
+		found.ChangedItems.Add(it.ID())
 	}
 	return err
 }

@@ -2,7 +2,11 @@
 // of its keys yield the number of items that have not started.
 package worklist
 
-import "github.com/idembolt/idem/internal/convention/expiry"
+import (
+	"time"
+
+	"github.com/idembolt/idem/internal/convention/expiry"
+)
 
 // Keys counts the unexpired keys of a scope. idem.Counts documents the fields.
 type Keys struct {
@@ -26,6 +30,9 @@ type List struct {
 	AtLeast int64 `json:"not_started_at_least,omitempty"`
 	// AtLimit reports that the call stopped at --limit.
 	AtLimit bool `json:"at_limit,omitempty"`
+	// HeldBack counts the items that are failed without a record. Current takes them out of
+	// NotStarted. It is never stored.
+	HeldBack int64 `json:"held_back,omitempty"`
 }
 
 // Stored is the value of a scope's each.command record.
@@ -35,10 +42,28 @@ type Stored struct {
 	Process string `json:"process,omitempty"`
 	// WarnedEmpty reports that a call has warned of the scope's expiry since a list last had items.
 	WarnedEmpty bool `json:"warned_empty,omitempty"`
-	// Open identifies the unfinished items, so that a reader notices when their records are removed.
-	Open OpenItems `json:"open,omitzero"`
+	Outcomes
 	// Listed outlasts the list: it describes all calls that have kept items of the scope.
 	Listed expiry.Listing `json:"listed,omitzero"`
+}
+
+// Outcomes is what a call has found out about its items that their records do not show.
+type Outcomes struct {
+	// Open and Done let a reader notice when the record of an unfinished or a completed item is removed.
+	Open Sample `json:"open,omitzero"`
+	Done Sample `json:"done,omitzero"`
+	// DoneUntil is when an item of Done can first be missing in a healthy job.
+	DoneUntil time.Time `json:"done_until,omitzero"`
+
+	HeldBackItems Sample `json:"held_back_items,omitzero"` // failed without getting a record
+	ChangedItems  Sample `json:"changed_items,omitzero"`   // failed because their input does not match their record
+}
+
+// AddDone includes a completed item whose record expires at the given time.
+func (o *Outcomes) AddDone(id string, expires time.Time) {
+	if o.Done.Add(id); o.DoneUntil.IsZero() || expires.Before(o.DoneUntil) {
+		o.DoneUntil = expires.Truncate(time.Second).UTC() // like the times of an index, so that equal calls store equal values
+	}
 }
 
 // Remaining is the number of items that are known or estimated not to have started. l may be nil.
@@ -50,19 +75,4 @@ func (l *List) Remaining() int64 {
 		return l.AtLeast
 	}
 	return max(*l.NotStarted, l.AtLeast)
-}
-
-// Current returns the list as it is after a count of the scope's keys. It is nil if s is.
-func (s *Stored) Current(keys *Keys, watched *Watch) *List {
-	if s == nil {
-		return nil
-	}
-	list := s.List
-	if list.Items != nil && list.NotStarted == nil {
-		missing := max(0, *list.Items-keys.Total())
-		list.NotStarted, list.Estimated = &missing, true
-	} else {
-		watched.addReleased(&list, s.Open)
-	}
-	return &list
 }

@@ -1,6 +1,8 @@
 package shown
 
 import (
+	"time"
+
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/period"
@@ -14,6 +16,16 @@ func Periodic(rec *idem.Record) bool {
 // PeriodEnded reports whether a record is that of a job whose period is known to have ended.
 func PeriodEnded(rec *idem.Record) bool {
 	return Periodic(rec) && period.Ended(rec.Key.Scope, rec.Key.ID)
+}
+
+// PeriodMayHaveEnded is PeriodEnded, but also true if the key does not determine the end of its
+// period, as for a boot or a zone without a name.
+func PeriodMayHaveEnded(rec *idem.Record) bool {
+	if !Periodic(rec) {
+		return false
+	}
+	_, end := period.OfKey(rec.Key.Scope, rec.Key.ID)
+	return !time.Now().Before(end)
 }
 
 // GivenUp reports whether a command's failure is replayed until an operator acts. A key with a period does not count: purging it

@@ -1,6 +1,8 @@
 package summary
 
 import (
+	"time"
+
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/shown"
@@ -11,8 +13,12 @@ type Failures struct {
 	Retryable   Sample `json:"retryable"`
 	Interrupted int64  `json:"retryable_interrupted"` // those of Retryable that were interrupted
 	Ended       int64  `json:"retryable_ended"`       // those of Retryable whose period has ended
+	Undated     int64  `json:"retryable_undated"`     // those of Retryable whose period has no known end
 	GivenUp     Sample `json:"given_up"`              // failed commands without a period, unless an operator resolved them
 	Periodic    Sample `json:"periodic"`              // the same with a calendar period
+
+	Changed       Sample `json:"changed"`        // completed keys whose input the last call rejected, unless their period has ended
+	AwaitingFlush Sample `json:"awaiting_flush"` // see Batch.AwaitingFlush
 
 	// These divide Retryable.
 	Persistent Sample `json:"retryable_persistent"` // see keepsFailing; their period has not ended
@@ -37,11 +43,18 @@ func (s *Sample) add(count int64, oldest *Entry) {
 }
 
 // add counts a record if it is a failure. placed reports that its key has a calendar period.
-func (f *Failures) add(r *idem.Record, e *Entry, placed bool) {
+func (f *Failures) add(r *idem.Record, e *Entry, placed bool, now time.Time) {
 	switch state := shown.State(e.State); {
+	case isChanged(r, state):
+		f.Changed.add(1, e)
+	case idem.Internal.AwaitsFlush(r, state):
+		f.AwaitingFlush.add(1, e)
 	case state == shown.Retryable && kind.StandsForWork(r.BuiltinKind()):
 		f.Retryable.add(1, e)
-		if keepsFailing(r) {
+		if shown.PeriodMayHaveEnded(r) {
+			f.Undated++ // addPeriod knows whether it has ended
+		}
+		if keepsFailing(r, now) {
 			f.Persistent.add(1, e)
 		} else {
 			f.Transient.add(1, e)
@@ -66,6 +79,7 @@ func (f *Failures) addPeriod(of *Failures, ended bool) {
 	f.Retryable.add(of.Retryable.Count, of.Retryable.Oldest)
 	f.Periodic.add(of.Periodic.Count, of.Periodic.Oldest)
 	f.Interrupted += of.Interrupted
+	f.AwaitingFlush.add(of.AwaitingFlush.Count, of.AwaitingFlush.Oldest)
 	if ended {
 		f.Ended += of.Retryable.Count
 		f.Transient.add(of.Retryable.Count, of.Retryable.Oldest)
@@ -73,5 +87,7 @@ func (f *Failures) addPeriod(of *Failures, ended bool) {
 	}
 	f.Transient.add(of.Transient.Count, of.Transient.Oldest)
 	f.Waiting += of.Waiting
+	f.Undated += of.Undated
+	f.Changed.add(of.Changed.Count, of.Changed.Oldest)
 	f.Persistent.add(of.Persistent.Count, of.Persistent.Oldest)
 }

@@ -11,7 +11,8 @@ import (
 const (
 	// persistentSpan is how long failures may follow each other before a retry is unlikely to help.
 	persistentSpan = 24 * time.Hour
-	// recentFailure is for how long a program's permanent failure is noted. It outlasts a weekend.
+	// recentFailure is for how long a program's permanent failure is noted, and a key that has kept
+	// failing is a problem. It outlasts a weekend.
 	recentFailure = 7 * 24 * time.Hour
 )
 
@@ -23,11 +24,12 @@ func EarlierError(rec *idem.Record) string {
 	return withLine(result.SplitLastError(rec))
 }
 
-// keepsFailing reports whether a key has failed for longer than persistentSpan. An operator who
-// has released it since then expects the next call to succeed.
-func keepsFailing(r *idem.Record) bool {
+// keepsFailing reports whether a key has failed for longer than persistentSpan, and recently: a job
+// that no longer calls it has nothing to repair. An operator who has released it since then expects
+// the next call to succeed.
+func keepsFailing(r *idem.Record, now time.Time) bool {
 	_, released := r.Settled()
-	return r.Failures != nil && !released && r.Failures.LastAt.Sub(r.Failures.Since) > persistentSpan
+	return r.Failures != nil && !released && r.Failures.LastAt.Sub(r.Failures.Since) > persistentSpan && now.Sub(r.Failures.LastAt) < recentFailure
 }
 
 // addHistory counts a record for Healed, or for the permanent failures of its scope.

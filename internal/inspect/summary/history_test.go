@@ -18,17 +18,18 @@ func TestKeyKeepsFailingAfterADay(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, c := range map[string]struct {
 		key, note  string
-		span       time.Duration
+		span, age  time.Duration
 		persistent int64
 	}{
 		"a day":        {key: "run/a", span: day},
 		"longer":       {key: "run/a", span: day + time.Second, persistent: 1},
+		"a week ago":   {key: "run/a", span: 2 * day, age: 4 * day},
 		"released":     {key: "run/a", span: 2 * day, note: note.Resolved("repaired")},
 		"open period":  {key: "run/a@2999-01@UTC", span: 2 * day, persistent: 1},
 		"ended period": {key: "run/a@2001-01@UTC", span: 2 * day},
 	} {
 		s, rec := New(time.Now(), 1, nil), command(t, c.key, "retryable")
-		last := s.At.Add(-3 * day) // the time since then does not count
+		last := s.At.Add(-3*day - c.age) // the time since then does not add to the span
 		rec.Note, rec.Failures = c.note, &idem.FailureHistory{Count: 2, Since: last.Add(-c.span), LastAt: last}
 		s.Add(rec, "retryable", nil)
 		s.Reached("")

@@ -2,6 +2,7 @@ package summary
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -10,17 +11,35 @@ import (
 	"github.com/idembolt/idem/internal/platform/proc"
 )
 
-// Watch makes the batch count an open item of its list as not started if Add does not meet it, as
-// after resolve --retry. It must precede the first Add. A caller that then fails to add all records
-// of the scope must call it again with nil.
-func (b *Batch) Watch(list *worklist.Stored) { b.watched = list.Watch() }
+// Watch makes the batch compare its records with the outcomes of its list, at the store's time now.
+// An item that Add does not meet, as after a purge, then counts as not started. Watch must precede
+// the first Add. A caller that then fails to add all records of the scope must call Unwatch.
+func (b *Batch) Watch(list *worklist.Stored, now time.Time) { b.watched = list.Watch(now) }
+
+// Unwatch ends Watch, because a partial count proves no absence.
+func (b *Batch) Unwatch() { b.watched = nil }
 
 // ReadList sets the List of a batch whose keys have been counted. The counts stand without it.
 func (b *Batch) ReadList(ctx context.Context, store idem.Store) {
 	b.setList(idem.Internal.ReadList(ctx, store, b.Scope))
 }
 
-func (b *Batch) setList(stored *worklist.Stored) { b.List = stored.Current(&b.Keys, b.watched) }
+func (b *Batch) setList(stored *worklist.Stored) {
+	done := b.Done
+	b.List = stored.Current(&b.Keys, b.watched)
+	b.Changed += done - b.Done
+}
+
+// HeldBack counts those of Failed that have no record.
+func (b *Batch) HeldBack() int64 {
+	if b.List == nil {
+		return 0
+	}
+	return b.List.HeldBack
+}
+
+// holdsBack reports whether the last call held back items. l may be nil.
+func holdsBack(l *worklist.Stored) bool { return l != nil && l.HeldBackItems.Count > 0 }
 
 // isRunning reports whether the call that stored the list is alive on this machine.
 func isRunning(l *worklist.Stored) bool {
@@ -31,6 +50,7 @@ func isRunning(l *worklist.Stored) bool {
 // Lists holds the lists of all scopes of idemctl each, which decide the rank of a batch. The zero value has read none.
 type Lists struct {
 	byScope map[string]*worklist.Stored // nil for a scope without a readable list
+	holding []string                    // the prefixes of the scopes with items that were held back, sorted when done
 	after   string
 	done    bool
 }
@@ -50,11 +70,16 @@ func (l *Lists) Read(ctx context.Context, store idem.Store, limit time.Duration)
 		} else if err != nil { // the scan of the records reports a corrupt one
 			continue
 		}
-		l.byScope[rec.Key.ID], l.after = idem.Internal.ListOf(&rec), rec.Key.String()
+		list := idem.Internal.ListOf(&rec)
+		l.byScope[rec.Key.ID], l.after = list, rec.Key.String()
+		if holdsBack(list) {
+			l.holding = append(l.holding, rec.Key.ID+"/")
+		}
 		if time.Since(began) > limit {
 			return false, nil
 		}
 	}
+	slices.Sort(l.holding)
 	l.done = true
 	return true, nil
 }

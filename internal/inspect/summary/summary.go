@@ -47,7 +47,7 @@ type Summary struct {
 	Replayed    Top[Entry] `json:"replayed"`
 	Suspects    Top[Entry] `json:"suspects"`
 	Interrupted Top[Entry] `json:"interrupted"`
-	Retryable   Top[Entry] `json:"retryable"`    // excludes locks
+	Retryable   Top[Entry] `json:"retryable"`    // excludes locks, and commands that await a flush
 	LateReplays Top[Entry] `json:"late_replays"` // in the last fifth of the retention, and its last year
 	Stuck       Top[Entry] `json:"stuck"`
 
@@ -141,7 +141,8 @@ func (s *Summary) lists() []*Top[Entry] {
 func (s *Summary) Reached(next string) {
 	if s.Next, s.Done = next, next == "" || s.Overdue(); s.Done {
 		if next != "" { // the last scope may have more records
-			s.batch.Watch(nil)
+			s.batch.Unwatch()
+			s.Lists.holding = nil
 		}
 		s.beginScope("")
 		s.finish()

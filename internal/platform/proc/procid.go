@@ -147,6 +147,9 @@ func (id ID) Liveness() Liveness {
 	}
 }
 
+// InThisBoot reports whether the process is known to have run on this machine since its last boot.
+func (id ID) InThisBoot() bool { return id.bootID != "" && id.bootID == Self().bootID }
+
 // BarePIDInUse reports whether the ID carries only a pid, and some process has that pid.
 func (id ID) BarePIDInUse() bool {
 	if id.pid < 1 || id.bootID != "" {

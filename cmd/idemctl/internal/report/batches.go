@@ -32,7 +32,10 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 	r.Select(&of.filter)
 	r.Unsized = true
 	b, corrupt := &summary.Batch{Scope: of.filter.Scope, Causes: summary.Causes{LastLines: of.lastLines}}, 0
-	watch := func(s app.Store) error { b.Watch(idem.Internal.ReadList(ctx, s, b.Scope)); return nil }
+	watch := func(s app.Store) error {
+		b.Watch(idem.Internal.ReadList(ctx, s, b.Scope), idem.StoreNow(s))
+		return nil
+	}
 	if err := r.With(ctx, watch); err != nil {
 		return err
 	}
@@ -75,10 +78,22 @@ func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 	counts, causes := batchTables(p.Printer, []*summary.Batch{b}, len(b.Errors), now)
 	p.table(counts)
 	p.sections(causes)
-	if b.Failed+b.Interrupted == 0 {
+	if b.Failed+b.Interrupted+b.AwaitingFlush == 0 {
 		return
 	}
 	p.Line("")
+	if b.AwaitingFlush > 0 {
+		p.paragraph(describeAwaitingFlush(b.AwaitingFlush) + ". " + flushRule)
+	}
+	if b.Changed > 0 {
+		p.paragraph("The input of " + human.Plural(b.Changed, "completed key") + " has changed. " + changedFix)
+	}
+	if n := b.HeldBack(); n > 0 {
+		p.paragraph(app.WereAre(n, "item") + " held back without a record. " + heldBackFix)
+	}
+	if b.Failed+b.Interrupted == b.Changed+b.HeldBack() {
+		return
+	}
 	if retried := b.Retryable - b.Lapsed; retried > 0 {
 		p.Line("Later calls retry %s.", human.Plural(int(retried), "key"))
 	}

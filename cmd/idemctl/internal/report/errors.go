@@ -2,10 +2,13 @@ package report
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
@@ -68,6 +71,10 @@ func (v view) healed(most int) section {
 
 // errorHint is the command that lists the keys of a group. It may list others too, but none outside the selection.
 func (v view) errorHint(g *summary.ErrorGroup) string {
+	if g.Error == note.InputChanged { // the records of a batch do not show it
+		scope, _, _ := strings.Cut(g.Example, "/")
+		return v.app.Hint("stats " + app.FlagHint("--scope", scope))
+	}
 	f := v.hintFilter()
 	if f.Error = cmp.Or(f.Error, g.Literal()); f.Error == "" {
 		return v.listHint(v.app, "", g.State, admin.StateRetryable)

@@ -134,6 +134,9 @@ func (v view) states() section {
 	if v.Retryable.Count > 0 && v.printer.Term.IsTTY {
 		t.addNote("retryable: %s", v.retryableText())
 	}
+	if n := v.Attention.Failures.AwaitingFlush.Count; n > 0 && v.printer.Term.IsTTY {
+		t.addNote("retryable: %s", describeAwaitingFlush(n))
+	}
 	return t
 }
 

@@ -47,20 +47,20 @@ func (f *finder) claimAfter(it item, known *idem.Record) (itemClaim, error) {
 	return claim, nil
 }
 
-// claimOf returns the claim for an attempt at an item. An error makes the item fail.
-func (w *worker) claimOf(it item) (itemClaim, error) {
-	var known idem.Record
+// claimOf returns the claim for an attempt at an item. An error makes the item fail, and known is
+// then its record, or zero.
+func (w *worker) claimOf(it item) (claim itemClaim, known idem.Record, err error) {
 	if len(w.flags.Inputs) > 0 {
 		if rec, err := w.store.Get(w.starting, w.key(it)); err == nil { // the guard reports an error
 			known = rec
 		}
 	}
-	claim, err := w.finder.claimAfter(it, &known)
+	claim, err = w.finder.claimAfter(it, &known)
 	claim.rules.Admit = w.admitItem
 	if vanished := claim.content.vanished; vanished != nil {
 		claim.rules.Admit = func(context.Context) error { return vanished }
 	}
-	return claim, err
+	return claim, known, err
 }
 
 // options returns the options of the item's call, apart from its rules.

@@ -136,10 +136,7 @@ func (d *dispatcher) countRemaining(signalled context.Context) {
 	probe := newFinder(signalled, d.invocation)
 	probe.flags.dryRun = true
 	d.scheduler.CountRemaining(signalled, schedule.Probe[task]{
-		Indexed: func(t task) bool {
-			_, done := probe.indexed(t.item)
-			return done
-		},
+		Indexed: func(t task) (time.Time, bool) { return probe.indexed(t.item) },
 		Skips: func(ctx context.Context, t task, rec *idem.Record) (bool, error) {
 			probe.ctx = ctx
 			o, err := probe.compare(t.item, rec)

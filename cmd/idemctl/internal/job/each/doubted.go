@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/doubt"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/human"
-	"github.com/idembolt/idem/internal/schedule"
 )
 
 // doubts returns the doubts about the item's values.
@@ -26,11 +26,14 @@ func (it item) rerunDoubts() []doubt.Doubt {
 }
 
 // heldBack is the outcome of an item that would run without the doubts. It is pending if there are none.
-func heldBack(doubts []doubt.Doubt, notStarted bool) itemOutcome {
+// own is its record, or zero.
+func heldBack(doubts []doubt.Doubt, own *idem.Record) itemOutcome {
 	if len(doubts) == 0 {
 		return itemOutcome{}
 	}
-	return itemOutcome{Status: schedule.Failed, NotStarted: notStarted, Detail: itemDetail{doubts: doubts}}
+	o := notRun("", own)
+	o.Detail.doubts = doubts
+	return o
 }
 
 // addDoubted keeps an item that its doubts hold back for reportDoubted. Only a look-up has that

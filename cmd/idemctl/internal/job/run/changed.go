@@ -2,13 +2,17 @@ package run
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
 )
 
 // inputChanged reports a success, of this call or an earlier one, that is marked as changed.
@@ -22,6 +26,36 @@ func (r *onceRun) inputChanged(res runner.Result, rec *idem.Record) runOutcome {
 	o := r.refuse(outcomeExecuted, app.ExitRunFailure, err, job.ChangeAdvice)
 	o.CommandExitCode = &res.ExitCode
 	return o
+}
+
+// onlyInputs reports whether all changed parts are --input files. Otherwise the call is another operation.
+func onlyInputs(parts []string) bool {
+	return !slices.ContainsFunc(parts, func(part string) bool { return !job.IsInputName(part) })
+}
+
+// recordChange stores in a completed record whether the call has failed for a changed input, so
+// that doctor reports it until a call succeeds. answer and err are those of the guard.
+func (r *onceRun) recordChange(answer *idem.Record, err error) {
+	changed := err == nil && r.flags.RejectsChange(answer)
+	if m, ok := errors.AsType[*idem.MismatchError](err); ok && onlyInputs(m.Parts) {
+		answer, changed = &m.Record, true
+	} else if err != nil {
+		return
+	}
+	if answer.State != idem.Completed || answer.BuiltinKind() != kind.Run || changed == (answer.Error == note.InputChanged) {
+		return
+	}
+	ctx := r.signals.Context()
+	rec, err := r.Store.Get(ctx, r.Key) // the guard's answer may differ from what is stored
+	if err != nil {
+		return
+	}
+	_, _ = r.flags.Amend(ctx, r.Store, rec, func(next *idem.Record) bool { // the next call makes up for a failure
+		if next.Error = ""; changed {
+			next.Error = note.InputChanged
+		}
+		return next.State == idem.Completed && next.UpdatedAt.Equal(answer.UpdatedAt)
+	})
 }
 
 // acceptsPart reports whether --on-change accept lets a part differ from that of rec. Other

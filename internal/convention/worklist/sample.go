@@ -1,0 +1,79 @@
+package worklist
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"slices"
+)
+
+const (
+	// MostSampled is the number of items in a Sample up to which a batch's counts are exact.
+	MostSampled = 1024
+	hashBytes   = 4
+)
+
+// Sample identifies some items of a list in bounded space. It is a stored format, described in
+// docs/format.md.
+type Sample struct {
+	Count  int64      `json:"count"`
+	Lowest itemHashes `json:"sample"` // the lowest hashes of their ids, ascending
+}
+
+// Add includes the item with the given id. It reports false for a duplicate within the sample.
+func (s *Sample) Add(id string) bool {
+	hash := hashOfItem(id)
+	at, found := slices.BinarySearch(s.Lowest, hash)
+	if found {
+		return false
+	}
+	s.Count++
+	if at < MostSampled {
+		s.Lowest = slices.Insert(s.Lowest[:min(len(s.Lowest), MostSampled-1)], at, hash)
+	}
+	return true
+}
+
+// Remove excludes an item if it is in the sample.
+func (s *Sample) Remove(id string) {
+	if at, found := slices.BinarySearch(s.Lowest, hashOfItem(id)); found {
+		s.Count, s.Lowest = s.Count-1, slices.Delete(s.Lowest, at, at+1)
+	}
+}
+
+// Has reports whether the item is in the sample.
+func (s *Sample) Has(id string) bool {
+	if len(s.Lowest) == 0 {
+		return false
+	}
+	_, found := slices.BinarySearch(s.Lowest, hashOfItem(id))
+	return found
+}
+
+// scale returns for how many items n of the sampled ones stand.
+func (s *Sample) scale(n int64) int64 { return n * s.Count / max(1, int64(len(s.Lowest))) }
+
+type itemHashes []uint32
+
+func hashOfItem(id string) uint32 {
+	sum := sha256.Sum256([]byte(id))
+	return binary.BigEndian.Uint32(sum[:])
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (h itemHashes) MarshalText() ([]byte, error) {
+	var raw []byte
+	for _, hash := range h {
+		raw = binary.BigEndian.AppendUint32(raw, hash)
+	}
+	return base64.StdEncoding.AppendEncode(nil, raw), nil
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (h *itemHashes) UnmarshalText(text []byte) error {
+	raw, err := base64.StdEncoding.AppendDecode(nil, text)
+	for *h = nil; len(raw) >= hashBytes; raw = raw[hashBytes:] {
+		*h = append(*h, binary.BigEndian.Uint32(raw))
+	}
+	return err
+}

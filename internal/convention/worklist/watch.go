@@ -1,0 +1,101 @@
+package worklist
+
+import (
+	"slices"
+	"time"
+)
+
+// Watch compares the Outcomes of a list with the records that its scope has now. It may be nil.
+type Watch struct {
+	open, done, heldBack, changed sighting
+}
+
+// sighting is which items of a sample were met.
+type sighting struct {
+	Sample
+	met map[int]bool // by position in the sample
+}
+
+func newSighting(s Sample) sighting { return sighting{s, map[int]bool{}} }
+
+func (s *sighting) meet(hash uint32) bool {
+	at, found := slices.BinarySearch(s.Lowest, hash)
+	if found {
+		s.met[at] = true
+	}
+	return found
+}
+
+// missing returns how many items of the stored sample were not met, and whether that is an
+// estimate. It is 0 if a call has replaced the sample during the count.
+func (s *sighting) missing(stored Sample) (n int64, estimated bool) {
+	if !slices.Equal(s.Lowest, stored.Lowest) {
+		return 0, false
+	}
+	n = s.scale(int64(len(s.Lowest) - len(s.met)))
+	return n, n > 0 && n < s.Count && s.Count > int64(len(s.Lowest))
+}
+
+// Watch returns a watch for a count at the store's time now, or nil if s is nil.
+func (s *Stored) Watch(now time.Time) *Watch {
+	if s == nil {
+		return nil
+	}
+	w := &Watch{open: newSighting(s.Open), heldBack: newSighting(s.HeldBackItems), changed: newSighting(s.ChangedItems)}
+	if now.Before(s.DoneUntil) {
+		w.done = newSighting(s.Done)
+	}
+	return w
+}
+
+// Meet notes that an item has an unexpired record. It reports whether that is completed although
+// the last call found the item changed.
+func (w *Watch) Meet(id string, completed bool) (changed bool) {
+	if w == nil {
+		return false
+	}
+	hash := hashOfItem(id)
+	w.open.meet(hash)
+	w.done.meet(hash)
+	w.heldBack.meet(hash)
+	return completed && w.changed.meet(hash)
+}
+
+// ChangedOutsideSample estimates for how many more items Meet would have reported a change.
+func (w *Watch) ChangedOutsideSample() int64 {
+	if w == nil {
+		return 0
+	}
+	met := int64(len(w.changed.met))
+	return w.changed.scale(met) - met
+}
+
+// Current returns the list as it is after a count of the scope's keys, or nil if s is nil. It adds
+// to keys the failed items that no record shows. w is nil if the count has omitted records, and
+// then the list is as the last call left it.
+func (s *Stored) Current(keys *Keys, w *Watch) *List {
+	if s == nil {
+		return nil
+	}
+	list := s.List
+	list.HeldBack = s.HeldBackItems.Count
+	var removed int64
+	if w != nil {
+		open, openEstimated := w.open.missing(s.Open)
+		done, doneEstimated := w.done.missing(s.Done)
+		removed, list.Estimated = open+done, openEstimated || doneEstimated
+		list.HeldBack, _ = w.heldBack.missing(s.HeldBackItems)
+		changed := min(keys.Done, w.ChangedOutsideSample())
+		keys.Done, keys.Failed = keys.Done-changed, keys.Failed+changed
+	}
+	keys.Failed += list.HeldBack
+	switch {
+	case list.Items == nil:
+		list.AtLeast, list.Estimated = list.AtLeast+removed, false
+	case list.NotStarted == nil:
+		list.NotStarted, list.Estimated = new(max(0, *list.Items-keys.Total())), true
+	default:
+		list.NotStarted = new(max(0, *list.NotStarted-list.HeldBack) + removed)
+	}
+	return &list
+}
