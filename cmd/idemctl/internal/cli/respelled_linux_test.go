@@ -134,7 +134,7 @@ func TestRespelledRowsAreReportedAndCountedOnce(t *testing.T) {
 		res := m.eachRow("s", "{id}", rows)
 		require.Less(t, strings.Count(res.said, "\n"), 10, res.said)
 		require.Regexp(t, `(?s)30 rows are held back.*20".*differ.*match in 29 rows, and differ in 1 row.*respelled same.*respelled new`, res.said)
-		require.Contains(t, stats(), "s\t30\t0\t0\t0\t30\t30\t")
+		require.Contains(t, stats(), "s\t30\t30\t0\t0\t0\t30\t")
 
 		rows[20][3] = "Side St" + format
 		require.Equal(t, 1, m.eachRow("s", "{id}", rows, "--dry-run").WouldRun)

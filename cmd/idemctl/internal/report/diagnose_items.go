@@ -16,7 +16,7 @@ import (
 const (
 	changedFix = "Call the job with --on-change rerun to run the work again, or with --on-change accept to keep it done. " +
 		"A Go program must pass the original input, or use idem.WithRerunOnChange."
-	heldBackFix = "The job's output names each item and its cause. Correct the list, and call the job again."
+	heldBackFix = "The job's output names each item and its cause. Remove the cause, and call the job again."
 	flushRule   = "The next call with such a key completes it without running it, or finds it interrupted if its files may be lost, as after a restart."
 )
 
