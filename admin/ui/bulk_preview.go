@@ -83,7 +83,13 @@ func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
 	defer cancel()
 	if len(p.Picked) == 0 {
 		p.Plan.Kinds, p.Plan.States = p.Filter.Kinds, p.Filter.States
-		p.Next, err = h.walk(ctx, h.selection(ctx, &p.Filter, (*selector.Selector).SparingAt), previewTime, func(found *shown.Found) bool {
+		matching := h.selection(ctx, &p.Filter, (*selector.Selector).SparingAt)
+		if p.Remove && !p.Filter.OlderThan.IsZero() {
+			if p.Plan.Uses, err = h.usesAfter(ctx, matching.inStore.ChangedBy()); err != nil {
+				return err
+			}
+		}
+		p.Next, err = h.walk(ctx, matching, previewTime, func(found *shown.Found) bool {
 			p.add(ctx, grace, h.guard.Store(), found)
 			return p.size < previewBytes
 		})
@@ -105,6 +111,22 @@ func (h *Handler) preview(ctx context.Context, p *preview) (err error) {
 		p.add(ctx, grace, h.guard.Store(), &found)
 	}
 	return nil
+}
+
+// remoteStore is a store that may be on another machine.
+type remoteStore interface {
+	IsRemote() bool
+}
+
+func (h *Handler) usesAfter(ctx context.Context, cutoff time.Time) (*removal.Uses, error) {
+	info, err := h.info(ctx)
+	if err != nil && !errors.Is(err, errNoFile) {
+		return nil, err
+	}
+	store := h.guard.Store()
+	away, ok := store.(remoteStore)
+	uses := removal.UsesAfter(cutoff, idem.StoreNow(store), &info, !ok || !away.IsRemote())
+	return uses, uses.Read(ctx, store)
 }
 
 const skipChanged = "changed since the list was loaded, or running"
@@ -166,6 +188,8 @@ func spared(why removal.Reason, f *shown.Found) string {
 		return "part of another record's value"
 	case removal.Data:
 		return "not an idempotency key: filter by its kind to include it"
+	case removal.Used:
+		return "possibly used since then: select it in the list to include it"
 	case removal.Unfinished:
 		return "interrupted or unfinished: filter by its state to include it"
 	default:

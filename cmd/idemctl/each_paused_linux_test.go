@@ -19,7 +19,7 @@ func TestOlderThanSparesTheItemsOfAPausedPipe(t *testing.T) {
 		then := rec.UpdatedAt.AddDate(0, 0, -2)
 		rec.CreatedAt, rec.StartedAt, rec.UpdatedAt = then, then, then
 	})
-	old := func() string { return s.exits(0, "ls", "--older-than", "1d", "-o", "name") }
+	old := func() string { return s.exits(0, "purge", "--dry-run", "--older-than", "1d", "-o", "name") }
 	require.Equal(t, "s/a\n", old())
 
 	paused := s.startProgram("sh", "-c", "{ echo a; until [ -e gate ]; do sleep 0.05; done; } | "+each)

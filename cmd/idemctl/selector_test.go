@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,9 +83,11 @@ func TestOneRemoval(t *testing.T) {
 	}
 }
 
-func accessTo(path string) selectortest.Access {
+func accessTo(path string) selectortest.Access { return accessBy("--db", path) }
+
+func accessBy(flags ...string) selectortest.Access {
 	return selectortest.Access{Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
-		return cli.Run(ctx, append(args, "--db", path), strings.NewReader(""), out, errOut, func(string) string { return "" })
+		return cli.Run(ctx, slices.Concat(flags, args), strings.NewReader(""), out, errOut, func(string) string { return "" })
 	}}
 }
 

@@ -28,7 +28,7 @@ const (
 )
 
 // ListRecord keeps what the record of a batch holds about its list: its size, and the
-// expiry.Listing that keeps --older-than from selecting its items. It is safe for concurrent use.
+// expiry.Listing that keeps a purge by age from deleting its items. It is safe for concurrent use.
 type ListRecord struct {
 	Store  idem.Store // nil in a dry run before the store exists
 	Ledger *ledger.Ledger

@@ -28,6 +28,7 @@ func TestOneSelector(t *testing.T) {
 			t.Cleanup(func() { require.NoError(t, store.Close()); disconnect() })
 			model := selectortest.Begin(t, store, uint64(len(name)))
 			model.Finish(t, store)
+			model.OnServer = true
 			if name == "redis" {
 				model.DropExpired()
 			}
@@ -37,11 +38,13 @@ func TestOneSelector(t *testing.T) {
 			t.Cleanup(func() { require.NoError(t, api.Close()) })
 			access := selectortest.Access{API: api, Run: func(ctx context.Context, args []string, out, errOut io.Writer) int {
 				a := &app.App{In: strings.NewReader(""), Out: out, Err: errOut, Getenv: func(string) string { return "" }, Connect: connect}
-				return cli.RunApp(ctx, a, append(args, "--db", db))
+				return cli.RunApp(ctx, a, append([]string{"--db", db}, args...))
 			}}
 			model.Check(t, access)
 			selectortest.WriteRemovals(t, store)
 			selectortest.CheckRemovals(t, access)
+			access.Guard = func(use func(*idem.Guard)) { use(g) }
+			selectortest.CheckAges(t, access, selectortest.Server)
 		})
 	}
 }

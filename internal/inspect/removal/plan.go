@@ -33,6 +33,7 @@ const (
 	InGrace                  // it is past its expiry, but in a grace period
 	Chunk                    // it is deleted with the record whose value it holds
 	Data                     // it is not an idempotency key
+	Used                     // it may have been used after the cutoff of Plan.Uses
 	Unfinished               // a retry could repeat its work
 	Running                  // its attempt is running, or it is an unused token or an open intent
 	Survivor                 // its interrupted command still has a process
@@ -45,6 +46,8 @@ type Plan struct {
 	Kinds, States []string
 	// IncludeRunning lifts the reasons Running and Survivor.
 	IncludeRunning bool
+	// Uses is nil unless the conditions have an age.
+	Uses *Uses
 
 	Deletion kinds.Deletion
 	Batches  Batches
@@ -63,6 +66,8 @@ func (p *Plan) Spares(f *shown.Found) Reason {
 		return Chunk
 	case p.Choice == Matching && role != kind.Key && !slices.Contains(p.Kinds, f.Kind):
 		return Data
+	case state != shown.Processing && p.Uses.include(&f.Record):
+		return Used
 	case p.Choice == Matching && unfinished && !slices.Contains(p.States, f.State):
 		return Unfinished
 	case state == shown.Processing && !p.IncludeRunning:

@@ -22,7 +22,7 @@ type Selector struct {
 	Match         string // a glob for the whole key
 	ID            string // see matchesID and hashedID
 	Kinds, States []string
-	// OlderThan bounds the last change and a job's last listing, Since the last activity,
+	// OlderThan bounds the last change, Since the last activity,
 	// ExpiresWithin the expiry, and FailingFor the first failure of a key that is still failing.
 	OlderThan, Since, ExpiresWithin, FailingFor human.Cutoff
 	// Error is text in the recorded error, and Contains is text in the key, the result, a step,

@@ -1,10 +1,17 @@
 package app
 
-import "context"
+import (
+	"context"
+
+	"github.com/idembolt/idem/internal/core/rules"
+)
 
 // Trim shrinks a file of that size if it is mostly free, in turns with other processes. A service
 // leaves that to its janitor.
 func Trim(ctx context.Context, store TurnTaker, size int64) error {
+	if err := releaseDeleted(ctx, store); err != nil {
+		return err
+	}
 	return store.Turns(ctx, func(s Store) (bool, error) {
 		db, isFile := engineOf(s)
 		if !isFile {
@@ -13,5 +20,26 @@ func Trim(ctx context.Context, store TurnTaker, size int64) error {
 		moved, more, err := db.Trim(ctx, HoldTime)
 		size -= moved // others may keep filling the gaps
 		return more && size > 0, err
+	})
+}
+
+// releaseDeleted frees the pages of deleted records if the file is mostly free without them. They
+// count as free, but stay in their runs until those are merged.
+func releaseDeleted(ctx context.Context, store TurnTaker) error {
+	flushed := false
+	return store.Turns(ctx, func(s Store) (bool, error) {
+		db, isFile := engineOf(s)
+		if !isFile {
+			return false, nil
+		}
+		if flushed {
+			return db.MergeRuns(ctx)
+		}
+		info, err := s.Info(ctx)
+		if err != nil || !rules.IsMostlyFree(info.FileBytes, info.FileBytes-info.UsedBytes) {
+			return false, err
+		}
+		flushed = true
+		return true, db.Flush(ctx)
 	})
 }

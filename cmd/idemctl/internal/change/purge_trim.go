@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"errors"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/core/rules"
@@ -11,12 +12,31 @@ import (
 // of the space and are deleted after their records. A purge that matches nothing opens the file for
 // writing only if it was mostly free at the preview.
 func (c *purgeCommand) trim(ctx context.Context, plan *purgePlan) error {
-	wasMostlyFree := rules.IsMostlyFree(plan.size, plan.size-plan.used)
+	wasMostlyFree := rules.IsMostlyFree(plan.size, plan.size-plan.usedBytes)
 	if c.dryRun || !plan.inFile || plan.Matched == 0 && !wasMostlyFree {
 		return nil
 	}
-	if err := app.Trim(ctx, c, plan.size); err != nil {
+	var err error
+	if plan.served {
+		err = c.Use(ctx, app.Write, func(s app.Store) error { return c.trimService(ctx, s) })
+	} else {
+		err = app.Trim(ctx, c, plan.size)
+	}
+	if err != nil {
 		return plan.stoppedWith(ctx, err, plan.done()+", but did not finish shrinking the file")
 	}
 	return nil
+}
+
+// trimService has a service compact a file that is mostly free, because its janitor waits for
+// further writes to flush the deletions. A service that cannot do so does not fail the purge.
+func (c *purgeCommand) trimService(ctx context.Context, s app.Store) error {
+	info, err := s.Info(ctx)
+	if err != nil || !rules.IsMostlyFree(info.FileBytes, info.FileBytes-info.UsedBytes) {
+		return err
+	}
+	if err := c.compactIntact(ctx, s); err != nil && ctx.Err() == nil && !errors.Is(err, errors.ErrUnsupported) {
+		c.Warn("the file was not shrunk: %v", err)
+	}
+	return context.Cause(ctx)
 }

@@ -3,6 +3,7 @@
 package change
 
 import (
+	"fmt"
 	"os"
 	"testing"
 	"testing/synctest"
@@ -11,10 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/result"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // withLargeResult returns an app whose store has an expired record, written on the fake clock, or
@@ -82,6 +85,40 @@ func TestPurgeTrimsAMostlyFreeFile(t *testing.T) {
 			} else {
 				require.Less(t, size(), before/4)
 			}
+		})
+	}
+}
+
+// Deleted records keep their pages until their runs are merged.
+func TestPurgeShrinksAFileOfRuns(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	for name, served := range map[string]bool{"file": false, "socket": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, _ := newTestApp(t, 0)
+			ids := make([]string, 20_000)
+			for i := range ids {
+				ids[i] = fmt.Sprintf("%05d", i)
+			}
+			require.NoError(t, app.Bulk[string, idem.Record]{
+				Key: func(id *string) idem.Key { return idem.Key{Scope: "charge", ID: *id} },
+				Apply: func(s idem.Store, id *string) (idem.Record, error) {
+					return s.Create(t.Context(), idem.Record{
+						Key: idem.Key{Scope: "charge", ID: *id}, State: idem.Completed, Value: make([]byte, 4000), ExpiresAt: time.Now().Add(time.Hour),
+					})
+				},
+				Done: func(*string, idem.Record) {},
+			}.Run(t.Context(), a, ids))
+			if served {
+				g, err := idem.Open(a.Flags.DB, admin.Socket(admin.Config{}))
+				require.NoError(t, err)
+				t.Cleanup(func() { require.NoError(t, g.Close()) })
+			}
+			require.NoError(t, newTestPurge(a).run(t.Context(), nil))
+			info, err := os.Stat(a.Flags.DB)
+			require.NoError(t, err)
+			require.Less(t, info.Size(), int64(20<<20))
 		})
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func (m mailer) olderThan(age string) []string {
-	p := m.call("", "ls", "--older-than", age, "-o", "name")
+	p := m.call("", "purge", "--dry-run", "--older-than", age, "-o", "name")
 	require.Zero(m.t, p.code, p.err)
 	return strings.Fields(p.out)
 }
@@ -24,7 +24,7 @@ func TestOlderThanSparesWhatAJobKeepsListed(t *testing.T) {
 		"no longer listed":            {"a", "", 50, "30d", []string{"s/b"}},
 		"a dry run":                   {"a b", "--dry-run", 10, "7d", []string{"s/a", "s/b"}},
 		"a chosen retention":          {"a", "--keep-listed" + month, 6, "3d", []string{"s/b"}},
-		"not reached":                 {"killed a b", "--fail-fast", 10, "7d", []string{"s/killed"}},
+		"not reached":                 {"killed a b", "--fail-fast", 10, "7d", nil},
 		"a rejected call":             {"a b", "--key {nothing}", 10, "7d", nil},
 		"counted from the run":        {"a b", "--retention 90d", 10, "7d", []string{"s/a", "s/b"}},
 	} {

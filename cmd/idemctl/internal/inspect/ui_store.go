@@ -21,6 +21,7 @@ type pageStore struct {
 	*app.Handle             // reads, and never waits for a service's lock
 	writer      *app.Handle // see change; the same handle unless writes are allowed
 	onServer    bool
+	remote      bool
 	invocation  string
 	restart     string
 }
@@ -33,7 +34,7 @@ func openPageStore(ctx context.Context, a *app.App, writes bool) (s pageStore, e
 	if s.invocation, err = invocation(a, s.Path); err != nil {
 		return s, err
 	}
-	s.writer, s.onServer = s.Handle, a.OnServer()
+	s.writer, s.onServer, s.remote = s.Handle, a.OnServer(), a.FileOnly() != nil
 	if err := s.Read(ctx, func(app.Store) error { return nil }); err != nil || !writes {
 		return s, err
 	}

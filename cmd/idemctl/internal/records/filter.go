@@ -56,7 +56,7 @@ func (f *Filter) AddFlags(a *app.App, cmd *cobra.Command) {
 		"it also selects the periods of a job with this id; a text that idem.IDFor hashes selects its hashed id")
 	app.AddList(cmd, "kind", &f.Kinds, "only records of these `KINDS`: "+strings.Join(KindNames(), ", ")+", or your own")
 	app.AddList(cmd, "state", &f.States, "only these `STATES`: "+strings.Join(selector.States(), ", "), selector.States()...)
-	flags.Var(app.NewCutoffFlag(&f.OlderThan), "older-than", "only records last changed or listed before this, such as 10m, 30d or 2026-11-30")
+	flags.Var(app.NewCutoffFlag(&f.OlderThan), "older-than", "only records last changed before this, such as 10m, 30d or 2026-11-30")
 	flags.Var(app.NewCutoffFlag(&f.Since), "since", "only records whose last attempt began or ended since this age or date")
 	flags.Var(app.NewCutoffFlag(&f.ExpiresWithin), "expires-within", "only records that expire within this time, or by this date")
 	flags.Var(app.NewCutoffFlag(&f.FailingFor), "failing-for", "only keys that have been failing for this long, or since this date")

@@ -17,6 +17,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem"
 )
 
 // Access is one way to reach a store.
@@ -25,6 +27,8 @@ type Access struct {
 	Run func(ctx context.Context, args []string, out, errOut io.Writer) int
 	// API is the admin API of the store, or nil if no service has it open.
 	API http.Handler
+	// Guard calls use with a guard of the store. Only CheckAges needs it.
+	Guard func(use func(*idem.Guard))
 }
 
 // Check compares what each command, the API and the web UI select with the model.
@@ -60,7 +64,14 @@ func (s *Store) checkPreviews(t *testing.T, a Access, all query) {
 	q := all.within("completed", "failed", "interrupted", "retryable", "processing")
 	idle := slices.DeleteFunc(s.matching(q), func(r record) bool { return r.state == "processing" })
 	purged := slices.DeleteFunc(slices.Clone(idle), func(r record) bool { return r.state == "interrupted" && q.get("state") == "" })
-	assert.ElementsMatch(t, keys(purged), lines(a.run(t, q, "purge --dry-run -o name")), "purge %q", q.flags())
+	byAge, skips := q.get("older_than") != "", 0
+	purged = slices.DeleteFunc(purged, func(r record) bool { return byAge && r.kept })
+	if q.get("contains") != "" && len(purged) < len(s.matching(q)) {
+		skips = 5
+	}
+	if !byAge || !s.OnServer {
+		assert.ElementsMatch(t, keys(purged), lines(a.exits(t, skips, q, "purge --dry-run -o name")), "purge %q", q.flags())
+	}
 	extended := slices.DeleteFunc(slices.Clone(idle), func(r record) bool { return r.expires >= jobRetention })
 	assert.ElementsMatch(t, keys(extended), lines(a.run(t, q, "extend --retention 90d --dry-run -o name")), "extend %q", q.flags())
 	erasable := slices.DeleteFunc(idle, func(r record) bool { return r.state == "interrupted" })
@@ -145,7 +156,7 @@ func (a Access) run(t *testing.T, q query, command string) string {
 func (a Access) exits(t *testing.T, code int, q query, command string) string {
 	t.Helper()
 	var out, errOut strings.Builder
-	args := append(strings.Fields(command), q.flags()...)
+	args := slices.Insert(strings.Fields(command), 1, q.flags()...)
 	require.Equal(t, code, a.Run(t.Context(), args, &out, &errOut), "%q: %s", args, &errOut)
 	return out.String()
 }

@@ -27,10 +27,10 @@ func (s *Store) addJobs(t *testing.T, store idem.Store) {
 		{scope: "mail", id: "ada", state: "completed", expires: justRenewed, kept: true},
 		{scope: "mail", id: "ada@acme.example", state: "failed", expires: justRenewed, kept: true},
 		{scope: "mail", id: "no longer listed", state: "completed", expires: jobRetention},
-		{scope: "mail", id: "blocks the job", state: "interrupted", expires: justRenewed},
+		{scope: "mail", id: "blocks the job", state: "interrupted", expires: justRenewed, kept: true},
 		{scope: "stopped", id: "ada@other.example", state: "completed", expires: justRenewed},
-		{scope: "run", id: "ada@2126-11-30@UTC", state: "completed", expires: jobAge},
-		{scope: "run", id: "ada@acme.example@2126-11-30@UTC", state: "completed", expires: jobAge},
+		{scope: "run", id: "ada@2126-11-30@UTC", state: "completed", expires: jobAge, kept: true},
+		{scope: "run", id: "ada@acme.example@2126-11-30@UTC", state: "completed", expires: jobAge, kept: true},
 	} {
 		r.kind, r.created, r.active = "run", jobAge, jobAge
 		s.records = append(s.records, r)
@@ -58,6 +58,6 @@ func olderThan(hours int, text string) condition {
 		if r.state == "processing" {
 			return r.created >= hours
 		}
-		return r.active >= hours && !r.kept
+		return r.active >= hours
 	}}
 }

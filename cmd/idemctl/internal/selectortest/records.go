@@ -31,7 +31,7 @@ type record struct {
 	late                     bool // written by Finish, over an earlier version if rewritten is set
 	rewritten                bool
 	history                  bool // it first failed when it was created
-	kept                     bool // a job may have listed it just now
+	kept                     bool // a job may have listed it just now, or its period has not ended
 }
 
 // encoding is how a result is stored.
@@ -60,6 +60,9 @@ func (r *record) failingFor(hours int) bool {
 
 // Store is the model of a store, and the source of its selectors.
 type Store struct {
+	// OnServer means that a purge by age keeps further keys, as CheckAges describes.
+	OnServer bool
+
 	start   time.Time
 	seed    uint64
 	records []record
