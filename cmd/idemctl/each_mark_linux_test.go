@@ -1,10 +1,11 @@
 package main
 
 import (
-	"fmt"
+	"bufio"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -66,14 +67,43 @@ func TestMarkingLeavesOtherKindsAlone(t *testing.T) {
 	}
 }
 
+// signalAtSync runs idemctl, and signals it at its nth sync. The "when" of strace cannot do that,
+// because it counts for each thread, and goroutines move between threads. So each sync stops the
+// process until it has been counted.
+func (s *shop) signalAtSync(t *testing.T, signal syscall.Signal, nth int, args []string) (code int, said string) {
+	t.Helper()
+	fifo := filepath.Join(t.TempDir(), "trace")
+	require.NoError(t, syscall.Mkfifo(fifo, 0o600))
+	flags := []string{"-f", "-o", fifo, "-e", "trace=fdatasync", "-e", "inject=fdatasync:signal=SIGSTOP", "idemctl"}
+	call := s.startProgram("strace", append(flags, args...)...)
+	trace, err := os.Open(fifo)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, trace.Close()) }()
+	lines := bufio.NewScanner(trace)
+	for lines.Scan() {
+		if !strings.Contains(lines.Text(), "--- SIGSTOP ") {
+			continue
+		}
+		thread, err := strconv.Atoi(strings.Fields(lines.Text())[0])
+		require.NoError(t, err)
+		if nth--; nth == 0 {
+			require.NoError(t, syscall.Kill(thread, signal))
+		}
+		_ = syscall.Kill(thread, syscall.SIGCONT) // it may have been killed
+	}
+	require.NoError(t, lines.Err())
+	code, _ = call.end(t)
+	return code, call.err.String()
+}
+
 // The signal comes with a sync in the middle of the list.
 func TestStoppedMarkingIsFinishedByRepeatingIt(t *testing.T) {
 	needs.Time(t)
 	needs.Programs(t, "strace")
 	t.Parallel()
 	const items = 30_000
-	for _, signal := range []string{"SIGKILL", "SIGTERM"} {
-		t.Run(signal, func(t *testing.T) {
+	for name, signal := range map[string]syscall.Signal{"SIGKILL": syscall.SIGKILL, "SIGTERM": syscall.SIGTERM} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newShop(t)
 			s.exits(0, "run", "--key", "first", "--", "true")
@@ -84,18 +114,16 @@ func TestStoppedMarkingIsFinishedByRepeatingIt(t *testing.T) {
 				_, args := s.eachOf(items, "echo $1 >>log", c.flag, "--quiet")
 				stops := 0
 				for sync := 3; ; sync++ { // each call gets further than the one before
-					inject := fmt.Sprintf("-f -o /dev/null -e trace=fdatasync -e inject=fdatasync:signal=%s:when=%d idemctl", signal, sync)
-					call := s.startProgram("strace", append(strings.Fields(inject), args...)...)
-					code, _ := call.end(t)
+					code, said := s.signalAtSync(t, signal, sync, args)
 					marked := count(c.state)
 					require.Zero(t, count("processing,interrupted"))
 					if marked == items {
 						break
 					}
-					require.NotZero(t, code, call.err)
+					require.NotZero(t, code, said)
 					if marked > 0 {
 						stops++
-						require.Equal(t, signal == "SIGTERM", strings.Contains(call.err.String(), "not all items were marked"), call.err)
+						require.Equal(t, signal == syscall.SIGTERM, strings.Contains(said, "not all items were marked"), said)
 					}
 				}
 				require.Positive(t, stops)
