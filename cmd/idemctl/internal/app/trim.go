@@ -9,9 +9,6 @@ import (
 // Trim shrinks a file of that size if it is mostly free, in turns with other processes. A service
 // leaves that to its janitor.
 func Trim(ctx context.Context, store TurnTaker, size int64) error {
-	if err := releaseDeleted(ctx, store); err != nil {
-		return err
-	}
 	return store.Turns(ctx, func(s Store) (bool, error) {
 		db, isFile := engineOf(s)
 		if !isFile {
@@ -23,9 +20,9 @@ func Trim(ctx context.Context, store TurnTaker, size int64) error {
 	})
 }
 
-// releaseDeleted frees the pages of deleted records if the file is mostly free without them. They
+// ReleaseDeleted frees the pages of deleted records if the file is mostly free without them. They
 // count as free, but stay in their runs until those are merged.
-func releaseDeleted(ctx context.Context, store TurnTaker) error {
+func ReleaseDeleted(ctx context.Context, store TurnTaker) error {
 	flushed := false
 	return store.Turns(ctx, func(s Store) (bool, error) {
 		db, isFile := engineOf(s)

@@ -17,9 +17,14 @@ func (c *purgeCommand) trim(ctx context.Context, plan *purgePlan) error {
 		return nil
 	}
 	var err error
-	if plan.served {
+	switch {
+	case plan.byKey && plan.Bytes < plan.size/4: // counting the free space would cost more than the purge
+	case plan.served:
 		err = c.Use(ctx, app.Write, func(s app.Store) error { return c.trimService(ctx, s) })
-	} else {
+	default:
+		err = app.ReleaseDeleted(ctx, c)
+	}
+	if err == nil {
 		err = app.Trim(ctx, c, plan.size)
 	}
 	if err != nil {
