@@ -69,7 +69,8 @@ func ages() []aged {
 		{"each, an old period", 10, stored("run", "@2020-01@Europe.Berlin", ""), false, nowhere},
 		{"a Go batch, listed", 10, goBatch, true, everywhere},
 
-		{"a function, replayed", 10, do("func", month, fixed), true, everywhere &^ Server},
+		{"a function, replayed", 20, do("func", month, fixed), true, everywhere &^ Server},
+		{"a function, whose expiry may be a sliding one", 10, do("func", month, fixed), false, Server},
 		{"a function, unused", 20, do("func", month, fixed), false, nowhere},
 		{"a function, this year", 90, stored("func", "", fmt.Sprintf("@year-%d@UTC", thisYear)), false, everywhere},
 		{"a sliding key, replayed", 10, do("func", 3*month, slides), true, everywhere},
