@@ -54,7 +54,9 @@ func TestOlderThanSparesTheItemsOfAGoBatch(t *testing.T) {
 			rec.Value = nil
 		}
 	})
-	old := func() string { return s.exits(0, "purge", "--dry-run", "--state", "completed", "--older-than", "1d", "-o", "name") }
+	old := func() string {
+		return s.exits(0, "purge", "--dry-run", "--state", "completed", "--older-than", "1d", "-o", "name")
+	}
 	require.Equal(t, "s/a\n", old())
 	s.goBatch()
 	require.Empty(t, old())

@@ -63,6 +63,9 @@ func invocation(a *app.App, store string) (_ string, err error) {
 // Invocation returns the program and the flags with which the web UI begins a printed command.
 func (s pageStore) Invocation() string { return s.invocation }
 
+// IsRemote reports whether the store may be on another machine.
+func (s pageStore) IsRemote() bool { return s.remote }
+
 // Restart returns the arguments that start this web UI with --allow-writes.
 func (s pageStore) Restart() string { return s.restart }
 
