@@ -82,6 +82,8 @@ func TestTheMessageOfAFailureIsMasked(t *testing.T) {
 	require.Equal(t, masked, rec.Error)
 	require.Equal(t, masked+"\n", string(res.Chunks[0].Data))
 
-	failed.Encode = func(_ context.Context, _ *idem.Record, _ bool, text string) ([]byte, error) { return json.Marshal(text) }
+	failed.Encode = func(_ context.Context, _ *idem.Record, _ bool, text string) ([]byte, error) {
+		return json.Marshal(text)
+	}
 	require.JSONEq(t, `"`+masked+`"`, string(resolved(t, "charge", "", failed).Value))
 }
