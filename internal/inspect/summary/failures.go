@@ -17,8 +17,11 @@ type Failures struct {
 	GivenUp     Sample `json:"given_up"`              // failed commands without a period, unless an operator resolved them
 	Periodic    Sample `json:"periodic"`              // the same with a calendar period
 
-	Changed       Sample `json:"changed"`        // completed keys whose input the last call rejected, unless their period has ended
-	AwaitingFlush Sample `json:"awaiting_flush"` // see Batch.AwaitingFlush
+	Changed       Sample `json:"changed"`             // completed keys whose input the last call rejected, unless their period has ended
+	Rejected      Sample `json:"rejected"`            // completed keys that have rejected several calls of run in a row, the last within a week
+	LongRejected  Sample `json:"rejected_persistent"` // instead of Rejected, if those calls span more than a day
+	ChangedEnded  Sample `json:"changed_ended"`       // instead of the three above, if the period has ended
+	AwaitingFlush Sample `json:"awaiting_flush"`      // see Batch.AwaitingFlush
 
 	// These divide Retryable.
 	Persistent Sample `json:"retryable_persistent"` // see keepsFailing; their period has not ended
@@ -44,9 +47,15 @@ func (s *Sample) add(count int64, oldest *Entry) {
 
 // add counts a record if it is a failure. placed reports that its key has a calendar period.
 func (f *Failures) add(r *idem.Record, e *Entry, placed bool, now time.Time) {
-	switch state := shown.State(e.State); {
+	switch state, rejections := shown.State(e.State), shown.RejectionsOf(r); {
 	case isChanged(r, state):
 		f.Changed.add(1, e)
+	case state == shown.Completed && rejections.Count > 1 && now.Sub(rejections.Last) < recentFailure:
+		if rejections.Last.Sub(rejections.First) > persistentSpan {
+			f.LongRejected.add(1, e)
+		} else {
+			f.Rejected.add(1, e)
+		}
 	case idem.Internal.AwaitsFlush(r, state):
 		f.AwaitingFlush.add(1, e)
 	case state == shown.Retryable && kind.StandsForWork(r.BuiltinKind()):
@@ -83,11 +92,16 @@ func (f *Failures) addPeriod(of *Failures, ended bool) {
 	if ended {
 		f.Ended += of.Retryable.Count
 		f.Transient.add(of.Retryable.Count, of.Retryable.Oldest)
+		for _, keys := range []Sample{of.Changed, of.Rejected, of.LongRejected} {
+			f.ChangedEnded.add(keys.Count, keys.Oldest)
+		}
 		return
 	}
 	f.Transient.add(of.Transient.Count, of.Transient.Oldest)
 	f.Waiting += of.Waiting
 	f.Undated += of.Undated
 	f.Changed.add(of.Changed.Count, of.Changed.Oldest)
+	f.Rejected.add(of.Rejected.Count, of.Rejected.Oldest)
+	f.LongRejected.add(of.LongRejected.Count, of.LongRejected.Oldest)
 	f.Persistent.add(of.Persistent.Count, of.Persistent.Oldest)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/inspect/selector"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 func TestKeyKeepsFailingAfterADay(t *testing.T) {
@@ -35,6 +36,33 @@ func TestKeyKeepsFailingAfterADay(t *testing.T) {
 		s.Reached("")
 		f := s.Attention.Failures
 		require.Equal(t, []int64{1, c.persistent, 1 - c.persistent}, []int64{f.Retryable.Count, f.Persistent.Count, f.Transient.Count}, name)
+	}
+}
+
+func TestRejectedCallsAgeLikeFailures(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		key       string
+		count     int
+		span, age time.Duration
+		want      [3]int64 // Rejected, LongRejected and ChangedEnded
+	}{
+		"once":         {key: "run/a", count: 1},
+		"for a day":    {key: "run/a", count: 9, span: day, want: [3]int64{1, 0, 0}},
+		"longer":       {key: "run/a", count: 2, span: day + time.Second, age: 6 * day, want: [3]int64{0, 1, 0}},
+		"a week ago":   {key: "run/a", count: 9, span: 2 * day, age: 7 * day},
+		"open period":  {key: "run/a@2999-01@UTC", count: 2, span: 2 * day, want: [3]int64{0, 1, 0}},
+		"ended period": {key: "run/a@2001-01@UTC", count: 2, span: 2 * day, want: [3]int64{0, 0, 1}},
+	} {
+		s, rec := New(time.Now(), 1, nil), command(t, c.key, "completed")
+		last := s.At.Add(-c.age)
+		rec.State, rec.Error = idem.Completed, shown.Rejections{Count: c.count, First: last.Add(-c.span), Last: last}.String()
+		s.Add(rec, "completed", nil)
+		s.Reached("")
+		f := s.Attention.Failures
+		require.Equal(t, c.want, [3]int64{f.Rejected.Count, f.LongRejected.Count, f.ChangedEnded.Count}, name)
+		require.Empty(t, s.Errors, name)
 	}
 }
 

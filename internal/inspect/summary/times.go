@@ -14,13 +14,15 @@ func (s *Summary) Times() []*time.Time {
 	for _, scope := range slices.Concat(s.Scopes.First, s.Attention.Scopes.First, s.Attention.Jobs.First) {
 		times = append(times, &scope.UpdatedAt)
 	}
-	for _, b := range slices.Concat(s.Batches.First, s.Attention.Unfinished.First, s.Attention.Progressing.First, s.Attention.Ended.First, s.Attention.HeldBack.First) {
+	for _, b := range slices.Concat(s.Batches.First, s.Attention.Unfinished.First, s.Attention.Progressing.First, s.Attention.Ended.First,
+		s.Attention.HeldBack.First, s.Attention.HeldBackEnded.First) {
 		times = append(times, &b.UpdatedAt)
 	}
 	failures := &s.Attention.Failures
 	entries := []*Entry{
 		failures.Retryable.Oldest, failures.Persistent.Oldest, failures.Transient.Oldest, failures.GivenUp.Oldest,
 		failures.Periodic.Oldest, failures.Changed.Oldest, failures.AwaitingFlush.Oldest, s.Attention.Permanent.Oldest, s.Attention.Reruns.Oldest,
+		failures.Rejected.Oldest, failures.LongRejected.Oldest, failures.ChangedEnded.Oldest,
 	}
 	for _, list := range s.lists() {
 		entries = append(entries, list.First...)

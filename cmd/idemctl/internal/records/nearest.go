@@ -82,6 +82,7 @@ func find(ctx context.Context, a *app.App, s app.Store, key idem.Key) (e Entry, 
 		return e, now, err
 	}
 	e = Entry{Found: shown.NewJudge(s).Look(ctx, rec, nil), Offset: shown.OffsetOf(&info)}
+	e.MarkChanged(ctx, s)
 	_, atRest := s.(*idem.BoltStore)
 	if atRest && !app.IsHeld(s) {
 		e.PendingGrace = info.GraceUntil

@@ -33,6 +33,8 @@ func nextCallText(e *Entry, pr app.Printer, now time.Time) string {
 		return shown.NextCall(&e.Record, "completes it after a flush, or finds it interrupted if its files may be lost")
 	case action == idem.ActionReplay && command.InputChanged:
 		does = "fails for the changed input, unless it has --on-change rerun or accept,"
+	case e.Rejected():
+		does = "is rejected for a changed input, as the job's last call was, and otherwise " + does
 	case action == idem.ActionReplay && e.ValueOmitted > 0:
 		does = "reports " + shown.WithoutResult + ","
 	}

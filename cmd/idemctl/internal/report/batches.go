@@ -83,13 +83,13 @@ func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 	}
 	p.Line("")
 	if b.AwaitingFlush > 0 {
-		p.paragraph(describeAwaitingFlush(b.AwaitingFlush) + ". " + flushRule)
+		p.paragraph(describeAwaitingFlush(b.AwaitingFlush) + ". " + inPeriod(b.Scope, "", flushRule))
 	}
 	if b.Changed > 0 {
-		p.paragraph("The input of " + human.Plural(b.Changed, "completed key") + " has changed. " + changedFix)
+		p.paragraph("The input of " + human.Plural(b.Changed, "completed key") + " has changed. " + inPeriod(b.Scope, "", changedFix))
 	}
 	if n := b.HeldBack(); n > 0 {
-		p.paragraph(app.WereAre(n, "item") + " held back without a record. " + heldBackFix)
+		p.paragraph(app.WereAre(n, "item") + " held back without a record. " + inPeriod(b.Scope, "", heldBackFix))
 	}
 	if b.Failed+b.Interrupted == b.Changed+b.HeldBack() {
 		return

@@ -8,7 +8,6 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/records"
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
-	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/inspect/summary"
 )
@@ -71,7 +70,7 @@ func (v view) healed(most int) section {
 
 // errorHint is the command that lists the keys of a group. It may list others too, but none outside the selection.
 func (v view) errorHint(g *summary.ErrorGroup) string {
-	if g.Error == note.InputChanged { // the records of a batch do not show it
+	if g.Changed() {
 		scope, _, _ := strings.Cut(g.Example, "/")
 		return v.app.Hint("stats " + app.FlagHint("--scope", scope))
 	}

@@ -56,6 +56,7 @@ func diagnose(a *app.App, s *statistics) []finding {
 	diagnosePersistent(a, &f, s)
 	diagnoseFailures(a, &f, s)
 	diagnoseChanged(a, &f, s)
+	diagnoseRejected(a, &f, s)
 	diagnoseHeldBack(a, &f, s)
 	diagnoseAwaitingFlush(a, &f, s)
 	diagnosePermanent(a, &f, s)

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/render"
 	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/note"
+	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
 // inputChanged reports a success, of this call or an earlier one, that is marked as changed.
@@ -33,16 +34,25 @@ func onlyInputs(parts []string) bool {
 	return !slices.ContainsFunc(parts, func(part string) bool { return !job.IsInputName(part) })
 }
 
-// recordChange stores in a completed record whether the call has failed for a changed input, so
-// that doctor reports it until a call succeeds. answer and err are those of the guard.
-func (r *onceRun) recordChange(answer *idem.Record, err error) {
-	changed := err == nil && r.flags.RejectsChange(answer)
-	if m, ok := errors.AsType[*idem.MismatchError](err); ok && onlyInputs(m.Parts) {
-		answer, changed = &m.Record, true
+// recordRejection stores in the error of a completed record that the call was rejected for its
+// input, until a call succeeds. answer and err are those of the guard.
+func (r *onceRun) recordRejection(answer *idem.Record, err error) {
+	m, mismatched := errors.AsType[*idem.MismatchError](err)
+	if mismatched && !errors.Is(err, idem.ErrOvertaken) {
+		answer = &m.Record
 	} else if err != nil {
 		return
 	}
-	if answer.State != idem.Completed || answer.BuiltinKind() != kind.Run || changed == (answer.Error == note.InputChanged) {
+	var text string
+	switch earlier := shown.RejectionsOf(answer); {
+	case r.flags.RejectsChange(answer), mismatched && answer.Error == note.InputChanged:
+		text = note.InputChanged
+	case mismatched:
+		text = earlier.With(idem.StoreNow(r.Store)).String()
+	case earlier.Count == 0 && answer.Error != note.InputChanged:
+		return
+	}
+	if answer.State != idem.Completed || answer.BuiltinKind() != kind.Run || text == answer.Error {
 		return
 	}
 	ctx := r.signals.Context()
@@ -51,9 +61,7 @@ func (r *onceRun) recordChange(answer *idem.Record, err error) {
 		return
 	}
 	_, _ = r.flags.Amend(ctx, r.Store, rec, func(next *idem.Record) bool { // the next call makes up for a failure
-		if next.Error = ""; changed {
-			next.Error = note.InputChanged
-		}
+		next.Error = text
 		return next.State == idem.Completed && next.UpdatedAt.Equal(answer.UpdatedAt)
 	})
 }

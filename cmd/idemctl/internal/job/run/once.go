@@ -38,7 +38,7 @@ func (r *onceRun) do() runOutcome {
 	if r.Ran == nil && (res.Replayed || errors.As(err, new(*idem.FailedError))) {
 		job.RememberInputs(r.signals.Context(), r.Store, res.Record, r.Inputs, idem.Internal.Amend)
 	}
-	r.recordChange(&res.Record, err)
+	r.recordRejection(&res.Record, err)
 	r.blockers.Mark(r.Store)
 	r.Tidy()
 	return o
