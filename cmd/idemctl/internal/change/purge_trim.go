@@ -6,6 +6,7 @@ import (
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/core/rules"
+	"github.com/idembolt/idem/internal/stores/capability"
 )
 
 // trim shrinks a file that is mostly free. It is the last step of a purge, because chunks hold most
@@ -30,7 +31,24 @@ func (c *purgeCommand) trim(ctx context.Context, plan *purgePlan) error {
 	if err != nil {
 		return plan.stoppedWith(ctx, err, plan.done()+", but did not finish shrinking the file")
 	}
+	if rules.IsMostlyFree(plan.size, plan.size) { // a smaller file is never shrunk
+		c.measure(ctx, plan)
+	}
 	return nil
+}
+
+// measure finds out whether the file has shrunk. The purge is complete even if that fails.
+func (c *purgeCommand) measure(ctx context.Context, plan *purgePlan) {
+	err := c.Use(ctx, app.Read, func(s app.Store) error {
+		info, err := capability.BriefInfo(ctx, s)
+		if err == nil && info.FileBytes < plan.size {
+			plan.shrunkTo = info.FileBytes
+		}
+		return err
+	})
+	if err != nil {
+		c.Warn("the new size of the file is unknown: %v", err)
+	}
 }
 
 // trimService has a service compact a file that is mostly free, because its janitor waits for

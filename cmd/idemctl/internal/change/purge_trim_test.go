@@ -5,6 +5,7 @@ package change
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/resolve"
 	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/internal/testkit/needs"
@@ -79,11 +81,16 @@ func TestPurgeTrimsAMostlyFreeFile(t *testing.T) {
 			if tc.expired {
 				c = &purgeCommand{selection: selection{App: a, yes: true, dryRun: tc.dryRun}, expired: true}
 			}
+			var said strings.Builder
+			a.Err = &said
 			require.NoError(t, c.run(ctx, nil))
+			require.NotContains(t, said.String(), "shrinks only")
 			if tc.dryRun {
 				require.Equal(t, before, size())
+				require.NotContains(t, said.String(), "shrank")
 			} else {
 				require.Less(t, size(), before/4)
+				require.Contains(t, said.String(), "The file shrank from "+human.Bytes(before)+" to "+human.Bytes(size())+".")
 			}
 		})
 	}
@@ -96,7 +103,7 @@ func TestPurgeShrinksAFileOfRuns(t *testing.T) {
 	for name, served := range map[string]bool{"file": false, "socket": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, _ := newTestApp(t, 0)
+			a, said := newTestApp(t, 0)
 			ids := make([]string, 20_000)
 			for i := range ids {
 				ids[i] = fmt.Sprintf("%05d", i)
@@ -119,6 +126,8 @@ func TestPurgeShrinksAFileOfRuns(t *testing.T) {
 			info, err := os.Stat(a.Flags.DB)
 			require.NoError(t, err)
 			require.Less(t, info.Size(), int64(20<<20))
+			require.Contains(t, said.String(), "The file shrank from ")
+			require.NotContains(t, said.String(), "shrinks only")
 		})
 	}
 }
