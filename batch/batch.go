@@ -115,7 +115,7 @@ func (b *batch[T, R]) run(ctx context.Context, items iter.Seq[T], id func(T) str
 	s := &schedule.Scheduler[entry[T], detail[R]]{
 		Settings: b.Settings, Starting: b.starting, Stop: b.stop,
 		Queue:     schedule.ReadAhead(ctx, schedule.Source[entry[T]]{Items: b.entries(items, id), Ahead: readAhead, Unbuffered: true}),
-		Postponed: &postponed[T]{}, Tally: &b.tally, List: &schedule.ListRecord{Store: store, Ledger: b.ledger},
+		Postponed: &postponed[T]{}, Tally: &b.tally, List: &schedule.ListRecord{Store: store, Ledger: b.ledger, Periodic: b.terms.Turn != nil},
 		LookUp: b.lookUp, Attempt: b.attempt, Count: b.count, Flush: b.flush,
 	}
 	s.Run(running)

@@ -32,6 +32,8 @@ const (
 type ListRecord struct {
 	Store  idem.Store // nil in a dry run before the store exists
 	Ledger *ledger.Ledger
+	// Periodic means that the scope is that of a period.
+	Periodic bool
 
 	since atomic.Pointer[time.Time] // of the first item that the call kept, and then of the last mark
 	marks atomic.Bool               // the mark was stored apart from the size of the list
@@ -97,7 +99,7 @@ func (s *Scheduler[T, D]) RememberSize(warnEmpty func() bool) error {
 		list.NotStarted = new(*sum.NotStarted + sum.unstarted)
 	}
 	if !sum.ReachedAll { // the items that it has not reached are kept too
-		s.List.keepsItem()
+		s.keepsItem()
 	}
 	return s.List.storeSize(list)
 }
@@ -132,18 +134,30 @@ func (l *ListRecord) storeSize(list worklist.Stored) error {
 			list.HeldBackItems, list.ChangedItems = stored.HeldBackItems, stored.ChangedItems
 		}
 		if l.since.Load() != nil {
-			list.Listed = list.Listed.With(idem.StoreNow(l.Store), l.Ledger.Retention)
+			list.Listed = l.withThisCall(list.Listed)
 		}
 		*stored = list
 	})
 }
 
-// keepsItem notes that the call keeps an item without changing its record. A short call stores the
-// mark with the size of its list, and a long one also on its way.
-func (l *ListRecord) keepsItem() {
-	if l.Ledger.Renewal == ledger.RenewNever {
-		return
+// withThisCall returns a mark that also covers the present call.
+func (l *ListRecord) withThisCall(mark expiry.Listing) expiry.Listing {
+	if l.Ledger.Renewal == ledger.RenewAlways {
+		return mark.With(idem.StoreNow(l.Store), l.Ledger.Retention)
 	}
+	return mark.WithAny(idem.StoreNow(l.Store))
+}
+
+// keepsItem notes that the call has listed an item without changing its record. That is no use of
+// the item if the call only looks, and needs no mark in a period, whose end counts instead.
+func (s *Scheduler[T, D]) keepsItem() {
+	if !s.DryRun && s.Limit != 0 && !s.List.Periodic {
+		s.List.keepsItem()
+	}
+}
+
+// keepsItem has a short call store the mark with the size of its list, and a long one also on its way.
+func (l *ListRecord) keepsItem() {
 	since, wait := l.since.Load(), sizeAfter
 	if l.marks.Load() {
 		wait = expiry.ListingSpan
@@ -168,7 +182,7 @@ func (l *ListRecord) markFirstItems() {
 // MarkListed stores that the call keeps items of its scope now.
 func (l *ListRecord) MarkListed() error {
 	return l.update(func(list *worklist.Stored) {
-		list.Listed = list.Listed.With(idem.StoreNow(l.Store), l.Ledger.Retention)
+		list.Listed = l.withThisCall(list.Listed)
 	})
 }
 

@@ -345,7 +345,7 @@ func (s *Scheduler[T, D]) awaitOthers(ctx context.Context) {
 // count has the final outcome of an item counted.
 func (s *Scheduler[T, D]) count(it T, o Outcome[D]) {
 	if !o.Ran {
-		s.List.keepsItem()
+		s.keepsItem()
 	}
 	s.Count(it, o)
 }

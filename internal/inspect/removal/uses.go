@@ -9,13 +9,15 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/expiry"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/note"
 	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/inspect/shown"
 	"github.com/idembolt/idem/internal/platform/proc"
 )
 
 // Uses finds the keys that may have been used after a cutoff, although they have not changed. A
-// use is a replay, a listing, or the end of the key's period. A nil Uses finds none.
+// use is a replay, a listing, a rejected call, or the end of the key's period. A key is also in use
+// during its back-off. A nil Uses finds none.
 type Uses struct {
 	cutoff, now time.Time // in store time
 	byClock     time.Time // the cutoff for periods, which follow the clock
@@ -69,7 +71,13 @@ func (u *Uses) include(rec *idem.Record) bool {
 	case name != "":
 		return end.After(u.byClock)
 	}
-	return rec.State.Finished() && u.mayHaveMissed(rec)
+	waits := !shown.RetryAt(rec, u.now).IsZero()
+	return waits || hasRejected(rec) || rec.State.Finished() && u.mayHaveMissed(rec)
+}
+
+// hasRejected reports whether the key has rejected a call for its input. No store records when.
+func hasRejected(rec *idem.Record) bool {
+	return rec.Mismatches > 0 || rec.State == idem.Completed && rec.Error == note.InputChanged
 }
 
 // periodOf returns the name of a key's period, or "", and the latest time at which it ends.

@@ -26,7 +26,8 @@ func TestOlderThanSparesWhatAJobKeepsListed(t *testing.T) {
 		"a chosen retention":          {"a", "--keep-listed" + month, 6, "3d", []string{"s/b"}},
 		"not reached":                 {"killed a b", "--fail-fast", 10, "7d", nil},
 		"a rejected call":             {"a b", "--key {nothing}", 10, "7d", nil},
-		"counted from the run":        {"a b", "--retention 90d", 10, "7d", []string{"s/a", "s/b"}},
+		"counted from the run":        {"a b", "--retention 90d", 10, "7d", nil},
+		"any may have been listed":    {"a", "--retention 90d", 10, "7d", nil},
 	} {
 		forFileAndPipe(t, name, func(t *testing.T, m mailer) {
 			t.Helper()
@@ -45,15 +46,19 @@ func TestOlderThanSparesWhatAJobKeepsListed(t *testing.T) {
 }
 
 func TestOlderThanSelectsWhatNoJobListsAgain(t *testing.T) {
-	m := newMailer(t)
-	m.each("a", "")
-	m.now = m.now.Add(2 * fullDay)
-	m.each("b", "")
-	require.Equal(t, []string{"s/a"}, m.olderThan("1d"), "the second list had only a new item")
-	m.each("a b", "")
-	require.Empty(t, m.olderThan("1d"))
-	m.now = m.now.Add(2 * fullDay)
-	require.Equal(t, []string{"s/a", "s/b"}, m.olderThan("1d"), "the job has stopped")
+	for _, flags := range []string{"", "--retention 30d"} {
+		m := newMailer(t)
+		m.each("a", flags)
+		m.now = m.now.Add(2 * fullDay)
+		m.each("b", flags)
+		require.Equal(t, []string{"s/a"}, m.olderThan("1d"), "the second list had only a new item")
+		m.each("a b", flags+" --limit 0")
+		require.Equal(t, []string{"s/a"}, m.olderThan("1d"), "the call only counted")
+		m.each("a b", flags)
+		require.Empty(t, m.olderThan("1d"))
+		m.now = m.now.Add(2 * fullDay)
+		require.Equal(t, []string{"s/a", "s/b"}, m.olderThan("1d"), "the job has stopped")
+	}
 }
 
 func TestOlderThanSparesWhatRunReplays(t *testing.T) {

@@ -31,7 +31,10 @@ const (
 	everywhere       = File | Crowded | Remote | Server
 )
 
-const day = 24 * time.Hour
+const (
+	day      = 24 * time.Hour
+	rejected = 125 // the exit code of run
+)
 
 // aged is one row of the table: a key that changed days ago, and where a purge of what is older
 // than a week keeps it.
@@ -53,6 +56,11 @@ func ages() []aged {
 		{"run, renewed", 90, run(""), true, everywhere},
 		{"run with a retention, replayed", 10, run("--retention 30d"), true, everywhere &^ Server},
 		{"run with a retention, unused", 10, run("--retention 30d"), false, nowhere},
+		{"run, its input rejected", 10, changedInput(""), true, everywhere},
+		{"run with a retention, its input rejected", 10, changedInput("--retention 30d"), true, everywhere},
+		{"run, its command rejected", 10, changedCommand, true, everywhere},
+		{"a back-off that has not ended", 10, backingOff(11 * day), false, everywhere},
+		{"a back-off that has ended", 20, backingOff(day), false, nowhere},
 		{"run, this boot", 90, run("--once-per boot"), false, everywhere},
 		{"run, another boot", 90, stored("run", "", "@boot-0"), false, Remote | Server},
 		{"run, this year", 90, stored("run", "", fmt.Sprintf("@year-%d@UTC", thisYear)), false, everywhere},
@@ -65,9 +73,14 @@ func ages() []aged {
 		{"each, its job has stopped", 10, each(""), false, Server},
 		{"each, its job has stopped long ago", 90, each(""), false, nowhere},
 		{"each, listed with a chosen retention", 10, each("--keep-listed --retention 30d"), true, everywhere},
+		{"each, listed with a fixed retention", 10, each("--retention 30d"), true, everywhere},
+		{"each, listed with a fixed retention and a limit", 10, each("--retention 30d --limit 5"), true, everywhere},
+		{"each with a fixed retention, its job has stopped", 10, each("--retention 30d"), false, nowhere},
 		{"each, this year", 90, stored("run", fmt.Sprintf("@year-%d@UTC", thisYear), ""), false, everywhere},
 		{"each, an old period", 10, stored("run", "@2020-01@Europe.Berlin", ""), false, nowhere},
-		{"a Go batch, listed", 10, goBatch, true, everywhere},
+		{"a Go batch, listed", 10, goBatch(), true, everywhere},
+		{"a Go batch, listed with a fixed retention", 20, goBatch(idem.WithRetention(month)), true, everywhere},
+		{"a Go batch with a fixed retention, its job has stopped", 20, goBatch(idem.WithRetention(month)), false, nowhere},
 
 		{"a function, replayed", 20, do("func", month, fixed), true, everywhere &^ Server},
 		{"a function, whose expiry may be a sliding one", 10, do("func", month, fixed), false, Server},
@@ -98,6 +111,45 @@ func run(flags string) func(keyOfRow) {
 	return func(k keyOfRow) { k.run(k.t, nil, "run --scope "+k.scope+" --key k "+flags+" -- true") }
 }
 
+// changedInput has another input in a repeated call, which is rejected.
+func changedInput(flags string) func(keyOfRow) {
+	inputs := make(map[string]string) // by scope
+	return func(k keyOfRow) {
+		input, repeated := inputs[k.scope]
+		code := rejected
+		if !repeated {
+			input, code = filepath.Join(k.t.TempDir(), "input"), 0
+			inputs[k.scope] = input
+		}
+		require.NoError(k.t, os.WriteFile(input, fmt.Append(nil, repeated), 0o600))
+		k.exits(k.t, code, query{{name: "input", value: input}}, "run --scope "+k.scope+" --key k "+flags+" -- true")
+	}
+}
+
+// changedCommand has another argument in a repeated call, which is rejected.
+func changedCommand(k keyOfRow) {
+	if k.run(k.t, nil, "ls -o name --scope "+k.scope) == "" {
+		run("")(k)
+		return
+	}
+	k.exits(k.t, rejected, nil, "run --scope "+k.scope+" --key k -- true again")
+}
+
+// backingOff writes a failure that imposes the wait. A real one takes many failures to grow to days.
+func backingOff(wait time.Duration) func(keyOfRow) {
+	return func(k keyOfRow) {
+		k.Guard(func(g *idem.Guard) {
+			now := idem.StoreNow(g.Store())
+			_, err := g.Store().Create(k.t.Context(), idem.Record{
+				Key: idem.Key{Scope: k.scope, ID: "k"}, Kind: "func", State: idem.Interrupted, Resume: true, Error: "refused",
+				CreatedAt: now, StartedAt: now, UpdatedAt: now, ExpiresAt: now.Add(wait + 30*day),
+				Failures: &idem.FailureHistory{Count: 30, Since: now, LastAt: now, LastError: "refused", RetryAt: now.Add(wait)},
+			})
+			require.NoError(k.t, err)
+		})
+	}
+}
+
 func each(flags string) func(keyOfRow) {
 	return func(k keyOfRow) {
 		list := filepath.Join(k.t.TempDir(), "list")
@@ -106,12 +158,14 @@ func each(flags string) func(keyOfRow) {
 	}
 }
 
-func goBatch(k keyOfRow) {
-	k.Guard(func(g *idem.Guard) {
-		_, err := gobatch.Run(k.t.Context(), g, k.scope, slices.Values([]string{"k"}), func(id string) string { return id },
-			func(context.Context, string) (int, error) { return 1, nil })
-		require.NoError(k.t, err)
-	})
+func goBatch(options ...idem.CallOption) func(keyOfRow) {
+	return func(k keyOfRow) {
+		k.Guard(func(g *idem.Guard) {
+			_, err := gobatch.Run(k.t.Context(), g, k.scope, slices.Values([]string{"k"}), func(id string) string { return id },
+				func(context.Context, string) (int, error) { return 1, nil }, gobatch.With(options...))
+			require.NoError(k.t, err)
+		})
+	}
 }
 
 func do(kind string, retention time.Duration, slides bool) func(keyOfRow) {
@@ -156,7 +210,11 @@ func (k keyOfRow) age(days int) {
 		}
 		require.Len(k.t, found, 1, k.scope)
 		rec := found[0]
-		for _, at := range []*time.Time{&rec.CreatedAt, &rec.StartedAt, &rec.UpdatedAt, &rec.ExpiresAt} {
+		times := []*time.Time{&rec.CreatedAt, &rec.StartedAt, &rec.UpdatedAt, &rec.ExpiresAt}
+		if h := rec.Failures; h != nil {
+			times = append(times, &h.Since, &h.LastAt, &h.RetryAt)
+		}
+		for _, at := range times {
 			*at = at.Add(-time.Duration(days) * day)
 		}
 		_, err := g.Store().Swap(k.t.Context(), rec.Version, rec)
