@@ -72,12 +72,16 @@ func (u *Uses) include(rec *idem.Record) bool {
 		return end.After(u.byClock)
 	}
 	waits := !shown.RetryAt(rec, u.now).IsZero()
-	return waits || hasRejected(rec) || rec.State.Finished() && u.mayHaveMissed(rec)
+	return waits || u.mayHaveRejected(rec) || rec.State.Finished() && u.mayHaveMissed(rec)
 }
 
-// hasRejected reports whether the key has rejected a call for its input. No store records when.
-func hasRejected(rec *idem.Record) bool {
-	return rec.Mismatches > 0 || rec.State == idem.Completed && rec.Error == note.InputChanged
+// mayHaveRejected reports whether the key may have rejected a call for its input after the cutoff.
+// Only a completed key of idemctl run records when, to the second.
+func (u *Uses) mayHaveRejected(rec *idem.Record) bool {
+	if rec.State != idem.Completed || rec.BuiltinKind() != kind.Run {
+		return rec.Mismatches > 0
+	}
+	return rec.Error == note.InputChanged || shown.RejectionsOf(rec).Last.Add(time.Second).After(u.cutoff)
 }
 
 // periodOf returns the name of a key's period, or "", and the latest time at which it ends.

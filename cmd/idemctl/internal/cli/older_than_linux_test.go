@@ -69,3 +69,13 @@ func TestOlderThanSparesWhatRunReplays(t *testing.T) {
 	m.call("", "run", "--key", "kept", "--", "true")
 	require.Equal(t, []string{"run/unused"}, m.olderThan("1d"))
 }
+
+func TestOlderThanCountsFromTheLastRejection(t *testing.T) {
+	m := newMailer(t)
+	m.call("", "run", "--key", "k", "--", "true")
+	m.now = m.now.Add(2 * fullDay)
+	require.Equal(t, 125, m.call("", "run", "--key", "k", "--", "true", "again").code)
+	require.Empty(t, m.olderThan("1d"))
+	m.now = m.now.Add(2 * fullDay)
+	require.Equal(t, []string{"run/k"}, m.olderThan("1d"))
+}

@@ -59,6 +59,7 @@ func ages() []aged {
 		{"run, its input rejected", 10, changedInput(""), true, everywhere},
 		{"run with a retention, its input rejected", 10, changedInput("--retention 30d"), true, everywhere},
 		{"run, its command rejected", 10, changedCommand, true, everywhere},
+		{"a function, its input rejected", 20, changedArgument, true, everywhere &^ Server},
 		{"a back-off that has not ended", 10, backingOff(11 * day), false, everywhere},
 		{"a back-off that has ended", 20, backingOff(day), false, nowhere},
 		{"run, this boot", 90, run("--once-per boot"), false, everywhere},
@@ -133,6 +134,22 @@ func changedCommand(k keyOfRow) {
 		return
 	}
 	k.exits(k.t, rejected, nil, "run --scope "+k.scope+" --key k -- true again")
+}
+
+// changedArgument is changedCommand for a function with a fixed retention.
+func changedArgument(k keyOfRow) {
+	k.Guard(func(g *idem.Guard) {
+		key := idem.Key{Scope: k.scope, ID: "k"}
+		_, err := g.Store().Get(k.t.Context(), key)
+		repeated := err == nil
+		_, err = idem.Do(k.t.Context(), g, key, repeated,
+			func(context.Context, *idem.Attempt) (int, error) { return 1, nil }, idem.WithRetention(30*day))
+		if repeated {
+			require.ErrorIs(k.t, err, idem.ErrMismatch)
+		} else {
+			require.NoError(k.t, err)
+		}
+	})
 }
 
 // backingOff writes a failure that imposes the wait. A real one takes many failures to grow to days.
