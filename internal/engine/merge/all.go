@@ -80,12 +80,7 @@ func (m *Merger) mergePaced(ctx context.Context, job Job, report func()) error {
 // hasObsolete reports whether the runs contain an item that was replaced, removed or has expired. It also reports true for corruption,
 // which is for the merge to handle.
 func (m *Merger) hasObsolete(ctx context.Context, runs run.Set) (found bool, err error) {
-	unseen, now := 0, m.w.Clock.Now()
-	for _, r := range runs {
-		for _, t := range r.Tables {
-			unseen += t.Items
-		}
-	}
+	unseen, now := runs.Items(), m.w.Clock.Now()
 	for from, more := []byte(nil), true; more && err == nil; {
 		err = m.w.File.Read(func(root pagewalk.Bucket) error {
 			root.Remember()

@@ -12,7 +12,7 @@ import (
 // readPause is how long until the next look whether the file is still copied or checked.
 const readPause = 20 * time.Millisecond
 
-// compactor merges runs in the background.
+// compactor merges and routes runs in the background.
 type compactor struct {
 	m      *Merger
 	signal chan struct{}
@@ -20,7 +20,8 @@ type compactor struct {
 	stop   sync.Once
 	done   sync.WaitGroup
 
-	job Job // under way, or nil
+	job    Job     // under way, or nil
+	router *router // nil until routeAfter
 }
 
 // Start merges in the background until Stop. Neither may overlap with another call.
@@ -52,6 +53,8 @@ func (c *compactor) run() {
 	if c.m.w.Health.ReadError(c.m.w.LearnTree(format.MostTreeKeys)) != nil {
 		return // of damage, reads and Check tell
 	}
+	route := time.NewTimer(routeAfter)
+	defer route.Stop()
 	stuck := time.Duration(0) // for how long there has been no space
 	for c.letRead() {
 		began := time.Now()
@@ -74,6 +77,9 @@ func (c *compactor) run() {
 			select {
 			case <-c.signal:
 				continue
+			case <-route.C:
+				c.router = &router{m: c.m}
+				continue
 			case <-c.quit:
 				return
 			}
@@ -82,6 +88,8 @@ func (c *compactor) run() {
 		}
 		select {
 		case <-time.After(pause):
+		case <-route.C:
+			c.router = &router{m: c.m}
 		case <-c.quit:
 			return
 		}
@@ -103,6 +111,17 @@ func (c *compactor) letRead() bool {
 
 // step makes the next step of what there is to do, and reports whether there was anything.
 func (c *compactor) step() (worked bool, err error) {
+	if c.router != nil {
+		if worked, err = c.router.step(); err != nil && !boltfile.IsLocal(err) {
+			return false, c.m.w.Health.ReadError(err)
+		}
+	}
+	merged, err := c.merge()
+	return worked || merged, err
+}
+
+// merge makes the next step of merging, and reports whether there was one.
+func (c *compactor) merge() (worked bool, err error) {
 	if !c.m.merging.TryRLock() {
 		return false, nil
 	}

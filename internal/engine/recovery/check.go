@@ -152,11 +152,14 @@ func (k *check) tree(found *survey, l *view.View) error {
 	})
 }
 
-// tables reports where the tables differ from their descriptors and filters.
+// tables reports where the tables differ from their descriptors, filters and hashes.
 func (k *check) tables(s *survey) {
 	for _, p := range s.tables() {
 		if p.table != nil && !p.table.HasFilter(s.pages.Root()) {
 			k.Report(AreaRuns, nil, fmt.Errorf("the filter of %s is damaged, which slows reads; idemctl compact repairs it", p.name))
+		}
+		if p.table != nil && p.hasWrongHashes(s.pages.Root()) {
+			k.Report(AreaRuns, nil, fmt.Errorf("the key hashes of %s are corrupt; idemctl compact repairs them", p.name))
 		}
 		for _, f := range p.flaws {
 			k.Report(AreaRuns, f.only.Key, fmt.Errorf("%s: %w", p.name, f.err))

@@ -66,6 +66,7 @@ type plan struct {
 	items     bool // the tree, its index or a table
 	values    []valueFault
 	filters   map[string][]byte // to add, by table; nil if their bucket needs no rewriting
+	hashes    [][]byte          // the keys of wrong ones in that bucket. A service stores them again
 	abandoned bool              // an earlier repair has not freed its pages
 }
 
@@ -73,6 +74,9 @@ func (s *survey) plan(tx *bolt.Tx) plan {
 	p := plan{values: s.valueFaults(checked.Root(tx)), filters: map[string][]byte{}, abandoned: s.hasAbandoned()}
 	p.items = !s.treeIsSound() || slices.ContainsFunc(s.tables(), (*part).isCorrupt)
 	for _, t := range s.tables() {
+		if t.hasWrongHashes(s.pages.Root()) {
+			p.hashes = append(p.hashes, t.table.HashesKey())
+		}
 		if t.table.HasFilter(s.pages.Root()) {
 			continue
 		}
@@ -84,7 +88,7 @@ func (s *survey) plan(tx *bolt.Tx) plan {
 			p.filters[t.table.Key()] = run.FilterOf(keys)
 		}
 	}
-	if len(p.filters) == 0 && s.current[run.FiltersBucket].Verify() == nil {
+	if len(p.filters)+len(p.hashes) == 0 && s.current[run.FiltersBucket].Verify() == nil {
 		p.filters = nil
 	}
 	return p
@@ -117,6 +121,9 @@ func (p *plan) repairValues(tx *format.Tx, pages *pagewalk.Pages) error {
 		if filter := p.filters[t.Key()]; filter != nil {
 			filters[t.Key()] = filter
 		}
+	}
+	for _, key := range p.hashes {
+		delete(filters, string(key))
 	}
 	return replace(tx, []byte(run.FiltersBucket), filters)
 }

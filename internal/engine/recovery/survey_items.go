@@ -25,6 +25,7 @@ type inventory struct {
 	all     format.Tally // with keys, as a descriptor counts
 	records format.Tally // without keys and tombstones, as the state counts
 	digest  uint64       // of their entries in the expiry index
+	hashes  uint32       // the sum of run.ShortHash of their keys
 	version uint64       // the highest
 	holes   []format.LostRange
 	faults  []fault // one for each hole, as the walk has met them
@@ -118,6 +119,7 @@ func (s *survey) inventory(b pagewalk.Bucket, holds func(key, value []byte) bool
 			v.records = v.records.Plus(format.Tally{Items: 1, Bytes: int64(len(value))})
 		}
 		v.digest += digestOf(format.Due{At: item.Expires(value), Key: key}.Encode())
+		v.hashes += run.ShortHash(key)
 		v.version = max(v.version, item.Version(value))
 	}
 	return v
@@ -143,6 +145,16 @@ func (s *survey) linkPart(p *part, b pagewalk.Bucket, holds func(key, value []by
 
 // isCorrupt reports whether the part must be rewritten. A write needs more of its pages than reading all items does.
 func (p *part) isCorrupt() bool { return p.flaws != nil || p.bucket.Verify() != nil }
+
+// hasWrongHashes reports whether a table has stored hashes that are corrupt, or not those of its keys.
+func (p *part) hasWrongHashes(root pagewalk.Bucket) bool {
+	hashes, err := p.table.StoredHashes(root)
+	var sum uint32
+	for _, h := range hashes {
+		sum += h
+	}
+	return err != nil || hashes != nil && p.flaws == nil && sum != p.hashes
+}
 
 // expiryIndex is the index, or the zero Bucket if it is corrupt.
 type expiryIndex struct {

@@ -3,6 +3,7 @@ package run
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
@@ -53,7 +54,7 @@ func (t *Table) KeyIntact(root pagewalk.Bucket, key, value []byte) bool {
 	if item.IsWhole(key, value) {
 		return true
 	}
-	if f := t.load(root); len(key) == 0 || len(f.words) == 0 || !f.has(hash(key)) {
+	if f := t.load(root); len(key) == 0 || len(f) == 0 || !f.has(hash(key)) {
 		return false
 	}
 	other := bytes.Clone(key) // the filter passes one wrong key in a hundred
@@ -68,24 +69,39 @@ func (t *Table) KeyIntact(root pagewalk.Bucket, key, value []byte) bool {
 }
 
 // load returns the filter, which it reads once.
-func (t *Table) load(root pagewalk.Bucket) *filter {
-	f := t.filter.Load()
-	if f == nil {
-		f = t.readFilter(root)
-		t.filter.Store(f)
+func (t *Table) load(root pagewalk.Bucket) filter {
+	if f := t.filter.Load(); f != nil {
+		return *f
 	}
-	return f
+	return t.keep(t.readFilter(root))
 }
 
-// readFilter returns a filter that passes every key if the stored one is corrupt or belongs to another table.
-func (t *Table) readFilter(root pagewalk.Bucket) *filter {
+// keep keeps a copy of the filter in memory.
+func (t *Table) keep(f filter) filter {
+	kept := slices.Clone(f)
+	t.filter.Store(&kept)
+	return kept
+}
+
+// readFilter returns a filter that passes every key if the stored one is corrupt or belongs to
+// another table. It is valid within the transaction.
+func (t *Table) readFilter(root pagewalk.Bucket) filter {
 	filters, err := root.Bucket(bucketFilters)
 	if err != nil {
-		return &filter{}
+		return nil
 	}
 	it, err := filters.Get(idKey(t.ID), nil)
 	if f := decodeFilter(it.Value); err == nil && f.has(hash([]byte(t.First))) && f.has(hash([]byte(t.Last))) {
 		return f
 	}
-	return &filter{}
+	return nil
+}
+
+// filterOf returns the filter of one of the run's tables. Few keys get that far in a routed run,
+// so its filters stay in the file.
+func (r *Run) filterOf(root pagewalk.Bucket, t *Table) filter {
+	if r.IsRouted() {
+		return t.readFilter(root)
+	}
+	return t.load(root)
 }

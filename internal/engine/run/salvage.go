@@ -52,4 +52,4 @@ func Describe(key, value []byte) *Table {
 }
 
 // IsFilter reports whether a value is a sound filter.
-func IsFilter(value []byte) bool { return len(decodeFilter(value).words) > 0 }
+func IsFilter(value []byte) bool { return len(decodeFilter(value)) > 0 }

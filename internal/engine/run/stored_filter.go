@@ -18,4 +18,4 @@ func Matcher(stored []byte) func(key []byte) bool {
 }
 
 // HasFilter reports whether the table's stored filter is usable.
-func (t *Table) HasFilter(root pagewalk.Bucket) bool { return len(t.readFilter(root).words) > 0 }
+func (t *Table) HasFilter(root pagewalk.Bucket) bool { return len(t.readFilter(root)) > 0 }

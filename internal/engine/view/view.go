@@ -21,8 +21,6 @@ type View struct {
 	Runs   run.Set
 	Lost   format.Losses // override every level
 
-	absent *absentKeys // from Runs; see Reader.RememberAbsent
-
 	// unreconciled is the state of the file if the tree may have newer items than the segments, or nil. See Adopt.
 	unreconciled *format.State
 }

@@ -47,7 +47,21 @@ func (m *sizeModel) replace(first, end int, bytes int64) {
 	}
 }
 
-// A byte is rewritten about once for each tier that it passes, and the number of runs is bounded, whatever the order of sizes.
+// mostMerges bounds how often a byte is merged on average while a store grows to a size.
+func mostMerges(bytes int64) float64 { return math.Ceil(math.Log(float64(bytes+mib)/mib) / math.Log(4)) }
+
+func TestRecordIsMergedOnce(t *testing.T) {
+	t.Parallel()
+	const flushed = 5 * mib // a default segment of claims and results
+	m := newSizeModel()
+	for added := int64(flushed); len(m.runs) < crowdedRuns; added += flushed {
+		m.replace(0, 0, flushed)
+		require.LessOrEqual(t, m.rewritten, added)
+	}
+	require.Greater(t, m.runs.Bytes(), int64(2500*mib))
+}
+
+// The number of runs and the rewriting are bounded, whatever the order of sizes.
 func TestPickBoundsRunsAndRewriting(t *testing.T) {
 	t.Parallel()
 	alternating := func(every int, large int64) func(*rand.Rand, int) int64 {
@@ -76,9 +90,8 @@ func TestPickBoundsRunsAndRewriting(t *testing.T) {
 						i := random.IntN(len(m.runs))
 						m.replace(i, i+1, 1+m.runs[i].Bytes()>>random.IntN(8))
 					}
-					tiers := math.Ceil(math.Log(float64(added+mib)/mib) / math.Log(largeTierRuns))
 					require.LessOrEqual(t, len(m.runs), crowdedRuns)
-					require.LessOrEqual(t, float64(m.rewritten)/float64(added), tiers, "after %d bytes", added)
+					require.LessOrEqual(t, float64(m.rewritten)/float64(added), mostMerges(added), "after %d bytes", added)
 				}
 			})
 		}
