@@ -164,6 +164,7 @@ func FuzzAPI(f *testing.F) {
 		{"POST", "/v1/settle", "key=order%2Fopen", `{"verdict": "failed", "error": "declined", "reason": "asked"}`},
 		{"POST", "/v1/settle", "key=order%2Fopen", `{"verdict": "released", "reason": "asked"}`},
 		{"POST", "/v1/discard", "key=order%2Fdone", ""},
+		{"POST", "/v1/calls", "", "\x01\x00\x0aorder/done\x00\x00"},
 		{"POST", "/v1/expire", "limit=10", ""},
 		{"POST", "/v1/versions", "above=18446744073709551615", ""},
 		{"POST", "/v1/event", "", `{"at": "", "event": "expired", "key": "order/done", "count": 1}`},
@@ -209,7 +210,8 @@ func FuzzAPI(f *testing.F) {
 		}
 		z.requireKept(t)
 		meant := func(id string) bool {
-			return w.Code == http.StatusOK && method != http.MethodGet && r.URL.Query().Get("key") == "order/"+id
+			return w.Code == http.StatusOK && method != http.MethodGet && (r.URL.Query().Get("key") == "order/"+id ||
+				path == "/v1/calls" && strings.Contains(body, "order/"+id))
 		}
 		if z.run(t, "done", nil) {
 			require.True(t, meant("done"))

@@ -86,8 +86,9 @@ func New(g *idem.Guard, c Config) *Handler {
 	h.read("GET /v1/records", h.list)
 	h.read("GET /v1/record", h.get)
 	h.read("GET /v1/owner", h.owner)
-	h.change("PUT /v1/record", h.put)
-	h.change("DELETE /v1/record", h.remove)
+	h.change(putRoute, h.put)
+	h.change(deleteRoute, h.remove)
+	h.read("POST /v1/calls", h.calls) // each of its writes is checked and logged
 	h.change("POST /v1/settle", h.settle)
 	h.change("POST /v1/discard", h.discard)
 	h.change("POST /v1/expire", h.expire)
@@ -171,17 +172,23 @@ func (h *Handler) change(pattern string, f call) {
 }
 
 // logged makes a call that changes the store, if that is allowed, and logs who has asked for it.
-func (h *Handler) logged(r *http.Request, f call) (any, error) {
+func (h *Handler) logged(r *http.Request, f call) (v any, err error) {
+	err = h.logChange(r.Context(), r.Pattern, keyForLog(r), func() error { v, err = f(r); return err })
+	return v, err
+}
+
+// logChange is logged for one of several changes in a request.
+func (h *Handler) logChange(ctx context.Context, route string, key idem.Key, change func() error) error {
 	if h.config.ReadOnly {
-		return nil, refuse(http.StatusForbidden, "read_only", "this admin API is read-only")
+		return refuse(http.StatusForbidden, "read_only", "this admin API is read-only")
 	}
-	v, err := f(r)
-	attrs := []slog.Attr{slog.String("call", r.Pattern), slog.Any("key", keyForLog(r)), slog.Bool("done", err == nil)}
-	if who, known := callerOf(r.Context()); known {
+	err := change()
+	attrs := []slog.Attr{slog.String("call", route), slog.Any("key", key), slog.Bool("done", err == nil)}
+	if who, known := callerOf(ctx); known {
 		attrs = append(attrs, slog.Int("uid", who.uid), slog.Int("pid", who.pid))
 	}
-	h.log.LogAttrs(r.Context(), slog.LevelInfo, "idem admin", attrs...)
-	return v, err
+	h.log.LogAttrs(ctx, slog.LevelInfo, "idem admin", attrs...)
+	return err
 }
 
 // keyForLog returns what a change is about. An event of an outbox is logged like a key: its id may be private, too.
@@ -194,9 +201,12 @@ func keyForLog(r *http.Request) idem.Key {
 	return key
 }
 
+// packedAnswer is an answer that is not JSON.
+type packedAnswer interface{ write(http.ResponseWriter) }
+
 // answer writes what a call returned. Beside an error, v is the record that is there, or nothing that counts.
 func answer(w http.ResponseWriter, v any, err error) {
-	if p, ok := v.(packedPage); ok && err == nil {
+	if p, ok := v.(packedAnswer); ok && err == nil {
 		p.write(w)
 		return
 	}

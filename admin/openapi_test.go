@@ -150,6 +150,7 @@ func TestOpenAPI(t *testing.T) {
 		{"post", "/v1/settle", "key=order/1", `{"verdict": "failed", "error": "declined", "reason": "asked"}`},
 		{"post", "/v1/settle", "key=order/2", `{"verdict": "released", "reason": "asked"}`},
 		{"post", "/v1/discard", "key=order/0", ""},
+		{"post", "/v1/calls", "", ""},
 		{"post", "/v1/expire", "limit=10", ""},
 		{"get", "/v1/outboxes", "", ""},
 		{"get", "/v1/outbox", "bucket=mails&parked=true&payloads=true", ""},

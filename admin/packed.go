@@ -64,31 +64,37 @@ func newPackedPage(part selector.Part) (p packedPage, err error) {
 		if i%32 == 31 {
 			runtime.Gosched() // the service's own callers come first
 		}
-		f := &part.Found[i]
-		var stored []byte
-		rest := packedRest{
-			OwnerAlive: f.OwnerAlive, GraceUntil: f.GraceUntil,
-			Replays: f.Replays, LastReplayAt: f.LastReplayAt, Mismatches: f.Mismatches, DistinctMismatches: f.DistinctMismatches,
-		}
-		if f.Damage != nil {
-			problem, _ := problemOf(f.Damage)
-			rest.Problem = &problem
-		} else if stored, err = idem.MarshalRecord(f.Record); err != nil {
+		if err := p.addFound(&part.Found[i]); err != nil {
 			return nil, err
 		}
-		if f.State != f.Record.State.String() {
-			rest.State = f.State
-		}
-		p.add([]byte(f.Key.String()))
-		p.add(stored)
-		if rest == (packedRest{}) {
-			p.add(nil)
-		} else if err := p.addJSON(rest); err != nil {
-			return nil, err
-		}
-		p = binary.AppendUvarint(p, uint64(f.Size))
 	}
 	return p, nil
+}
+
+func (p *packedPage) addFound(f *shown.Found) (err error) {
+	var stored []byte
+	rest := packedRest{
+		OwnerAlive: f.OwnerAlive, GraceUntil: f.GraceUntil,
+		Replays: f.Replays, LastReplayAt: f.LastReplayAt, Mismatches: f.Mismatches, DistinctMismatches: f.DistinctMismatches,
+	}
+	if f.Damage != nil {
+		problem, _ := problemOf(f.Damage)
+		rest.Problem = &problem
+	} else if stored, err = idem.MarshalRecord(f.Record); err != nil {
+		return err
+	}
+	if f.State != f.Record.State.String() {
+		rest.State = f.State
+	}
+	p.add([]byte(f.Key.String()))
+	p.add(stored)
+	if rest == (packedRest{}) {
+		p.add(nil)
+	} else if err := p.addJSON(rest); err != nil {
+		return err
+	}
+	*p = binary.AppendUvarint(*p, uint64(f.Size))
+	return nil
 }
 
 func (p *packedPage) add(b []byte) { *p = append(binary.AppendUvarint(*p, uint64(len(b))), b...) }

@@ -145,19 +145,16 @@ func newItem(f shown.Found, stored bool) (item, error) {
 func (h *Handler) judge() shown.Judge { return shown.NewJudge(h.guard.Store()) }
 
 func (h *Handler) get(r *http.Request) (any, error) {
-	ctx, form := r.Context(), r.URL.Query()
+	form := r.URL.Query()
 	key, err := idem.ParseKey(form.Get("key"))
 	if err != nil {
 		return nil, err
 	}
-	rec, err := h.guard.Store().Get(ctx, key)
-	if err != nil {
-		return nil, err
+	a := h.getRecord(r, key)
+	if a.err != nil {
+		return nil, a.err
 	}
-	if err := h.checkSecret(r, rec.Fingerprint); err != nil {
-		return nil, err
-	}
-	return newItem(h.judge().Look(ctx, rec, nil), isSet(form, "stored"))
+	return newItem(*a.found, isSet(form, "stored"))
 }
 
 // put stores a record: over the given version, or as a new one.
@@ -172,37 +169,20 @@ func (h *Handler) put(r *http.Request) (any, error) {
 	if err := bodyOf(r, &body); err != nil {
 		return nil, err
 	}
-	rec, err := idem.UnmarshalRecord(key, body.Stored)
-	if err != nil {
-		return nil, refuse(http.StatusBadRequest, "invalid_record", err.Error())
+	c := recordCall{op: opCreate, key: key, stored: body.Stored}
+	if r.URL.Query().Has("version") {
+		c.op = opSwap
+		if c.version, err = versionOf(r); err != nil {
+			return nil, err
+		}
 	}
-	if err := h.checkSecret(r, rec.Fingerprint); err != nil {
-		return nil, err
+	a := h.putRecord(r, &c)
+	if a.found != nil {
+		if current, err := newItem(*a.found, true); err == nil {
+			return current, a.err
+		}
 	}
-	if !r.URL.Query().Has("version") {
-		rec, err = h.guard.Store().Create(r.Context(), rec)
-	} else if version, wrong := versionOf(r); wrong != nil {
-		return nil, wrong
-	} else {
-		rec, err = h.guard.Store().Swap(r.Context(), version, rec)
-	}
-	if err != nil {
-		return h.current(r.Context(), rec), err
-	}
-	h.claims.note(key, &rec)
-	return written{rec.Version, rec.Size}, nil
-}
-
-// current returns the record beside a conflict, or nil if there is none.
-func (h *Handler) current(ctx context.Context, rec idem.Record) any {
-	if rec.Version == 0 {
-		return nil
-	}
-	i, err := newItem(h.judge().Look(ctx, rec, nil), true)
-	if err != nil {
-		return nil
-	}
-	return i
+	return a.written, a.err
 }
 
 // versionOf returns the version that a write is to replace.
@@ -223,11 +203,7 @@ func (h *Handler) remove(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := h.guard.Store().Delete(r.Context(), key, version); err != nil {
-		return nil, err
-	}
-	h.claims.drop(key)
-	return struct{}{}, nil
+	return struct{}{}, h.makeCall(r, &recordCall{op: opDelete, key: key, version: version}).err
 }
 
 // settlement is what somebody has found out about an interrupted attempt.
