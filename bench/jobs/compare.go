@@ -30,12 +30,12 @@ func compare(title string, rounds int, contenders ...contender) error {
 		for turn := range contenders {
 			i := (round + turn) % len(contenders)
 			c := contenders[i]
-			began, used := time.Now(), childCPU()
+			began, used := time.Now(), cpuTime(syscall.RUSAGE_CHILDREN)
 			if err := c.run(round); err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}
 			wall[i] = append(wall[i], time.Since(began).Seconds()/float64(c.ops))
-			cpu[i] = append(cpu[i], (childCPU()-used).Seconds()/float64(c.ops))
+			cpu[i] = append(cpu[i], (cpuTime(syscall.RUSAGE_CHILDREN)-used).Seconds()/float64(c.ops))
 		}
 	}
 	for i, c := range contenders {
@@ -65,9 +65,10 @@ func sum(values []float64) (total float64) {
 	return total
 }
 
-func childCPU() time.Duration {
+// cpuTime returns the CPU time of syscall.RUSAGE_SELF or syscall.RUSAGE_CHILDREN.
+func cpuTime(who int) time.Duration {
 	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_CHILDREN, &usage) // fails only for invalid arguments
+	_ = syscall.Getrusage(who, &usage) // fails only for invalid arguments
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 

@@ -30,7 +30,7 @@ type bench struct {
 }
 
 const allRows = "shared,each-new,each-sync,each-busy,each-done,each-large,batch-done,run-io,run-large,run-start," +
-	"crowd,crowd-each,crowd-shared,crowd-busy,crowd-wait,service,maintenance"
+	"crowd,crowd-each,crowd-shared,crowd-busy,crowd-wait,service,maintenance,served"
 
 var rows = map[string]struct {
 	measure func(b *bench, ctx context.Context, size int) error
@@ -53,6 +53,7 @@ var rows = map[string]struct {
 	"crowd-wait":   {(*bench).crowdWait, []int{32, 160}},
 	"service":      {(*bench).service, []int{500}},
 	"maintenance":  {(*bench).maintenance, []int{100_000}},
+	"served":       {(*bench).servedMaintenance, []int{100_000}},
 }
 
 // driverRows use the SQLite that is compiled into this program.
@@ -71,6 +72,9 @@ func run() (err error) {
 	}
 	if task := os.Getenv(listerEnv); task != "" {
 		return listRows(task)
+	}
+	if path := os.Getenv(serverEnv); path != "" {
+		return serve(path)
 	}
 	var b bench
 	only := flag.String("only", allRows, "`rows` to measure")

@@ -73,24 +73,33 @@ func tasks(results, outputs pair) []task {
 // maintenance prints the CPU time of idemctl's commands as a multiple of the sqlite3 CLI's, and their peak memory. It then prints
 // what they cost when the store is not cached.
 func (b *bench) maintenance(ctx context.Context, records int) error {
+	all, err := b.compareTasks(ctx, records, "on a file", direct)
+	if err != nil || all == nil {
+		return err
+	}
+	return b.coldMaintenance(ctx, all)
+}
+
+// compareTasks prints a row for each task, and returns the tasks. There are none if a program is missing.
+func (b *bench) compareTasks(ctx context.Context, records int, title string, through route) ([]task, error) {
 	if !installed("sqlite3") || !installed("time") {
-		return nil
+		return nil, nil
 	}
 	results, outputs, err := b.pairs(ctx, records)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	fmt.Printf("maintenance of %d records, CPU time\n", records)
+	fmt.Printf("maintenance of %d records %s, CPU time\n", records, title)
 	all := tasks(results, outputs)
 	seconds := map[string]float64{}
 	for _, t := range all {
-		seconds[t.name], err = b.compareCPU(ctx, t)
+		seconds[t.name], err = b.compareCPU(ctx, t, through)
 		if err != nil {
-			return fmt.Errorf("%s: %w", t.name, err)
+			return nil, fmt.Errorf("%s: %w", t.name, err)
 		}
 	}
 	fmt.Printf("  %s ÷ %s: %.2f\n", eraseTask, extendTask, seconds[eraseTask]/seconds[extendTask])
-	return b.coldMaintenance(ctx, all)
+	return all, nil
 }
 
 func (b *bench) commands(t task) (idemctl, sqlite []string) {
@@ -98,42 +107,57 @@ func (b *bench) commands(t task) (idemctl, sqlite []string) {
 }
 
 // compareCPU prints the row of a task, and returns idemctl's median in seconds.
-func (b *bench) compareCPU(ctx context.Context, t task) (float64, error) {
+func (b *bench) compareCPU(ctx context.Context, t task, through route) (float64, error) {
 	idemctl, sqlite := b.commands(t)
 	// Memory has a separate run, because GNU time would add to the CPU time of a short command.
-	if _, err := b.cpuOnCopy(ctx, t.on.idem, append([]string{"time", "-f", "%M KiB", "-o", b.path("peak")}, idemctl...)); err != nil {
+	if _, err := b.costOnCopy(ctx, t.on.idem, through, append([]string{"time", "-f", "%M KiB", "-o", b.path("peak")}, idemctl...)); err != nil {
 		return 0, err
 	}
 	peak, err := os.ReadFile(b.path("peak"))
 	if err != nil {
 		return 0, err
 	}
-	var seconds, ratios []float64
+	var seconds, ratios, walls []float64
 	for range b.rounds {
-		theirs, err := b.cpuOnCopy(ctx, t.on.sqlite, sqlite)
+		theirs, err := b.costOnCopy(ctx, t.on.sqlite, direct, sqlite)
 		if err != nil {
 			return 0, err
 		}
-		ours, err := b.cpuOnCopy(ctx, t.on.idem, idemctl)
+		ours, err := b.costOnCopy(ctx, t.on.idem, through, idemctl)
 		if err != nil {
 			return 0, err
 		}
-		seconds, ratios = append(seconds, ours.Seconds()), append(ratios, ours.Seconds()/theirs.Seconds())
+		seconds, ratios = append(seconds, ours.cpu.Seconds()), append(ratios, ours.cpu.Seconds()/theirs.cpu.Seconds())
+		walls = append(walls, ours.wall.Seconds()/theirs.wall.Seconds())
 	}
-	fmt.Printf("  %-20s %7.3f s   idem ÷ SQLite: %4.1f (%.1f–%.1f), %s", t.name, median(seconds), median(ratios), slices.Min(ratios), slices.Max(ratios), peak)
+	fmt.Printf("  %-20s %7.3f s   idem ÷ SQLite: %4.1f (%.1f–%.1f), in wall time %4.1f, %s",
+		t.name, median(seconds), median(ratios), slices.Min(ratios), slices.Max(ratios), median(walls), peak)
 	return median(seconds), nil
 }
 
-// cpuOnCopy returns the CPU time of a command on a cached copy of a store.
-func (b *bench) cpuOnCopy(ctx context.Context, original string, args []string) (cpu time.Duration, err error) {
-	err = b.onCopy(ctx, original, func(dir string) error {
-		ended, err := silently(ctx, dir, args)
-		if err == nil {
-			cpu = ended.UserTime() + ended.SystemTime()
-		}
+// cost is what a command has taken.
+type cost struct{ cpu, wall time.Duration }
+
+// route runs a command on the store in dir.
+type route func(ctx context.Context, dir string, args []string) (cost, error)
+
+// direct is the route of a command that opens the file itself.
+func direct(ctx context.Context, dir string, args []string) (cost, error) {
+	began := time.Now()
+	ended, err := silently(ctx, dir, args)
+	if err != nil {
+		return cost{}, err
+	}
+	return cost{ended.UserTime() + ended.SystemTime(), time.Since(began)}, nil
+}
+
+// costOnCopy returns the cost of a command on a cached copy of a store.
+func (b *bench) costOnCopy(ctx context.Context, original string, through route, args []string) (c cost, err error) {
+	err = b.onCopy(ctx, original, func(dir string) (err error) {
+		c, err = through(ctx, dir, args)
 		return err
 	})
-	return cpu, err
+	return c, err
 }
 
 // onCopy calls use with a new directory, where "store" is a synced copy of original, unless that is "".
