@@ -15,7 +15,8 @@ import (
 // Queue groups operations of type T. Its fields must be set before the first call.
 type Queue[T any] struct {
 	// Write writes a group, which is empty after Flush. It is called by one caller at a time.
-	// If it returns a channel it has not begun, and is called again when that is closed.
+	// If it returns a channel it has not begun, and is called again when that is closed. It may
+	// keep the values, but not the group or an Op.
 	Write func(group []*Op[T]) (busy <-chan struct{})
 	// Joins reports whether an operation may be in a group that begins with first.
 	Joins func(first, op T) bool
@@ -30,6 +31,9 @@ type Queue[T any] struct {
 	led   bool // somebody writes, or is about to
 	flush bool // a group is wanted although nobody may have queued
 	idle  sync.Cond
+
+	callers int      // that are in Do
+	spare   []*Op[T] // blank ones, kept only while there are callers
 
 	crowded bool // callers met in the last group, or queued behind it. Only the leader uses it
 }
@@ -61,25 +65,54 @@ func (op *Op[T]) Answer() {
 // the value. If ctx ends while the operation is still queued it is taken back, and Do returns
 // the error of ctx.
 func (q *Queue[T]) Do(ctx context.Context, value T) error {
-	op := &Op[T]{Value: value, wake: make(chan signal, 2)}
-	q.mu.Lock()
-	q.queue = append(q.queue, op)
-	leads := q.appoint()
-	q.mu.Unlock()
+	op, leads := q.enter(value)
 	for {
 		if leads {
 			q.lead()
 		}
 		next, err := q.await(ctx, op)
 		if err != nil || next == done {
+			q.leave(op) // not deferred: after a panic of Write, op may still be in use
 			return err
 		}
 		leads = next == lead
 	}
 }
 
+// enter queues an operation, and reports whether its caller has to lead.
+func (q *Queue[T]) enter(value T) (op *Op[T], leads bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if last := len(q.spare) - 1; last >= 0 {
+		op, q.spare = q.spare[last], q.spare[:last]
+	} else {
+		op = &Op[T]{wake: make(chan signal, 2)}
+	}
+	op.Value = value
+	q.queue = append(q.queue, op)
+	q.callers++
+	return op, q.appoint()
+}
+
+// leave keeps an Op that is over for a later caller. Its channel is empty, because done is the last
+// signal and withdraw takes all.
+func (q *Queue[T]) leave(op *Op[T]) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch q.callers--; {
+	case q.callers == 0: // a channel must not outlive the synctest bubble that has made it
+		q.spare = nil
+	case !op.answered: // otherwise the leader may still look at it
+		*op = Op[T]{wake: op.wake}
+		q.spare = append(q.spare, op)
+	}
+}
+
 // await returns what to do next, or the error of ctx if the operation was taken back.
 func (q *Queue[T]) await(ctx context.Context, op *Op[T]) (signal, error) {
+	if ctx.Done() == nil { // a receive is much cheaper than a select
+		return <-op.wake, nil
+	}
 	select {
 	case next := <-op.wake: // even if ctx has ended
 		return next, nil
