@@ -2,7 +2,7 @@ package memtable
 
 const (
 	firstChunk = 4 << 10
-	largeChunk = 1 << 20
+	largeChunk = 64 << 10
 )
 
 // arena keeps texts that are neither changed nor freed one by one. A copy of it goes on reading what was there.

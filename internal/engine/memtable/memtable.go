@@ -23,8 +23,8 @@ type Entry struct {
 // Table is safe for concurrent use. It takes about the size of its segment in memory, half as
 // much again for many small items.
 //
-// It has few objects on the heap, however many items it holds: with one for each, the garbage
-// collector took a tenth of the time of a busy store, and callers waited for it.
+// An item has no object on the heap but its value, in which the garbage collector has nothing to
+// follow. With objects for keys and entries too, it took a tenth of the time of a busy store.
 type Table struct {
 	mu     sync.RWMutex
 	seed   maphash.Seed
@@ -37,18 +37,14 @@ type Table struct {
 // it has.
 type slots struct {
 	list []slot
-	text arena
+	keys arena
 }
 
-// slot is an entry without pointers.
+// slot is an entry in the index.
 type slot struct {
-	version   uint64
-	key       place
-	value     place
-	sameHash  int32 // number of another slot, or 0
-	isRemoval bool
-	newKey    bool
-	inFile    bool
+	Entry
+	key      place
+	sameHash int32 // number of another slot, or 0
 }
 
 // New returns an empty table.
@@ -72,7 +68,7 @@ func (t *Table) Get(key []byte) (Entry, bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	if s := t.find(hash, key); s != nil {
-		return t.entry(s), true
+		return s.Entry, true
 	}
 	return Entry{}, false
 }
@@ -80,7 +76,7 @@ func (t *Table) Get(key []byte) (Entry, bool) {
 func (t *Table) find(hash uint64, key []byte) *slot {
 	for n := t.byHash[hash]; n != 0; {
 		s := &t.list[n-1]
-		if bytes.Equal(t.text.at(s.key), key) {
+		if bytes.Equal(t.keys.at(s.key), key) {
 			return s
 		}
 		n = s.sameHash
@@ -88,15 +84,8 @@ func (t *Table) find(hash uint64, key []byte) *slot {
 	return nil
 }
 
-func (t *Table) entry(s *slot) Entry {
-	e := Entry{Version: s.version, NewKey: s.newKey, InFile: s.inFile}
-	if !s.isRemoval {
-		e.Value = t.text.at(s.value)
-	}
-	return e
-}
-
-// Put keeps an entry if it is newer than the one the key has. It copies key and value.
+// Put keeps an entry if it is newer than the one the key has. It copies the key, but the value must
+// not be changed any more.
 func (t *Table) Put(key []byte, e Entry) {
 	hash := maphash.Bytes(t.seed, key)
 	t.mu.Lock()
@@ -104,14 +93,14 @@ func (t *Table) Put(key []byte, e Entry) {
 	s := t.find(hash, key)
 	switch {
 	case s == nil:
-		t.list = append(t.list, slot{key: t.text.add(key), sameHash: t.byHash[hash]})
+		t.list = append(t.list, slot{key: t.keys.add(key), sameHash: t.byHash[hash]})
 		t.byHash[hash] = int32(len(t.list))
 		s = &t.list[len(t.list)-1]
-	case s.version >= e.Version:
+	case s.Version >= e.Version:
 		return
 	}
-	s.version, s.newKey, s.inFile, s.isRemoval = e.Version, s.newKey || e.NewKey, e.InFile, e.Value == nil
-	s.value = t.text.add(e.Value)
+	e.Value, e.NewKey = slices.Clip(e.Value), e.NewKey || s.NewKey
+	s.Entry = e
 }
 
 // Item is an entry with its key.
@@ -139,7 +128,7 @@ func (t *Table) Page(prefix, after []byte, limit int) (page []Item, end []byte) 
 		page = make([]Item, 0, min(limit, len(order)-i))
 	}
 	for n := 0; i < len(order) && bytes.HasPrefix(t.key(order[i]), prefix); i++ {
-		it := Item{t.key(order[i]), t.entry(&t.list[order[i]])}
+		it := Item{t.key(order[i]), t.list[order[i]].Entry}
 		page = append(page, it)
 		if it.Value != nil || it.InFile {
 			n++
@@ -151,7 +140,7 @@ func (t *Table) Page(prefix, after []byte, limit int) (page []Item, end []byte) 
 	return page, nil
 }
 
-func (s *slots) key(i int32) []byte { return s.text.at(s.list[i].key) }
+func (s *slots) key(i int32) []byte { return s.keys.at(s.list[i].key) }
 
 // sorted returns the indexes of all slots by key. It sorts those that were added since it was last called, while
 // others read and write.

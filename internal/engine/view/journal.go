@@ -1,6 +1,7 @@
 package view
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -160,6 +161,7 @@ func (s *Segment) Follow(b wal.Batch, counter format.Counter) (state format.Stat
 
 func (s *Segment) replay(b wal.Batch, state batchState, counter format.Counter) {
 	for _, e := range b.Entries {
+		e.Value = bytes.Clone(e.Value) // it lies in the buffer of whoever has read the journal
 		s.Add(e)
 	}
 	if counter != nil {
@@ -168,7 +170,7 @@ func (s *Segment) replay(b wal.Batch, state batchState, counter format.Counter) 
 	s.Census.AddAll(state.census)
 }
 
-// Add adds a durable entry of the journal.
+// Add adds a durable entry of the journal. Its value must not be changed any more.
 func (s *Segment) Add(e wal.Entry) {
 	if e.Mark {
 		s.Counts.forget(e.Key)
