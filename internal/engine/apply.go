@@ -78,7 +78,7 @@ func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte,
 		size: len(op.Key) + len(op.Value), relaxed: op.Relaxed && !db.merger.IsShort(), // on a full disk the caller must learn the outcome
 		direct: db.bypassesJournal(len(op.Value)) || op.If.kind == damaged, // damage is in the file
 	}}
-	w.plan = w.planOp
+	w.planner = w
 	if op.If.kind == damaged {
 		err = db.discard(ctx, w)
 	} else {
@@ -99,7 +99,7 @@ func (db *DB) ApplyPair(ctx context.Context, ops [2]Op) (versions [2]uint64, err
 	values := len(first.Value) + len(second.Value)
 	err = db.write(ctx, &write{
 		size: len(first.Key) + len(second.Key) + values + writeOverhead, direct: db.bypassesJournal(values),
-		plan: func(b *batch.Batch) error {
+		planner: planFunc(func(b *batch.Batch) error {
 			st, value, err := b.Live(first.Key)
 			if err != nil {
 				return err
@@ -113,7 +113,7 @@ func (db *DB) ApplyPair(ctx context.Context, ops [2]Op) (versions [2]uint64, err
 			b.Set(st, first.Value, first.Expires, false) // last, because nothing can be unstaged
 			versions[0] = st.Version
 			return nil
-		},
+		}),
 	})
 	return versions, err
 }
@@ -126,18 +126,16 @@ func (db *DB) bypassesJournal(size int) bool {
 // opWrite is an Op on its way, and what Apply returns of it.
 type opWrite struct {
 	write
-	op       Op
-	version  uint64
-	current  []byte
-	answered bool
+	op      Op
+	version uint64
+	current []byte
 }
 
-func (w *opWrite) planOp(b *batch.Batch) error {
+func (w *opWrite) plan(b *batch.Batch) error {
 	version, current, err := w.op.plan(b)
-	if !w.answered {
+	if !w.answered { // the plan may run again after that
 		w.version, w.current = version, current
 	}
-	w.answered = w.relaxed // its caller goes on, even if the plan runs again
 	return err
 }
 
@@ -180,7 +178,7 @@ func (db *DB) writeDirect(ctx context.Context, size int, plan func(*batch.Batch)
 		return err
 	}
 	defer db.w.Health.Leave()
-	return db.write(ctx, &write{size: size, direct: true, housekeeping: rules.IsHousekeeping(ctx), plan: plan})
+	return db.write(ctx, &write{size: size, direct: true, housekeeping: rules.IsHousekeeping(ctx), planner: planFunc(plan)})
 }
 
 // discard applies an Op whose condition is Damaged. It accepts the loss of its key, or all of the loss that the key names.

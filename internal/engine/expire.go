@@ -133,7 +133,7 @@ func (db *DB) removalOf(all [][]byte) (r *removal, left [][]byte) {
 		r.size += len(all[n]) + writeOverhead
 	}
 	keys := all[:n]
-	r.plan = func(b *batch.Batch) error {
+	r.planner = planFunc(func(b *batch.Batch) error {
 		r.removed = 0 // the plan may run again
 		active := db.w.Current().Active
 		for _, key := range keys {
@@ -150,6 +150,6 @@ func (db *DB) removalOf(all [][]byte) (r *removal, left [][]byte) {
 			}
 		}
 		return nil
-	}
+	})
 	return r, all[n:]
 }

@@ -23,7 +23,7 @@ func (db *DB) Flush(ctx context.Context) error {
 	}
 	select {
 	case <-last.done:
-		return db.pipeline.enqueue(ctx, &write{direct: true, plan: func(*batch.Batch) error { return boltfile.AsFull(last.err) }})
+		return db.pipeline.enqueue(ctx, &write{direct: true, planner: planFunc(func(*batch.Batch) error { return boltfile.AsFull(last.err) })})
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -48,13 +48,13 @@ func TestSizeOfASharedLog(t *testing.T) {
 					key := []byte(strconv.Itoa(first + i))
 					written = append(written, Op{Key: key, Value: testValue(valueBytes, 7), Expires: time.Now().Add(time.Hour)})
 				}
-				together := write{size: items * (valueBytes + writeOverhead), plan: func(b *batch.Batch) error {
+				together := write{size: items * (valueBytes + writeOverhead), planner: planFunc(func(b *batch.Batch) error {
 					for _, op := range written[first:] {
 						_, _, err := op.plan(b)
 						require.NoError(t, err)
 					}
 					return nil
-				}}
+				})}
 				require.NoError(t, db.pipeline.enqueue(t.Context(), &together))
 				require.NoError(t, sharer.Pending(nil)())
 			}

@@ -84,7 +84,8 @@ func (db *DB) freeSpace(ctx context.Context, wanted func() bool) (gained bool, e
 		db.space.pause.failed(began)
 	}
 	if !db.space.timed {
-		db.space.timed = db.pipeline.enqueue(ctx, &write{direct: true, plan: func(b *batch.Batch) error { b.RecordTime(); return nil }}) == nil
+		recordTime := planFunc(func(b *batch.Batch) error { b.RecordTime(); return nil })
+		db.space.timed = db.pipeline.enqueue(ctx, &write{direct: true, planner: recordTime}) == nil
 	}
 	return gained, err
 }

@@ -58,20 +58,12 @@ func (b *Batch) CommitAsRun(write RunWriter) (err error) {
 	return err
 }
 
-func (b *Batch) entries() []wal.Entry {
-	entries := make([]wal.Entry, len(b.order))
-	for i, st := range b.order {
-		entries[i] = wal.Entry{Key: st.key, Version: st.Version, Value: st.Value, Mark: st.newKey}
-	}
-	return entries
-}
-
 func (b *Batch) addTo(segment *view.Segment, entries []wal.Entry) {
 	for _, e := range entries {
 		segment.Add(e)
 	}
 	segment.Census.AddAll(b.census)
-	segment.Last.Store(&b.State)
+	segment.Last.Store(new(b.State))
 }
 
 // Commit makes the batch one transaction of the file, and reports whether it needed one. The pending counts join it if withCounts
@@ -142,15 +134,6 @@ func isDense(tree pagewalk.Bucket, changes []format.Change) bool {
 		}
 	}
 	return false
-}
-
-// keys returns the keys that the batch changes.
-func (b *Batch) keys() [][]byte {
-	keys := make([][]byte, len(b.order))
-	for i, st := range b.order {
-		keys[i] = st.key
-	}
-	return keys
 }
 
 // changes returns the changes as the tree takes them, sorted by key.
