@@ -25,10 +25,10 @@ type success struct {
 
 // deferSuccess hands the outcome to the call's worker, if there is one and the store can carry it.
 func (a *Attempt) deferSuccess(end *attemptEnd) bool {
-	if a.call.rules.Defer == nil || !isBareFile(a.guard.store) || a.guard.gate.enter() != nil {
+	if a.rules.deferTo == nil || !isBareFile(a.guard.store) || a.guard.gate.enter() != nil {
 		return false
 	}
-	a.call.rules.Defer(&success{a, *end})
+	a.rules.deferTo(&success{a, *end})
 	return true
 }
 
@@ -47,7 +47,7 @@ func (s *success) report(stored Record, storeErr error) {
 		defer a.guard.gate.leave()
 		return a.settled(&s.end, &stored, storeErr, nil)
 	}()
-	a.call.rules.Recorded(stored, err)
+	a.rules.recorded(stored, err)
 }
 
 // carried returns the success that the call has yet to write, or nil.

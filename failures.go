@@ -78,14 +78,14 @@ func (c *call) inheritedFailures(prev *Record) *FailureHistory {
 }
 
 // noteFailure adds the error that an attempt has just ended with to the history of its record.
-func (c *call) noteFailure(end *Record) {
+func (c *callTerms) noteFailure(end *Record, retry bool) {
 	h := end.Failures.clone()
 	switch {
 	case h == nil && !c.keepFailure:
 		return
 	case h == nil:
 		h = &FailureHistory{Count: 1, Since: end.UpdatedAt}
-	case !c.rules.Retry && h.Count < maxFailures:
+	case !retry && h.Count < maxFailures:
 		h.Count++
 	}
 	h.LastAt, h.LastError = end.UpdatedAt, cutText(end.Error, maxLastErrorBytes)
@@ -115,7 +115,7 @@ func WithBackoff(limit time.Duration) CallOption {
 
 // imposeWait begins the wait after a failure that the next call would retry. The record must have
 // a history that no other record shares.
-func (c *call) imposeWait(end *Record) {
+func (c *callTerms) imposeWait(end *Record) {
 	retried := end.State == Interrupted && (end.Resume || end.OnInterrupted != RecoveryFailClosed)
 	if c.backoff == 0 || !retried {
 		return

@@ -21,10 +21,8 @@ import (
 // the store first. Whoever takes over, resolves, purges or expires a key changes its record, which makes that renewal a conflict.
 // The same applies to one that outlasts a backup of its file: see retry.Wait.Renewal.
 type lease struct {
-	guard  *Guard
-	terms  leaseTerms
-	work   *ending                  // of the function's contexts
-	losing func(takeover time.Time) // may be nil, see rules.Call.Losing
+	attempt *Attempt
+	terms   leaseTerms
 
 	values  context.Context // the function's, for the store
 	writing ending          // ended by stop, which must not wait for a renewal that waits for a lock
@@ -38,9 +36,8 @@ type lease struct {
 	ended bool
 	lost  error
 
-	began   time.Time
-	trusted atomic.Int64 // for how long after began the work may start a step without waiting for a renewal
-	expires atomic.Int64 // how long after began others may take the key over
+	trusted atomic.Int64 // for how long after the claim was sent the work may start a step without waiting for a renewal
+	expires atomic.Int64 // how long after it others may take the key over
 
 	forgetOwner func() bool               // ends the watch over the owner, see OwnerContext; may be nil
 	ownerLoss   atomic.Pointer[ownerLoss] // set before the work is cancelled, which may then reach stop first
@@ -55,7 +52,7 @@ type ownerLoss struct {
 // leaseTerms are the length of a lease, and the lifetime and the retention of its call.
 type leaseTerms struct{ length, lifetime, retention time.Duration }
 
-func (c *call) leaseTerms() leaseTerms {
+func (c *callTerms) leaseTerms() leaseTerms {
 	return leaseTerms{length: c.policy.Lease, lifetime: c.lifetime(), retention: c.retention()}
 }
 
@@ -63,12 +60,12 @@ func (c *call) leaseTerms() leaseTerms {
 // first renewal is due. The caller must see that schedule is called by then. The lease ends the
 // attempt's contexts with ErrLeaseLost when the key is taken over or cannot be renewed in time.
 func (l *lease) start(ctx context.Context, a *Attempt) (due time.Time) {
-	l.guard, l.terms, l.work, l.losing = a.guard, a.call.leaseTerms(), &a.ending, a.call.rules.Losing
-	l.values, l.rec, l.began = ctx, &a.rec, a.sent
+	l.attempt, l.terms = a, a.call.leaseTerms()
+	l.values, l.rec = ctx, &a.rec
 	due = l.renewed(a.sent)
 	l.due = due
 	l.awake()
-	if o, ok := l.guard.store.(OwnerContext); ok {
+	if o, ok := l.attempt.guard.store.(OwnerContext); ok {
 		owner := o.OwnerContext(proc.OfOwner(l.rec.Owner))
 		l.forgetOwner = context.AfterFunc(owner, func() { l.loseOwner(context.Cause(owner)) })
 	}
@@ -95,13 +92,13 @@ func (l *lease) needTimer() {
 func (l *lease) renewed(sent time.Time) (due time.Time) {
 	l.until = giveUpAt(sent, l.terms.length)
 	l.late = l.late && !time.Now().Before(l.until)
-	l.trusted.Store(int64(l.until.Sub(l.began)))
-	l.expires.Store(int64(sent.Sub(l.began) + l.terms.length))
+	l.trusted.Store(int64(l.until.Sub(l.attempt.sent)))
+	l.expires.Store(int64(sent.Sub(l.attempt.sent) + l.terms.length))
 	return sent.Add(l.terms.length / 3)
 }
 
 // expiry is when the last confirmed lease ends, by this process's clock.
-func (l *lease) expiry() time.Time { return l.began.Add(time.Duration(l.expires.Load())) }
+func (l *lease) expiry() time.Time { return l.attempt.sent.Add(time.Duration(l.expires.Load())) }
 
 func (l *lease) renewAt(t time.Time) {
 	l.due = t
@@ -137,7 +134,7 @@ func confirmTime(lease time.Duration) time.Duration { return min(lease/3, 5*time
 
 // awaitConfirmation returns immediately, except after a stall: it then waits until the lease is renewed or lost, or ctx ends.
 func (l *lease) awaitConfirmation(ctx context.Context) {
-	for time.Since(l.began) >= time.Duration(l.trusted.Load()) {
+	for time.Since(l.attempt.sent) >= time.Duration(l.trusted.Load()) {
 		if !retry.Sleep(ctx, firstPoll) {
 			return
 		}
@@ -256,9 +253,9 @@ func (l *lease) loseOwner(cause error) {
 }
 
 func (l *lease) stopWork(err error, takeover time.Time) {
-	l.work.end(err)
-	if l.losing != nil {
-		l.losing(takeover)
+	l.attempt.ending.end(err)
+	if losing := l.attempt.rules.losing; losing != nil {
+		losing(takeover)
 	}
 }
 
@@ -288,7 +285,7 @@ func (l *lease) lose(err error, takeover time.Time) {
 		return
 	}
 	l.lost = err
-	l.guard.emit(Event{
+	l.attempt.guard.emit(Event{
 		Kind: EventLeaseLost, Key: l.rec.Key, Version: l.rec.Version, Attempt: l.rec.Attempt,
 		TraceID: l.rec.TraceID, RecordKind: l.rec.Kind, Err: err,
 	})
@@ -298,9 +295,9 @@ func (l *lease) lose(err error, takeover time.Time) {
 
 // saveSteps stores the finished steps, renews the lease with them, and retries during an outage.
 func (l *lease) saveSteps(steps []StepResult) error {
-	ctx, cancel := l.guard.recording()
+	ctx, cancel := l.attempt.guard.recording()
 	defer cancel()
-	for backoff := l.guard.backoff(); ; {
+	for backoff := l.attempt.guard.backoff(); ; {
 		if err := l.writeSteps(steps); errors.Is(err, ErrLeaseLost) || !backoff.Again(ctx, err) {
 			return err
 		}
@@ -343,12 +340,12 @@ func (l *lease) withSteps(steps []StepResult) *Record {
 func (l *lease) swap(next Record) (Record, error) {
 	l.allowForStall()
 	sent := time.Now()
-	ctx, cancel := l.guard.writes.Renewal(context.WithoutCancel(l.values), l.until)
+	ctx, cancel := l.attempt.guard.writes.Renewal(context.WithoutCancel(l.values), l.until)
 	defer cancel()
-	if l.guard.onServer {
+	if l.attempt.guard.onServer {
 		defer l.watchRenewal()()
 	}
-	rec, err := l.guard.store.Swap(l.writing.context(ctx), l.rec.Version, l.guard.leased(next, l.terms))
+	rec, err := l.attempt.guard.store.Swap(l.writing.context(ctx), l.rec.Version, l.attempt.guard.leased(next, l.terms))
 	if err != nil {
 		l.awake()
 		if l.allowForStall() { // during the write

@@ -23,7 +23,7 @@ func TestStopReportsALossThatCancelledTheWork(t *testing.T) {
 		var notified atomic.Bool
 		stopped := make(chan struct{})
 		a := newAttempt(g, &call{callSettings: &g.settings.call}, &Record{}, time.Now())
-		a.call.rules.Losing = func(time.Time) {
+		a.rules.losing = func(time.Time) {
 			first := !notified.Swap(true)
 			if first {
 				<-stopped

@@ -26,7 +26,7 @@ func doMarked[T any](ctx context.Context, g *Guard, c *call, input any, fn func(
 	if err := m.input.setInput(m.secret, input); err != nil {
 		return Result[T]{}, err
 	}
-	return once(ctx, g, c, func(a *Attempt) (Result[T], error) { return runMarked(ctx, a, m, fn) })
+	return once(ctx, g, c, func(a *Attempt) (Result[T], error) { return runMarked(ctx, c, a, m, fn) })
 }
 
 // portable returns a finished record in the form that a marker holds.
@@ -45,7 +45,7 @@ func (m *markedCall) compare(marker *Record) *MismatchError {
 }
 
 // runMarked is run for a markedCall.
-func runMarked[T any](ctx context.Context, a *Attempt, m *markedCall, fn func(context.Context, *Attempt) (T, error)) (res Result[T], err error) {
+func runMarked[T any](ctx context.Context, c *call, a *Attempt, m *markedCall, fn func(context.Context, *Attempt) (T, error)) (res Result[T], err error) {
 	returned := false
 	defer func() {
 		if !returned {
@@ -57,11 +57,12 @@ func runMarked[T any](ctx context.Context, a *Attempt, m *markedCall, fn func(co
 	outcome := OutcomeNothing // the outcome of an error from Decide
 	pending := a.endOf(&a.rec, nil, nil, 0).rec
 	pending.ValueOmitted = 1
-	err = a.call.rules.Decider.Decide(a.start(ctx), &rules.Marked[Record]{
+	rejected := c.rejects(&a.rec) // capturing c would make every call allocate
+	err = c.rules.Decider.Decide(a.start(ctx), &rules.Marked[Record]{
 		Retention: a.call.lifetime(), Pending: m.portable(pending),
 		Run: func(ctx context.Context) (Record, error) {
-			if err := a.call.rejects(&a.rec); err != nil {
-				return Record{}, err
+			if rejected != nil {
+				return Record{}, rejected
 			}
 			value, fnErr := fn(ctx, a)
 			result := storeResult(value, a.call.lossy)

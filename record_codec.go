@@ -56,8 +56,8 @@ func MarshalRecord(rec Record) ([]byte, error) {
 	if err := rec.Validate(); err != nil {
 		return nil, err
 	}
-	value := encodeRecord(&rec)
-	item.Stamp([]byte(rec.Key.String()), value, rec.Version, clock.Micros(rec.ExpiresAt))
+	key, value := encodeRecord(&rec)
+	item.Stamp(key, value, rec.Version, clock.Micros(rec.ExpiresAt))
 	return value, nil
 }
 
@@ -75,11 +75,18 @@ func UnmarshalRecordHead(key Key, head []byte, size int) (Record, error) {
 	return decodeHead([]byte(key.String()), head, max(0, size-len(head)), false)
 }
 
-// encodeRecord returns the stored form of a valid record, but for its head from byte 4 to 24, which item.Stamp
-// fills in.
-func encodeRecord(r *Record) []byte {
-	b := make([]byte, recordHeaderSize, recordHeaderSize+64+len(r.Kind)+len(r.Owner)+len(r.TraceID)+
-		len(r.Error)+len(r.Note)+len(r.Label)+40*len(r.Fingerprint.parts)+len(r.Value))
+// encodeRecord returns the text form of a valid record's key, and the record's stored form, but for
+// its head from byte 4 to 24, which item.Stamp fills in. The two share one allocation.
+func encodeRecord(r *Record) (key, value []byte) {
+	const numberBytes = 40 // of the times, counts and lengths, as a rule
+	names := storedNames(r, make([]string, 2))
+	size := len(r.Key.Scope) + 1 + len(r.Key.ID) + recordHeaderSize + numberBytes + len(r.Kind) + len(r.Owner) + len(r.TraceID) +
+		len(r.Error) + len(r.Note) + len(r.Label) + 40*len(r.Fingerprint.parts) + len(r.Value)
+	for _, name := range names {
+		size += 1 + len(name)
+	}
+	key = r.Key.appendText(make([]byte, 0, size))
+	b := key[len(key) : len(key)+recordHeaderSize]
 	b[0], b[1], b[3] = recordFormat, byte(r.State), byte(r.OnInterrupted)
 	if r.Value != nil {
 		b[2] |= flagValue
@@ -112,7 +119,7 @@ func encodeRecord(r *Record) []byte {
 			b = appendText(b, s.Value)
 		}
 	}
-	if names := storedNames(r); len(names) > 0 {
+	if len(names) > 0 {
 		b[2] |= flagErrorNames
 		b = binary.AppendUvarint(b, uint64(len(names)))
 		for _, name := range names {
@@ -128,8 +135,7 @@ func encodeRecord(r *Record) []byte {
 		b = appendText(b, r.Label)
 	}
 	b = binary.AppendUvarint(b, uint64(len(r.Value)))
-	b = append(b, r.Value...)
-	return b
+	return slices.Clip(key), append(b, r.Value...)
 }
 
 // decodeRecord reads the stored form under the key's text form. It copies: the
@@ -376,9 +382,9 @@ const (
 )
 
 // storedNames returns the record's error names, followed by as much of its arrival, its floor and
-// its history as fits.
-func storedNames(r *Record) []string {
-	names, h := slices.Clip(r.ErrorNames), r.Failures
+// its history as fits. It uses the capacity of room.
+func storedNames(r *Record, room []string) []string {
+	names, h := append(room[:0], r.ErrorNames...), r.Failures
 	if !r.ArrivedAt.IsZero() && len(names) < maxErrorNames-2 { // the other two matter more
 		names = append(names, arrivalHead+strconv.FormatInt(clock.Micros(r.ArrivedAt), 10))
 	}

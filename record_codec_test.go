@@ -35,7 +35,7 @@ func sampleRecord() Record {
 func stamped(r *Record) []byte { return stampedAs(textOf(*r), r) }
 
 func stampedAs(key []byte, r *Record) []byte {
-	enc := encodeRecord(r)
+	_, enc := encodeRecord(r)
 	item.Stamp(key, enc, r.Version, clock.Micros(r.ExpiresAt))
 	return enc
 }
@@ -267,7 +267,7 @@ func TestStoredFailureHistory(t *testing.T) {
 		require.Equal(t, rec, got, name)
 
 		// To an earlier release, it is a valid record with more names.
-		rec.ErrorNames, rec.Failures = storedNames(&rec), nil
+		rec.ErrorNames, rec.Failures = storedNames(&rec, nil), nil
 		plain, err := MarshalRecord(rec)
 		require.NoError(t, err, name)
 		require.Equal(t, data, plain, name)

@@ -111,7 +111,7 @@ func (g *Guard) outlastCall(ctx context.Context, c *call, rec *Record) {
 	}
 	current, err := amend(ctx, g.store, *rec, c.rules.RecordOnly, raise)
 	if err != nil {
-		_ = g.storeError(ctx, c, "update", fmt.Errorf("keep the unresolved record: %w", err))
+		_ = g.storeError(ctx, &c.callTerms, "update", fmt.Errorf("keep the unresolved record: %w", err))
 	}
 	if current.Owner == rec.Owner && current.State == rec.State && current.Resume == rec.Resume {
 		*rec = current

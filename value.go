@@ -78,9 +78,11 @@ func storeResult[T any](v T, lossy bool) (r storedResult[T]) {
 		r.back = v
 		return r
 	}
-	if err := jsontype.Unmarshal(r.enc, &r.back); err != nil {
+	var back T // decoding into r would move that to the heap in every call
+	if err := jsontype.Unmarshal(r.enc, &back); err != nil {
 		return storedResult[T]{err: fmt.Errorf("it cannot be read back: %w", err)}
 	}
+	r.back = back
 	return r
 }
 
