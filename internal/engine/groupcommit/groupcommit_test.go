@@ -201,6 +201,14 @@ func TestAnswerAndFlush(t *testing.T) {
 	})
 }
 
+// A program's test may open a store once, and use it both within a bubble and outside of it.
+func TestQueueOutlivesABubble(t *testing.T) {
+	t.Parallel()
+	q := newQueue(func([]*groupcommit.Op[*op]) <-chan struct{} { return nil })
+	synctest.Test(t, func(t *testing.T) { require.NoError(t, q.Do(t.Context(), &op{})) })
+	require.NoError(t, q.Do(t.Context(), &op{}))
+}
+
 // BenchmarkLoneCaller measures what queueing costs beside the write.
 func BenchmarkLoneCaller(b *testing.B) {
 	q := newQueue(func(_ []*groupcommit.Op[*op]) <-chan struct{} { return nil })

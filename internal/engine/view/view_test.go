@@ -10,6 +10,7 @@ import (
 
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/memtable"
+	"github.com/idembolt/idem/internal/engine/wal"
 )
 
 // TestPagesOfBothSegments reads random segments page by page, as a scan does while one of them is being flushed: no key may be passed
@@ -81,4 +82,17 @@ func TestTreeKeys(t *testing.T) {
 		}
 	}
 	require.Less(t, let, 100)
+}
+
+func TestFollowedValuesOutliveTheReadBuffer(t *testing.T) {
+	t.Parallel()
+	s, buffer := NewSegment(), []byte("keyvalue")
+	_, _, err := s.Follow(wal.Batch{
+		State:   format.EncodeBatchState(0, format.State{Version: 1}, format.Census{}, format.Counts{}),
+		Entries: []wal.Entry{{Key: buffer[:3], Version: 1, Value: buffer[3:]}},
+	}, nil)
+	require.NoError(t, err)
+	clear(buffer)
+	e, _ := s.Get([]byte("key"))
+	require.Equal(t, "value", string(e.Value))
 }
