@@ -16,6 +16,8 @@ const (
 	IndexAfter = 1000
 	// scannedPerRead is how many records a scan passes in the time of a single read.
 	scannedPerRead = 8
+	// firstScanLimit is the size of the largest scope that is scanned for IndexAfter new items.
+	firstScanLimit = 1 << 17
 	// indexLife bounds how long a purge can go unnoticed.
 	indexLife = time.Minute
 	// maxIndexed bounds the memory of an index. Further items are read one by one.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -79,12 +80,15 @@ type Ledger struct {
 	mu     sync.Mutex
 	rows   bool // the items are compared with their records
 	writes expiryWrites
+	// A read that finds nothing counts here instead of in readsLeft; see missed.
+	missesLeft int64 // until a scan is tried
+	scanLimit  int64 // the records after which that scan gives up
 }
 
 // New returns a ledger, whose Finish must be called. It gives up soon after urged ends. It does not use the store before it is
 // given an item or asked about the scope.
 func New(urged context.Context, store idem.Store, turns bulk.Turns, s Settings) *Ledger {
-	l := &Ledger{Settings: s, store: store, turns: turns}
+	l := &Ledger{Settings: s, store: store, turns: turns, missesLeft: IndexAfter, scanLimit: firstScanLimit}
 	l.readsLeft.Store(IndexAfter)
 	l.writes.renews = s.Renewal == RenewAlways
 	l.writes.postpones = !l.writes.renews
@@ -174,13 +178,52 @@ func (l *Ledger) scan(ctx context.Context) (*scopeIndex, error) {
 	if x := l.trusted(); x != nil {
 		return x, nil
 	}
+	return l.scanUpTo(ctx, math.MaxInt64)
+}
+
+var errLargeScope = errors.New("the scope is too large to scan")
+
+// scanUpTo replaces the index. It leaves none and returns errLargeScope if the scope has more
+// records than limit. The caller holds mu.
+func (l *Ledger) scanUpTo(ctx context.Context, limit int64) (*scopeIndex, error) {
 	l.index.Swap(nil).close() // two would take too much memory
 	x := newScopeIndex(&l.Settings, idem.StoreNow(l.store), l.rows)
-	err := l.ScanHolders(ctx, x.add)
+	err := l.ScanHolders(ctx, func(rec *idem.Record) error {
+		if x.records == limit {
+			return errLargeScope
+		}
+		return x.add(rec)
+	})
+	if errors.Is(err, errLargeScope) {
+		x.close()
+		return nil, err
+	}
 	x.finish()
 	l.index.Store(x)
-	l.readsLeft.Store(max(IndexAfter, x.records/scannedPerRead))
+	reads := max(IndexAfter, x.records/scannedPerRead)
+	l.readsLeft.Store(reads)
+	l.missesLeft, l.scanLimit = reads, max(l.scanLimit, 2*x.records)
 	return x, err
+}
+
+// missed notes that a single read has found a new item. Many completed items suggest that the list
+// covers the scope, whereas new ones may be few beside it. Their scan therefore has a limit, which
+// grows with their number. The caller holds mu.
+func (l *Ledger) missed() error {
+	if l.writes.postpones { // the list may be read before or after the work, so each read delays the call
+		return nil
+	}
+	l.readsLeft.Add(1)
+	if l.missesLeft--; l.missesLeft > 0 {
+		return nil
+	}
+	_, err := l.scanUpTo(l.ctx, l.scanLimit)
+	if errors.Is(err, errLargeScope) {
+		l.scanLimit *= 4
+		l.missesLeft = l.scanLimit / scannedPerRead
+		return nil
+	}
+	return err
 }
 
 // Skipped notes that an item was skipped by reading its record, which an index would have spared.
@@ -219,8 +262,11 @@ func (l *Ledger) findDue(it Item) (ids []string, err error) {
 		if rec != nil && l.IsDue(rec.OrdinaryExpiry(), idem.StoreNow(l.store)) {
 			return []string{it.ID}, nil
 		}
-		if err != nil || rec != nil || l.NewSpellings == nil {
+		if err != nil || rec != nil {
 			return nil, err
+		}
+		if l.NewSpellings == nil {
+			return nil, l.missed()
 		}
 	}
 	x, err := l.scan(l.ctx)
