@@ -97,11 +97,17 @@ func (t *Table) readFilter(root pagewalk.Bucket) filter {
 	return nil
 }
 
-// filterOf returns the filter of one of the run's tables. Few keys get that far in a routed run,
-// so its filters stay in the file.
+// fewTables is the size up to which several runs usually share a group of the routing filter.
+const fewTables = 16
+
+// keepsFilters reports whether the filters of the run's tables are worth their memory. A routing
+// filter lets hardly any key through to a large run that lacks it.
+func (r *Run) keepsFilters() bool { return !r.IsRouted() || len(r.Tables) <= fewTables }
+
+// filterOf returns the filter of one of the run's tables.
 func (r *Run) filterOf(root pagewalk.Bucket, t *Table) filter {
-	if r.IsRouted() {
-		return t.readFilter(root)
+	if r.keepsFilters() {
+		return t.load(root)
 	}
-	return t.load(root)
+	return t.readFilter(root)
 }
