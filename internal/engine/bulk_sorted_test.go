@@ -97,10 +97,10 @@ func TestSmallAdditionsToARunSeldomNeedAMerge(t *testing.T) {
 	v.requireItems(items)
 }
 
-func TestScatteredExpiriesEndABatch(t *testing.T) {
+func TestScatteredExpiriesShareABatch(t *testing.T) {
 	t.Parallel()
 	const items, largeFile = 2000, 80 << 20
-	for spacing, batches := range map[time.Duration]int{time.Minute: 1, time.Hour: 4} {
+	for _, spacing := range []time.Duration{time.Minute, time.Hour} {
 		v := newBulkVisitor(t)
 		ops := creations(0, items, 200)
 		for i := range ops {
@@ -111,7 +111,7 @@ func TestScatteredExpiriesEndABatch(t *testing.T) {
 		require.NoError(t, os.Truncate(v.w.Path, largeFile))
 
 		v.open(v.w.Path)
-		require.Len(t, v.commitAll(asRun, v.successors(ops, 200)), batches)
+		require.Len(t, v.commitAll(asRun, v.successors(ops, 200)), 1)
 		v.requireItems(items)
 	}
 }

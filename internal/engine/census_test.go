@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,10 +13,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
 	"github.com/idembolt/idem/internal/engine/view/live"
+	"github.com/idembolt/idem/internal/engine/writer"
 )
 
 const (
@@ -29,10 +32,32 @@ type agedFile struct {
 	first   time.Time
 }
 
+// newAgedFile has an entry of the census for each minute, as single writes leave it.
 func newAgedFile(t *testing.T) *agedFile {
 	t.Helper()
+	f := newPackedFile(t)
+	path := corruptFile(t, f.content, nil)
+	db := openAged(t, path, Config{Visitor: true})
+	require.NoError(t, db.w.Update(writer.Ordinary, func(tx *format.Tx) error {
+		all := db.w.Census(tx.Root)
+		_, err := checked.Empty(tx.Raw, format.BucketCensus)
+		for until, tally := range all {
+			err = errors.Join(err, format.Census{until: tally}.Apply(tx.Raw, db.w.Clock))
+		}
+		return err
+	}, nil))
+	require.NoError(t, db.Close())
+	var err error
+	f.content, err = os.ReadFile(path)
+	require.NoError(t, err)
+	return f
+}
+
+// newPackedFile has its census in packs.
+func newPackedFile(t *testing.T) *agedFile {
+	t.Helper()
 	f, path := &agedFile{first: time.Now().Add(time.Hour).Truncate(time.Minute)}, filepath.Join(t.TempDir(), "idem.db")
-	db := openAged(t, path, Config{})
+	db := openAged(t, path, Config{Hooks: Hooks{LogAfter: -1}})
 	failures := make(chan error)
 	for i := range agedItems {
 		go func() { failures <- f.put(t, db, fmt.Sprint("k", i), i) }()
@@ -56,14 +81,14 @@ func (f *agedFile) put(t *testing.T, db *DB, key string, minute int) error {
 	return err
 }
 
-// corrupt writes a copy in which the census entry of a minute is changed.
+// corrupt writes a copy in which the census entry or the pack of a minute is changed.
 func (f *agedFile) corrupt(t *testing.T, minute int, change func(page, key, value []byte)) (path string) {
 	t.Helper()
 	content := bytes.Clone(f.content)
 	meta, err := pagewalk.ReadMeta(bytes.NewReader(content), 1<<62)
 	require.NoError(t, err)
 	key := binary.BigEndian.AppendUint64(nil, uint64(f.expiry(minute).UnixMicro()))
-	it, err := pagewalk.Mapped(content, meta).Root().Readable(format.BucketCensus).Get(key, nil)
+	it, err := pagewalk.Mapped(content, meta).Root().Readable(format.BucketCensus).Cursor(key).Next()
 	require.NoError(t, err)
 	change(content[int64(it.Page)*meta.PageSize:][:meta.PageSize], it.Key, it.Value)
 	return corruptFile(t, content, nil)
@@ -230,6 +255,46 @@ func TestCorruptLongCensus(t *testing.T) {
 	}
 }
 
+func TestCorruptPack(t *testing.T) {
+	t.Parallel()
+	f := newPackedFile(t)
+	for what, fault := range map[string]func(page, key, value []byte){
+		"value":  flipValue,
+		"page":   func(page, _, _ []byte) { clear(page) },
+		"bucket": func(_, key, _ []byte) { key[7] ^= 1 },
+		"number": func(_, key, _ []byte) { key[15] ^= 1 },
+	} {
+		t.Run(what, func(t *testing.T) {
+			reader := openAged(t, f.corrupt(t, lateItem, fault), Config{ReadOnly: true})
+			require.Error(t, requireTotal(t, reader, agedItems).Tolerated)
+			_, found := checkAll(t, reader)
+			require.NotEmpty(t, found)
+
+			const added = agedItems + 1 // enough for a fold
+			for _, c := range []Config{{}, {Visitor: true}} {
+				path := f.corrupt(t, lateItem, fault)
+				db := openAged(t, path, c)
+				if c.Visitor {
+					b := db.NewBatch(added)
+					for i := range added {
+						_, _, err := b.Apply(t.Context(), Op{Key: fmt.Append(nil, "new", i), Value: testValue(100, 7), Expires: f.expiry(i), If: Absent()})
+						require.NoError(t, err)
+					}
+					require.NoError(t, b.Commit())
+				} else {
+					require.NoError(t, f.put(t, db, "new", 0))
+				}
+				require.NoError(t, db.Close())
+				db = openAged(t, path, Config{Visitor: true})
+				items := map[bool]int{false: agedItems + 1, true: agedItems + added}[c.Visitor]
+				require.NoError(t, requireTotal(t, db, items).Tolerated)
+				_, found = checkAll(t, db)
+				require.Empty(t, found)
+			}
+		})
+	}
+}
+
 func TestExpiryMeetsCorruptCensus(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -245,12 +310,17 @@ func TestExpiryMeetsCorruptCensus(t *testing.T) {
 
 func TestFlushInStepsMeetsCorruptCensus(t *testing.T) {
 	t.Parallel()
+	t.Run("one minute", func(t *testing.T) { flushOverCorruptCensus(t, 0) })
+	t.Run("a fold", func(t *testing.T) { flushOverCorruptCensus(t, 1) })
+}
+
+func flushOverCorruptCensus(t *testing.T, minutesApart int) {
 	const logged = 150 // more than one transaction takes
 	f := newAgedFile(t)
 	path := corruptFile(t, f.content, nil)
 	service := openAged(t, path, Config{Hooks: Hooks{LogAfter: -1}})
 	for i := range logged {
-		require.NoError(t, f.put(t, service, fmt.Sprint("new", i), lateItem))
+		require.NoError(t, f.put(t, service, fmt.Sprint("new", i), lateItem+i*minutesApart))
 	}
 	log, err := os.ReadFile(service.w.LogPath())
 	require.NoError(t, err)

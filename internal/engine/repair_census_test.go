@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/format"
 	"github.com/idembolt/idem/internal/engine/recovery"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/engine/writer"
 )
 
 // One commit writes the tree, the index and the census, so one bad block can take every trace of a record's expiry.
@@ -64,5 +65,29 @@ func TestSalvageDistrustsCorruptCensus(t *testing.T) {
 		s.open(s.w.Path + ".new")
 		require.Len(t, s.Reader().Lost(), 1)
 		require.Greater(t, time.Until(s.Reader().Lost()[0].Until), 72*time.Hour)
+	})
+}
+
+// Packs keep the buckets of items that are gone, which must not prolong a loss.
+func TestLossEndsWithTheSumOfThePacks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newHurtStore(t, inTree, time.Hour)
+		for _, change := range []struct {
+			first   time.Duration
+			minutes int
+			items   int64
+		}{{72 * time.Hour, 200, 1}, {1000 * time.Hour, format.LeastPacked, 1}, {1000 * time.Hour, format.LeastPacked, -1}} {
+			c := format.Census{}
+			for i := range change.minutes {
+				c[time.Now().Add(change.first+time.Duration(i)*time.Minute).UnixMicro()] = format.Tally{Items: change.items}
+			}
+			require.NoError(t, s.w.Update(writer.Ordinary, func(tx *format.Tx) error { return c.Apply(tx.Raw, s.w.Clock) }, nil))
+		}
+		s.corrupt(func(at spot) { clear(at.root) }, format.BucketExpiry)
+		s.corrupt(zeroLeaf, format.BucketTree)
+		require.NoError(t, s.w.Repair(t.Context()))
+		require.Len(t, s.Reader().Lost(), 1)
+		require.WithinDuration(t, time.Now().Add(72*time.Hour+199*time.Minute), s.Reader().Lost()[0].Until, time.Minute)
 	})
 }

@@ -1,23 +1,15 @@
 package format
 
 import (
-	"cmp"
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/idembolt/idem/internal/engine/boltfile"
-	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/clock"
 	"github.com/idembolt/idem/internal/engine/item"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/run"
-	"github.com/idembolt/idem/internal/engine/sealed"
 	"github.com/idembolt/idem/internal/engine/storage"
 )
 
@@ -108,108 +100,23 @@ func decodeCensus(b []byte) (c Census, rest []byte, err error) {
 	return c, b, nil
 }
 
-// ErrCensus is the error of a transaction that has met a corrupt part of the census. It can be repeated with RewriteCensus.
-var ErrCensus = fmt.Errorf("%w: bucket %s", storage.ErrCorrupt, BucketCensus)
-
-// Apply adds the census to that of the file, and drops what has run out there.
-func (c Census) Apply(tx *bolt.Tx, by *clock.Clock) (err error) {
-	buckets := checked.Open(tx, BucketCensus)
-	problem := sealed.Try(func() { err = c.apply(buckets, by) })
-	if problem != nil || errors.As(err, new(pagewalk.Problem)) {
-		return fmt.Errorf("%w: %w", ErrCensus, cmp.Or(problem, err))
-	}
-	return err
-}
-
-// Verify is Apply without adding anything: it fails if an entry that Apply would change is corrupt.
-func (c Census) Verify(tx *bolt.Tx, by *clock.Clock) error {
-	zeroes := make(Census, len(c))
-	for until := range c {
-		zeroes[until] = Tally{}
-	}
-	return zeroes.Apply(tx, by)
-}
-
-func (c Census) apply(buckets *checked.Bucket, by *clock.Clock) error {
-	for _, until := range slices.Sorted(maps.Keys(c)) { // in any other order, bbolt takes quadratic time to fill a new bucket
-		key := binary.BigEndian.AppendUint64(nil, uint64(until))
-		old, err := storedTally(buckets, key)
-		if err != nil {
-			return err
-		}
-		if c[until] == (Tally{}) {
-			continue
-		}
-		var value []byte
-		if sum := c[until].Plus(old); sum != (Tally{}) {
-			value = sealStatistic(key, sum.encode())
-		}
-		if err := putOrDelete(buckets, key, value); err != nil {
-			return err
-		}
-	}
-	now := by.Now()
-	for key := buckets.Seek(nil); len(key) == 8 && by.Expired(clock.FromMicros(int64(binary.BigEndian.Uint64(key))), now); key = buckets.Seek(key) {
-		if _, err := storedTally(buckets, key); err != nil { // a corrupt key may only seem to have expired
-			return err
-		}
-		if err := buckets.Delete(key); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// storedTally returns an entry of the file's census, or zero if there is none.
-func storedTally(buckets *checked.Bucket, key []byte) (Tally, error) {
-	stored := buckets.Get(key)
-	if stored == nil {
-		return Tally{}, nil
-	}
-	value := StoredCensus.Open(key, stored)
-	if len(value) != 16 {
-		return Tally{}, fmt.Errorf("%w: the checksum of %q does not match", ErrCensus, key)
-	}
-	return decodeTally(value), nil
-}
-
-// ShortCensus is the number of entries up to which every opening loads the census.
-const ShortCensus = 1024
-
-// hasLongCensus reports whether the census begins with more than ShortCensus readable entries.
-func hasLongCensus(root pagewalk.Bucket) bool {
-	n := 0
-	_ = sealed.Try(func() { // ReadCensus meets the same problem
-		root.Readable(BucketCensus).Walk(nil, func(pagewalk.Item) bool {
-			n++
-			return n <= ShortCensus
-		}, func(pagewalk.Damage) bool { return false })
-	})
-	return n > ShortCensus
-}
-
-// eachTally calls fn for every sound entry of the file's census, and returns what is wrong with the others.
-func eachTally(root pagewalk.Bucket, fn func(until int64, t Tally)) error {
-	var malformed error
-	problem := StoredCensus.Each(root, func(key, value []byte) {
-		if len(key) != 8 || len(value) != 16 {
-			malformed = fmt.Errorf("bucket %s: %.40q is malformed", BucketCensus, key)
-			return
-		}
-		fn(int64(binary.BigEndian.Uint64(key)), decodeTally(value))
-	})
-	return cmp.Or(problem, malformed)
-}
-
 // SumCensus returns the sum of the unexpired entries of ReadCensus. It does not load a sound census into memory.
 func SumCensus(root pagewalk.Bucket, runs run.Set, by *clock.Clock) (sum Tally, problem error) {
-	now := by.Now()
+	isOver := overBy(by)
 	add := func(until int64, t Tally) {
-		if !by.Expired(clock.FromMicros(until), now) {
+		if !isOver(until) {
 			sum = sum.Plus(t)
 		}
 	}
-	if err := eachTally(root, add); err == nil {
+	now := by.Now()
+	err := storedCensus.walk(root, func(key, stored []byte) bool {
+		if p, ok := openPack(key, stored); ok && p.first() > clock.Micros(now) {
+			sum = sum.Plus(p.total)
+			return true
+		}
+		return eachBucketOf(key, stored, add)
+	})
+	if err == nil {
 		return sum, nil
 	}
 	counted, problem := ReadCensus(root, runs, now)

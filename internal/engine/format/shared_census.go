@@ -27,12 +27,13 @@ func (c Census) Shared() *SharedCensus {
 
 // loadCensus is ReadCensus for an opening. It builds no map unless the census is corrupt.
 func loadCensus(root pagewalk.Bucket, runs run.Set, now time.Time) (s *SharedCensus, problem error) {
-	s = new(SharedCensus)
-	problem = eachTally(root, func(until int64, t Tally) {
-		s.all.load(until, t)
-		s.count(until, t)
-	})
-	if problem == nil {
+	var entries CensusEntries
+	if storedCensus.walk(root, entries.Add) == nil {
+		s = new(SharedCensus)
+		for until, t := range entries.Sum() {
+			s.all.load(until, t)
+			s.count(until, t)
+		}
 		return s, nil
 	}
 	counted, problem := ReadCensus(root, runs, now)

@@ -60,11 +60,11 @@ func TestCensusEqualsAPlainMap(t *testing.T) {
 				inMemory.AddAll(change)
 				require.NoError(t, db.Update(func(tx *bolt.Tx) error { return change.Apply(tx, by) }))
 				inFile.AddAll(change)
-				dropOldest(inFile, expired)
-				require.True(t, maps.Equal(inFile, loaded(t, db).Copy()), "the file at step %d", step)
+				stored := loaded(t, db).Copy()
+				require.True(t, maps.Equal(without(inFile, expired), without(stored, expired)), "the file at step %d", step)
 
 				if random.IntN(20) == 0 {
-					shared, inMemory = loaded(t, db), maps.Clone(inFile)
+					shared, inMemory = loaded(t, db), stored
 				}
 				time.Sleep(time.Duration(random.IntN(3600)) * time.Second)
 				maps.DeleteFunc(inMemory, func(until int64, _ Tally) bool { return expired(until) })
@@ -73,6 +73,11 @@ func TestCensusEqualsAPlainMap(t *testing.T) {
 					sum = sum.Plus(tally)
 				}
 				require.Equal(t, sum, shared.Alive(by), "step %d", step)
+				require.NoError(t, db.View(func(tx *bolt.Tx) error {
+					summed, problem := SumCensus(checked.Root(tx), nil, by)
+					require.Equal(t, sum, summed, "the sum of the file at step %d", step)
+					return problem
+				}))
 				require.True(t, maps.Equal(inMemory, shared.Copy()), "the memory at step %d", step)
 			}
 		})
@@ -82,7 +87,7 @@ func TestCensusEqualsAPlainMap(t *testing.T) {
 // randomChange fills, empties or scatters changes over a stretch of minutes.
 func randomChange(random *rand.Rand, start time.Time, present Census) Census {
 	first := start.Add(time.Duration(random.IntN(5000)-900) * time.Minute)
-	change, kind := minutes(first, random.IntN(4*chunkEntries)), random.IntN(3)
+	change, kind := minutes(first, random.IntN([]int{LeastPacked, 4 * chunkEntries}[random.IntN(2)])), random.IntN(3)
 	for until := range change {
 		switch kind {
 		case 1:
@@ -95,15 +100,10 @@ func randomChange(random *rand.Rand, start time.Time, present Census) Census {
 	return change
 }
 
-// dropOldest removes the expired buckets that precede every other one, as a commit does.
-func dropOldest(c Census, expired func(until int64) bool) {
-	firstKept := int64(1) << 62
-	for until := range c {
-		if !expired(until) {
-			firstKept = min(firstKept, until)
-		}
-	}
-	maps.DeleteFunc(c, func(until int64, _ Tally) bool { return until < firstKept })
+func without(c Census, expired func(until int64) bool) Census {
+	c = maps.Clone(c)
+	maps.DeleteFunc(c, func(until int64, _ Tally) bool { return expired(until) })
+	return c
 }
 
 func TestCensusMemoryFollowsItsEntries(t *testing.T) {

@@ -22,7 +22,7 @@ type Statistics struct {
 
 // The buckets of statistics.
 var (
-	StoredCensus = Statistics{BucketCensus, func(b []byte) bool { return len(b) == 16 }}
+	storedCensus = Statistics{BucketCensus, func(b []byte) bool { return len(b) == 16 }}
 	StoredNotes  = Statistics{BucketCounts, func(b []byte) bool { return len(b) == 32 }}
 	StoredHours  = Statistics{BucketHours, func(b []byte) bool { return len(b) > 0 && (b[0] == 1 || b[0] == '{') }}
 )
@@ -43,10 +43,18 @@ func sealStatistic(key, value []byte) []byte {
 	return sealed.Seal(key, append([]byte{SealedMark}, value...))
 }
 
-// Open returns nil for a value that is absent or corrupt.
-func (s Statistics) Open(key, stored []byte) []byte {
+// openStatistic returns the value that sealStatistic was given, or nil.
+func openStatistic(key, stored []byte) []byte {
 	if value, _ := sealed.Open(key, stored); len(value) > 0 && value[0] == SealedMark {
 		return value[1:]
+	}
+	return nil
+}
+
+// Open returns nil for a value that is absent or corrupt.
+func (s Statistics) Open(key, stored []byte) []byte {
+	if value := openStatistic(key, stored); value != nil {
+		return value
 	}
 	if s.isPlain(stored) {
 		return stored
@@ -56,16 +64,21 @@ func (s Statistics) Open(key, stored []byte) []byte {
 
 // Each calls fn for every sound committed value, and returns the last problem that it has skipped.
 func (s Statistics) Each(root pagewalk.Bucket, fn func(key, value []byte)) error {
-	if s.isMissing(root) {
-		return fmt.Errorf("bucket %s is missing", s.name)
-	}
-	return sealed.Walk(root, s.name, func(key, stored []byte) bool {
+	return s.walk(root, func(key, stored []byte) bool {
 		value := s.Open(key, stored)
 		if value != nil {
 			fn(key, value)
 		}
 		return value != nil
 	})
+}
+
+// walk is sealed.Walk for a bucket that must exist.
+func (s Statistics) walk(root pagewalk.Bucket, accept func(key, stored []byte) bool) error {
+	if s.isMissing(root) {
+		return fmt.Errorf("bucket %s is missing", s.name)
+	}
+	return sealed.Walk(root, s.name, accept)
 }
 
 // Check returns what is wrong with the bucket.

@@ -46,7 +46,7 @@ type Stored struct {
 type Reading struct {
 	// Known are the runs of an earlier commit. Most commits keep them, and they take the longest.
 	Known run.Set
-	// LeaveCensus leaves a census of more than ShortCensus entries in the file, unverified.
+	// LeaveCensus leaves a census of more than ShortCensus buckets in the file, unverified.
 	LeaveCensus bool
 }
 

@@ -3,7 +3,6 @@ package recovery
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"iter"
 	"maps"
 	"slices"
@@ -163,15 +162,18 @@ func (s *survey) indexedKeys(holes []format.LostRange) (r format.LostRange) {
 
 // lastExpiry returns when every record in the file has expired according to the census, or the zero time.
 func (s *survey) lastExpiry() time.Time {
-	var last pagewalk.Item
+	var entries format.CensusEntries
 	sound := true // an entry with a corrupt key may have been the last
 	corruption := s.each(s.current[string(format.BucketCensus)], func(it pagewalk.Item) {
-		last, sound = it, sound && format.StoredCensus.Open(it.Key, it.Value) != nil
+		sound = sound && entries.Add(it.Key, it.Value)
 	})
-	if corruption != nil || !sound || len(last.Key) != 8 {
-		return time.Time{}
+	var last time.Time
+	if corruption == nil && sound {
+		for until := range entries.Sum() {
+			last = clock.FromMicros(until)
+		}
 	}
-	return clock.FromMicros(int64(binary.BigEndian.Uint64(last.Key)))
+	return last
 }
 
 // stream is the next item of a subtree.

@@ -23,7 +23,7 @@ func (s *survey) valueFaults(root pagewalk.Bucket) []valueFault {
 	all := []valueFault{{err: format.StoredNotes.Check(root), statistics: &format.StoredNotes}, {err: format.StoredHours.Check(root), statistics: &format.StoredHours}}
 	if s.meta.Format() > format.First {
 		all = append(all, valueFault{err: format.CheckCopies(root, s.meta, true), rewrite: format.RewriteCopies},
-			valueFault{err: format.StoredCensus.Check(root), rewrite: format.RewriteCensus})
+			valueFault{err: format.CheckCensus(root), rewrite: format.RewriteCensus})
 	}
 	return slices.DeleteFunc(all, func(v valueFault) bool { return v.err == nil })
 }
