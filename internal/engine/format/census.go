@@ -57,6 +57,17 @@ func (c Census) AddAll(other Census) {
 	}
 }
 
+// Alive returns the sum of the buckets that have not run out.
+func (c Census) Alive(by *clock.Clock) (sum Tally) {
+	isOver := overBy(by)
+	for until, t := range c {
+		if !isOver(until) {
+			sum = sum.Plus(t)
+		}
+	}
+	return sum
+}
+
 // Enter counts a new value in.
 func (c Census) Enter(value []byte, now time.Time) {
 	c.add(BucketOf(item.Expires(value), now), Tally{1, int64(len(value))})
@@ -120,11 +131,7 @@ func SumCensus(root pagewalk.Bucket, runs run.Set, by *clock.Clock) (sum Tally, 
 		return sum, nil
 	}
 	counted, problem := ReadCensus(root, runs, now)
-	sum = Tally{}
-	for until, t := range counted {
-		add(until, t)
-	}
-	return sum, problem
+	return counted.Alive(by), problem
 }
 
 // ReadCensus returns the census of the file. If that is corrupt it counts the items, and also returns the problem.

@@ -13,9 +13,8 @@ import (
 // much. The store must have no journal, and there must be an item.
 func (m *Merger) WriteRun(items []memtable.Item, census format.Census, state format.State) (pages int64, err error) {
 	segment := view.NewSegment() // its table would only serve counts, and it has none
-	segment.Census.AddAll(census)
 	segment.Last.Store(&state)
-	f := &flusher{m: m, flush: &Flush{Segment: segment, Generation: m.w.Stored().Flushed}, items: items, unlogged: true}
+	f := &flusher{m: m, flush: &Flush{Segment: segment, Generation: m.w.Stored().Flushed}, items: items, census: census, unlogged: true}
 	err = f.step()
 	return f.pages, err
 }
