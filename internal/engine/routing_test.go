@@ -26,6 +26,7 @@ func openRouted(t *testing.T, path string) *DB {
 	t.Helper()
 	db, err := Open(t.Context(), path, Config{SegmentBytes: 2 << 20, Hooks: Hooks{LogAfter: -1, Tap: withoutSyncs}})
 	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, db.Close()) })
 	return db
 }
 
@@ -72,11 +73,11 @@ func TestServiceRoutesAllRuns(t *testing.T) {
 				requireRouted(t, db, flush+1)
 			}
 		}
+		requireRouted(t, db, flushes) // so that no merge is left for the next opening
 		require.NoError(t, db.Close())
 		db = openRouted(t, path)
 		requireRouted(t, db, flushes)
 		require.False(t, db.w.HasCommitted(), "the stored hashes suffice")
-		require.NoError(t, db.Close())
 	})
 }
 
@@ -98,7 +99,6 @@ func TestEveryKeyIsFoundDuringARoutedMerge(t *testing.T) {
 			requireRouted(t, db, flushes)
 		}
 		require.Greater(t, steps, 1)
-		require.NoError(t, db.Close())
 	})
 }
 
@@ -156,7 +156,6 @@ func TestWrongHashesOnlyCostTime(t *testing.T) {
 						require.Contains(t, hashes, run.ShortHash(routedKey(1, 7)), "the service has stored them again")
 						return err
 					}))
-					require.NoError(t, db.Close())
 				})
 			})
 		}
@@ -195,7 +194,6 @@ func TestExpiredRunIsDroppedWhole(t *testing.T) {
 			}
 		}
 		require.Nil(t, storedValue(t, db, claim))
-		require.NoError(t, db.Close())
 	})
 }
 
@@ -216,6 +214,5 @@ func TestDroppedResultNeverExposesItsClaim(t *testing.T) {
 		requireRouted(t, db, 1)
 		require.EqualValues(t, routedKeys+2, db.w.Current().Runs.Items(), "the claim and its tombstone remain")
 		require.Nil(t, storedValue(t, db, claim))
-		require.NoError(t, db.Close())
 	})
 }

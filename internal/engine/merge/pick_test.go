@@ -48,7 +48,9 @@ func (m *sizeModel) replace(first, end int, bytes int64) {
 }
 
 // mostMerges bounds how often a byte is merged on average while a store grows to a size.
-func mostMerges(bytes int64) float64 { return math.Ceil(math.Log(float64(bytes+mib)/mib) / math.Log(4)) }
+func mostMerges(bytes int64) float64 {
+	return math.Ceil(math.Log(float64(bytes+mib)/mib) / math.Log(4))
+}
 
 func TestRecordIsMergedOnce(t *testing.T) {
 	t.Parallel()

@@ -43,7 +43,7 @@ func (r *Reader) Scan(prefix, after []byte, fn func(key, value, counts []byte) b
 					root.WillRead(value)
 					more = fn(key, value, counts.of(key))
 				}
-				r.file.Touched(root, len(value))
+				r.file.Touched(root, len(value)/dilution(l, value))
 				after = append(after[:0], key...)
 			}
 			return nil
@@ -60,6 +60,16 @@ func (r *Reader) Scan(prefix, after []byte, fn func(key, value, counts []byte) b
 		}
 	}
 	return nil
+}
+
+// dilution makes a scan release its pages less often if there are many runs. After each release,
+// every run maps its current page again, with the neighbours.
+func dilution(l *View, value []byte) int {
+	const fewRuns = 8
+	if len(value) >= format.DirectBytes { // such a value is released at once
+		return 1
+	}
+	return 1 + len(l.Runs)/fewRuns
 }
 
 // page returns the next items of both segments, up to the key end, or all that are left if it is nil.
