@@ -104,10 +104,11 @@ const fewTables = 16
 // filter lets hardly any key through to a large run that lacks it.
 func (r *Run) keepsFilters() bool { return !r.IsRouted() || len(r.Tables) <= fewTables }
 
-// filterOf returns the filter of one of the run's tables.
-func (r *Run) filterOf(root pagewalk.Bucket, t *Table) filter {
-	if r.keepsFilters() {
-		return t.load(root)
+// passes reports whether a table of the newest run in s is worth a search for the key. If the
+// routing filter leaves no other run, reading the table's filter would seldom save that search.
+func (q *query) passes(root pagewalk.Bucket, s Set, t *Table) bool {
+	if s[0].keepsFilters() {
+		return t.load(root).has(q.hash)
 	}
-	return t.readFilter(root)
+	return len(q.skip(s[1:])) == 0 || t.readFilter(root).has(q.hash)
 }

@@ -80,3 +80,11 @@ func (q *query) rulesOut(r *Run) bool {
 	}
 	return q.groups&r.route.groups == 0
 }
+
+// skip returns the runs from the newest one that is not ruled out.
+func (q *query) skip(s Set) Set {
+	for len(s) > 0 && q.rulesOut(s[0]) {
+		s = s[1:]
+	}
+	return s
+}

@@ -3,6 +3,7 @@ package run
 import (
 	"math/bits"
 	"math/rand/v2"
+	"runtime"
 	"sync/atomic"
 )
 
@@ -25,16 +26,17 @@ const (
 // It is a hash table with linear probing, which lets up to one absent key in 80 through. Nothing is
 // ever removed, so its owner replaces it when it is full. One goroutine may add while others ask.
 type RoutingFilter struct {
-	words           []atomic.Uint64 // the entries of each are filled from its lowest bits
+	words           []atomic.Uint64 // the entries of each are filled from its lowest bits; see newWords
 	seed            uint64          // keeps chosen keys from making one long chain
 	capacity, added int
 }
 
 // NewRoutingFilter returns a filter for the keys of s, and a quarter more.
 func NewRoutingFilter(s Set) *RoutingFilter {
-	capacity := capacityFor(s)
-	entries := capacity + capacity/4 // chains grow quickly in a fuller table
-	return &RoutingFilter{words: make([]atomic.Uint64, entries/entriesPerWord), seed: rand.Uint64(), capacity: capacity}
+	f := &RoutingFilter{seed: rand.Uint64(), capacity: capacityFor(s)}
+	entries := f.capacity + f.capacity/4 // chains grow quickly in a fuller table
+	f.words = newWords(f, entries/entriesPerWord)
+	return f
 }
 
 func capacityFor(s Set) int {
@@ -81,6 +83,7 @@ func (f *RoutingFilter) add(h uint32, group uint64) {
 
 // groupsOf returns a bit for each group that may have a key with the hash.
 func (f *RoutingFilter) groupsOf(h uint32) (found uint64) {
+	defer runtime.KeepAlive(f) // for its words
 	for i, fingerprint := f.place(h); ; i = f.next(i) {
 		word := f.words[i].Load()
 		for rest := word; rest != 0; rest >>= entryBits {

@@ -128,3 +128,30 @@ func TestIsEnding(t *testing.T) {
 		}
 	}
 }
+
+// Runs of many tables leave their filters in the file.
+func TestFindInLargeRoutedRuns(t *testing.T) {
+	t.Parallel()
+	const keys, size = 90, 220 << 10 // 18 tables
+	db := open(t)
+	var s run.Set
+	for r := range 2 {
+		items := map[string][]byte{"both": value("both", uint64(r), 1, 1)}
+		for i := range keys {
+			items[string(routedKey(r, i))] = value(string(routedKey(r, i)), 1, 1, size)
+		}
+		s = write(t, db, s, items)
+	}
+	s = route(t, db, s, run.NewRoutingFilter(s), 2*keys)
+	require.True(t, s[0].IsRouted() && s[1].IsRouted())
+	require.NoError(t, db.View(func(tx *bolt.Tx) error {
+		for i := range 3 * keys {
+			found, err := s.Find(checked.Root(tx), routedKey(i/keys, i%keys))
+			require.NoError(t, err)
+			require.Equal(t, i < 2*keys, found != nil)
+		}
+		found, err := s.Find(checked.Root(tx), []byte("both"))
+		require.Equal(t, value("both", 1, 1, 1), found)
+		return err
+	}))
+}
