@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
@@ -318,6 +321,12 @@ func (j *cronJob) ageRecords(by time.Duration) {
 			if !at.IsZero() {
 				*at = at.Add(-by)
 			}
+		}
+		var list worklist.Stored
+		if rec.Kind == kind.EachCommand && json.Unmarshal(rec.Value, &list) == nil && !list.DoneUntil.IsZero() {
+			list.DoneUntil = list.DoneUntil.Add(-by) // it repeats the expiry of an item
+			rec.Value, err = json.Marshal(list)
+			require.NoError(j.t, err)
 		}
 		_, err = store.Swap(ctx, rec.Version, rec)
 		require.NoError(j.t, err)
