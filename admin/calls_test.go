@@ -251,9 +251,9 @@ func TestPanicOfACombinedCallReachesTheServer(t *testing.T) {
 	t.Parallel()
 	g, err := idem.New(panickingStore{idem.NewMemoryStore(idem.MemoryConfig{})}, idem.WithSecret(make([]byte, 32)))
 	require.NoError(t, err)
-	defer g.Close()
+	defer func() { require.NoError(t, g.Close()) }()
 	h := admin.New(g, admin.Config{})
-	defer h.Close()
+	defer func() { require.NoError(t, h.Close()) }()
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/calls", strings.NewReader("\x01\x03\x07order/1\x01\x00"))
 	require.PanicsWithValue(t, "broken store", func() { h.ServeHTTP(httptest.NewRecorder(), r) })
 }

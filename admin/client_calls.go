@@ -135,7 +135,7 @@ func (c *Client) exchange(ctx context.Context, group []*waitingCall) error {
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }() // it was only read
 	switch {
 	case resp.StatusCode >= http.StatusBadRequest && resp.StatusCode < http.StatusInternalServerError:
 		c.lanes.rejected.Store(true) // as by middleware that allows only certain routes or methods
