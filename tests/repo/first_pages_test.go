@@ -18,7 +18,8 @@ func TestFirstPagesWorkInZsh(t *testing.T) {
 	const option = "setopt interactive_comments"
 	for page, mayComment := range map[string]bool{
 		"README.md": false, "README.zh-CN.md": false, "docs/quickstart.md": false, "docs/zh/quickstart.md": false,
-		"docs/library.md": true, "docs/zh/library.md": true, "docs/jobs.md": true, "docs/zh/jobs.md": true,
+		"docs/tool.md": false, "docs/zh/tool.md": false, "docs/service.md": false, "docs/zh/service.md": false,
+		"docs/jobs.md": true, "docs/zh/jobs.md": true,
 	} {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)

@@ -16,6 +16,8 @@ import (
 var translations = map[string]string{
 	"README.md":          "README.zh-CN.md",
 	"docs/quickstart.md": "docs/zh/quickstart.md",
+	"docs/tool.md":       "docs/zh/tool.md",
+	"docs/service.md":    "docs/zh/service.md",
 	"docs/library.md":    "docs/zh/library.md",
 	"docs/jobs.md":       "docs/zh/jobs.md",
 	"docs/recipes.md":    "docs/zh/recipes.md",
