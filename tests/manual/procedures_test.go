@@ -190,6 +190,7 @@ var procedures = map[string]procedure{
 
 var (
 	blockReference = regexp.MustCompile(`(?m)^\t*<(.*)>$`)
+	shownExitCode  = regexp.MustCompile(`(?m)^exit code (\d+)$`)
 	changesAStore  = regexp.MustCompile(`idemctl (run|each|resolve|restore|salvage|import|extend|compact|reset-|purge --[^d])`)
 )
 
@@ -245,8 +246,13 @@ func shellBlocks(t *testing.T, root string, names ...string) (texts []string) {
 		blocks, err := pages.Blocks(string(page))
 		require.NoError(t, err)
 		for _, b := range blocks {
+			text := strings.Join(b.Lines, "\n")
 			if b.Language == "sh" {
-				texts = append(texts, strings.Join(b.Lines, "\n"))
+				texts = append(texts, text)
+			} else if shown := shownExitCode.FindStringSubmatch(text); shown != nil && len(texts) > 0 {
+				// A procedure compares no output, so it checks the exit code that the page shows.
+				last := &texts[len(texts)-1]
+				*last = strings.Replace(*last, `; echo "exit code $?"`, " # exit status "+shown[1], 1)
 			}
 		}
 	}
