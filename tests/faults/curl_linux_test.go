@@ -18,11 +18,11 @@ type curl struct{ idemctl, unknownCodes, options string }
 
 func newCurl(t *testing.T) curl {
 	needs.Programs(t, "curl")
-	page, err := os.ReadFile("../../docs/jobs.md")
+	page, err := os.ReadFile("../../docs/jobs-reference.md")
 	require.NoError(t, err)
 	unwrapped := strings.ReplaceAll(string(page), "\\\n", " ")
 	listed := regexp.MustCompile(`--unknown-codes ([\d,-]+) .*curl (.*) http://`).FindStringSubmatch(unwrapped)
-	require.NotNil(t, listed, "docs/jobs.md shows no curl command with --unknown-codes")
+	require.NotNil(t, listed, "docs/jobs-reference.md shows no curl command with --unknown-codes")
 
 	idemctl := filepath.Join(t.TempDir(), "idemctl")
 	out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../..", "-buildvcs=false", "-ldflags=-s", "-o", idemctl, "./cmd/idemctl").CombinedOutput()

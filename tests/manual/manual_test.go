@@ -4,7 +4,7 @@
 // references of jobs, files and the library, each in a new directory. Package pages has the rules
 // for their fenced blocks.
 //
-// The quick start begins in a copy of the working tree and installs idemctl. The other pages have idemctl in PATH, and those with
+// A page that installs idemctl begins in a copy of the working tree. The other pages have idemctl in PATH, and those with
 // Go files begin in a module "hello" that requires idem. A free port replaces 8080.
 //
 // Of Edge devices, only the section "Forwarding events" is executed. The blocks of Backup and
@@ -59,7 +59,7 @@ func TestPages(t *testing.T) {
 
 			dir, bin, gobin := t.TempDir(), built, t.TempDir()
 			switch {
-			case name == "quickstart":
+			case strings.Contains(page, "\ngo install ./cmd/idemctl\n"):
 				dir, bin = filepath.Join(dir, "idem"), gobin
 				require.NoError(t, pages.Clone(root, dir))
 			case strings.Contains(page, "\n```go\n"):

@@ -19,7 +19,7 @@ func TestFirstPagesWorkInZsh(t *testing.T) {
 	for page, mayComment := range map[string]bool{
 		"README.md": false, "README.zh-CN.md": false, "docs/quickstart.md": false, "docs/zh/quickstart.md": false,
 		"docs/tool.md": false, "docs/zh/tool.md": false, "docs/service.md": false, "docs/zh/service.md": false,
-		"docs/jobs.md": true, "docs/zh/jobs.md": true,
+		"docs/jobs.md": false, "docs/zh/jobs.md": false, "docs/recipes.md": true, "docs/zh/recipes.md": true,
 	} {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)

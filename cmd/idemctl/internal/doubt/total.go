@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// totalWords label a row of totals. The manual lists them.
+// totalWords label a row of totals.
 var totalWords = []string{
 	"total", "totals", "subtotal", "grandtotal", "sum", "summe", "gesamt", "totale", "totaal",
 	"итого", "合计", "总计", "小计", "合計", "總計", "小計", "합계",
