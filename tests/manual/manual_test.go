@@ -46,7 +46,7 @@ func TestPages(t *testing.T) {
 	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })
 	t.Run("merge into another store", func(t *testing.T) { testMergeIntoAnotherStore(t, root, built) })
 	t.Run("forwarding events", func(t *testing.T) { testForwarding(t, root, built) })
-	for _, name := range []string{"quickstart", "tool", "service", "choosing", "library-reference", "jobs", "jobs-reference", "files", "recipes", "inspecting", "recovery", "deploying"} {
+	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "files", "recipes", "inspecting", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := "docs/" + name + ".md"
