@@ -20,7 +20,7 @@
 // each request's Idempotency-Key header. [github.com/idembolt/idem/batch] makes it for each item of
 // a list, and resumes where it stopped. [WithOncePer] runs a key once per day or other period.
 //
-// docs/library.md builds a service and a resumable CLI. docs/concepts.md defines the terms.
+// docs/tool.md builds a tool, and docs/service.md a service. docs/concepts.md defines the terms.
 //
 // # The TTL, the cache and the janitor
 //
