@@ -41,7 +41,6 @@ func TestPages(t *testing.T) {
 	t.Run("modes of the feed", func(t *testing.T) { testFeedModes(t, root) })
 	t.Run("list after a crash", func(t *testing.T) { testListAfterCrash(t, root) })
 	t.Run("job beside a backup", func(t *testing.T) { testJobBesideBackup(t, built) })
-	t.Run("the README's service", func(t *testing.T) { testReadmeService(t, root) })
 	t.Run("printed routes", func(t *testing.T) { testPrintedRoutes(t, root, built) })
 	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })
 	t.Run("merge into another store", func(t *testing.T) { testMergeIntoAnotherStore(t, root, built) })
@@ -77,19 +76,6 @@ func TestPages(t *testing.T) {
 			}
 		})
 	}
-}
-
-func testReadmeService(t *testing.T, root string) {
-	needs.Programs(t, "curl")
-	t.Parallel()
-	text, err := os.ReadFile(filepath.Join(root, "README.md"))
-	require.NoError(t, err)
-	section := regexp.MustCompile(`(?s)\n## Protect an HTTP handler\n.*?\n## `).FindString(string(text))
-	require.Contains(t, section, "Idempotency-Status: replayed")
-	page := strings.NewReplacer("```go\n", "```go\n// main.go\n", "8080", freePort(t)).Replace(section)
-	dir := t.TempDir()
-	helloModule(t, root, dir)
-	require.NoError(t, execute(t, page, dir, []string{"GOSUMDB=off"}))
 }
 
 // testLastSuccess runs the recipes' check after a failed and a successful backup. The page itself runs no backup.

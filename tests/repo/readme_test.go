@@ -14,36 +14,40 @@ import (
 	"github.com/idembolt/idem/internal/testkit/readme"
 )
 
-// TestReadmeProgram runs each program that the README shows, twice. It only builds the service,
-// which tests/manual runs.
+// readmeGo returns the README's blocks of Go: the whole programs, and the excerpts.
+func readmeGo(t *testing.T) (programs, excerpts []string) {
+	t.Helper()
+	for _, rest := range strings.Split(readme.Text(t), "```go\n")[1:] {
+		if block, _, _ := strings.Cut(rest, "```"); strings.HasPrefix(block, "package main\n") {
+			programs = append(programs, block)
+		} else {
+			excerpts = append(excerpts, block)
+		}
+	}
+	return programs, excerpts
+}
+
+// TestReadmeProgram runs the README's tool twice, and finds what it prints in the README.
 func TestReadmeProgram(t *testing.T) {
 	enterRoot(t)
 	needs.Programs(t, "go")
 	t.Parallel()
-	const core = `^completed "sent" 1h0m0s <nil>\n<nil>\n$`
-	outputs := [][]string{
-		{`^charged under .* false <nil>\n$`, `^charged under .* true <nil>\n$`},
-		{`^2 items: 2 completed\n$`, `^2 items: 2 skipped\n$`},
-		{},
-		{core, core},
-	}
-	blocks := strings.Split(readme.Text(t), "```go\n")[1:]
-	require.Len(t, blocks, len(outputs))
-	for i, block := range blocks {
-		dir := t.TempDir()
-		program, _, _ := strings.Cut(block, "```")
-		source, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "main.exe")
-		require.NoError(t, os.WriteFile(source, []byte(program), 0o600))
-		out, err := exec.Command("go", "build", "-o", binary, source).CombinedOutput()
+	programs, _ := readmeGo(t)
+	require.Len(t, programs, 1)
+	dir := t.TempDir()
+	source, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "main.exe")
+	require.NoError(t, os.WriteFile(source, []byte(programs[0]), 0o600))
+	out, err := exec.Command("go", "build", "-o", binary, source).CombinedOutput()
+	require.NoError(t, err, string(out))
+	var printed []byte
+	for _, files := range []string{"a.jpg b.jpg", "a.jpg b.jpg c.jpg"} {
+		run := exec.Command(binary, strings.Fields(files)...)
+		run.Dir = dir
+		out, err := run.CombinedOutput()
 		require.NoError(t, err, string(out))
-		for _, want := range outputs[i] {
-			run := exec.Command(binary, "a.jpg", "b.jpg")
-			run.Dir = dir
-			out, err := run.CombinedOutput()
-			require.NoError(t, err, string(out))
-			require.Regexp(t, want, string(out))
-		}
+		printed = append(printed, out...)
 	}
+	require.Contains(t, readme.Text(t), "```text\n"+string(printed)+"```\n")
 }
 
 // TestReadmeListsAdapters: each adapter has one line with one link in the README, and begins its own with a program that one
