@@ -38,11 +38,11 @@ Time added to an unfinished operation with steps also applies to its result.
 An unresolved key stays for 90 days anyway, but its outcome does not: extend
 keeps that too, so it extends such a key even for a shorter --retention.
 
-Conditions select idempotency keys only. Table rows, state machines and other
-data are extended only if --kind names their kind, and their next write sets
-their retention again. Extending a debounce record lengthens its quiet period;
-extending a token does not make it valid for longer. Unused tokens and open
-intents count as running attempts, and are skipped.
+Table rows, state machines and other data are extended only if --kind names
+their kind, and their next write sets their retention again. Extending a
+debounce record lengthens its quiet period; extending a token does not make it
+valid for longer. Unused tokens and open intents count as running attempts, and
+are skipped.
 
 The markers of idemsql are in the application's database and keep their expiry.
 After it, only calls that use this store are still replayed.

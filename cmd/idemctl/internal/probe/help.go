@@ -9,14 +9,13 @@ system.
 
 The request uses curl syntax and must succeed with every new key. Use {{new}}
 for values that must be unique, such as an order number. Any key is replaced.
-curl's -F and cookie files are not supported. Commands run with sh -c, or cmd /c
-on Windows; that of --restart may return before the service is ready.
+Commands run with sh -c, or cmd /c on Windows; that of --restart may return
+before the service is ready.
 
 To detect duplicate work reliably, use --effects to count side effects on an
 otherwise idle service. Without it, only responses are compared. Checks that
-need --other-data, --other-header or --restart are skipped without that flag.
---effects must return an integer, a JSON array, whose length counts, or a JSON
-object with one number.
+need another flag are skipped without it. --effects must return an integer, a
+JSON array, whose length counts, or a JSON object with one number.
 
 idemctl shows the number of requests and prompts unless --yes is given.
 Credentials, keys and bodies are never printed. Use -H @FILE to keep headers out

@@ -24,9 +24,8 @@ two differ after the clock was stepped or a long downtime did not count.
 Synchronize the clock and stop everything that uses the store first.
 
 Every record is rewritten and keeps its remaining retention. Expired records
-lose their grace period. If the command is interrupted, run it again. It fails
-while a key is in progress or records are corrupt. Hourly history, outbox events
-and times inside results keep their dates.
+lose their grace period. If the command is interrupted, run it again. Hourly
+history, outbox events and times inside results keep their dates.
 
 Reset the clock before a migration. idemctl import needs no reset: it extends
 retention if the destination's time is ahead of the source's.`,

@@ -7,8 +7,8 @@ client gets in each case is in docs/http.md. --to is an http, https or h2c
 (HTTP/2 without TLS) URL, whose path is prepended to each request's.
 
 Without --route every POST and PATCH is protected and must have a key, and a PUT
-or DELETE is protected if it has one. With routes only those are, everything
-else passes untouched. A route is a pattern of Go's net/http,
+or DELETE is protected if it has one. With routes, only those are protected, and
+everything else passes untouched. A route is a pattern of Go's net/http,
 [METHOD ][HOST]/PATH, where {id} stands for a segment, {rest...} or a slash at
 the end for all that follows. Without a method it protects the same four, or
 only POST and PATCH with webhook or key-fields. Settings may follow, such as
@@ -18,9 +18,9 @@ The spellings :id, <id> and <int:id> also match any one segment; a final *,
 *rest or <path:rest> matches the rest of the path.
 
 The policy sets retention and crash recovery: payments (72 hours), orders and
-api (24 hours), or one defined in the file. All three presets fail closed: they
-never rerun a request whose outcome is unknown. A webhook route keeps its events
-for 35 days, unless it has a preset or a policy that sets retention.
+api (24 hours), or one defined in the file. The presets never rerun a request
+whose outcome is unknown. A webhook route keeps its events for 35 days, unless
+it has a preset or a policy that sets retention.
 
 Every route needs --credentials, --scope-header or a signature, because a replay
 skips the service's authentication. --credentials names the headers that
