@@ -89,11 +89,19 @@ func (r *packReader) next() bool {
 // packHeap orders readers by their buckets.
 type packHeap []*packReader
 
-func (h packHeap) Len() int           { return len(h) }
-func (h packHeap) Less(i, j int) bool { return h[i].until < h[j].until }
-func (h packHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *packHeap) Push(r any)        { *h = append(*h, r.(*packReader)) } //nolint:forcetypeassert // it has nothing else
+// Len returns the number of readers.
+func (h packHeap) Len() int { return len(h) }
 
+// Less reports whether reader i is at an earlier bucket than reader j.
+func (h packHeap) Less(i, j int) bool { return h[i].until < h[j].until }
+
+// Swap exchanges two readers.
+func (h packHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+
+// Push appends a reader, for heap.Push.
+func (h *packHeap) Push(r any) { *h = append(*h, r.(*packReader)) } //nolint:forcetypeassert // it has nothing else
+
+// Pop removes and returns the last reader, for heap.Pop.
 func (h *packHeap) Pop() any {
 	last := (*h)[len(*h)-1]
 	*h = (*h)[:len(*h)-1]
