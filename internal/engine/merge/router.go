@@ -2,6 +2,7 @@ package merge
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem/internal/engine/boltfile"
@@ -60,7 +61,8 @@ func (r *router) step() (worked bool, err error) {
 			break
 		}
 	}
-	if items == 0 {
+	// The step of a concurrent merge publishes the runs as it found them, without later routes.
+	if items == 0 && slices.Equal(runs, runs.RoutedBy(r.filter)) {
 		return false, nil
 	}
 	r.m.w.Change(func(l *view.View) { l.Runs = l.Runs.RoutedBy(r.filter) })
