@@ -58,7 +58,7 @@ func ExampleOpenTransient() {
 	defer os.RemoveAll(dir)
 	ctx, path := context.Background(), filepath.Join(dir, "jobs.db")
 
-	for range 2 { // two runs of the same job
+	for range 2 { // two runs of the same job in one month
 		store, err := idem.OpenTransient(ctx, path, idem.BoltConfig{})
 		if err != nil {
 			fmt.Println(err)
@@ -69,10 +69,10 @@ func ExampleOpenTransient() {
 			fmt.Println(err)
 			return
 		}
-		key := idem.Key{Scope: "job", ID: "nightly-2026-11-30"}
+		key := idem.Key{Scope: "job", ID: "archive"}
 		res, err := idem.Do(ctx, guard, key, nil, func(context.Context, *idem.Attempt) (string, error) {
 			return "backed up 17 tables", nil
-		})
+		}, idem.WithOncePer("month", time.UTC))
 		fmt.Println(res.Value, res.Replayed, err)
 	}
 
@@ -243,7 +243,7 @@ func ExampleBoltStore_Update() {
 	// <nil>
 }
 
-// Two copies of a job have one file open at the same time, and only one sends the report.
+// Two copies of a job have one file open at the same time, and only one sends the month's report.
 func ExampleOpenShared() {
 	dir, err := os.MkdirTemp("", "idem")
 	if err != nil {
@@ -260,11 +260,11 @@ func ExampleOpenShared() {
 		}
 		defer func() { _ = guard.Close() }()
 
-		key := idem.Key{Scope: "report", ID: "2026-03-14"}
+		key := idem.Key{Scope: "report", ID: "sales"}
 		res, err := idem.Do(context.Background(), guard, key, nil, func(context.Context, *idem.Attempt) (string, error) {
 			fmt.Println("sending the report")
 			return "sent", nil
-		})
+		}, idem.WithOncePer("month", time.UTC))
 		fmt.Println(res.Value, res.Replayed, err)
 	}
 
