@@ -138,6 +138,7 @@ func (s *BoltStore) putPair(ctx context.Context, pair [2]Record) ([2]Record, err
 // opList is an applier that only collects the operations.
 type opList []engine.Op
 
+// Apply appends op to the list, and writes nothing.
 func (l *opList) Apply(_ context.Context, op engine.Op) (uint64, []byte, error) {
 	*l = append(*l, op)
 	return 0, nil, nil

@@ -136,8 +136,8 @@
 //
 // # Testing
 //
-// A guard on a [MemoryStore] needs no file. To advance time, create the guard inside
-// synctest.Test and call time.Sleep: records and leases then expire without waiting.
+// A guard on a [MemoryStore] needs no file. To advance time, create the guard, in memory or on a
+// file, inside synctest.Test and call time.Sleep: records and leases then expire without waiting.
 // The package examples simulate a crash and a duplicate in flight.
 //
 // # Limits

@@ -11,6 +11,7 @@ type panicError struct {
 	stack []byte
 }
 
+// Error returns the value of the panic, followed by the stack.
 func (p *panicError) Error() string { return fmt.Sprintf("%v\n\n%s", p.value, p.stack) }
 
 // Unwrap returns the value of the panic if that is an error.

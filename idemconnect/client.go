@@ -35,9 +35,9 @@ func WithKey(ctx context.Context, key string) context.Context { return idemrpc.W
 // another call, with another key. Place it before any retry interceptor. In the other order, only the sequential retries of
 // a failed call share a key.
 //
-// If the key is random, CodeDeadlineExceeded and CodeCanceled also match the corresponding context errors. A guarded
-// function that returns one is then interrupted, because running it again would send another key.
-// For the same reason, any error matches io.ErrUnexpectedEOF once a try may have lost its answer.
+// If the key is random, CodeDeadlineExceeded and CodeCanceled also match the corresponding context errors, and any
+// error matches io.ErrUnexpectedEOF once a try may have lost its answer, because running a guarded
+// function again would send another key. See idem.Classify for the errors that interrupt its key.
 func (c *Client) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 	return func(ctx context.Context, request connect.AnyRequest) (reply connect.AnyResponse, err error) {
 		if !request.Spec().IsClient {

@@ -18,7 +18,8 @@ import (
 	"github.com/idembolt/idem/idemrpc"
 )
 
-// Config says how calls are guarded. The zero value guards every unary method that is not declared idempotent.
+// Config says how calls are guarded. It needs Scope or Credentials, and by default guards every
+// unary method that is not declared idempotent.
 type Config = idemrpc.Config
 
 // Server has the interceptors of a server. It is safe for concurrent use.

@@ -77,7 +77,7 @@ type Config struct {
 	// Policy is that of these calls, or nil for that of the guard.
 	Policy *idem.Policy
 	// Classify says what an error of a handler means for the key, unless it is marked with idem.Permanent, idem.Unknown or
-	// idem.Retryable. If it is nil or returns 0, that goes by the status: see the package documentation.
+	// idem.Retryable. If it is nil or returns 0, that goes by the status: see docs/rpc.md.
 	Classify idem.Classifier
 	// StoreHeaders names metadata of replies, headers and trailers, that is repeated. The default is none: what describes
 	// a reply is in its messages, and what is beside them may belong to one client.

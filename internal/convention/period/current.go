@@ -54,6 +54,7 @@ type ShortRetention struct {
 	Left     time.Duration
 }
 
+// Error names the retention and how much of the period is left.
 func (e *ShortRetention) Error() string {
 	unit := string(e.Schedule.Unit)
 	if e.Schedule.Unit.fixed() > 0 {

@@ -46,6 +46,7 @@ type Error struct {
 	Busy, Ended bool
 }
 
+// Error returns the reason as text.
 func (e *Error) Error() string { return e.text }
 
 // Is matches idem.ErrInProgress if e is Busy.
