@@ -51,11 +51,12 @@ func (s *Items) Err() error { return s.err }
 
 // Cursor is a Source of one run's items.
 type Cursor struct {
-	root   pagewalk.Bucket
-	tables []*Table // not yet finished
-	from   []byte
-	items  *Items // of the first table, or nil
-	err    error
+	root    pagewalk.Bucket
+	tables  []*Table // not yet finished
+	from    []byte
+	ownerOf func(*Table) pagewalk.Owner
+	items   *Items // of the first table, or nil
+	err     error
 }
 
 // Cursor begins with the first item whose key is not less than from.
@@ -63,11 +64,7 @@ func (r *Run) Cursor(root pagewalk.Bucket, from []byte) *Cursor {
 	if after := []byte(r.After); len(after) > 0 && bytes.Compare(from, after) <= 0 {
 		from = append(after, 0) // the smallest key above it
 	}
-	tables := r.Tables
-	for len(tables) > 0 && tables[0].Last < string(from) {
-		tables = tables[1:]
-	}
-	return &Cursor{root: root, tables: tables, from: from}
+	return &Cursor{root: root, tables: r.Tables[r.notBefore(from):], from: from, ownerOf: (*Table).Owner}
 }
 
 // Next implements Source.
@@ -81,6 +78,7 @@ func (c *Cursor) Next() (key, value []byte) {
 		if b, c.err = t.Below(c.root); c.err != nil {
 			return nil, nil
 		}
+		b.Owns = c.ownerOf(t)
 		c.items = NewItems(b, c.from, func(it pagewalk.Item) bool { return t.KeyIntact(c.root, it.Key, it.Value) })
 	}
 	if key, value = c.items.Next(); key == nil {
@@ -108,7 +106,7 @@ type head struct {
 	source     int
 }
 
-func (h head) before(other head) bool {
+func (h *head) before(other *head) bool {
 	c := bytes.Compare(h.key, other.key)
 	return c < 0 || c == 0 && h.source < other.source
 }
@@ -164,20 +162,22 @@ func (m *Merge) advance() {
 	m.sink(0)
 }
 
-// sink moves a head down to where it belongs.
-func (m *Merge) sink(i int) {
-	for {
-		child := 2*i + 1
-		if child >= len(m.heads) {
-			return
-		}
-		if child+1 < len(m.heads) && m.heads[child+1].before(m.heads[child]) {
+// sink moves a head down to where it belongs. With random keys that is near the bottom, so it
+// descends all the way and climbs back, which takes half the comparisons.
+func (m *Merge) sink(top int) {
+	heads := m.heads
+	if top >= len(heads) {
+		return
+	}
+	moving, i := heads[top], top
+	for child := 2*i + 1; child < len(heads); i, child = child, 2*child+1 {
+		if child+1 < len(heads) && heads[child+1].before(&heads[child]) {
 			child++
 		}
-		if !m.heads[child].before(m.heads[i]) {
-			return
-		}
-		m.heads[i], m.heads[child] = m.heads[child], m.heads[i]
-		i = child
+		heads[i] = heads[child]
 	}
+	for ; i > top && moving.before(&heads[(i-1)/2]); i = (i - 1) / 2 {
+		heads[i] = heads[(i-1)/2]
+	}
+	heads[i] = moving
 }

@@ -12,7 +12,7 @@ import (
 
 // get looks up a key within the table's bounds, so a miss must have a neighbour on both sides.
 func (t *Table) get(root pagewalk.Bucket, key []byte) ([]byte, error) {
-	b, err := t.bucket(root)
+	b, err := t.Below(root)
 	if err != nil {
 		return nil, err
 	}
@@ -28,15 +28,9 @@ func (t *Table) corrupt(err error) error {
 	return fmt.Errorf("%w: table %d: %w", storage.ErrCorrupt, t.ID, err)
 }
 
-// Below returns the bucket of the table's items, given the root of the file.
+// Below returns the bucket of the table's items, given the root of the file. To detect the leaves
+// of other buckets, set its Owns.
 func (t *Table) Below(root pagewalk.Bucket) (pagewalk.Bucket, error) {
-	b, err := t.bucket(root)
-	b.Owns = t.Owner()
-	return b, err
-}
-
-// bucket is Below without the detection of other buckets' leaves.
-func (t *Table) bucket(root pagewalk.Bucket) (pagewalk.Bucket, error) {
 	b, err := root.Bucket(bucketItems)
 	if err == nil {
 		b, err = b.Bucket(idKey(t.ID))

@@ -100,7 +100,9 @@ func (l *View) AllInMemory() []memtable.Item {
 
 // Merge returns the items of all levels whose key is greater than after and not less than prefix.
 func (l *View) Merge(root pagewalk.Bucket, prefix, after []byte, memory []memtable.Item) *run.Merge {
-	return l.withMemory(memory, format.ReadTree(root, l.Runs).Sources(scanStart(prefix, after))...)
+	from := scanStart(prefix, after)
+	tree := []run.Source{format.ReadTree(root, l.Runs).Source(from)}
+	return l.withMemory(memory, append(tree, l.Runs.Abreast(root, from)...)...)
 }
 
 func scanStart(prefix, after []byte) []byte {
