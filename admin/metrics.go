@@ -104,7 +104,7 @@ var metrics = []metric{
 		}
 		return float64(*s.LagMS) / 1000
 	})},
-	{"idem_outbox_parked_events", MetricGauge, "bucket", "Events parked after repeated publishing failures.", ofOutboxes(func(s *OutboxStats) float64 { return float64(s.Parked) })},
+	{"idem_outbox_parked_events", MetricGauge, "bucket", "Events parked after a permanent publishing failure, or repeated ones.", ofOutboxes(func(s *OutboxStats) float64 { return float64(s.Parked) })},
 	{"idem_outbox_published_events_total", MetricCounter, "bucket", "Events that were published.", ofOutboxes(func(s *OutboxStats) float64 { return float64(s.Published) })},
 	{"idem_outbox_failed_attempts_total", MetricCounter, "bucket", "Failed attempts to publish an event.", ofOutboxes(func(s *OutboxStats) float64 { return float64(s.FailedAttempts) })},
 	{"idem_cache_hits_total", MetricCounter, "", "Finished records that were read from the cache.", ofCache(func(i *idem.BoltInfo) int64 { return i.CacheHits })},
