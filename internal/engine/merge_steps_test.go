@@ -58,7 +58,7 @@ func TestStepwiseMergingEnds(t *testing.T) {
 			for range 4 {
 				a.addLarge(2)
 			}
-		}, 1},
+		}, 4}, // each remainder joins its merged part, and large runs stay apart
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := &ascending{bulkVisitor: newBulkVisitor(t)}
