@@ -29,31 +29,37 @@ func (s *scale) growth(ctx context.Context) error {
 		return err
 	}
 	paths := [2]string{large, small}
-	var calls [2]int
-	ratios := make([]float64, rounds)
+	var turns [2][]turn // of each store
 	for round := range rounds {
 		if err := restore(small, original); err != nil {
 			return err
 		}
-		var rates [2]float64
-		for turn := range paths {
-			i := (round + turn) % len(paths)
-			w := workAlone(ctx, paths[i])
-			if w.err != nil {
-				return w.err
+		for next := range paths {
+			i := (round + next) % len(paths)
+			t, err := workAlone(ctx, paths[i])
+			if err != nil {
+				return err
 			}
-			rates[i] = w.rate()
-			calls[i] += len(w.took)
+			turns[i] = append(turns[i], t)
 		}
-		ratios[round] = rates[0] / rates[1]
 	}
-	for i, records := range []int{s.large, s.small} {
-		fmt.Printf("  %9d records: %d new keys per round\n", records, calls[i]/rounds)
+	for phase, name := range phases {
+		ratios := make([]float64, rounds)
+		for round := range ratios {
+			ratios[round] = turns[0][round][phase] / turns[1][round][phase]
+		}
+		slices.Sort(ratios)
+		fmt.Printf("  %s, the large store has %.2f of the throughput (quartiles %.2f–%.2f)\n",
+			name, ratios[rounds/2], ratios[rounds/4], ratios[3*rounds/4])
 	}
-	slices.Sort(ratios)
-	fmt.Printf("  the large store has %.2f of the throughput (quartiles %.2f–%.2f)\n", ratios[rounds/2], ratios[rounds/4], ratios[3*rounds/4])
 	return nil
 }
+
+// phases are the measured seconds of a turn. A service builds its routing filter during the first.
+var phases = [...]string{"just after opening", "three seconds later"}
+
+// turn is the throughput in each phase.
+type turn [len(phases)]float64
 
 // restore syncs the file, so that no turn pays for its writes.
 func restore(path string, content []byte) error {
@@ -66,13 +72,14 @@ func restore(path string, content []byte) error {
 }
 
 // workAlone opens a store for one turn, so that it cannot merge during the other's.
-func workAlone(ctx context.Context, path string) worked {
+func workAlone(ctx context.Context, path string) (t turn, err error) {
 	g, err := idem.Open(path)
 	if err != nil {
-		return worked{err: err}
+		return t, err
 	}
 	warmUp := work(ctx, g, 32, time.Second/4, time.Hour) // creates the journal
-	w := work(ctx, g, 32, time.Second, time.Hour)
-	w.err = errors.Join(warmUp.err, w.err, g.Close())
-	return w
+	early := work(ctx, g, 32, time.Second, time.Hour)
+	time.Sleep(2 * time.Second)
+	late := work(ctx, g, 32, time.Second, time.Hour)
+	return turn{early.rate(), late.rate()}, errors.Join(warmUp.err, early.err, late.err, g.Close())
 }

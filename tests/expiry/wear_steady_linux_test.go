@@ -22,7 +22,7 @@ const (
 	wearLoadVariable = "IDEM_WEAR_LOAD"
 )
 
-// A wearLoad is a program with default settings that completes a number of new keys at every interval.
+// A wearLoad is a program with a retention of one day that completes a number of new keys at every interval.
 type wearLoad struct {
 	name     string
 	open     func(string, ...idem.Option) (*idem.Guard, error)
@@ -94,7 +94,7 @@ func TestWearLoad(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		path, made := newPath(t), 0
-		g, err := load.open(path, idem.WithBolt(hook.With(idem.BoltConfig{}, engine.Hooks{Tap: padJournal})))
+		g, err := load.open(path, idem.WithRetention(day), idem.WithBolt(hook.With(idem.BoltConfig{}, engine.Hooks{Tap: padJournal})))
 		require.NoError(t, err)
 		time.Sleep(time.Second) // so that calls do not race with the janitor's rounds
 		filling, steady := load.bytesPerKey(func(int) float64 {
