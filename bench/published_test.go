@@ -66,6 +66,7 @@ func (r *report) tables() string {
 	return text + "\n" + head("Costs of idem (and Pebble)") +
 		cost("p99, ms", "%.1f", func(s result) float64 { return 1000 * s.P99.Seconds() }) +
 		cost("CPU per key, µs", "%.0f", func(s result) float64 { return float64(s.CPUPerOp.Microseconds()) }) +
+		cost("Written per key, kB", "%.1f", func(s result) float64 { return s.BytesPerOp / 1000 }) +
 		cost("Untimed CPU", "%.0f%%", func(s result) float64 { return 100 * s.Untimed }) +
 		cost("Memory, MiB", "%.0f", func(s result) float64 { return float64(s.Memory >> 20) })
 }
