@@ -17,6 +17,7 @@ import (
 	"github.com/idembolt/idem/idemconnect"
 	"github.com/idembolt/idem/idemconnect/example/paymentspb"
 	"github.com/idembolt/idem/idemconnect/example/paymentspb/paymentspbconnect"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 func TestOnlyRandomKeysMatchContextErrors(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 // serviceEnv makes the test binary the service that TestKilledService kills.

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/idemhttp"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 const book = `{"item":"book"}`

@@ -13,6 +13,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/testkit/dbserver"
 	"github.com/idembolt/idem/internal/testkit/needs"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 // TestMain lets the test program be the services, and their job, too.

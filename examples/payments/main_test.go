@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/idemhttp"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 // commandEnv makes the test binary the command.

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 // commandEnv makes the test binary the command.

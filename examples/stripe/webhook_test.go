@@ -21,6 +21,7 @@ import (
 
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/testkit/needs"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 // TestWebhookThroughProxy runs idemctl with the configuration in docs/webhooks.md.

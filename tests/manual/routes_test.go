@@ -19,6 +19,7 @@ import (
 
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/testkit/needs"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 // testPrintedRoutes starts the proxies that the manual prints. The webhook guide's routes also have

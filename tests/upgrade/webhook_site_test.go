@@ -22,6 +22,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 // hookRoute is a route of the proxy's configuration.

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/stepstest"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 func TestMain(m *testing.M) {

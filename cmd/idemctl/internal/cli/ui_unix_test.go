@@ -21,6 +21,7 @@ import (
 	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/internal/testkit/needs"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 	"github.com/idembolt/idem/outbox"
 )
 

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/internal/testkit/needs"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 // TestCurl compares each request with the one that curl itself makes of the same arguments.

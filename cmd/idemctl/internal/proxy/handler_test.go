@@ -13,6 +13,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 // service remembers the request targets that it is asked for.
