@@ -50,7 +50,7 @@
 // before its closing, so its sender can retry, but a later one gets Already and is lost.
 // An [idem.DoTx] per event prevents only the repeated closing.
 // If events can arrive out of order, keep the status and the sender's sequence number
-// in a row of package table: see "A status with cycles" in docs/library-reference.md.
+// in a row of package table, as its example "sequence" does.
 //
 // A state can not follow itself: it would look like a repeat.
 //

@@ -41,12 +41,14 @@
 // indexes them, and other such calls wait. The indexing continues if their contexts end, until the
 // store is closed, and a rollback does not undo it. It skips a row whose decoding fails or panics.
 // Rows that already share a value keep it and can be updated. GetBy for that value, and a write
-// that gives it to another row, fail with [ErrDuplicate] and name them.
+// that gives it to another row, fail with [ErrDuplicate] and name them. For a large table,
+// call GetBy once at startup.
 //
 // A table without the column, or with another one, makes the next process that has it index the
 // rows again. While processes with and without the column run side by side, as in a rolling
 // deployment, a row that the latter write is covered only from its next Update. To cover all of
-// them, run "idemctl purge idem.table/SCOPE" afterwards, and restart one process.
+// them, run "idemctl purge idem.table/SCOPE" afterwards, and restart one process. Also do that after
+// you import an export that predates the column.
 //
 // # What is stored
 //

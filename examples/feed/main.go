@@ -1,5 +1,7 @@
-// Feed posts each entry of a feed once, and keeps the list of seen entries in feed.db. See "A feed"
-// in docs/library-reference.md.
+// Feed posts each entry of a feed once, and keeps the list of seen entries in feed.db.
+//
+// Run its mode seed first, to record the existing entries without posting them. The program also
+// shows a dry run, and how to list and forget entries.
 package main
 
 import (

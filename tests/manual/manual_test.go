@@ -45,7 +45,7 @@ func TestPages(t *testing.T) {
 	t.Run("procedures", func(t *testing.T) { testProcedures(t, root, built) })
 	t.Run("merge into another store", func(t *testing.T) { testMergeIntoAnotherStore(t, root, built) })
 	t.Run("forwarding events", func(t *testing.T) { testForwarding(t, root, built) })
-	for _, name := range []string{"quickstart", "library", "choosing", "library-reference", "jobs", "jobs-reference", "files", "recipes", "inspecting", "recovery", "deploying"} {
+	for _, name := range []string{"quickstart", "library", "choosing", "jobs", "jobs-reference", "files", "recipes", "inspecting", "recovery", "deploying"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := "docs/" + name + ".md"
@@ -61,7 +61,7 @@ func TestPages(t *testing.T) {
 			case strings.Contains(page, "\ngo install ./cmd/idemctl\n"):
 				dir, bin = filepath.Join(dir, "idem"), gobin
 				require.NoError(t, pages.Clone(root, dir))
-			case strings.Contains(page, "\n```go\n"):
+			case strings.Contains(page, "\n```go\n"), strings.Contains(page, "\ngo build "):
 				helloModule(t, root, dir)
 			}
 			err = execute(t, page, dir, []string{
@@ -100,7 +100,7 @@ func testLastSuccess(t *testing.T, root, bin string) {
 	require.NoError(t, execute(t, page, t.TempDir(), []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "IDEM_DB=jobs.db"}))
 }
 
-// testFeedModes runs each mode of examples/feed, which the library reference describes.
+// testFeedModes runs each mode of examples/feed.
 func testFeedModes(t *testing.T, root string) {
 	t.Helper()
 	page := strings.Join([]string{

@@ -23,13 +23,11 @@ type program struct {
 	formPath string
 }
 
-// buildCheckout builds the first program that Patterns prints.
+// buildCheckout builds examples/checkout, with the test's work in place of the order.
 func buildCheckout(t *testing.T) program {
 	t.Helper()
-	_, printed, _ := strings.Cut(read(t, root+"docs/choosing.md"), "```go\n")
-	printed, _, _ = strings.Cut(printed, "```")
-	files := sources{"main.go": printed, "checkout_hooks.go": read(t, "testdata/checkout_hooks.go")}
-	files.replace(t, "main.go", "func place(", "func printedPlace(")
+	files := sources{"main.go": read(t, root+"examples/checkout/main.go"), "checkout_hooks.go": read(t, "testdata/checkout_hooks.go")}
+	files.replace(t, "main.go", "func place(", "func replacedPlace(")
 	files.replace(t, "main.go", "http.ListenAndServe(", "listenAndServe(")
 	return program{binary: files.build(t), formPath: "/"}
 }
