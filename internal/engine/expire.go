@@ -14,7 +14,8 @@ import (
 
 // Expire removes up to limit expired items and returns how many. It writes nothing when there are none.
 //
-// What is in the tree or the log goes one by one, the oldest first. What is in runs goes when they are merged, and what is on its way
+// What is in the tree or the log goes one by one, the oldest first, and leaves a tombstone if a run
+// still has its key. What is in runs goes when they are merged, and what is on its way
 // there when it arrives: the background does both for a service, and this call merges for others. The next call counts them. Items that
 // cannot be read are passed over while others are due, and then become lost ranges. A call that is marked as housekeeping
 // leaves a few expired items in a run for up to a day: see merge.Patient. Once nothing is due, it also takes a turn of Trim.
