@@ -64,7 +64,7 @@ func changeIn(p Place) error {
 // one type declares must agree, and only a later program can have declared MarshalJSONTo.
 func callsOtherMethod(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
-	if streams(p, "MarshalJSONTo", "Encoder") {
+	if encodesToStream(p) {
 		return embedsCodec(t)
 	}
 	return !implements[json.Marshaler](t) && implements[encoding.TextAppender](p) && callsAppendText() &&

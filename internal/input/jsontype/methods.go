@@ -21,7 +21,7 @@ func (c Codec) methodOf(t reflect.Type) method {
 	switch {
 	case t.NumMethod() == 0:
 		return noMethod
-	case implements[json.Marshaler](t), c == Current && streams(t, "MarshalJSONTo", "Encoder"):
+	case implements[json.Marshaler](t), c == Current && encodesToStream(t):
 		return jsonMethod
 	case implements[encoding.TextMarshaler](t), c == Current && IsText(t):
 		return textMethod
@@ -31,12 +31,25 @@ func (c Codec) methodOf(t reflect.Type) method {
 
 func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
 
-// streams reports whether t has a method of encoding/json/v2, which takes a pointer to the coder.
+// encodesToStream and decodesFromStream report whether t has that method of encoding/json/v2.
 // GOEXPERIMENT=nojsonv2 lacks that package and its interfaces.
-func streams(t reflect.Type, name, coder string) bool {
-	m, ok := t.MethodByName(name)
-	if !ok || t.Kind() == reflect.Interface {
-		return ok
+//
+// The argument of MethodByName must be a constant. Otherwise the linker keeps every exported method
+// in each program that uses idem.
+func encodesToStream(t reflect.Type) bool {
+	m, ok := t.MethodByName("MarshalJSONTo")
+	return ok && takesCoder(t, m, "Encoder")
+}
+
+func decodesFromStream(t reflect.Type) bool {
+	m, ok := t.MethodByName("UnmarshalJSONFrom")
+	return ok && takesCoder(t, m, "Decoder")
+}
+
+// takesCoder reports whether the method m of t takes a pointer to the coder of package jsontext.
+func takesCoder(t reflect.Type, m reflect.Method, coder string) bool {
+	if t.Kind() == reflect.Interface {
+		return true
 	}
 	if m.Type.NumIn() != 2 || m.Type.NumOut() != 1 || m.Type.Out(0) != reflect.TypeFor[error]() {
 		return false
@@ -59,7 +72,7 @@ func (c Codec) needsPointer(t reflect.Type) bool {
 func (c Codec) hasDecoder(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
 	return implements[json.Unmarshaler](p) || implements[encoding.TextUnmarshaler](p) ||
-		c == Current && streams(p, "UnmarshalJSONFrom", "Decoder")
+		c == Current && decodesFromStream(p)
 }
 
 // decodesItself reports whether Unmarshal leaves a value to its method.
