@@ -8,7 +8,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270109064549-df27a804debe
 	github.com/idembolt/idem/idempg v0.0.0-20270108073134-0ab0989e4c62
-	github.com/idembolt/idem/idemredis v0.0.0-20270108073134-d4fe88d9cc40
+	github.com/idembolt/idem/idemredis v0.0.0-20270109064549-ceaa5416532d
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/mattn/go-sqlite3 v1.14.58
 	github.com/redis/go-redis/v9 v9.24.1
