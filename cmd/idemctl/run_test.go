@@ -94,6 +94,14 @@ func (s *shop) run(args ...string) (code int, out, errOut string) {
 	return code, out, c.err.String()
 }
 
+// exits runs idemctl, checks its exit code and returns its output.
+func (s *shop) exits(want int, args ...string) string {
+	s.t.Helper()
+	code, out, errOut := s.run(args...)
+	require.Equal(s.t, want, code, errOut)
+	return out
+}
+
 // paste runs a call of idemctl from text in bash, and returns its output if it succeeds.
 // The arguments are those of printed.Call.
 func (s *shop) paste(text, command string, edits ...string) (out, errOut string) {
