@@ -1,6 +1,7 @@
 package format
 
 import (
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
@@ -142,12 +143,14 @@ func BenchmarkDropPastCensus(b *testing.B) {
 			db := censusFile(b, now)
 			before, after := clock.New(now, clock.State{}, 0, false), clock.New(now.AddDate(2, 0, 0), clock.State{}, 0, false)
 			require.NoError(b, db.Update(func(tx *bolt.Tx) error { return minutes(now.Add(time.Hour), entries).Apply(tx, before) }))
+			errRollBack := errors.New("the next iteration needs the same entries")
 			for b.Loop() {
-				tx, err := db.Begin(true)
-				require.NoError(b, err)
-				require.NoError(b, Census{}.Apply(tx, after))
-				require.Nil(b, checked.Open(tx, BucketCensus).Seek(nil))
-				require.NoError(b, tx.Rollback())
+				err := db.Update(func(tx *bolt.Tx) error {
+					require.NoError(b, Census{}.Apply(tx, after))
+					require.Equal(b, keyPacked, checked.Open(tx, BucketCensus).Seek(nil), "only the counts of the packs remain")
+					return errRollBack
+				})
+				require.ErrorIs(b, err, errRollBack)
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*entries), "ns/entry")
 		})
