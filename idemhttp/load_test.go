@@ -19,15 +19,19 @@ import (
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
-const (
-	// inFlightBytes is what a request in flight may take of heap and stacks, with
-	// the client's half of it, which is in the same process. The race detector makes
-	// frames larger: up to 67,000 bytes were seen with it, 60,000 without.
-	inFlightBytes = 80 << 10
-	// leftBytes is what may be left of each when all are answered: the store's
-	// cache of records and buffers kept for reuse, not what belonged to one.
-	leftBytes = 8 << 10
-)
+// leftBytes is what may be left of each request when all are answered: the store's
+// cache of records and buffers kept for reuse, not what belonged to one.
+const leftBytes = 8 << 10
+
+// inFlightBytes is what a request in flight may take of heap and stacks, including the client's
+// half, which is in the same process. It takes about 65,000 bytes. The race detector makes frames
+// larger, which can double a stack of 32 KiB.
+func inFlightBytes() int64 {
+	if raceDetector {
+		return (80 + 32) << 10
+	}
+	return 80 << 10
+}
 
 // inFlight is how many requests the load tests hold open. The race detector
 // allows 8128 goroutines, and each request takes three of both sides.
@@ -158,7 +162,7 @@ func TestManyRequestsInFlight(t *testing.T) {
 	requireIdle(t, goroutines)
 	left := (memoryUsed() - before) / int64(n)
 	t.Logf("%d in flight: %d bytes each, %d when they are answered", n, each, left)
-	require.Less(t, each, int64(inFlightBytes))
+	require.Less(t, each, inFlightBytes())
 	require.Less(t, left, int64(leftBytes))
 	require.EqualValues(t, n, guard.Counters().Executed)
 }
@@ -212,6 +216,6 @@ func TestManyWaitForOne(t *testing.T) {
 	requireIdle(t, goroutines)
 	left := (memoryUsed() - before) / int64(n)
 	t.Logf("%d waited: %d bytes each, %d when they are answered", n, each, left)
-	require.Less(t, each, int64(inFlightBytes))
+	require.Less(t, each, inFlightBytes())
 	require.Less(t, left, int64(leftBytes))
 }
