@@ -22,14 +22,7 @@ func fieldChecks() []check {
 	}
 	for _, state := range idem.States() {
 		checks = append(checks, check{name: state.String() + " record comes back", run: func(t *testing.T, s *subject) {
-			rec := s.full("a")
-			if rec.State = state; state != idem.Processing {
-				rec.LeaseUntil = time.Time{}
-			}
-			if state.Finished() {
-				rec.Floor = idem.Floor{}
-			}
-			s.wantRecord(t, s.create(t, rec))
+			s.wantRecord(t, s.create(t, s.fullIn(state, "a")))
 		}})
 	}
 	return checks
@@ -55,6 +48,19 @@ func (s *subject) full(id string) idem.Record {
 		Value:     []byte(`{"receipt":"ü"}`), ValueOmitted: 1 << 33, Error: "declined: no funds", Note: "checked by hand",
 		Failures: &idem.FailureHistory{Count: 2, Since: failed.Add(-time.Hour + time.Microsecond), LastAt: failed, LastError: "timed out"},
 	}
+}
+
+// fullIn is full without the fields that a record in the given state cannot have.
+func (s *subject) fullIn(state idem.State, id string) idem.Record {
+	rec := s.full(id)
+	rec.State = state
+	if state != idem.Processing {
+		rec.LeaseUntil = time.Time{}
+	}
+	if state.Finished() {
+		rec.Floor = idem.Floor{}
+	}
+	return rec
 }
 
 func fieldsRoundTrip(t *testing.T, s *subject) {

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/idembolt/idem"
 )
@@ -126,11 +125,7 @@ func (s *subject) opened() idem.Store {
 func reopenMany(t *testing.T, s *subject) {
 	var want []idem.Record
 	for i, k := range numbered(200) {
-		rec := s.full(k.ID)
-		if rec.State = idem.States()[i%4]; rec.State != idem.Processing {
-			rec.LeaseUntil = time.Time{}
-		}
-		want = append(want, rec)
+		want = append(want, s.fullIn(idem.States()[i%4], k.ID))
 	}
 	s.seed(t, want...)
 	got := s.scan(t, idem.Query{})
