@@ -6,7 +6,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
-	github.com/idembolt/idem v0.0.0-20270109064549-df27a804debe
+	github.com/idembolt/idem v0.0.0-20270109132350-95fa1c1c81ce
 	github.com/idembolt/idem/idempg v0.0.0-20270109064549-3df0c226331c
 	github.com/idembolt/idem/idemredis v0.0.0-20270109064549-ceaa5416532d
 	github.com/jackc/pgx/v5 v5.14.1

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.27.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270109064549-df27a804debe
+	github.com/idembolt/idem v0.0.0-20270109132350-95fa1c1c81ce
 	github.com/idembolt/idem/idempg v0.0.0-20270109064549-3df0c226331c
 	github.com/idembolt/idem/idemredis v0.0.0-20270109064549-ceaa5416532d
 	github.com/jackc/pgx/v5 v5.14.1
