@@ -18,13 +18,15 @@ import (
 )
 
 // packedStore returns a closed store with several runs. Each record expires in a minute of its own, so the census has packs.
+// Their number grows with the page size, so that the hashes stay off their bucket's root page. A
+// store whose root is corrupt needs salvage.
 func packedStore(t *testing.T) image {
 	t.Helper()
 	path := filepath.Join(hook.MemoryDir(t), "idem.db")
 	s, err := idem.OpenBoltStore(t.Context(), path, hook.WithJournal(config()))
 	require.NoError(t, err)
 	c := &contents{records: map[idem.Key]idem.Record{}, secret: s.Secret()}
-	for i := range 600 {
+	for i := range 600 * pageSize / 4096 {
 		rec := record(s, key(i), 20)
 		rec.ExpiresAt = rec.ExpiresAt.Add(time.Duration(i) * time.Minute)
 		c.records[rec.Key], err = s.Create(t.Context(), rec)
