@@ -34,7 +34,9 @@ func cost(t testing.TB, rows, runs int, prepare, run func(site)) float64 {
 	return least
 }
 
-// BenchmarkTenTimesTheRows reports how many times the CPU time grows, and fails above twenty.
+// BenchmarkTenTimesTheRows reports how many times the CPU time grows, and fails above forty.
+// Quadratic work approaches a hundred. Linear work can exceed twenty, because the small run fits
+// the processor's caches better and is short enough to vary by a factor of two.
 func BenchmarkTenTimesTheRows(b *testing.B) {
 	for _, w := range workloads {
 		b.Run(w.name, func(b *testing.B) {
@@ -46,7 +48,7 @@ func BenchmarkTenTimesTheRows(b *testing.B) {
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(large/small, "cpu-ratio")
 			b.ReportMetric(large*1e6/float64(b.N*10*w.rows), "cpu-µs/row")
-			require.LessOrEqual(b, large/small, 20.0)
+			require.LessOrEqual(b, large/small, 40.0)
 		})
 	}
 }
