@@ -35,7 +35,7 @@ func TestChosenTestsExist(t *testing.T) {
 				if string(group[1]) == "Test" {
 					require.True(t, strings.Contains(tests.String(), "\nfunc Test"+name+"("), "%s runs Test%s, which does not exist", file, name)
 				} else {
-					require.FileExists(t, filepath.Join("cmd", "idemctl", "testdata", "script", name+".txtar"), file)
+					require.FileExists(t, filepath.Join("cmd", "idemctl", "tests", "testdata", "script", name+".txtar"), file)
 				}
 			}
 		}

@@ -1,6 +1,0 @@
-//go:build race
-
-package main
-
-// raceMemory is how much more memory the race detector may take.
-const raceMemory = 3
