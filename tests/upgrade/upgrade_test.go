@@ -106,6 +106,7 @@ func TestCLI(t *testing.T) {
 			dir, export := "testdata/"+release+"/", filepath.Join(t.TempDir(), "export")
 			require.NoError(t, os.WriteFile(export, stored.Fixture(t, dir+"export.jsonl.gz"), 0o600))
 			imported := importInto(t, program, export)
+			stored.Create(t, imported.db) // sets its clock, or a lease of the year 2200 would never end
 			imported.cases().Verify(t, nil, dir+"commands.json")
 			g := stored.Open(t, imported.db)
 			stored.Records().Verify(t, g, dir+"records.json")

@@ -24,7 +24,9 @@ func Batches(program, db string) Cases {
 	const jsonl = `{"id":"a","n":1.0}` + "\n" + `{"id":"failed","n":9007199254740993}` + "\n"
 	rows := func(format string) []string { return []string{"--format", format, "--key", "{id}"} }
 	cases := Cases{
+		"batch-awaited-flush":     func(r *Run) { awaitedFlush(r, program, db) },
 		"batch-backoff":           func(r *Run) { waitingBatch(r, program, db) },
+		"batch-edited-input":      func(r *Run) { editedInput(r, program, db) },
 		"batch-remembered-inputs": func(r *Run) { rememberedInputs(r, program, db) },
 	}
 	for name, b := range map[string]batch{

@@ -22,7 +22,7 @@ func Records() Cases {
 	at := time.Date(2020, 2, 29, 1, 2, 3, 4, time.UTC)
 	shapes := Join(hiddenShapes(), hiddenResults(), invalidText(), unfinished())
 	lifetimes := Join(failures(), unresolved(), permanent())
-	return Join(shapes, lifetimes, middleware(), patterns(), halfDone(), credentialsAndOutcomes(), derivedKeys(), amountCases(), Cases{
+	return Join(shapes, lifetimes, middleware(), patterns(), halfDone(), credentialsAndOutcomes(), derivedKeys(), amountCases(), tools(), Cases{
 		"input-nil":    input(nil, 0),
 		"input-bytes":  input([]byte("a\xff"), []byte("a\xfe")),
 		"input-string": input("<é\u2028😀\xff>", "e"),
