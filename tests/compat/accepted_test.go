@@ -51,14 +51,14 @@ func TestAccepted(t *testing.T) {
 
 func TestOwnNames(t *testing.T) {
 	for change, own := range map[string]bool{
-		"MODULE: StoreCause: removed":                               true,
-		"MODULE/admin: (*Client).Search: removed":                   true,
-		`lost: MODULE/outbox.Settings.Next is "next" in JSON`:       true,
-		"MODULE/admin: (*Client).Get: removed":                      false,
-		"MODULE/admin: NewRecords: removed":                         false,
-		"MODULE/admin: removed":                                     false,
-		"MODULE/outbox: Describe: removed":                          false,
-		"MODULE/admin: Record: changed from NewRecord to something": false,
+		"MODULE: StoreCause: removed":                              true,
+		"MODULE: (*Attempt).Detach: removed":                       true,
+		`lost: MODULE/outbox.Settings.Next is "next" in JSON`:      true,
+		"MODULE/admin: (*Client).Get: removed":                     false,
+		"MODULE/admin: Internals: removed":                         false,
+		"MODULE/admin: removed":                                    false,
+		"MODULE/outbox: Describe: removed":                         false,
+		"MODULE/admin: Record: changed from Internal to something": false,
 	} {
 		require.Equal(t, own, concernsOwnName(strings.Replace(change, "MODULE", "github.com/idembolt/idem", 1)), change)
 	}

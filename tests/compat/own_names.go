@@ -10,12 +10,10 @@ import (
 // Neither the guides nor the Examples show them, so they and their members are not in the contract.
 var ownNames = map[string][]string{
 	"": {
-		"StoreCause", "UnmarshalRecordHead",
-		"BoltConfig.Internal", "BoltStore.Batched", "BoltStore.Engine", "BoltStore.Sift", "TransientStore.Sift",
-		"BoltStore.WatchBucket", "Tx.BelongsTo",
+		"Internal", "StoreCause", "UnmarshalRecordHead", "BoltStore.WatchBucket", "Tx.BelongsTo",
 		"Attempt.Detach", "Attempt.KeepRoom", "Attempt.NextStep", "Attempt.RememberError", "Attempt.RecallError",
 	},
-	"/admin":  {"Client.Search", "Client.Summarize", "Client.Transfer", "NewRecord", "OutboxesOf"},
+	"/admin":  {"Internal"},
 	"/fsm":    {"Describe"},
 	"/lock":   {"Describe"},
 	"/table":  {"Describe"},

@@ -26,8 +26,9 @@ var executedPages = []page{
 	{file: "docs/choosing.md"},
 	{file: "README.md", inClone: true, prepare: executableReadme},
 	{file: "docs/quickstart.md", inClone: true},
+	{file: "docs/tool.md", inClone: true},
+	{file: "docs/service.md", inClone: true},
 	{file: "docs/library.md"},
-	{file: "docs/library-reference.md"},
 	{file: "docs/inspecting.md"},
 	{file: "docs/edge.md", prepare: onlySection("Forwarding events")},
 	{file: "docs/jobs.md"},
@@ -38,14 +39,18 @@ var executedPages = []page{
 	{file: "docs/deploying.md"},
 }
 
-// executableReadme does what the README says in words: it saves each program as main.go, and runs
-// the last one. It omits the test command.
+// excerpt matches a block of Go that is no whole file, and so does not begin with its path.
+var excerpt = regexp.MustCompile("(?ms)^```go\n[^/].*?^```$")
+
+// executableReadme does what the README says in words: it saves the program as main.go of the new
+// module. It omits the test command and the excerpts.
 func executableReadme(text string) string {
-	const lastProgram = "```sh\ngo run .\n```\n```text\ncompleted \"sent\" 1h0m0s <nil>\n<nil>\n```\n"
-	return strings.NewReplacer(
-		"```go\npackage main\n\n", "```go\n// main.go\npackage main\n",
+	text = strings.NewReplacer(
+		"```go\npackage main\n\n", "```go\n// tool.txt\npackage main\n",
+		"\ngo mod tidy\n", "\n"+`mv "$clone/tool.txt" main.go && go mod tidy`+"\n",
 		"\ngo test -short ./...\n", "\n\n",
-	).Replace(text) + lastProgram
+	).Replace(text)
+	return excerpt.ReplaceAllStringFunc(text, func(block string) string { return strings.Repeat("\n", strings.Count(block, "\n")) })
 }
 
 func onlySection(heading string) func(string) string {

@@ -31,7 +31,7 @@ var finishedWork = map[string]string{
 func TestBaselineRepeatsNoFinishedKey(t *testing.T) {
 	baseline, err := unpackBaseline("../..")
 	require.NoError(t, err)
-	current, released := buildPrograms(t, "../..", "tool_current.go"), buildPrograms(t, baseline)
+	current, released := buildPrograms(t, "../.."), buildPrograms(t, baseline)
 
 	check := func(t *testing.T, store, line string) {
 		dir := t.TempDir()
@@ -73,21 +73,15 @@ func TestBaselineRepeatsNoFinishedKey(t *testing.T) {
 }
 
 // buildPrograms returns a directory with a tree's programs. Its idemctl has the database drivers.
-// extra names further sources of the tool.
-func buildPrograms(t *testing.T, tree string, extra ...string) string {
+func buildPrograms(t *testing.T, tree string) string {
 	bin := t.TempDir()
-	testdata, err := filepath.Abs("testdata")
+	tool, err := filepath.Abs("testdata/tool.go")
 	require.NoError(t, err)
-	tool := []string{filepath.Join(testdata, "tool.go")}
-	for _, name := range extra {
-		tool = append(tool, filepath.Join(testdata, name))
-	}
-	build := func(dir, name string, sources ...string) {
-		args := append([]string{"build", "-buildvcs=false", "-ldflags=-s", "-o", filepath.Join(bin, name)}, sources...)
-		_, err := output(filepath.Join(tree, dir), "go", args...)
+	build := func(dir, name, source string) {
+		_, err := output(filepath.Join(tree, dir), "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", filepath.Join(bin, name), source)
 		require.NoError(t, err)
 	}
-	build(".", "tool", tool...)
+	build(".", "tool", tool)
 	build("cmd/idemctl/idemctl-cluster", "idemctl", ".")
 	return bin
 }

@@ -22,9 +22,6 @@ type order struct {
 	Due   time.Time
 }
 
-// labelled has the options of tool_current.go, which the baseline lacks.
-var labelled []idem.CallOption
-
 func main() {
 	open := idem.OpenShared
 	if os.Args[1] == "killed" {
@@ -40,7 +37,7 @@ func main() {
 	}
 	effects := 0
 	for n := range 40 { // enough for a service to start its journal
-		for scope, options := range map[string][]idem.CallOption{"plain": nil, "rerun": {idem.WithRerunOnChange()}, "declined": nil, "labelled": labelled} {
+		for scope, options := range map[string][]idem.CallOption{"plain": nil, "rerun": {idem.WithRerunOnChange()}, "declined": nil, "labelled": {idem.WithLabel("an order")}} {
 			key := idem.Key{Scope: scope, ID: fmt.Sprint(n)}
 			input := order{key.ID, 1999, time.Unix(int64(n), 0).UTC()}
 			result, err := idem.Do(context.Background(), g, key, input, func(context.Context, *idem.Attempt) (order, error) {
