@@ -170,7 +170,7 @@ func TestTransferBuckets(t *testing.T) {
 		from.insert("1", "ann")
 		export := from.run(0, from.export())
 		require.Contains(t, export, `{"idem_export":2,`)
-		require.Contains(t, from.run(0, "export --records-only"), `{"idem_export":1,`)
+		require.Contains(t, from.run(0, "export --records-only"), `{"idem_export":2,`)
 		to.load(0, export, "")
 		to.sell("0", "c")
 		to.load(0, export, "")

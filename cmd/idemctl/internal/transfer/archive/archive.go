@@ -22,7 +22,7 @@ import (
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
-// An export has the lowest format that can express it, so that an earlier release imports it whole or rejects it.
+// The formats of an export. All are read, and the last is written.
 const (
 	formatRecords = 1
 	formatBuckets = 2 // adds buckets and lost ranges
@@ -103,10 +103,7 @@ func NewWriter(w io.Writer, h Header) (*Writer, error) {
 		return nil, err
 	}
 	out := &Writer{sum: sha256.New(), lost: lost}
-	out.to, h.Format = io.MultiWriter(w, out.sum), formatRecords
-	if h.Buckets || len(lost) > 0 {
-		h.Format = formatBuckets
-	}
+	out.to, h.Format = io.MultiWriter(w, out.sum), formatBuckets
 	return out, render.WriteJSON(out.to, render.Terminal{}, h)
 }
 

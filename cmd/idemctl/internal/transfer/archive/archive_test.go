@@ -2,6 +2,7 @@ package archive_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strings"
@@ -74,9 +75,28 @@ func TestRoundTrip(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.Equal(t, want, got)
+	require.Equal(t, 2, contents.Format)
 	require.Equal(t, "id", contents.Store)
 	require.Equal(t, 1, contents.Damaged)
 	require.EqualValues(t, 12, contents.Version)
+}
+
+// Format 1 has the same lines for records. tests/upgrade imports exports that were written in it.
+func TestReadFormat1(t *testing.T) {
+	t.Parallel()
+	want := records(t)[:2]
+	lines, _, _ := strings.Cut(export(t, want), `{"end"`)
+	lines = strings.Replace(lines, `"idem_export":2`, `"idem_export":1`, 1)
+	end := fmt.Sprintf(`{"end":true,"records":2,"version":12,"sha256":"%x"}`, sha256.Sum256([]byte(lines)))
+	var got []idem.Record
+	contents, err := archive.Read(strings.NewReader(lines+end), func(rec idem.Record) error {
+		rec.Size = 0
+		got = append(got, rec)
+		return nil
+	})
+	require.NoError(t, err)
+	require.Equal(t, 1, contents.Format)
+	require.Equal(t, want, got)
 }
 
 func TestUnderstatedVersion(t *testing.T) {
@@ -112,8 +132,8 @@ func TestHostile(t *testing.T) {
 	lines := strings.SplitAfter(whole, "\n")
 	tests := map[string]struct{ text, want string }{
 		"nothing":          {"", "not an idemctl export"},
-		"another format":   {strings.Replace(whole, `"idem_export":1`, `"idem_export":3`, 1), "has format 3, this build supports 1 and 2"},
-		"an endless line":  {lines[0] + strings.Repeat("x", 40<<20), "longer than any record"},
+		"another format":   {strings.Replace(whole, `"idem_export":2`, `"idem_export":3`, 1), "has format 3, this build supports 1 and 2"},
+		"an endless line":  {`{"idem_export":1}` + "\n" + strings.Repeat("x", 40<<20), "longer than any record"},
 		"a record twice":   {lines[0] + lines[1] + lines[1] + lines[3], "duplicated"},
 		"another order":    {lines[0] + lines[2] + lines[1] + lines[3], "out of order"},
 		"another key":      {strings.Replace(whole, `"key":"s/completed"`, `"key":"s/c"`, 1), "checksum does not match"},
