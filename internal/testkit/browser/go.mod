@@ -3,8 +3,8 @@ module github.com/idembolt/idem/internal/testkit/browser
 go 1.27.0
 
 require (
-	github.com/chromedp/cdproto v0.162.8
-	github.com/chromedp/chromedp v0.25.0
+	github.com/chromedp/cdproto v0.162.11
+	github.com/chromedp/chromedp v0.25.3
 	github.com/idembolt/idem v0.0.0-20270109132350-95fa1c1c81ce
 	github.com/stretchr/testify v1.12.1
 )
