@@ -10,12 +10,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/charset"
@@ -68,9 +67,10 @@ func lineOf(err error) int {
 }
 
 type parser struct {
-	name   string
-	config *Config
-	errs   []error
+	name     string
+	config   *Config
+	errs     []error
+	lastLine int // the last that is not blank
 }
 
 func (p *parser) wrong(line int, err error) {
@@ -85,6 +85,8 @@ func (p *parser) file(data []byte) {
 		p.wrong(1+bytes.Count(data[:at], []byte("\n")), errors.New("the line is not text in UTF-8"))
 		return
 	}
+	text := bytes.TrimRight(data, " \t\r\n")
+	p.lastLine = 1 + bytes.Count(text, []byte("\n")) + bytes.Count(text, []byte("\r")) - bytes.Count(text, []byte("\r\n"))
 	var document, second yaml.Node
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	switch err := decoder.Decode(&document); {
@@ -92,7 +94,7 @@ func (p *parser) file(data []byte) {
 		return
 	case err != nil:
 		p.refused(err)
-		if at := regexp.MustCompile(`(?m)^ *\t|[\x{a0}\x{3000}]`).FindIndex(data); at != nil {
+		if at := regexp.MustCompile(`(?m)^ *\t[ \t]*[^\s#]|[\x{a0}\x{3000}]`).FindIndex(data); at != nil {
 			p.wrong(1+bytes.Count(data[:at[0]], []byte("\n")), errors.New("the line has a tab or a special space: use plain spaces"))
 		}
 		return
@@ -169,29 +171,34 @@ func (p *parser) fields(of string, n *yaml.Node) []field {
 	return fields
 }
 
-// refused reports what the library has against the file. The library names the line of each error,
-// except for the first line, and for errors about anchors, which are reported without one.
+// refused reports what the library has against the file.
 func (p *parser) refused(err error) {
-	named := regexp.MustCompile(`line (\d+): (.+)`).FindAllStringSubmatch(err.Error(), -1)
-	for _, match := range named {
-		line, _ := strconv.Atoi(match[1])
-		p.wrong(line, errors.New(withQuotingHint(match[2])))
-	}
-	if named == nil {
-		text, line := strings.TrimPrefix(err.Error(), "yaml: "), 1
-		if strings.Contains(text, "anchor '") {
-			line = 0
+	if list, ok := errors.AsType[*yaml.LoadErrors](err); ok {
+		for _, each := range list.Errors {
+			p.refusedAt(each)
 		}
-		p.wrong(line, errors.New(withQuotingHint(text)))
+	} else if one, ok := errors.AsType[*yaml.LoadError](err); ok {
+		p.refusedAt(one)
+	} else {
+		p.wrong(0, err)
 	}
 }
 
-// withQuotingHint explains the library's error for a path such as events[0].id between brackets or braces.
-func withQuotingHint(text string) string {
-	if strings.HasPrefix(text, "did not find expected ',' or") {
-		return text + `: inside [ ] or { }, quote a value that has brackets or "?", as in ["events[0].id"]`
+// refusedAt reports an unfinished quote, name or bracket at the line where it begins. The library
+// marks where it gave up, which can be far below, or past the last line.
+func (p *parser) refusedAt(err *yaml.LoadError) {
+	line, text := min(err.Mark.Line, p.lastLine), err.Message
+	switch text {
+	case "found unexpected end of stream", "found unexpected document indicator", "could not find expected ':'":
+		line = err.ContextMark.Line
+	case "did not find expected ',' or ']'", "did not find expected ',' or '}'":
+		if line > err.ContextMark.Line {
+			text += fmt.Sprintf(" by line %d", line)
+		}
+		line = err.ContextMark.Line
+		text += `: inside [ ] or { }, quote a value that has brackets, as in ["events[0].id"]`
 	}
-	return text
+	p.wrong(line, errors.New(text))
 }
 
 // apply sets what a field of the file says. A list becomes what it is in flags: a text with

@@ -1,9 +1,10 @@
 package proxy
 
 import (
+	"errors"
 	"fmt"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // The limits of a configuration file. docs/proxy.md states the main ones.
@@ -60,6 +61,8 @@ func (p *parser) checkNames(mapping *yaml.Node) bool {
 	for i := 0; i < len(mapping.Content); i += 2 {
 		name, line := resolved(mapping.Content[i]).Value, mapping.Content[i].Line
 		switch {
+		case isOmitted(mapping.Content[i]) && !isOmitted(mapping.Content[i+1]): // decoding would drop the value
+			p.wrong(line, errors.New("a value has no name: write NAME: VALUE"))
 		case len(name) > maxName:
 			p.wrong(line, fmt.Errorf("the name is longer than %d bytes", maxName))
 		case lines[name] != 0:
@@ -73,6 +76,11 @@ func (p *parser) checkNames(mapping *yaml.Node) bool {
 		return false
 	}
 	return true
+}
+
+// isOmitted reports whether nothing is written in the place of a node.
+func isOmitted(n *yaml.Node) bool {
+	return n.Kind == yaml.ScalarNode && n.Value == "" && n.Style == 0 && n.Anchor == ""
 }
 
 // resolved returns the node that an alias refers to, or n itself.

@@ -232,7 +232,7 @@ wat:
 	require.ErrorContains(t, err, "f:2: a second document begins here")
 	require.Len(t, Errors(err), 2)
 	for text, want := range map[string]string{
-		"scope: a\nto: *b":     "f: unknown anchor 'b' referenced",
+		"scope: a\nto: *b":     "f:2: unknown anchor 'b' referenced",
 		"routes: &r\n  <<: *r": "f: anchor 'r' value contains itself",
 	} {
 		_, err = Parse("f", strings.NewReader(text))

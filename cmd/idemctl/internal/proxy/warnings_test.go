@@ -30,8 +30,14 @@ func TestUncomparedOptionalPartIsReported(t *testing.T) {
 
 func TestUnquotedKeyFieldsGetAHint(t *testing.T) {
 	t.Parallel()
-	for _, list := range []string{"[id, format: json]", "[events[0].id]", "[id, status?]"} {
+	for _, list := range []string{"[id, format: json]", "[events[0].id]"} {
 		_, err := Parse("f", strings.NewReader("routes:\n  /a:\n    key-fields: "+list))
 		require.ErrorContains(t, err, "quote", list)
 	}
+}
+
+func TestOptionalKeyFieldNeedsNoQuotes(t *testing.T) {
+	t.Parallel()
+	c := parseValid(t, "routes:\n  /a:\n    key-fields: [id, staus?]\n    compare-fields: none")
+	require.Contains(t, fmt.Sprint(c.Warnings()), "optional part staus?")
 }
