@@ -17,6 +17,7 @@ import (
 
 	"github.com/idembolt/idem"
 	head "github.com/idembolt/idem/internal/engine/item"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/outbox"
 )
 
@@ -25,17 +26,30 @@ import (
 type fuzzed struct {
 	guard *idem.Guard
 	api   *Handler
-	codes string // the part of docs/admin-api.md about errors
 	was   map[string]idem.Record
 }
 
 var errNoAnswer = idem.Unknown(errors.New("no answer"))
 
+// documentedCodes are the error codes of docs/admin-api.md, which the stage fuzz cannot read.
+var documentedCodes = strings.Fields(`
+	not_found conflict not_interrupted not_parked not_waiting invalid_event invalid_key
+	invalid_bucket invalid_record invalid_input invalid_policy invalid_json invalid_parameter
+	too_large unknown_path read_only foreign_origin socket_only full corrupt unknown_format
+	poisoned closed locked busy timeout internal unsupported`)
+
+func TestErrorCodesAreDocumented(t *testing.T) {
+	needs.Markdown(t)
+	page, err := os.ReadFile("../docs/admin-api.md")
+	require.NoError(t, err)
+	_, section, _ := strings.Cut(string(page), "\n## Errors\n")
+	for _, code := range documentedCodes {
+		require.Contains(t, section, "`"+code+"`")
+	}
+}
+
 func newFuzzed(f *testing.F) *fuzzed {
 	f.Helper()
-	doc, err := os.ReadFile("../docs/admin-api.md")
-	require.NoError(f, err)
-	_, codes, _ := strings.Cut(string(doc), "\n## Errors\n")
 	s, err := idem.OpenBoltStore(f.Context(), f.TempDir()+"/idem.db", idem.BoltConfig{})
 	require.NoError(f, err)
 	f.Cleanup(func() { _ = s.Close() })
@@ -48,7 +62,7 @@ func newFuzzed(f *testing.F) *fuzzed {
 	}))
 	api := New(g, Config{trusted: true, ServeBuckets: true})
 	_ = api.Close() // so that a stream of events ends at once
-	return &fuzzed{guard: g, api: api, codes: codes}
+	return &fuzzed{guard: g, api: api}
 }
 
 // run calls for the key and reports whether the work was done.
@@ -131,7 +145,7 @@ func (z *fuzzed) requireAnswer(t *testing.T, w *httptest.ResponseRecorder) {
 	var f failure
 	require.NoError(t, json.Unmarshal(text, &f), "%d %q", w.Code, text)
 	require.NotNil(t, f.Error, "%s", text)
-	require.Contains(t, z.codes, "`"+f.Error.Code+"`", "%s", text)
+	require.Contains(t, documentedCodes, f.Error.Code, "%s", text)
 	require.NotEqual(t, "internal", f.Error.Code, "%s", text)
 	require.GreaterOrEqual(t, w.Code, 400)
 }

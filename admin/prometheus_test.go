@@ -16,6 +16,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // expressions returns the value of every member with this name, however deep.
@@ -39,6 +40,7 @@ func expressions(v any, name string) (found []string) {
 // TestPrometheusFiles holds docs/prometheus against what is served: rules and dashboard ask for nothing that is not there, and
 // the dashboard and the page leave nothing out.
 func TestPrometheusFiles(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	g, err := idem.Open(t.TempDir() + "/idem.db")
 	require.NoError(t, err)

@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestPublished requires that Performance shows the run in results.json. UPDATE=1 rewrites its
 // tables and its chart.
 func TestPublished(t *testing.T) {
+	needs.Markdown(t)
 	stored, err := os.ReadFile("results.json")
 	require.NoError(t, err)
 	var run report

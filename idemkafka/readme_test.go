@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/idembolt/idem/internal/testkit/brokertest"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 func TestReadmeProgram(t *testing.T) {
+	needs.Markdown(t)
 	brokertest.Readme(t, "o-17-placed handled <nil>", "o-17-placed duplicate <nil>")
 }
 

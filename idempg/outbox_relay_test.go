@@ -193,6 +193,7 @@ func TestOutboxInvalidEvent(t *testing.T) {
 
 // TestOutboxRole: a service needs no more than the README has it granted.
 func TestOutboxRole(t *testing.T) {
+	needs.Markdown(t)
 	o := freshOutbox(t)
 	grants := strings.ReplaceAll(readme.Block(t, "sql"), "SCHEMA idem", "SCHEMA "+pgx.Identifier{o.Schema()}.Sanitize())
 	_, err := sharedPool(t).Exec(t.Context(), "CREATE ROLE publisher LOGIN; "+strings.ReplaceAll(grants, "payments", "publisher"), pgx.QueryExecModeSimpleProtocol)

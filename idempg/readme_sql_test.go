@@ -12,11 +12,13 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idempg"
+	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/readme"
 )
 
 // TestReadmeRowsAndStates runs the README's statements, in the way that it describes.
 func TestReadmeRowsAndStates(t *testing.T) {
+	needs.Markdown(t)
 	_, section, _ := strings.Cut(readme.Text(t), "### Rows and states\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	blocks := regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllStringSubmatch(section, -1)

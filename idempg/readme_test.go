@@ -14,6 +14,7 @@ import (
 
 // TestReadmeCommand runs the first command of the README, as whoever has just cloned the repository does.
 func TestReadmeCommand(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	needs.File(t, "/usr/bin/pg_virtualenv", "postgresql-common")
 	t.Parallel()
@@ -27,6 +28,7 @@ func TestReadmeCommand(t *testing.T) {
 // TestReadmeProgram runs the program that the README shows: as the owner of the database, and as a role that may do
 // what the README says.
 func TestReadmeProgram(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	pool := sharedPool(t)
 	for _, sql := range []string{"CREATE ROLE payments LOGIN", "CREATE DATABASE readme"} {

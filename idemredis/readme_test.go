@@ -14,6 +14,7 @@ import (
 
 // TestReadmeProgram runs the program that the README shows, twice, as a user that may do what the README says.
 func TestReadmeProgram(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	server := startServer(t)

@@ -162,6 +162,7 @@ func writeReport(ctx context.Context, guard *idem.Guard) error {
 // TestMovingGuide runs the code of docs/moving.md, one release after the other, and then an earlier one, which somebody goes back to. The
 // program itself stays as it was.
 func TestMovingGuide(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	guide, err := os.ReadFile("../../docs/moving.md")
 	require.NoError(t, err)

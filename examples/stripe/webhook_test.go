@@ -26,6 +26,7 @@ import (
 
 // TestWebhookThroughProxy runs idemctl with the configuration in docs/webhooks.md.
 func TestWebhookThroughProxy(t *testing.T) {
+	needs.Markdown(t)
 	const secret = "whsec_test"
 	var handled atomic.Int32
 	upstream := start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

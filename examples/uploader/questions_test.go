@@ -15,10 +15,12 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/batch"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestQuestions runs the README's commands after a night in which one file healed and one did not.
 func TestQuestions(t *testing.T) {
+	needs.Markdown(t)
 	readme, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	commands := regexp.MustCompile(`(?m)^idemctl (.*)$`).FindAllStringSubmatch(string(readme), -1)

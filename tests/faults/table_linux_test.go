@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // phase is the point of a call at which a fault strikes.
@@ -108,6 +109,7 @@ func evident(f fault) bool {
 func evidentAfterEffect(f fault) bool { return evident(f) && afterEffect(f) }
 
 func TestNoEffectHappensTwice(t *testing.T) {
+	needs.Markdown(t)
 	for _, c := range []client{
 		{name: "HTTP1", start: overHTTP{scheme: "http"}.start, meets: all, retries: whileDialing},
 		{name: "HTTP1 reused", start: overHTTP{scheme: "http", reused: true}.start, meets: afterDialing, retries: none},

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // backupRecipe is what Backup advises for Go programs.
@@ -75,6 +76,7 @@ func testJobBesideBackup(t *testing.T, bin string) {
 
 // The lock lasts as long as the page states, on a fake clock, and meets each stage of a job.
 func TestBackupRecipeOutlastsItsLock(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	recipe := readBackupRecipe(t, "../..")
 	const work = 14 * time.Minute

@@ -16,6 +16,7 @@ import (
 
 // TestFeedRecipe gives the recipe a feed whose entries are rejected, edited and dropped.
 func TestFeedRecipe(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	needs.Programs(t, "go", "bash", "jq", "flock")
 	t.Parallel()

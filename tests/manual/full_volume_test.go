@@ -29,6 +29,7 @@ type fullVolume struct {
 
 // TestFullVolume checks the failure model's table of file systems.
 func TestFullVolume(t *testing.T) {
+	needs.Markdown(t)
 	needs.Time(t)
 	needs.Programs(t, "go", "bash")
 	t.Parallel()

@@ -18,6 +18,7 @@ import (
 // TestGoGuides runs the guides of the tool and the service from their installation on, and counts
 // their effects. They take turns in one clone, so that it is compiled once.
 func TestGoGuides(t *testing.T) {
+	needs.Markdown(t)
 	needs.Time(t)
 	needs.Programs(t, "go", "bash")
 	t.Parallel()

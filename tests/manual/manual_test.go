@@ -29,6 +29,7 @@ import (
 var optionalProgram = regexp.MustCompile(`(?m)(?:^ *|[|;&] |\$\(|-- )(curl|jq|python3|systemd-analyze) `)
 
 func TestPages(t *testing.T) {
+	needs.Markdown(t)
 	needs.Time(t)
 	needs.Programs(t, "go", "bash")
 	t.Parallel()

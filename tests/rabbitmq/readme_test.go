@@ -6,9 +6,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 func TestReadmePrintsTheRecipe(t *testing.T) {
+	needs.Markdown(t)
 	readme, err := os.ReadFile("../../idemwatermill/README.md")
 	require.NoError(t, err)
 	for _, file := range []string{"recipe_test.go", "handler_config_test.go"} {

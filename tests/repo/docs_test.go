@@ -38,6 +38,7 @@ var _ idem.Key
 // TestComingFromCompiles builds the code of the pages for those who know something else.
 func TestComingFromCompiles(t *testing.T) {
 	enterRoot(t)
+	needs.Markdown(t)
 	needs.Page(t)
 	needs.Programs(t, "go")
 	t.Parallel()

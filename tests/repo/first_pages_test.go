@@ -8,11 +8,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // An interactive zsh, which is the shell of a Mac, passes a comment to the command as arguments.
 func TestFirstPagesWorkInZsh(t *testing.T) {
 	enterRoot(t)
+	needs.Markdown(t)
 	t.Parallel()
 	block, comment := regexp.MustCompile("(?s)```sh\n(.*?)```"), regexp.MustCompile(`(?m)(^|\s)#.*`)
 	const option = "setopt interactive_comments"

@@ -14,6 +14,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // openAsInReadme and routeAsInReadme contain the README's excerpts, word for word.
@@ -39,6 +40,7 @@ func routeAsInReadme(mux *http.ServeMux, g *idem.Guard, scopeOf idemhttp.ScopeFu
 // what the text around them promises.
 func TestReadmeExcerpts(t *testing.T) {
 	enterRoot(t)
+	needs.Markdown(t)
 	t.Parallel()
 	source, err := os.ReadFile("tests/repo/readme_excerpts_test.go")
 	require.NoError(t, err)

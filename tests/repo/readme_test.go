@@ -30,6 +30,7 @@ func readmeGo(t *testing.T) (programs, excerpts []string) {
 // TestReadmeProgram runs the README's tool twice, and finds what it prints in the README.
 func TestReadmeProgram(t *testing.T) {
 	enterRoot(t)
+	needs.Markdown(t)
 	needs.Programs(t, "go")
 	t.Parallel()
 	programs, _ := readmeGo(t)
@@ -54,6 +55,7 @@ func TestReadmeProgram(t *testing.T) {
 // command runs.
 func TestReadmeListsAdapters(t *testing.T) {
 	enterRoot(t)
+	needs.Markdown(t)
 	t.Parallel()
 	_, list, _ := strings.Cut(readme.Text(t), "\n## Integrations\n")
 	list, _, _ = strings.Cut(list, "\n## ")

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 var linkToTest = regexp.MustCompile(`\[(Test\w+)\]\(([^)]*)\)`)
@@ -16,6 +18,7 @@ var linkToTest = regexp.MustCompile(`\[(Test\w+)\]\(([^)]*)\)`)
 // TestDocumentsNameTests: where a page says which test shows a promise, the test is where the link leads.
 func TestDocumentsNameTests(t *testing.T) {
 	enterRoot(t)
+	needs.Markdown(t)
 	t.Parallel()
 	found := 0
 	require.NoError(t, filepath.WalkDir(".", func(page string, _ fs.DirEntry, err error) error {
@@ -42,6 +45,7 @@ func TestDocumentsNameTests(t *testing.T) {
 // TestFaultsAreShown: each fault of a server in docs/cluster.md has a test.
 func TestFaultsAreShown(t *testing.T) {
 	enterRoot(t)
+	needs.Markdown(t)
 	t.Parallel()
 	page, err := os.ReadFile(filepath.Join("docs", "cluster.md"))
 	require.NoError(t, err)

@@ -10,6 +10,8 @@ import (
 	"unicode"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // translations are the pages that exist in Chinese, by their English originals.
@@ -72,6 +74,7 @@ func readPage(t *testing.T, file string) page {
 // each heading, and a link to each file that the original links to, so that nothing new is left out.
 func TestTranslations(t *testing.T) {
 	enterRoot(t)
+	needs.Markdown(t)
 	t.Parallel()
 	for original, translation := range translations {
 		t.Run(original, func(t *testing.T) {
@@ -107,6 +110,7 @@ func targets(file string, p page) []string {
 // TestLinks follows the relative links of the documentation, to headings too.
 func TestLinks(t *testing.T) {
 	enterRoot(t)
+	needs.Markdown(t)
 	t.Parallel()
 	var paths []string
 	for _, pattern := range []string{"*.md", "docs/*.md", "docs/zh/*.md", "docs/adr/*.md", "docs/coming-from/*.md", "docs/prometheus/*.md",

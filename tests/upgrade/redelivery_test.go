@@ -222,6 +222,7 @@ func (s *hookSite) redeliver(blocks []map[string]hookRoute, responses map[string
 // 08be07ad has the cells with an early edit, which the others did not support. Each commit dated
 // its store as stored.Create does and could not read the boot ID, so the records never age.
 func TestRedeliveries(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	settings, blocks := readWebhookGuide(t)
 	requireRowForEachRoute(t, blocks)

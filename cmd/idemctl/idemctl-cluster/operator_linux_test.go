@@ -45,6 +45,7 @@ type serverState struct {
 
 // TestOperatorGetsIn runs the same commands, each in a new process, against servers that are full, read-only, starting or restricted.
 func TestOperatorGetsIn(t *testing.T) {
+	needs.Markdown(t)
 	const toPrimary = "connect to the primary"
 	for _, state := range []serverState{
 		{name: "postgres/full disk", enter: fullPostgres, access: noNewKeys, cause: "disk of the server", next: "purge records"},

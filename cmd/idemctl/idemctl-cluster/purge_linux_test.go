@@ -14,6 +14,7 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/erasetest"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 func testErasure(t *testing.T, db string) {
@@ -33,6 +34,7 @@ func testErasure(t *testing.T, db string) {
 
 // TestExpiredRowsAreDeleted checks what docs/cluster.md says about expired rows.
 func TestExpiredRowsAreDeleted(t *testing.T) {
+	needs.Markdown(t)
 	server := newPostgres(t)
 	server.Run(t)
 	db := server.url("idem")

@@ -37,6 +37,7 @@ func TestHintsKeepPipefail(t *testing.T) {
 }
 
 func TestPrintedPipeArchivesAGrowingLog(t *testing.T) {
+	needs.Markdown(t)
 	needs.Programs(t, "bash", "gzip", "tar")
 	t.Parallel()
 	tar, err := exec.LookPath("tar")
@@ -54,6 +55,7 @@ func TestPrintedPipeArchivesAGrowingLog(t *testing.T) {
 }
 
 func TestPrintedBackupsRestoreALostStore(t *testing.T) {
+	needs.Markdown(t)
 	needs.Programs(t, "gzip")
 	t.Parallel()
 	const job = "idemctl run --scope charge --key 1 --on-change rerun -- sh -c 'echo sent >>log'"
@@ -76,6 +78,7 @@ func TestPrintedBackupsRestoreALostStore(t *testing.T) {
 }
 
 func TestPrintedMergeNeedsPreparedJobs(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	merge := printedFrom(t, "backup.md", "idemctl export --db old.db", "```")
 	batch := func(flags string) string {
@@ -106,6 +109,7 @@ func TestPrintedMergeNeedsPreparedJobs(t *testing.T) {
 // TestRecipesKeepTheirRecordsWithoutAList has an outage that outlasts the default retention.
 // The inbox's script does not call each meanwhile, so its outage lasts a year.
 func TestRecipesKeepTheirRecordsWithoutAList(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	recipes := printedRecipes(t)

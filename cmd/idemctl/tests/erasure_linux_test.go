@@ -11,10 +11,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestPrintedErasure plants a customer's address with a label for each place, and looks for the labels in the store's files.
 func TestPrintedErasure(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	const other = `for scope in pay:acme2 pay:acme@2000.example; do
 		idemctl run --scope $scope --key one -- sh -c 'echo sent >>log'

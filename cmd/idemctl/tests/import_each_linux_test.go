@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // The guide's commands record the finished items, and the job then runs only the new one.
 func TestImportGuideKeepsItemsFromRunning(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	var commands []string
 	for _, block := range strings.Split(fromGuide(t, "importing.md", "## Items of each\n", "\n## "), "```sh\n")[1:] {

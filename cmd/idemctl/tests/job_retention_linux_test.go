@@ -50,6 +50,7 @@ func (j *cronJob) versions() map[idem.Key]uint64 {
 }
 
 func TestKeyStaysAfterItsLastCall(t *testing.T) {
+	needs.Markdown(t)
 	for name, line := range plainJobs {
 		for origin, flags := range map[string]string{"new": "", "existing": "--retention 1d"} {
 			t.Run(name+"/"+origin, func(t *testing.T) {
@@ -67,6 +68,7 @@ func TestKeyStaysAfterItsLastCall(t *testing.T) {
 }
 
 func TestRejectedRunRenewsItsKey(t *testing.T) {
+	needs.Markdown(t)
 	j := newRetentionJob(t)
 	line := plainJobs["run"]
 	j.on(0, line, "")
@@ -76,6 +78,7 @@ func TestRejectedRunRenewsItsKey(t *testing.T) {
 }
 
 func TestRenewedKeyEqualsItsEarlierExport(t *testing.T) {
+	needs.Markdown(t)
 	j := newRetentionJob(t)
 	j.on(0, plainJobs["run"], "--retention 1d")
 	require.NotContains(t, j.on(0, "idemctl -q export --with-secret old.jsonl", ""), "exit")
@@ -90,6 +93,7 @@ var replayingJobs = map[string]string{
 }
 
 func TestLargeOutputStaysAfterItsLastReplay(t *testing.T) {
+	needs.Markdown(t)
 	for name, line := range replayingJobs {
 		for origin, flags := range map[string]string{"new": "", "existing": "--retention 30d"} {
 			t.Run(name+"/"+origin, func(t *testing.T) {
@@ -118,6 +122,7 @@ func TestLargeOutputStaysAfterItsLastReplay(t *testing.T) {
 }
 
 func TestEveryCallOfRunRenewsItsOutput(t *testing.T) {
+	needs.Markdown(t)
 	j := newRetentionJob(t)
 	line := plainJobs["run"]
 	j.fault("*) seq 100000")
@@ -128,6 +133,7 @@ func TestEveryCallOfRunRenewsItsOutput(t *testing.T) {
 }
 
 func TestFailureKeepsItsEndAfterItsOutputExpires(t *testing.T) {
+	needs.Markdown(t)
 	for name, line := range replayingJobs {
 		t.Run(name, func(t *testing.T) {
 			j := newRetentionJob(t)
@@ -142,6 +148,7 @@ func TestFailureKeepsItsEndAfterItsOutputExpires(t *testing.T) {
 }
 
 func TestOldReplayWarnsUnlessSilent(t *testing.T) {
+	needs.Markdown(t)
 	j := newRetentionJob(t)
 	line := plainJobs["run"]
 	j.on(0, line, "")
@@ -157,6 +164,7 @@ func TestOldReplayWarnsUnlessSilent(t *testing.T) {
 }
 
 func TestShorterRetention(t *testing.T) {
+	needs.Markdown(t)
 	run, each := plainJobs["run"], plainJobs["each, a pipe"]
 	const extend = "idemctl -q extend job/a --retention 50d --yes >/dev/null"
 	first := func(line string) string { return strings.Replace(line, "FLAGS", "--retention 30d", 1) }
@@ -186,6 +194,7 @@ func TestShorterRetention(t *testing.T) {
 }
 
 func TestTwoQuietYears(t *testing.T) {
+	needs.Markdown(t)
 	const nights = 2 * 365
 	for name, c := range map[string]struct {
 		first, line string

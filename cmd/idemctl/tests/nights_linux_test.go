@@ -27,6 +27,7 @@ import (
 // succeed. "!" means that cron mailed a message from idemctl, "?" that it mailed only an exit code, and "-" that nothing happened.
 // The second expectation has the findings of the report after each call, as in findingLetters.
 func TestRecipesThroughBadNights(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	recipes := printedRecipes(t)
@@ -156,6 +157,7 @@ var findingLetters = strings.NewReplacer(
 )
 
 func TestRecipesThroughGoodNights(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	for recipe, script := range printedRecipes(t) {

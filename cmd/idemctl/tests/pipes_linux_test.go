@@ -37,6 +37,7 @@ func (j *cronJob) failAt(program, script string) {
 // TestPrintedCopiesSurviveFailures breaks each stage of the commands that replace a file every night. The earlier copy must
 // remain, and a retry must replace it.
 func TestPrintedCopiesSurviveFailures(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	needs.Programs(t, "bash", "gzip", "tar")
 	t.Parallel()
@@ -105,6 +106,7 @@ func TestPrintedCopiesSurviveFailures(t *testing.T) {
 // TestPrintedListsSurviveFailures breaks each stage that produces a list, after it has named an item. That item must not run
 // until the list is complete.
 func TestPrintedListsSurviveFailures(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	folder := printedFrom(t, "jobs.md", "find -H", "```")
@@ -136,6 +138,7 @@ func TestPrintedListsSurviveFailures(t *testing.T) {
 
 // TestPrintedCommandsReportFailures breaks each stage of the printed commands that an operator runs.
 func TestPrintedCommandsReportFailures(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	needs.Programs(t, "bash", "gzip")
 	t.Parallel()
@@ -178,6 +181,7 @@ func TestPrintedCommandsReportFailures(t *testing.T) {
 }
 
 func TestRecipeMigrationsStopAtResolvedFailure(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ command, want string }{
@@ -201,6 +205,7 @@ func TestRecipeMigrationsStopAtResolvedFailure(t *testing.T) {
 }
 
 func TestRecipeMigrationsStopAtEditedStep(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	j := newCronJob(t, printedScript(t, "migrate.sh"))
@@ -214,6 +219,7 @@ func TestRecipeMigrationsStopAtEditedStep(t *testing.T) {
 }
 
 func TestRecipeLastSuccessOfWeeklyJob(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	daily := printedFrom(t, "recipes.md", "idemctl -q ls --scope run", "#")

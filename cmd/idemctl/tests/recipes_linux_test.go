@@ -88,6 +88,7 @@ func TestRecipeBackupMailsOnlyFailures(t *testing.T) {
 }
 
 func TestRecipeQuotaSurvivesSignals(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	const runPID = "$(cut -d' ' -f4 /proc/$PPID/stat)" // the parent of each
@@ -120,6 +121,7 @@ func TestRecipeQuotaSurvivesSignals(t *testing.T) {
 }
 
 func TestRecipeAlertsOncePerState(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	j := newCronJob(t, printedScript(t, "alert.sh"))
@@ -131,6 +133,7 @@ func TestRecipeAlertsOncePerState(t *testing.T) {
 }
 
 func TestRecipeRedoesOnlyDeletedOutputs(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	j := newCronJob(t, fromGuide(t, "recipes.md", "cat >redo.sh <<'END'\n", "END\n"))
@@ -146,6 +149,7 @@ func TestRecipeRedoesOnlyDeletedOutputs(t *testing.T) {
 
 // An item that never completed has no output either, but nothing of it was deleted.
 func TestRecipeRedoesOnlyCompletedItems(t *testing.T) {
+	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	j := newCronJob(t, fromGuide(t, "recipes.md", "cat >redo.sh <<'END'\n", "END\n"))

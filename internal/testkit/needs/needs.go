@@ -75,6 +75,16 @@ func Page(t testing.TB) {
 	}
 }
 
+// Markdown begins a test that reads a page, itself or through a helper or a script. It skips the
+// test in the stages of .ci/full that run without the pages, which set IDEM_WITHOUT_MARKDOWN.
+// Call it in the test function itself, where .ci/pages finds it.
+func Markdown(t testing.TB) {
+	t.Helper()
+	if os.Getenv("IDEM_WITHOUT_MARKDOWN") != "" {
+		t.Skip("this test reads Markdown, so it runs in the stage pages of .ci/full")
+	}
+}
+
 // Missing is Programs for a caller that has looked for the program itself.
 func Missing(t testing.TB, format string, args ...any) {
 	t.Helper()

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // shellWord is a word of a shell command, or what ends the command.
@@ -17,6 +18,7 @@ var shellWord = regexp.MustCompile(`'[^']*'|"[^"]*"|[|;&<>()\n]|#.*|\\\n|[^\s'"|
 
 // TestCommandsInPages looks up the commands and flags that the documentation shows in blocks of code.
 func TestCommandsInPages(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	for _, pattern := range []string{"../README*.md", "*.md", "zh/*.md"} {
 		pages, err := filepath.Glob(filepath.Join(docs, pattern))

@@ -13,11 +13,13 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/admin"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // TestJSONPageNamesEveryField looks in docs/json.md for the fields that the commands declare, and for those of the
 // library's types that they print.
 func TestJSONPageNamesEveryField(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	page, err := os.ReadFile(filepath.Join(docs, "json.md"))
 	require.NoError(t, err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // documentedDefaults reads the table of docs/proxy.md that has the given heading, and checks that it lists every setting.
@@ -69,6 +70,7 @@ func effective(t *testing.T, g *idem.Guard, c *Config) map[string]string {
 }
 
 func TestWritingARouteDefaultEqualsOmittingIt(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	g := newGuard(t)
 	for name, value := range documentedDefaults(t, "Route setting", routeSettings()) {
@@ -96,6 +98,7 @@ func TestWritingARouteDefaultEqualsOmittingIt(t *testing.T) {
 }
 
 func TestWritingAPolicyDefaultEqualsOmittingIt(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	omitted := parseValid(t, "policies: {mine: {}}").Policies["mine"]
 	for name, value := range documentedDefaults(t, "Policy setting", policySettings()) {

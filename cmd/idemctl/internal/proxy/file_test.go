@@ -14,6 +14,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 func TestParse(t *testing.T) {
@@ -279,6 +280,7 @@ func FuzzParse(f *testing.F) {
 
 // The example in the manual is right.
 func TestManualExample(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	page, err := os.ReadFile(filepath.Join("..", "..", "..", "..", "docs", "proxy.md"))
 	require.NoError(t, err)

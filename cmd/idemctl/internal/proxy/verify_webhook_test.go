@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 func TestSignatureImpliesWebhook(t *testing.T) {
@@ -91,6 +93,7 @@ func laterExamples(t *testing.T) (examples []string) {
 }
 
 func TestGuideExamplesLoadUnderTheFirstHeader(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	dir := t.TempDir()
 	for _, name := range []string{"stripe", "slack", "github", "shopify", "standard"} {
@@ -105,6 +108,7 @@ func TestGuideExamplesLoadUnderTheFirstHeader(t *testing.T) {
 }
 
 func TestMistypedOptionalPartInTheGuideIsAMismatch(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	c, err := Parse("f", strings.NewReader(strings.NewReplacer("?\n", "x?\n", `?"`, `x?"`).Replace(laterExamples(t)[1])))
 	require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/idemhttp"
+	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
 // sender describes deliveries. $ID stands for the event's id and $N for the number of the delivery.
@@ -164,6 +165,7 @@ func checkSender(t *testing.T, page, pattern string) {
 }
 
 func TestDocumentedWebhooks(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	require.Len(t, documented(t, "webhooks.md").Routes, len(senders))
 	for pattern := range senders {
@@ -173,6 +175,7 @@ func TestDocumentedWebhooks(t *testing.T) {
 }
 
 func TestSlackChallengePasses(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	e := newEndpoint(t, documented(t, "webhooks.md"), "POST /hooks/slack")
 	e.body = `{"type":"url_verification","challenge":"$ID"}`
@@ -184,6 +187,7 @@ func TestSlackChallengePasses(t *testing.T) {
 
 // Many frameworks run a GET handler for HEAD.
 func TestHeadDoesNotBypassCallback(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	e := newEndpoint(t, documented(t, "webhooks.md"), "GET /hooks/callback")
 	e.method = http.MethodHead
@@ -192,6 +196,7 @@ func TestHeadDoesNotBypassCallback(t *testing.T) {
 }
 
 func TestWebhookWithAnotherAmount(t *testing.T) {
+	needs.Markdown(t)
 	t.Parallel()
 	e := newEndpoint(t, documented(t, "webhooks.md"), "POST /hooks/wechat-v2")
 	e.body = strings.Replace(e.body, "<total_fee>", "<total_fee>$N", 1)

@@ -67,6 +67,7 @@ func (s *payments) wait(t *testing.T) {
 // TestReadme presses the button of the README, with idemctl proxy in front of the service: again after the page was loaded again, in
 // another tab, and in a private window.
 func TestReadme(t *testing.T) {
+	needs.Markdown(t)
 	readme, err := os.ReadFile("../../../../clients/js/README.md")
 	require.NoError(t, err)
 	_, page, _ := strings.Cut(string(readme), "```html\n")
