@@ -13,39 +13,56 @@ import (
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
-// TestStages runs the stage runner of .ci/full on three small stages, of which the second fails until it is repaired.
+const commitAll = "git add -A; git -c user.name=test -c user.email=test@example.com commit -q --allow-empty -m test"
+
+// stagedRepo is a repository in which the stage runner of .ci/full runs small stages.
+type stagedRepo struct {
+	t                 *testing.T
+	dir, temp, stages string
+}
+
+// newStagedRepo takes the script that defines the stages. They append their marks to $GIT/ran.
+func newStagedRepo(t *testing.T, stages string) *stagedRepo {
+	t.Helper()
+	needs.Programs(t, "bash", "git")
+	r := &stagedRepo{t: t, dir: t.TempDir(), temp: t.TempDir(), stages: stages}
+	r.do("git init -q; " + commitAll)
+	return r
+}
+
+// shell runs the script with the directory .ci as $0, and returns its output and exit code.
+func (r *stagedRepo) shell(script string, args ...string) (string, int) {
+	args = append([]string{"-euo", "pipefail", "-c", script, filepath.Join(repository, ".ci")}, args...)
+	cmd := exec.CommandContext(r.t.Context(), "bash", args...)
+	cmd.Dir = r.dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + r.temp, "TMPDIR=" + r.temp, "GIT=" + r.dir + "/.git"}
+	out, _ := cmd.CombinedOutput()
+	return string(out), cmd.ProcessState.ExitCode()
+}
+
+func (r *stagedRepo) do(script string) string {
+	r.t.Helper()
+	out, code := r.shell(script)
+	require.Zero(r.t, code, out)
+	return out
+}
+
+func (r *stagedRepo) full(wantRan string, wantCode int, args ...string) string {
+	r.t.Helper()
+	out, code := r.shell(`: >.git/ran; source "$0/stages"; `+r.stages+"\n"+`run_stages "$@"`, args...)
+	require.Equal(r.t, wantCode, code, out)
+	require.Equal(r.t, wantRan, r.do("cat .git/ran"), out)
+	return out
+}
+
+// TestStages runs three stages, of which the second fails until it is repaired.
 func TestStages(t *testing.T) {
 	enterRoot(t)
-	needs.Programs(t, "bash", "git")
-	runner, err := filepath.Abs(".ci/stages")
-	require.NoError(t, err)
-	dir := t.TempDir()
-	shell := func(script string, args ...string) (string, int) {
-		cmd := exec.CommandContext(t.Context(), "bash", append([]string{"-euc", script, runner}, args...)...)
-		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir}
-		out, _ := cmd.CombinedOutput()
-		return string(out), cmd.ProcessState.ExitCode()
-	}
-	do := func(script string) {
-		out, code := shell(script)
-		require.Zero(t, code, out)
-	}
-	full := func(wantRan string, wantCode int, args ...string) string {
-		t.Helper()
-		do(": >.git/ran")
-		out, code := shell(`source "$0"; stages=(a b-c d)
-			stage_a() { echo -n a >>.git/ran; }
-			stage_b_c() { echo -n b >>.git/ran; cat .git/repaired; echo -n c >>.git/ran; }
-			stage_d() { echo -n d >>.git/ran; }
-			run_stages "$@"`, args...)
-		require.Equal(t, wantCode, code, out)
-		ran, err := os.ReadFile(filepath.Join(dir, ".git/ran"))
-		require.NoError(t, err)
-		require.Equal(t, wantRan, string(ran))
-		return out
-	}
-	const commit = "git -c user.name=test -c user.email=test@example.com commit -q --allow-empty -m test"
-	do("git init -q; " + commit)
+	r := newStagedRepo(t, `stages=(a b-c d) page_stages=(a b-c d)
+		stage_a() { echo -n a >>.git/ran; }
+		stage_b_c() { echo -n b >>.git/ran; cat .git/repaired; echo -n c >>.git/ran; }
+		stage_d() { echo -n d >>.git/ran; }`)
+	do, full := r.do, r.full
 
 	require.Regexp(t, `(?s)\.git/repaired.*\na +passed +\d+ s\nb-c +FAILED +\d+ s\nd +passed +\d+ s\n`, full("abd", 1))
 	do("grep -q repaired .git/ci-full/*/b-c.log; touch .git/repaired")
@@ -56,6 +73,6 @@ func TestStages(t *testing.T) {
 	do("touch edited")
 	full("a", 0, "a")
 	full("a", 0, "a")
-	do("rm edited; " + commit)
+	do("rm edited; " + commitAll)
 	full("abcd", 0)
 }
