@@ -84,7 +84,7 @@ func TestMarkedTestsAreSelected(t *testing.T) {
 	enterRoot(t)
 	r := newStagedRepo(t, "")
 	r.do(`mkdir .ci a b nested plain; cp "$0/pages" .ci; touch nested/go.mod plain/go.mod plain/a.go
-		printf '#!/bin/sh\necho "$@"' >.git/go; chmod +x .git/go
+		printf '#!/bin/sh\n[ $1 = test ] || shift 5; echo "$@"' >.git/go; chmod +x .git/go
 		marked() { printf 'func %s(t *testing.T) {\n\t%s\n}\n' "$1" '` + mark + `'; }
 		{ marked TestA; echo 'func TestUnmarked(t *testing.T) {}'; } >a/a_test.go
 		marked TestB >b/b_test.go; marked TestNested >nested/a_test.go; marked helper >.git/helper
