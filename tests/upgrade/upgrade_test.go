@@ -106,7 +106,7 @@ func TestCLI(t *testing.T) {
 			dir, export := "testdata/"+release+"/", filepath.Join(t.TempDir(), "export")
 			require.NoError(t, os.WriteFile(export, stored.Fixture(t, dir+"export.jsonl.gz"), 0o600))
 			imported := importInto(t, program, export)
-			stored.Create(t, imported.db) // sets its clock, or a lease of the year 2200 would never end
+			setClock(t, imported.db)
 			imported.cases().Verify(t, nil, dir+"commands.json")
 			g := stored.Open(t, imported.db)
 			stored.Records().Verify(t, g, dir+"records.json")
@@ -177,4 +177,15 @@ func importInto(t *testing.T, program, export string) idemctl {
 	c := idemctl{program, filepath.Join(needs.SocketDir(t), "db")}
 	succeed(t, c.command("import", export))
 	return c
+}
+
+// setClock moves the clock of a new store to the date of the recorded ones, whose leases would
+// otherwise not end.
+func setClock(t *testing.T, db string) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)))
+		g := stored.Open(t, db)
+		time.Sleep(20 * time.Second) // a lease runs only while the store is open
+		hourly(t, g, "a write stores the time")
+	})
 }
