@@ -3,13 +3,16 @@ package idemhttp
 import (
 	"context"
 	"sync"
+
+	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // Fail tells the middleware how the handler's work has failed where the status of its response does
 // not. idem.Classify judges the error, not the guard's classifier: a plain one means that nothing
 // was done, so that a retry runs the handler again; idem.Unknown(err), a timeout or a broken
 // exchange that nobody knows; idem.Permanent(err) that the response is final, whatever its status.
-// The client gets the handler's response in each case.
+// The client gets the handler's response in each case. A bare io.EOF is a plain error here, because
+// it is usually the end of an empty request.
 //
 // The context is that of the handler's request, or one made from it. A later call
 // replaces an earlier one, and a nil error takes it back. Fail reports false, and
@@ -40,7 +43,9 @@ type failure struct {
 func (f *failure) set(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.err = err
+	if f.err = err; err != nil {
+		f.err = retry.DisregardEOF(err)
+	}
 }
 
 func (f *failure) get() error {

@@ -2,6 +2,8 @@ package retry
 
 import (
 	"io"
+	"net"
+	"net/url"
 	"reflect"
 	"slices"
 	"syscall"
@@ -9,19 +11,9 @@ import (
 
 // This file recognizes the errors of an exchange that ended before its answer was complete, so
 // that the other side may have done the work.
-//
-// It does not import net, which would link every program against the C library. It recognizes the
-// errors of net and net/http by their methods and exported fields, and never by their text.
-
-// NetError has the methods of net.Error.
-type NetError interface {
-	error
-	Timeout() bool
-	Temporary() bool
-}
 
 // BrokenExchange reports whether err, or an error within it, is a reset or closed connection, a
-// truncated answer, a command that a signal ended, or a client's error that does not prove that
+// truncated answer, a command that was cut short, or a client's error that does not prove that
 // nothing was sent. It does not look at or into an error that satisfies skip.
 func BrokenExchange(err error, skip func(error) bool) bool { return search{skip: skip}.finds(err) }
 
@@ -33,44 +25,60 @@ type disregarded struct{ error }
 
 func (e *disregarded) Unwrap() error { return e.error }
 
-// DisregardInternal returns an error in which the status INTERNAL alone is no broken exchange. It
-// is for the error of an RPC handler, which reports its own failures with that code.
-func DisregardInternal(err error) error { return &internalDisregarded{err} }
+// DisregardEOF returns an error in which an io.EOF outside a network error is no broken exchange.
+// It is for the error of a handler, where that is usually the end of an empty request.
+func DisregardEOF(err error) error { return &ofHandler{error: err} }
 
-type internalDisregarded struct{ error }
+// DisregardInternal is DisregardEOF for an RPC handler, which also reports its own failures with
+// the status INTERNAL. That status alone is then no broken exchange either.
+func DisregardInternal(err error) error { return &ofHandler{error: err, rpc: true} }
 
-func (e *internalDisregarded) Unwrap() error { return e.error }
+type ofHandler struct {
+	error
+	rpc bool
+}
 
-// search is what the errors that enclose an error have shown.
+func (e *ofHandler) Unwrap() error { return e.error }
+
+// search is what is known about the work, and what the errors that enclose an error have shown.
 type search struct {
-	skip            func(error) bool
-	inNetError      bool
-	needsProof      bool // a client has failed, so only a proof that nothing was sent clears it
+	skip        func(error) bool // or nil
+	seen        seen             // zero without a trace
+	unconnected bool             // the trace proves for every request that it was not sent
+
+	request         *url.Error // the innermost, or nil
+	needsProof      bool       // a client has failed, so only a proof that nothing was sent clears it
+	ignoresEOF      bool
 	ignoresInternal bool
 }
 
 //nolint:errorlint // one link at a time
 func (s search) finds(err error) bool {
-	if err == nil {
+	_, ignored := err.(*disregarded)
+	switch {
+	case err == nil:
 		return s.needsProof
-	}
-	if _, ignored := err.(*disregarded); ignored || s.skip(err) || provesUnsent(err) {
+	case ignored, s.skip != nil && s.skip(err), isMalformedURL(err), isRefusedStream(err):
 		return false
-	}
-	switch err.(type) {
-	case *internalDisregarded:
-		s.ignoresInternal = true
-	case NetError:
-		if op := operation(err); op == "read" || op == "write" {
-			return true
-		}
-		s.inNetError = true
-	}
-	// Outside a network error, io.EOF is the ordinary end of any input.
-	if s.inNetError && err == io.EOF || isCut(err) || isKilled(err) || isAbortedHTTP2(err) {
+	case isConnectFailure(err):
+		return s.seen.mayHaveSent(s.request)
+	case isTokenRefusal(err):
+		return s.needsProof && s.seen.unanswered > 0
+	case err == io.EOF && !s.ignoresEOF, isCut(err), isCutCommand(err), isAbortedHTTP2(err):
 		return true
 	}
-	if st := statusOf(err); isRequestError(err) || st.leavesOpen() && (st.code != codeInternal || !s.ignoresInternal) {
+	switch e := err.(type) {
+	case *ofHandler:
+		s.ignoresEOF, s.ignoresInternal = true, s.ignoresInternal || e.rpc
+	case *url.Error: // net/http returns it for every failed request
+		s.request, s.needsProof, s.ignoresEOF = e, !s.unconnected, false
+	case net.Error:
+		if op, ok := e.(*net.OpError); ok && (op.Op == "read" || op.Op == "write") {
+			return true
+		}
+		s.ignoresEOF = false
+	}
+	if st := statusOf(err); st.leavesOpen() && (st.code != codeInternal || !s.ignoresInternal) {
 		s.needsProof = true
 	}
 	switch e := err.(type) {
@@ -82,14 +90,6 @@ func (s search) finds(err error) bool {
 	return s.needsProof
 }
 
-// operation returns the Op of a *net.OpError or a *url.Error, and otherwise "".
-func operation(err error) string {
-	if op := field(err, "Op"); op.Kind() == reflect.String {
-		return op.String()
-	}
-	return ""
-}
-
 var cuts = append([]error{io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.ECONNABORTED, syscall.EPIPE}, systemCuts...)
 
 // isCut is errors.Is for each of cuts, without unwrapping.
@@ -98,12 +98,6 @@ var cuts = append([]error{io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.ECONN
 func isCut(err error) bool {
 	matcher, hasIs := err.(interface{ Is(error) bool })
 	return slices.ContainsFunc(cuts, func(cut error) bool { return err == cut || hasIs && matcher.Is(cut) })
-}
-
-// isKilled recognizes the *exec.ExitError of a command that a signal ended.
-func isKilled(err error) bool {
-	exit, ok := err.(interface{ ExitCode() int }) //nolint:errorlint // one link at a time
-	return ok && exit.ExitCode() < 0
 }
 
 // refusedStream is the code with which an HTTP/2 server guarantees that it has not processed a

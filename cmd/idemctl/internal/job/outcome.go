@@ -15,14 +15,8 @@ import (
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/result"
-)
-
-const (
-	// exitTimedOut is the exit code of timeout(1) when it has stopped its command.
-	exitTimedOut = 124
-	// A shell exits with 128 plus the number of the signal that ended its last command.
-	exitFirstSignal, exitLastSignal = 129, 159
 )
 
 // outcomeFlags specify what the end of a command means for its key.
@@ -59,10 +53,8 @@ func (f *outcomeFlags) check(res runner.Result, err error) error {
 		return err
 	case f.unknown.has(code):
 		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, one of --unknown-codes", code)}
-	case code == exitTimedOut && !f.retry.has(code):
-		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, which reports a timeout", code)}
-	case exitFirstSignal <= code && code <= exitLastSignal && !f.retry.has(code):
-		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, which reports a killed process", code)}
+	case retry.CutShortBy(code) != "" && !f.retry.has(code):
+		return &runner.CutShortError{Why: fmt.Sprintf("ended with exit code %d, which reports %s", code, retry.CutShortBy(code))}
 	default:
 		return &CommandError{Code: code, lastLine: res.LastLine}
 	}
