@@ -3,7 +3,9 @@ package idemhttp_test
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
+	"net/url"
 	"sync/atomic"
 	"testing"
 
@@ -29,6 +31,8 @@ func TestFail(t *testing.T) {
 	}{
 		{"nothing was done", oops, http.StatusOK, nil, idemhttp.StatusReleased, idemhttp.StatusReleased},
 		{"nothing was done, in doubt by its status", oops, http.StatusBadGateway, nil, idemhttp.StatusReleased, idemhttp.StatusReleased},
+		{"empty request", io.EOF, http.StatusBadRequest, nil, idemhttp.StatusReleased, idemhttp.StatusReleased},
+		{"closed connection", &url.Error{Err: io.EOF}, http.StatusBadGateway, nil, idemhttp.StatusInterrupted, idemhttp.StatusInterrupted},
 		{"unknown", idem.Unknown(oops), http.StatusAccepted, nil, idemhttp.StatusInterrupted, idemhttp.StatusInterrupted},
 		{"timeout", context.DeadlineExceeded, http.StatusOK, nil, idemhttp.StatusInterrupted, idemhttp.StatusInterrupted},
 		{"final", idem.Permanent(oops), http.StatusForbidden, nil, idemhttp.StatusExecuted, idemhttp.StatusReplayed},

@@ -20,7 +20,9 @@ import (
 
 func TestSendMarks(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.NotFoundHandler())
+	routes := http.NewServeMux()
+	routes.Handle("/paid", http.RedirectHandler("app://paid", http.StatusSeeOther))
+	server := httptest.NewServer(routes)
 	t.Cleanup(server.Close)
 	online := server.Client()
 	offline := &http.Client{Transport: &http.Transport{
@@ -72,6 +74,15 @@ func TestSendMarks(t *testing.T) {
 			require.ErrorIs(t, err, c.err)
 			require.Equal(t, c.want, idem.Classify(err))
 		})
+	}
+	for address, want := range map[string]idem.Outcome{"htps://pay.test": nothing, "": nothing, server.URL + "/paid": unknown} {
+		_, err := idemhttp.Send(t.Context(), func(ctx context.Context) (*http.Response, error) {
+			req, err := http.NewRequestWithContext(ctx, http.MethodPost, address, nil)
+			require.NoError(t, err)
+			return online.Do(req)
+		})
+		require.ErrorContains(t, err, "unsupported protocol scheme")
+		require.Equal(t, want, idem.Classify(err), address)
 	}
 	_, err := idemhttp.Send[int](t.Context(), nil)
 	require.ErrorIs(t, err, idem.ErrInvalidInput)

@@ -23,7 +23,7 @@ func TestClassify(t *testing.T) {
 		want idem.Outcome
 	}{
 		{"plain", plain, idem.OutcomeNothing},
-		{"end of file", io.EOF, idem.OutcomeNothing},
+		{"end of file", io.EOF, idem.OutcomeUnknown},
 		{"truncated answer", io.ErrUnexpectedEOF, idem.OutcomeUnknown},
 		{"permanent", idem.Permanent(plain), idem.OutcomePermanent},
 		{"permanent, wrapped", fmt.Errorf("charge: %w", idem.Permanent(plain)), idem.OutcomePermanent},
@@ -71,7 +71,7 @@ func TestMarkOfAnotherAttempt(t *testing.T) {
 func TestOutcomeOfAnAttempt(t *testing.T) {
 	t.Parallel()
 	_, err := idem.Do(t.Context(), memoryGuard(t), order, nil, func(_ context.Context, a *idem.Attempt) (int, error) {
-		require.Equal(t, idem.OutcomeUnknown, a.Outcome(io.EOF))
+		require.Equal(t, idem.OutcomeUnknown, a.Outcome(io.ErrNoProgress))
 		require.Equal(t, idem.OutcomePermanent, a.Outcome(idem.Permanent(io.EOF)))
 		return 1, nil
 	}, idem.WithClassifier(func(error) idem.Outcome { return idem.OutcomeUnknown }))

@@ -24,8 +24,8 @@ func TestGuardRejectsForceAsDefault(t *testing.T) {
 func TestRerunDefaultsDoNotReachAdapters(t *testing.T) {
 	t.Parallel()
 	g, adapter := memoryGuard(t, idem.WithRerunOnChange(), idem.WithKeepFailure()), idem.WithKind("http")
-	_, err := idem.Do(t.Context(), g, order, 1, returns(1, io.EOF), adapter)
-	require.ErrorIs(t, err, io.EOF)
+	_, err := idem.Do(t.Context(), g, order, 1, returns(1, io.ErrNoProgress), adapter)
+	require.ErrorIs(t, err, io.ErrNoProgress)
 	_, err = g.Store().Get(t.Context(), order)
 	require.ErrorIs(t, err, idem.ErrNotFound)
 	_, err = idem.Do(t.Context(), g, order, 1, returns(1, nil), adapter)
@@ -36,12 +36,12 @@ func TestRerunDefaultsDoNotReachAdapters(t *testing.T) {
 	require.ErrorIs(t, err, idem.ErrMismatch, "a record of another kind is not replaced")
 
 	require.NoError(t, g.Forget(t.Context(), order))
-	for input, failure := range []error{nil, nil, io.EOF} {
+	for input, failure := range []error{nil, nil, io.ErrNoProgress} {
 		res, err := idem.Do(t.Context(), g, order, input, returns(input, failure), idem.WithWait(time.Second))
 		require.ErrorIs(t, err, failure)
 		require.Equal(t, input, res.Value)
 	}
-	require.Equal(t, "EOF", stored(t, g.Store()).Error)
+	require.Equal(t, io.ErrNoProgress.Error(), stored(t, g.Store()).Error)
 }
 
 func TestStepsAreNotResumedWithOtherInput(t *testing.T) {
@@ -54,8 +54,8 @@ func TestStepsAreNotResumedWithOtherInput(t *testing.T) {
 			return n, errors.Join(err, failure)
 		}
 	}
-	_, err := idem.Do(t.Context(), g, order, "a", work(io.EOF))
-	require.ErrorIs(t, err, io.EOF)
+	_, err := idem.Do(t.Context(), g, order, "a", work(io.ErrNoProgress))
+	require.ErrorIs(t, err, io.ErrNoProgress)
 	for _, opt := range []idem.CallOption{idem.WithForce(), idem.WithRerunOnChange(), idem.WithKeepFailure()} {
 		_, err = idem.Do(t.Context(), g, order, "b", mustNotRun[int](t), opt)
 		require.ErrorIs(t, err, idem.ErrMismatch)
@@ -83,9 +83,9 @@ func TestKeptFailureOfDoTxCommitsNothingElse(t *testing.T) {
 	defer g.Close() //nolint:errcheck // nothing is read afterwards
 	res, err := idem.DoTx(t.Context(), g, order, nil, func(_ context.Context, tx *idem.Tx) (int, error) {
 		require.NoError(t, tx.Bucket("orders").Put([]byte("1"), []byte("row")))
-		return 0, io.EOF
+		return 0, io.ErrNoProgress
 	})
-	require.Same(t, io.EOF, err)
+	require.Same(t, io.ErrNoProgress, err)
 	require.Equal(t, stored(t, g.Store()).Version, res.Record.Version)
 
 	ctx, cancel := context.WithCancel(t.Context())
@@ -116,7 +116,7 @@ func TestForgetYieldsToAClaimAfterItsRead(t *testing.T) {
 	_, err := idem.Do(t.Context(), g, order, nil, returns(1, nil))
 	require.NoError(t, err)
 	store.onDelete = func(ctx context.Context, key idem.Key, version uint64) error {
-		_, err := idem.Do(ctx, g, key, nil, returns(2, idem.Unknown(io.EOF)), idem.WithForce())
+		_, err := idem.Do(ctx, g, key, nil, returns(2, idem.Unknown(io.ErrNoProgress)), idem.WithForce())
 		require.ErrorIs(t, err, idem.ErrInterrupted)
 		return store.MemoryStore.Delete(ctx, key, version)
 	}

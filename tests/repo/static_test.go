@@ -3,6 +3,7 @@ package repo_test
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,7 +12,7 @@ import (
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
-// TestCoreNeedsNoCgo checks that importing the root package leaves a program statically linked under a plain go build.
+// TestCoreNeedsNoCgo checks that, without cgo, a program that imports the root package is static.
 func TestCoreNeedsNoCgo(t *testing.T) {
 	enterRoot(t)
 	needs.Programs(t, "go")
@@ -24,11 +25,12 @@ func TestCoreNeedsNoCgo(t *testing.T) {
 		require.Contains(t, string(out), "\n"+mayLink[0]+" ")
 		for line := range strings.Lines(string(out)) {
 			fields := strings.Fields(line)
-			for _, imported := range fields[1:] {
-				// x/sys/windows imports net, which needs no cgo there.
-				if imported == "C" || imported == "runtime/cgo" || imported == "net" && fields[0] != "golang.org/x/sys/windows" {
-					t.Errorf("%s: %s imports %s, so programs that use idem need the C library", goos, fields[0], imported)
-				}
+			// Package net has a resolver in Go, which it uses under CGO_ENABLED=0.
+			if fields[0] != "net" && fields[0] != "runtime/cgo" && slices.Contains(fields[1:], "C") {
+				t.Errorf("%s: %s uses cgo, so programs that use idem need the C library", goos, fields[0])
+			}
+			if fields[0] == "net/http" {
+				t.Errorf("%s: the root package links net/http, which makes every program larger", goos)
 			}
 		}
 	}

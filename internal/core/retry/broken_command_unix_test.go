@@ -13,7 +13,10 @@ import (
 )
 
 func TestCommands(t *testing.T) {
-	for script, want := range map[string]idem.Outcome{"kill -KILL $$": unknown, "exit 1": nothing, "exit 255": nothing} {
+	for script, want := range map[string]idem.Outcome{
+		"kill -KILL $$": unknown, "exit 124": unknown, "exit 129": unknown, "exit 137": unknown, "exit 159": unknown,
+		"exit 1": nothing, "exit 125": nothing, "exit 128": nothing, "exit 160": nothing, "exit 255": nothing,
+	} {
 		err := exec.CommandContext(t.Context(), "sh", "-c", script).Run()
 		require.Error(t, err)
 		require.Equal(t, want, idem.Classify(err), script)

@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -64,11 +65,12 @@ func TestOutcomes(t *testing.T) {
 		"closed locally":        {err: failedTo("write", net.ErrClosed), do: unknown, tx: nothing},
 		"route lost":            {err: failedTo("read", syscall.EHOSTUNREACH), do: unknown, tx: nothing},
 		"reset on Windows":      {err: failedTo("read", os.NewSyscallError("wsarecv", syscall.Errno(10054))), do: unknown, tx: nothing},
+		"closed before a reply": {err: fmt.Errorf("read: %w", io.EOF), do: unknown, tx: nothing},
+		"output left open":      {err: exec.ErrWaitDelay, do: unknown, tx: nothing},
 		"broken pipe":           {err: &os.PathError{Op: "write", Err: syscall.EPIPE}, do: unknown, tx: nothing},
 		"truncated JSON stream": {err: json.NewDecoder(strings.NewReader(`{"id"`)).Decode(new(any)), do: unknown, tx: nothing},
 
 		"incomplete JSON document": {err: json.Unmarshal([]byte(`{"id"`), new(any)), do: nothing, tx: nothing},
-		"end of input":             {err: fmt.Errorf("read: %w", io.EOF), do: nothing, tx: nothing},
 		"unreadable file":          {err: &os.PathError{Op: "read", Err: syscall.EISDIR}, do: nothing, tx: nothing},
 		"refused":                  {err: failedTo("dial", syscall.ECONNREFUSED), do: nothing, tx: nothing},
 		"refused datagram":         {err: failedTo("read", syscall.ECONNREFUSED), do: nothing, tx: nothing},

@@ -18,6 +18,9 @@ func CutShortBy(code int) string {
 //
 //nolint:errorlint // one link at a time
 func isCutCommand(err error) bool {
-	exit, exited := err.(*exec.ExitError)
-	return err == exec.ErrWaitDelay || exited && (exit.ExitCode() < 0 || CutShortBy(exit.ExitCode()) != "")
+	if exit, ok := err.(*exec.ExitError); ok && CutShortBy(exit.ExitCode()) != "" {
+		return true
+	}
+	exit, ok := err.(interface{ ExitCode() int })
+	return ok && exit.ExitCode() < 0 || err == exec.ErrWaitDelay // a signal leaves no exit code
 }
