@@ -3,6 +3,7 @@ package faults
 import (
 	"context"
 	"errors"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -11,19 +12,30 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// guarded returns a function that runs work under idem.Do.
-func guarded(t *testing.T, s *site, work func(context.Context) error) func() outcome {
+func newGuard(t *testing.T) *idem.Guard {
 	guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, guard.Close()) })
+	return guard
+}
+
+func do(ctx context.Context, guard *idem.Guard, id int, work func(context.Context) error) error {
+	key := idem.Key{Scope: "charge", ID: strconv.Itoa(id)}
+	_, err := idem.Do(ctx, guard, key, nil, func(ctx context.Context, _ *idem.Attempt) (bool, error) {
+		return true, work(ctx)
+	})
+	return err
+}
+
+// guarded returns a function that runs work under idem.Do.
+func guarded(t *testing.T, s *site, work func(context.Context) error) func() outcome {
+	guard := newGuard(t)
 	return func() outcome {
 		ctx := t.Context()
 		if s.broken.Load() {
 			ctx = s.caller
 		}
-		_, err := idem.Do(ctx, guard, idem.Key{Scope: "charge", ID: "17"}, nil, func(ctx context.Context, _ *idem.Attempt) (bool, error) {
-			return true, work(ctx)
-		})
+		err := do(ctx, guard, 17, work)
 		t.Log(err)
 		switch {
 		case err == nil:

@@ -67,7 +67,7 @@ func stallBody(s *site, w http.ResponseWriter) {
 }
 
 func beginBody(w http.ResponseWriter) {
-	_, _ = io.WriteString(w, "char")
+	_, _ = io.WriteString(w, `{"id":`)
 	_ = http.NewResponseController(w).Flush()
 }
 

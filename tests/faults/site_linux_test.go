@@ -13,12 +13,13 @@ type site struct {
 	t      *testing.T
 	fault  fault
 	front  *port // of the relay
-	dead   *port // never listens
+	dead   *port // never accepts
 	server net.Addr
 	http1  bool // whether the client must decline HTTP/2
 
 	broken     atomic.Bool // whether the fault is in force
 	lostAnswer atomic.Bool // only one answer is lost, so that a client's own retry would be counted
+	down       atomic.Bool // whether the server has died, and refuses connections
 	charges    atomic.Int32
 	effects    func() int // reads charges, unless the server counts elsewhere
 
@@ -31,6 +32,9 @@ func newSite(t *testing.T, f fault) *site {
 	s.effects = func() int { return int(s.charges.Load()) }
 	s.caller, s.giveUp = callerContext(f)
 	t.Cleanup(s.giveUp)
+	if f.timeout {
+		s.dead.ignoreDials(t)
+	}
 	return s
 }
 
@@ -47,6 +51,7 @@ func (s *site) relayTo(server net.Addr) {
 
 func (s *site) repair() {
 	s.broken.Store(false)
+	s.down.Store(false)
 	if s.fault.phase == dialing {
 		serve(s.t, s.front.listen(s.t), s.relay)
 	}
@@ -57,10 +62,22 @@ func (s *site) brokenAt(p phase) bool { return s.broken.Load() && s.fault.phase 
 // dial has a timeout only while it cannot succeed, so that a busy machine changes no result.
 func (s *site) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	var dialer net.Dialer
-	if s.brokenAt(dialing) && s.fault.timeout {
+	switch {
+	case s.down.Load() && address == s.front.address:
+		address = s.dead.address // a socket that stops listening would give up its port
+	case s.hangs(address) && s.fault.impatient:
+		s.giveUp()
+		<-s.t.Context().Done()
+		return nil, net.ErrClosed
+	case s.hangs(address):
 		dialer.Timeout = 20 * time.Millisecond
 	}
 	return dialer.DialContext(ctx, network, address)
+}
+
+// hangs reports whether dials to address are ignored.
+func (s *site) hangs(address string) bool {
+	return s.fault.timeout && (address == s.dead.address || address == s.front.address && s.brokenAt(dialing))
 }
 
 func (s *site) relay(client net.Conn) {

@@ -31,6 +31,10 @@ type fault struct {
 	cause   error  // the server is silent until the client's context is cancelled with this cause
 	inBody  bool   // the status 200 arrives before the fault
 	respond func(*site, http.ResponseWriter)
+
+	impatient bool   // with timeout: the caller's time is up before the dialer's
+	expired   bool   // the client's token has expired
+	badURL    string // what replaces "http://" in the server's URL
 }
 
 func (f fault) stalls() bool { return f.timeout || f.cause != nil }
@@ -97,6 +101,9 @@ func beforeEffect(f fault) bool { return f.phase < answering }
 func afterEffect(f fault) bool  { return f.phase >= answering }
 func anyProtocol(f fault) bool  { return f.phase != responding }
 
+// unbroken selects the faults that prevent a TLS connection without a reset or a close.
+func unbroken(f fault) bool { return whileDialing(f) || beforeEffect(f) && f.timeout }
+
 // ofCommand omits causes, which need a context.
 func ofCommand(f fault) bool { return f.cause == nil }
 
@@ -115,10 +122,10 @@ func TestNoEffectHappensTwice(t *testing.T) {
 		{name: "HTTP1 reused", start: overHTTP{scheme: "http", reused: true}.start, meets: afterDialing, retries: none},
 		{name: "HTTP2", start: overHTTP{scheme: "https"}.start, meets: all, retries: beforeEffect},
 		{name: "HTTP2 reused", start: overHTTP{scheme: "https", reused: true}.start, meets: afterEffect, retries: none},
-		// Without Send, a failed TLS handshake cannot be distinguished from a lost answer.
-		{name: "plain HTTP1", start: overHTTP{scheme: "http", plain: true}.start, meets: evident, retries: refused},
+		// Without Send, a connection that breaks in the TLS handshake counts like a lost answer.
+		{name: "plain HTTP1", start: overHTTP{scheme: "http", plain: true}.start, meets: evident, retries: whileDialing},
 		{name: "plain HTTP1 reused", start: overHTTP{scheme: "http", plain: true, reused: true}.start, meets: evidentAfterEffect, retries: none},
-		{name: "plain HTTP2", start: overHTTP{scheme: "https", plain: true}.start, meets: evident, retries: refused},
+		{name: "plain HTTP2", start: overHTTP{scheme: "https", plain: true}.start, meets: evident, retries: unbroken},
 		{name: "plain HTTP2 reused", start: overHTTP{scheme: "https", plain: true, reused: true}.start, meets: evidentAfterEffect, retries: none},
 		{name: "guide HTTP", start: guide{scheme: "http"}.start, meets: all, retries: whileDialing, statusOnly: true},
 		{name: "guide HTTPS", start: guide{scheme: "https"}.start, meets: all, retries: beforeEffect, statusOnly: true},
