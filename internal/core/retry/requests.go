@@ -147,9 +147,9 @@ func (r *Requests) Unsent(failed *url.Error) bool {
 	case r.ctx.Err() != nil: // the cause may be that of the context, and so of another request
 		return false
 	case isTokenRefusal(cause):
-		return s.unanswered == 0
+		return !s.mayHaveSentBefore(cause, failed)
 	default:
-		return s.connected == 0 && isBadURL(cause) // otherwise a redirect may have led there
+		return s.connected == 0 && (isMalformedURL(failed) || isBadURL(cause)) // otherwise a redirect may have led there
 	}
 }
 
@@ -162,10 +162,19 @@ func (r *Requests) BrokenExchange(err error, skip func(error) bool) bool {
 // mayHaveSent reports whether a failure to connect may follow a try that the server has processed.
 // failed is the error of the request, or nil.
 func (s seen) mayHaveSent(failed *url.Error) bool {
-	reached := s.addresses[:s.reached]
-	return s.unanswered > 0 || s.anywhere ||
-		slices.Contains(reached, s.waiting) || // the address of a proxy is not in the URL
-		failed != nil && slices.Contains(reached, addressOf(failed.URL))
+	return s.unanswered > 0 || s.hasReached(s.waiting) || // the address of a proxy is not in the URL
+		failed != nil && s.hasReached(addressOf(failed.URL))
+}
+
+// mayHaveSentBefore is mayHaveSent for a token server's refusal. A connection to that server's own
+// address shows nothing, because it may have been the one that fetched the token.
+func (s seen) mayHaveSentBefore(refusal error, failed *url.Error) bool {
+	address := addressOf(failed.URL)
+	return s.unanswered > 0 || s.hasReached(address) && address != addressOf(tokenURL(refusal))
+}
+
+func (s seen) hasReached(address string) bool {
+	return s.anywhere || slices.Contains(s.addresses[:s.reached], address)
 }
 
 // addressOf returns the host and port of a URL, as net/http reports them.

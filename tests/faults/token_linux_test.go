@@ -1,0 +1,65 @@
+package faults
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/oauth2"
+
+	"github.com/idembolt/idem/idemhttp"
+)
+
+// sending makes work call its client through idemhttp.Send.
+func sending(work func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := idemhttp.Send(ctx, func(ctx context.Context) (bool, error) { return true, work(ctx) })
+		return err
+	}
+}
+
+// tokenClient fetches a token for each request, because each expires so soon.
+func tokenClient(ctx context.Context, s *site, tokenURL string) *http.Client {
+	config := oauth2.Config{Endpoint: oauth2.Endpoint{TokenURL: tokenURL}}
+	return config.Client(context.WithValue(ctx, oauth2.HTTPClient, directClient(s)), &oauth2.Token{RefreshToken: "refresh"})
+}
+
+func TestTokenRefusedAfterTheEffect(t *testing.T) {
+	for _, send := range []bool{false, true} {
+		s := newSite(t, fault{phase: responding, respond: gatewayTimeout})
+		serveAPI(s)
+		tokens := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			if s.broken.Load() && s.effects() > 0 {
+				w.WriteHeader(http.StatusServiceUnavailable)
+				return
+			}
+			_, _ = io.WriteString(w, `{"access_token":"access","token_type":"Bearer","expires_in":5}`)
+		}))
+		t.Cleanup(tokens.Close)
+		work := posting(s, retrying(tokenClient(t.Context(), s, tokens.URL)), "http://"+s.front.address)
+		if send {
+			work = sending(work)
+		}
+		call := guarded(t, s, work)
+		s.broken.Store(true)
+		require.Equal(t, interrupted, call())
+		s.repair()
+		require.Equal(t, interrupted, call())
+		require.Equal(t, 1, s.effects())
+	}
+}
+
+func TestTokenRefusedByTheServerOfTheAPI(t *testing.T) {
+	s := newSite(t, expiredToken)
+	serveAPI(s)
+	origin := "http://" + s.front.address
+	work := func(ctx context.Context) error { return posting(s, tokenClient(ctx, s, origin+"/token"), origin)(ctx) }
+	s.broken.Store(true)
+	require.Equal(t, released, guarded(t, s, work)())
+	require.Equal(t, released, guarded(t, s, sending(work))())
+	require.Zero(t, s.effects())
+}
