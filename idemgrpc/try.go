@@ -17,12 +17,13 @@ import (
 // and a broken connection alike as UNAVAILABLE.
 type try struct {
 	server  peer.Peer   // empty unless a stream was opened
+	header  metadata.MD // empty unless the server sent one
 	trailer metadata.MD // empty unless the server ended the stream with a status
 }
 
 // observe adds the options that fill t.
 func (t *try) observe(opts []grpc.CallOption) []grpc.CallOption {
-	return append(slices.Clip(opts), grpc.Peer(&t.server), grpc.Trailer(&t.trailer))
+	return append(slices.Clip(opts), grpc.Peer(&t.server), grpc.Header(&t.header), grpc.Trailer(&t.trailer))
 }
 
 // opened reports whether the request may have left.
@@ -45,6 +46,9 @@ func (p *progress) try(opts []grpc.CallOption, send func(...grpc.CallOption) err
 	err := send(t.observe(opts)...)
 	p.opened = p.opened || t.opened()
 	p.lost = p.lost || t.unanswered(err)
+	if len(t.header) > 0 || len(t.trailer) > 0 {
+		return fromServer(err)
+	}
 	return err
 }
 

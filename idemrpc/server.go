@@ -271,7 +271,12 @@ func (s *Server) classify(err error) idem.Outcome {
 	}
 	st := s.statusOf(err)
 	switch code.Code(st.GetCode()) {
-	case code.Code_UNAUTHENTICATED, code.Code_PERMISSION_DENIED, code.Code_RESOURCE_EXHAUSTED, code.Code_ABORTED, code.Code_UNIMPLEMENTED:
+	case code.Code_UNAUTHENTICATED, code.Code_PERMISSION_DENIED, code.Code_ABORTED, code.Code_UNIMPLEMENTED:
+		return idem.OutcomeNothing
+	case code.Code_RESOURCE_EXHAUSTED:
+		if retry.AnswerTooLarge(err) { // a client within the handler got it after the work
+			return idem.OutcomeUnknown
+		}
 		return idem.OutcomeNothing
 	case code.Code_UNAVAILABLE: // also what a client within the handler says when its connection broke after the request
 		if _, invited := RetryDelay(st); invited {

@@ -1,6 +1,7 @@
 package retry
 
 import (
+	"errors"
 	"reflect"
 	"strings"
 )
@@ -10,18 +11,18 @@ import (
 
 // These codes of gRPC and Connect can follow the work, because a client also makes them itself.
 const (
-	codeCanceled         = 1
-	codeDeadlineExceeded = 4
-	codeInternal         = 13
-	codeUnavailable      = 14
+	codeCanceled          = 1
+	codeDeadlineExceeded  = 4
+	codeResourceExhausted = 8
+	codeInternal          = 13
+	codeUnavailable       = 14
 )
-
-const retryInfo = "google.rpc.RetryInfo"
 
 // status is what an error of gRPC or Connect reports. The zero value stands for any other error.
 type status struct {
-	code         uint64
-	invitesRetry bool // it has RetryInfo
+	code        uint64
+	unprocessed bool // it has RetryInfo, or the client had no valid URL
+	tooLarge    bool // the answer exceeded a size limit
 }
 
 // leavesOpen reports whether the server may have done the work.
@@ -30,7 +31,9 @@ func (s status) leavesOpen() bool {
 	case codeCanceled, codeDeadlineExceeded, codeInternal:
 		return true
 	case codeUnavailable:
-		return !s.invitesRetry
+		return !s.unprocessed
+	case codeResourceExhausted:
+		return s.tooLarge
 	}
 	return false
 }
@@ -42,23 +45,63 @@ func statusOf(err error) status {
 	if v.Kind() == reflect.Pointer && v.IsNil() {
 		return status{}
 	}
-	if isType(v.Type(), "connectrpc.com/connect", "Error") {
-		s := status{code: result(v.MethodByName("Code")).Uint()}
-		for _, detail := range result(v.MethodByName("Details")).Seq2() {
-			s.invitesRetry = s.invitesRetry || result(detail.MethodByName("Type")).String() == retryInfo
+	var s status
+	switch get := v.MethodByName("GRPCStatus"); {
+	case isType(v.Type(), "connectrpc.com/connect", "Error"):
+		s = connectV1Status(v)
+	case isType(v.Type(), "connectrpc.com/connect/v2", "Error"):
+		s = connectV2Status(v)
+	case get.IsValid() && returnsGRPCStatus(get.Type()):
+		s = grpcStatus(result(get))
+	}
+	s.tooLarge = s.code == codeResourceExhausted && (s.tooLarge || errors.Is(err, ErrAnswerTooLarge))
+	return s
+}
+
+func connectV1Status(err reflect.Value) status {
+	ownLimit := connectSendLimit
+	// IsWireError reads this field, and no method does.
+	if wire := err.Elem().FieldByName("wireErr"); wire.Kind() == reflect.Bool && wire.Bool() {
+		ownLimit = ""
+	}
+	s := status{code: codeOf(err), tooLarge: reportsLargeAnswer(messageOf(err), ownLimit)}
+	for _, detail := range result(err.MethodByName("Details")).Seq2() {
+		if !detail.IsNil() && isRetryInfo(result(detail.MethodByName("Type"))) {
+			s.unprocessed = true
 		}
-		return s
-	}
-	get := v.MethodByName("GRPCStatus")
-	if !get.IsValid() || !returnsGRPCStatus(get.Type()) {
-		return status{}
-	}
-	grpc := result(get) // its methods accept nil
-	s := status{code: result(grpc.MethodByName("Code")).Uint()}
-	for _, detail := range result(result(grpc.MethodByName("Proto")).MethodByName("GetDetails")).Seq2() {
-		s.invitesRetry = s.invitesRetry || strings.HasSuffix(result(detail.MethodByName("GetTypeUrl")).String(), "/"+retryInfo)
 	}
 	return s
+}
+
+func connectV2Status(err reflect.Value) status {
+	message := messageOf(err)
+	s := status{code: codeOf(err), tooLarge: reportsLargeAnswer(message, connectSendLimit)}
+	s.unprocessed = strings.HasPrefix(message, "invalid base URL: ") // v1 wraps the parser's error
+	for _, detail := range result(err.MethodByName("Details")).Seq2() {
+		if !detail.IsNil() && isRetryInfo(detail.Elem().FieldByName("Type")) {
+			s.unprocessed = true
+		}
+	}
+	return s
+}
+
+// grpcStatus reads a *status.Status, whose methods accept nil.
+func grpcStatus(st reflect.Value) status {
+	s := status{code: codeOf(st), tooLarge: reportsLargeAnswer(messageOf(st), grpcSendLimit)}
+	for _, detail := range result(result(st.MethodByName("Proto")).MethodByName("GetDetails")).Seq2() {
+		if isRetryInfo(result(detail.MethodByName("GetTypeUrl"))) {
+			s.unprocessed = true
+		}
+	}
+	return s
+}
+
+func codeOf(v reflect.Value) uint64    { return result(v.MethodByName("Code")).Uint() }
+func messageOf(v reflect.Value) string { return result(v.MethodByName("Message")).String() }
+
+// isRetryInfo accepts the name or the URL of a type.
+func isRetryInfo(name reflect.Value) bool {
+	return strings.HasSuffix("/"+name.String(), "/google.rpc.RetryInfo")
 }
 
 // returnsGRPCStatus does not name the package of gRPC's Status, because that is an internal one.
