@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/idemconnect"
-	"github.com/idembolt/idem/idemconnect/example/paymentspb/paymentspbconnect"
 	"github.com/idembolt/idem/internal/testkit/overhead"
 )
 
@@ -21,7 +20,7 @@ func BenchmarkCall(b *testing.B) {
 			bare, guarded := serve(b, handlerOf(new(payments))), serve(b, handlerOf(new(payments), protect(b, idemconnect.Config{})))
 			calls := 0
 			charge := func(url string) func() {
-				client := paymentspbconnect.NewPaymentsClient(bare.Client(), url)
+				client := clientOf(bare.Client(), url, nil)
 				return func() {
 					calls++
 					ctx, _ := keyed(b, key(calls))

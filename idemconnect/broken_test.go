@@ -2,7 +2,6 @@ package idemconnect_test
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -11,7 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
+	"connectrpc.com/connect/v2/connectproto"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -24,15 +25,15 @@ import (
 	"github.com/idembolt/idem/internal/testkit/rpctest"
 )
 
-func clientFor(t *testing.T, s rpctest.Setup, protocol []connect.ClientOption) func(context.Context) error {
+func clientFor(t *testing.T, s rpctest.Setup, protocol []connecthttp.Option) func(context.Context) error {
 	t.Helper()
 	p := &payments{charge: func(ctx context.Context, _ *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
 		answer := s.Handle(ctx)
-		failure := connect.NewError(connect.Code(answer.Code), errors.New("no"))
+		failure := connect.NewError(connect.Code(answer.Code), "no")
 		if answer.RetryInfo {
-			info, err := connect.NewErrorDetail(new(errdetails.RetryInfo))
+			info, err := connectproto.NewErrorDetail(new(errdetails.RetryInfo))
 			assert.NoError(t, err)
-			failure.AddDetail(info)
+			failure = failure.WithDetail(info)
 		}
 		return nil, failure
 	}}
@@ -40,13 +41,13 @@ func clientFor(t *testing.T, s rpctest.Setup, protocol []connect.ClientOption) f
 	if s.Mode == rpctest.Unkeyed {
 		config.Methods = map[string]idemrpc.Mode{paymentspbconnect.PaymentsChargeProcedure: idemrpc.Pass}
 	}
-	opts := []connect.ClientOption{connect.WithClientOptions(protocol...)}
+	var with []connect.ClientInterceptor
 	if s.Mode != rpctest.Plain {
-		opts = append(opts, connect.WithInterceptors(idemconnect.NewClient(config)))
+		with = append(with, idemconnect.NewClient(config))
 	}
 	link := http2(t)
 	link.Transport.(*http.Transport).DialContext = func(ctx context.Context, _, address string) (net.Conn, error) { return s.Dial(ctx, address) }
-	client := paymentspbconnect.NewPaymentsClient(link, serve(t, handlerOf(p)).URL, opts...)
+	client := clientOf(link, serve(t, handlerOf(p)).URL, protocol, with...)
 	return func(ctx context.Context) error {
 		if s.Mode == rpctest.GivenKey {
 			ctx = idemconnect.WithKey(ctx, "k")
@@ -87,7 +88,7 @@ func TestAnswerThatIsCutAtAnyByteIsUnknown(t *testing.T) {
 					_ = conn.Close()
 				}
 			}))
-			client := paymentspbconnect.NewPaymentsClient(server.Client(), server.URL, protocols[protocol]...)
+			client := clientOf(server.Client(), server.URL, protocols[protocol])
 			for ; keep.Load() <= size.Load(); keep.Add(1) {
 				_, err := client.Charge(t.Context(), order("17", 1))
 				require.Error(t, err)
@@ -103,10 +104,28 @@ func TestHandlersCodeDecidesAboutABrokenExchange(t *testing.T) {
 		connect.CodeUnknown: "interrupted", connect.CodeInternal: "interrupted", connect.CodeUnavailable: "interrupted",
 		connect.CodeInvalidArgument: "executed", connect.CodeUnauthenticated: "released",
 	} {
-		ctx, _ := keyed(t, "k")
-		_, err := guarded(t, failing(connect.NewError(code, io.ErrUnexpectedEOF)), idemconnect.Config{}).Charge(ctx, order("17", 1))
-		var received *connect.Error
-		require.ErrorAs(t, err, &received)
-		require.Equal(t, want, received.Meta().Get("Idempotency-Status"), code)
+		ctx, info := keyed(t, "k")
+		_, err := guarded(t, failing(connect.NewError(code, "").WithCause(io.ErrUnexpectedEOF)), idemconnect.Config{}).Charge(ctx, order("17", 1))
+		require.Error(t, err)
+		require.Equal(t, want, keyStatus(info), code)
+	}
+}
+
+func TestErrorsThatNoServerSent(t *testing.T) {
+	t.Parallel()
+	_, badURL := clientOf(http.DefaultClient, "http://[", nil).Charge(t.Context(), order("17", 1))
+	require.Equal(t, connect.CodeUnavailable, connect.CodeOf(badURL))
+	unavailable := connect.NewError(connect.CodeUnavailable, "")
+	for name, tt := range map[string]struct {
+		err  error
+		want idem.Outcome
+	}{
+		"a bad URL":       {badURL, idem.OutcomeNothing},
+		"nil":             {(*connect.Error)(nil), idem.OutcomeNothing},
+		"zero":            {new(connect.Error), idem.OutcomeNothing},
+		"an empty detail": {unavailable.WithDetail(new(connect.ErrorDetail)), idem.OutcomeUnknown},
+		"a type's URL":    {unavailable.WithDetail(&connect.ErrorDetail{Type: "type.googleapis.com/google.rpc.RetryInfo"}), idem.OutcomeNothing},
+	} {
+		require.Equal(t, tt.want, idem.Classify(tt.err), name)
 	}
 }

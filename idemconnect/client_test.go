@@ -1,6 +1,8 @@
 package idemconnect_test
 
 import (
+	"context"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -9,7 +11,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
+	"connectrpc.com/connect/v2/connectinprocess"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
@@ -45,8 +49,7 @@ func TestClientGetsTheReplyThatWasLost(t *testing.T) {
 					server.CloseClientConnections()
 				}))
 				retry := idemconnect.NewClient(idemconnect.ClientConfig{Tries: 2})
-				twice := connect.WithInterceptors(retry, retry) // which a program may do by mistake
-				client := paymentspbconnect.NewPaymentsClient(http2(t), server.URL, append(opts, twice)...)
+				client := clientOf(http2(t), server.URL, opts, retry, retry) // twice, which a program may do by mistake
 				reply, err := client.Charge(t.Context(), order("17", 1))
 				require.NoError(t, err)
 				require.Equal(t, "charge of 17", reply.GetId())
@@ -69,25 +72,24 @@ func TestKeysOfTheClient(t *testing.T) {
 		mu.Unlock()
 		handler.ServeHTTP(w, r)
 	}))
-	interceptor := connect.WithInterceptors(idemconnect.NewClient(idemconnect.ClientConfig{}))
-	charge := connect.NewClient[paymentspb.ChargeRequest, paymentspb.ChargeReply](server.Client(), server.URL+paymentspbconnect.PaymentsChargeProcedure, interceptor)
-	request := connect.NewRequest(order("17", 1))
+	client := clientOf(server.Client(), server.URL, nil, idemconnect.NewClient(idemconnect.ClientConfig{}))
+	ctx, info := connect.NewClientContext(t.Context())
+	request := order("17", 1)
 	for range 2 { // the same request twice is two calls
-		_, err := charge.CallUnary(t.Context(), request)
+		_, err := client.Charge(ctx, request)
 		require.NoError(t, err)
 	}
 	require.EqualValues(t, 2, p.runs.Load())
 	require.Len(t, slices.Compact(slices.Clone(keys)), 2)
 
-	request.Header().Set("Idempotency-Key", "own")
+	info.RequestHeader().Set("Idempotency-Key", "own")
 	for range 2 {
-		_, err := charge.CallUnary(t.Context(), request)
+		_, err := client.Charge(ctx, request)
 		require.NoError(t, err)
 	}
 	require.Equal(t, []string{"own", "own"}, keys[2:])
 	require.EqualValues(t, 3, p.runs.Load())
 
-	client := paymentspbconnect.NewPaymentsClient(server.Client(), server.URL, interceptor)
 	for range 2 {
 		_, err := client.Charge(idemconnect.WithKey(t.Context(), "order-18"), order("18", 1))
 		require.NoError(t, err)
@@ -105,4 +107,70 @@ func TestKeysOfTheClient(t *testing.T) {
 	_, err = client.ChargeAll(idemconnect.WithKey(t.Context(), "ü"), new(paymentspb.ChargeAllRequest))
 	require.ErrorAs(t, err, &refused)
 	require.Len(t, keys, before)
+}
+
+func TestCallerSeesTheLastTry(t *testing.T) {
+	t.Parallel()
+	var calls atomic.Int32
+	p := &payments{charge: func(ctx context.Context, _ *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
+		info, _ := connect.CallInfoForServerContext(ctx)
+		if calls.Add(1) == 1 {
+			info.ResponseHeader().Set("First", "1")
+			return nil, connect.NewError(connect.CodeUnavailable, "later")
+		}
+		info.ResponseHeader().Set("Tenant", info.RequestHeader().Get("Tenant"))
+		info.ResponseTrailer().Set("Cost", "7")
+		return &paymentspb.ChargeReply{Id: "1"}, nil
+	}}
+	ctx, info := connect.NewClientContext(t.Context())
+	info.RequestHeader().Set("Tenant", "shop")
+	_, err := clientOf(http2(t), serve(t, handlerOf(p)).URL, nil, idemconnect.NewClient(idemconnect.ClientConfig{})).Charge(ctx, order("17", 1))
+	require.NoError(t, err)
+	require.False(t, info.ResponseHeader().Has("First"))
+	require.Equal(t, "shop", info.ResponseHeader().Get("Tenant"))
+	require.Equal(t, "7", info.ResponseTrailer().Get("Cost"))
+	require.Equal(t, connect.ProtocolNameConnect, info.Protocol)
+	require.Positive(t, info.SendStats.Size)
+	require.Positive(t, info.ReceiveStats.Size)
+	exchange, _ := connecthttp.ClientInfoForContext(ctx)
+	require.Equal(t, http.StatusOK, exchange.ResponseStatus())
+}
+
+func TestStreamTakesHeadersUntilItsFirstUse(t *testing.T) {
+	t.Parallel()
+	p := new(payments)
+	s := protect(t, idemconnect.Config{
+		Credentials: []string{"Authorization"},
+		Methods:     map[string]idemrpc.Mode{paymentspbconnect.PaymentsChargeEachProcedure: idemrpc.Require},
+	})
+	client := clientOf(http2(t), serve(t, handlerOf(p, s)).URL, nil, idemconnect.NewClient(idemconnect.ClientConfig{}))
+	for _, call := range [][2]string{{"a", "executed"}, {"b", "executed"}, {"a", "replayed"}} {
+		ctx, info := connect.NewClientContext(t.Context())
+		stream, err := client.ChargeEach(idemconnect.WithKey(ctx, call[0]))
+		require.NoError(t, err)
+		info.RequestHeader().Set("Authorization", "Bearer ann")
+		require.NoError(t, stream.Send(order("1", 1)))
+		require.NoError(t, stream.CloseSend())
+		_, err = stream.Receive()
+		require.NoError(t, err)
+		_, err = stream.Receive()
+		require.ErrorIs(t, err, io.EOF)
+		require.NoError(t, stream.Close())
+		require.Equal(t, call[1], keyStatus(info))
+		require.False(t, info.RequestHeader().Has("Idempotency-Key"))
+	}
+}
+
+func TestInProcessTransport(t *testing.T) {
+	t.Parallel()
+	p := new(payments)
+	transport := connectinprocess.New(serverOf(p, protect(t, idemconnect.Config{})))
+	client := paymentspbconnect.NewPaymentsClient(connect.NewClient(transport, idemconnect.NewClient(idemconnect.ClientConfig{})))
+	for _, want := range []string{"executed", "replayed"} {
+		ctx, info := connect.NewClientContext(idemconnect.WithKey(t.Context(), "k"))
+		reply, err := client.Charge(ctx, order("17", 1))
+		require.NoError(t, err)
+		require.Equal(t, "charge of 17", reply.GetId())
+		require.Equal(t, want, keyStatus(info))
+	}
 }

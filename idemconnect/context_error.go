@@ -2,9 +2,8 @@ package idemconnect
 
 import (
 	"context"
-	"maps"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 )
 
 // withContextError makes a code that reports an ended context match that context's error, which idem.Classify takes for an
@@ -21,20 +20,18 @@ func withContextError(err error) error {
 	}
 }
 
-// alsoMatching returns an error like err that also matches reason. A *connect.Error keeps its type, which programs assert.
+// alsoMatching returns an error like err that also matches reason. A *connect.Error keeps its type, which interceptors assert.
 func alsoMatching(err, reason error) error {
 	original, ok := err.(*connect.Error) //nolint:errorlint // another interceptor's wrapper must be kept
 	if !ok {
 		return &cutOffError{err.Error(), err, reason}
 	}
-	newError := connect.NewError
-	if connect.IsWireError(original) {
-		newError = connect.NewWireError
-	}
-	matching := newError(original.Code(), &cutOffError{original.Message(), original, reason})
-	maps.Copy(matching.Meta(), original.Meta())
+	matching := connect.NewError(original.Code(), original.Message()).WithCause(&cutOffError{original.Message(), original, reason})
 	for _, detail := range original.Details() {
-		matching.AddDetail(detail)
+		matching = matching.WithDetail(detail)
+	}
+	if original.IsRemote() {
+		return matching.WithRemote()
 	}
 	return matching
 }

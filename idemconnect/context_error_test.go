@@ -9,51 +9,48 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connectproto"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemconnect"
 	"github.com/idembolt/idem/idemconnect/example/paymentspb"
-	"github.com/idembolt/idem/idemconnect/example/paymentspb/paymentspbconnect"
 	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
 func TestOnlyRandomKeysMatchContextErrors(t *testing.T) {
 	t.Parallel()
-	keys := connect.WithInterceptors(idemconnect.NewClient(idemconnect.ClientConfig{}))
+	keys := idemconnect.NewClient(idemconnect.ClientConfig{})
 	for _, code := range []connect.Code{connect.CodeDeadlineExceeded, connect.CodeCanceled, connect.CodeInternal} {
 		inHeader, _ := keyed(t, "k")
 		for key, ctx := range map[string]context.Context{
 			"random": t.Context(), "WithKey": idemconnect.WithKey(t.Context(), "k"), "header": inHeader,
 		} {
 			t.Run(code.String()+"/"+key, func(t *testing.T) {
-				info, err := connect.NewErrorDetail(&errdetails.ErrorInfo{Reason: "SLOW"})
+				info, err := connectproto.NewErrorDetail(&errdetails.ErrorInfo{Reason: "SLOW"})
 				require.NoError(t, err)
-				sent := connect.NewError(code, errors.New("too late"))
-				sent.AddDetail(info)
-				sent.Meta().Set("Region", "north")
+				sent := connect.NewError(code, "too late")
+				sent = sent.WithDetail(info)
 				p := &payments{charge: func(context.Context, *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
 					return nil, sent
 				}}
-				_, err = paymentspbconnect.NewPaymentsClient(http2(t), serve(t, handlerOf(p)).URL, keys).Charge(ctx, order("17", 1))
+				_, err = clientOf(http2(t), serve(t, handlerOf(p)).URL, nil, keys).Charge(ctx, order("17", 1))
 
 				require.Equal(t, key == "random" && code == connect.CodeDeadlineExceeded, errors.Is(err, context.DeadlineExceeded))
 				require.Equal(t, key == "random" && code == connect.CodeCanceled, errors.Is(err, context.Canceled))
 				var received *connect.Error
 				require.ErrorAs(t, err, &received)
-				require.Same(t, received, err)
 				require.EqualError(t, err, sent.Error())
-				require.True(t, connect.IsWireError(err))
-				require.Equal(t, "north", received.Meta().Get("Region"))
+				require.True(t, received.IsRemote())
 				require.Equal(t, "SLOW", detail[*errdetails.ErrorInfo](t, err).GetReason())
 			})
 		}
 	}
 }
 
-// whileReading is a connect.HTTPClient that calls a function when Connect waits for the body of a response.
+// whileReading is a connecthttp.HTTPClient that calls a function when Connect waits for the body of a response.
 type whileReading func()
 
 func (f whileReading) Do(request *http.Request) (*http.Response, error) {
@@ -76,7 +73,7 @@ func (b watchedBody) Read(p []byte) (int, error) {
 
 func TestCancelledCallIsNotSentUnderAnotherKey(t *testing.T) {
 	t.Parallel()
-	keys := connect.WithInterceptors(idemconnect.NewClient(idemconnect.ClientConfig{}))
+	keys := idemconnect.NewClient(idemconnect.ClientConfig{})
 	sibling := errors.New("a sibling failed")
 	for protocol, opts := range protocols {
 		for name, cause := range map[string]error{"no cause": nil, "plain cause": sibling, "marked cause": idem.Retryable(sibling)} {
@@ -91,7 +88,7 @@ func TestCancelledCallIsNotSentUnderAnotherKey(t *testing.T) {
 				}))
 				first, cancel := context.WithCancelCause(t.Context())
 				defer cancel(nil)
-				client := paymentspbconnect.NewPaymentsClient(whileReading(func() { cancel(cause) }), server.URL, append(opts, keys)...)
+				client := clientOf(whileReading(func() { cancel(cause) }), server.URL, opts, keys)
 				guard, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
 				require.NoError(t, err)
 				t.Cleanup(func() { require.NoError(t, guard.Close()) })

@@ -2,16 +2,14 @@ package idemconnect_test
 
 import (
 	"context"
-	"maps"
 	"testing"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemconnect"
 	"github.com/idembolt/idem/idemconnect/example/paymentspb"
-	"github.com/idembolt/idem/idemconnect/example/paymentspb/paymentspbconnect"
 	"github.com/idembolt/idem/idemhttp"
 	"github.com/idembolt/idem/internal/testkit/callers"
 )
@@ -22,15 +20,17 @@ func TestCallers(t *testing.T) {
 		t.Helper()
 		s, err := idemconnect.NewServer(g, idemconnect.Config{Credentials: r.Credentials})
 		require.NoError(t, err)
-		work := connect.UnaryInterceptorFunc(func(next connect.UnaryFunc) connect.UnaryFunc {
-			return func(ctx context.Context, request connect.AnyRequest) (connect.AnyResponse, error) {
+		work := func(next connect.ServerFunc) connect.ServerFunc {
+			return func(ctx context.Context, spec connect.Spec, stream connect.ServerStream) error {
 				r.Work()
-				return next(ctx, request)
+				return next(ctx, spec, stream)
 			}
-		})
-		client := paymentspbconnect.NewPaymentsClient(http2(t), serve(t, handlerOf(new(payments), s, work)).URL)
+		}
+		client := clientOf(http2(t), serve(t, handlerOf(new(payments), s, work)).URL, nil)
 		ctx, info := connect.NewClientContext(t.Context())
-		maps.Copy(info.RequestHeader(), r.Header)
+		for name, values := range r.Header {
+			info.RequestHeader().SetValues(name, values)
+		}
 		_, err = client.Charge(ctx, &paymentspb.ChargeRequest{Order: "17", Cents: 1})
 		if connect.CodeOf(err) == connect.CodeUnauthenticated {
 			return callers.Unauthenticated

@@ -1,4 +1,4 @@
-// Package idemconnect makes calls of Connect idempotent: a call that is sent again with the same Idempotency-Key gets the reply
+// Package idemconnect makes calls of Connect v2 idempotent: a call that is sent again with the same Idempotency-Key gets the reply
 // of the first one, or its error with all details, and the handler does not run again. It works the same for clients that
 // speak Connect, gRPC or gRPC-Web, and for plain HTTP with JSON.
 //
@@ -8,7 +8,9 @@
 //	if err != nil {
 //		return err
 //	}
-//	mux.Handle(paymentsconnect.NewPaymentsHandler(service, connect.WithInterceptors(authenticate, protect)))
+//	server := connect.NewServer(authenticate, protect)
+//	paymentsconnect.RegisterPaymentsHandler(server, service)
+//	connecthttp.Mount(mux, server)
 //
 // What a key means, how long it is kept and what follows a crash is decided by the guard and its policy: see package idem.
 //
@@ -16,15 +18,16 @@
 //
 // By default the server asks for a key on every unary method, except those whose proto declares an idempotency_level, and the
 // services of gRPC, such as health and reflection. A stream passes without a key and is refused with one. Config.Methods
-// changes that for a method or a service; a stream is then guarded by its first message.
+// changes that for a method or a service; a stream is then guarded by its first message. The
+// proto file of a guarded method must be linked into the program, as generated code ensures.
 //
 // # Who is asking
 //
 // Two clients that choose the same key must not get each other's replies, so Config needs Scope or
 // Credentials. Prefer a Scope that returns the account or the tenant. Without one, keys belong to
 // the method, and the headers in Credentials must be the same on a repeat. A call without any of
-// them is rejected, unless the list has "none". Connect does not tell an interceptor which
-// certificate a client has shown: where that is what tells clients apart, a Scope is needed. Choose
+// them is rejected, unless the list has "none". The interceptor does not look at the
+// certificate that a client has shown: where that is what tells clients apart, a Scope is needed. Choose
 // before the first deployment: setting or changing Scope later makes earlier keys new, so their
 // retries run again.
 //
@@ -51,8 +54,4 @@
 //
 // The context of a guarded handler does not end with the client's deadline, nor when the client hangs up, but after
 // Config.HandlerTimeout: the retry gets what became of the work. Handlers reach their attempt with idem.AttemptFrom.
-//
-// # Interceptors and codecs outside
-//
-// They get a repeated message as a proto.Message, not as the type that was generated for it.
 package idemconnect

@@ -10,7 +10,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemconnect"
@@ -44,13 +45,15 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	services := connect.NewServer(protect)
+	paymentspbconnect.RegisterPaymentsHandler(services, new(payments))
 	mux := http.NewServeMux()
-	mux.Handle(paymentspbconnect.NewPaymentsHandler(new(payments), connect.WithInterceptors(protect)))
+	connecthttp.Mount(mux, services)
 	server := httptest.NewServer(mux)
 	defer server.Close()
 
 	retry := idemconnect.NewClient(idemconnect.ClientConfig{})
-	client := paymentspbconnect.NewPaymentsClient(server.Client(), server.URL, connect.WithInterceptors(retry))
+	client := paymentspbconnect.NewPaymentsClient(connect.NewClient(connecthttp.NewTransport(server.Client(), server.URL), retry))
 	ctx, info := connect.NewClientContext(idemconnect.WithKey(context.Background(), "order-17"))
 	info.RequestHeader().Set("Tenant", "shop")
 	for _, cents := range []int64{1999, 1999, 2500} {

@@ -4,10 +4,9 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"net/http"
 	"strconv"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/idembolt/idem"
@@ -17,145 +16,161 @@ import (
 // Config says how calls are guarded. It needs Scope or Credentials, and by default guards every unary method that is not declared idempotent.
 type Config = idemrpc.Config
 
-// Server is a connect.Interceptor for handlers. It is safe for concurrent use.
-type Server struct{ rpc *idemrpc.Server }
-
-var _ connect.Interceptor = (*Server)(nil)
-
-// NewServer returns an interceptor that works on g. The error names the field of the configuration that is not allowed.
-func NewServer(g *idem.Guard, c Config) (*Server, error) {
-	rpc, err := idemrpc.NewServer(g, c, statusOf)
+// NewServer returns an interceptor that works on g, and is safe for concurrent use. The error names
+// the field of the configuration that is not allowed.
+func NewServer(g *idem.Guard, c Config) (connect.ServerInterceptor, error) {
+	rpc, err := idemrpc.NewServer(g, c, sentStatusOf)
 	if err != nil {
 		return nil, fmt.Errorf("idemconnect: %w", err)
 	}
-	return &Server{rpc}, nil
+	return func(next connect.ServerFunc) connect.ServerFunc { return server{rpc, next}.serve }, nil
 }
 
-// WrapUnary guards unary handlers.
-func (s *Server) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
-	return func(ctx context.Context, request connect.AnyRequest) (reply connect.AnyResponse, err error) {
-		call := callOf(request.Spec(), request.Header())
-		call.Safe = call.Safe || request.HTTPMethod() == http.MethodGet
-		if request.Spec().IsClient || !s.rpc.Guards(call) {
-			return next(ctx, request)
-		}
-		info, ok := connect.CallInfoForHandlerContext(ctx)
-		if !ok { // only a handler that Connect has not made
-			return nil, connect.NewError(connect.CodeInternal, errNoCallInfo)
-		}
-		answer := s.rpc.Unary(ctx, call, request.Any(), func(ctx context.Context) (*idemrpc.Reply, error) {
-			reply, err = next(ctx, request)
-			if err != nil {
-				return failed(err, info), err
-			}
-			return idemrpc.ReplyOf(reply.Any(), merged(info.ResponseHeader(), reply.Header()), merged(info.ResponseTrailer(), reply.Trailer())), nil
-		})
-		if answer.Ran {
-			tell(ownMetadata(info, err != nil), answer.About)
-			return reply, err
-		}
-		if err := finish(info, answer); err != nil {
-			return nil, err
-		}
-		return connect.NewResponse(&repeated{answer.Messages[0]}), nil
+// server is the interceptor in front of one handler.
+type server struct {
+	rpc  *idemrpc.Server
+	next connect.ServerFunc
+}
+
+// incoming is a guarded call.
+type incoming struct {
+	call   *idemrpc.Call
+	spec   connect.Spec
+	info   *connect.CallInfo
+	stream connect.ServerStream
+}
+
+func (s server) serve(ctx context.Context, spec connect.Spec, stream connect.ServerStream) error {
+	info, ok := connect.CallInfoForServerContext(ctx)
+	if !ok {
+		return connect.NewError(connect.CodeInternal, "the interceptor is used outside of a connect.Server")
+	}
+	in := incoming{callOf(spec, info), spec, info, stream}
+	switch {
+	case !s.rpc.Guards(in.call):
+		return s.next(ctx, spec, stream)
+	case in.call.Stream:
+		return s.serveStream(ctx, in)
+	default:
+		return s.serveUnary(ctx, in)
 	}
 }
 
-// repeated is a stored message. The type of a connect.Response must be known when the program is built, that of a stored
-// message is known when the call comes; the codecs of Connect ask only for a proto.Message.
-type repeated struct{ proto.Message }
-
-// WrapStreamingHandler guards the streams that Config.Methods names.
-func (s *Server) WrapStreamingHandler(next connect.StreamingHandlerFunc) connect.StreamingHandlerFunc {
-	return func(ctx context.Context, conn connect.StreamingHandlerConn) (err error) {
-		call := callOf(conn.Spec(), conn.RequestHeader())
-		if !s.rpc.Guards(call) {
-			return next(ctx, conn)
+func (s server) serveUnary(ctx context.Context, in incoming) (err error) {
+	var held heldReply
+	answer := s.rpc.Stream(ctx, in.call, in.stream, func(ctx context.Context, guarded idemrpc.Stream) (*idemrpc.Reply, error) {
+		held.Stream = guarded
+		if err = s.next(ctx, in.spec, &held); err != nil {
+			held.message = nil
 		}
-		answer := s.rpc.Stream(ctx, call, conn, func(ctx context.Context, guarded idemrpc.Stream) (*idemrpc.Reply, error) {
-			err = next(ctx, &guardedConn{StreamingHandlerConn: conn, messages: guarded})
-			return failed(err, conn), err
-		})
-		if answer.Ran { // its header may have been sent
-			tell(conn.ResponseTrailer(), answer.About)
-			return err
-		}
-		err = finish(conn, answer)
-		for _, message := range answer.Messages {
-			if err := conn.Send(message); err != nil {
-				return err
-			}
-		}
+		return in.replyOf(held.message), err
+	})
+	if !answer.Ran {
+		return in.answer(answer)
+	}
+	tell(in.ownMetadata(err != nil), answer.About)
+	if held.message == nil {
 		return err
 	}
+	return in.stream.Send(held.message)
 }
 
-// WrapStreamingClient leaves clients alone.
-func (s *Server) WrapStreamingClient(next connect.StreamingClientFunc) connect.StreamingClientFunc {
-	return next
+func (s server) serveStream(ctx context.Context, in incoming) (err error) {
+	sending := &sendingStream{ServerStream: in.stream}
+	answer := s.rpc.Stream(ctx, in.call, sending, func(ctx context.Context, guarded idemrpc.Stream) (*idemrpc.Reply, error) {
+		err = s.next(ctx, in.spec, guardedStream{guarded, sending})
+		return in.replyOf(nil), err
+	})
+	if !answer.Ran {
+		return in.answer(answer)
+	}
+	tell(in.info.ResponseTrailer(), answer.About) // the header may have been sent
+	if sending.err != nil {
+		return sending.err // the client lacks messages, whatever the handler has returned
+	}
+	return err
 }
 
-// guardedConn is what the handler of a guarded stream uses.
-type guardedConn struct {
-	connect.StreamingHandlerConn
-	messages idemrpc.Stream
+// heldReply is the stream of a unary handler. It holds the reply back until that is stored.
+type heldReply struct {
+	idemrpc.Stream
+	message any
 }
 
-func (g *guardedConn) Receive(message any) error { return g.messages.Receive(message) }
-func (g *guardedConn) Send(message any) error    { return g.messages.Send(message) }
+// SendHeaders does nothing, because the headers of a unary call leave with its reply.
+func (h *heldReply) SendHeaders() error { return nil }
+
+// Send keeps a copy of message, which the handler may reuse afterwards.
+func (h *heldReply) Send(message any) error {
+	if h.message != nil {
+		return connect.NewError(connect.CodeInternal, "unary response has multiple messages")
+	}
+	h.message = message
+	if m, ok := message.(proto.Message); ok {
+		h.message = proto.Clone(m)
+	}
+	return nil
+}
+
+// sendingStream keeps the error of Send, which the handler of a guarded stream does not get.
+type sendingStream struct {
+	connect.ServerStream
+	err error
+}
+
+// Send implements connect.ServerStream.
+func (s *sendingStream) Send(message any) error {
+	s.err = s.ServerStream.Send(message)
+	return s.err
+}
+
+// guardedStream is what the handler of a guarded stream uses.
+type guardedStream struct {
+	idemrpc.Stream
+	headers connect.ServerStream
+}
+
+// SendHeaders does not fail: as with Send, a client that is gone does not stop the handler.
+func (g guardedStream) SendHeaders() error {
+	_ = g.headers.SendHeaders()
+	return nil
+}
 
 // callOf returns what both sides know of a call.
-func callOf(spec connect.Spec, header http.Header) *idemrpc.Call {
+func callOf(spec connect.Spec, info *connect.CallInfo) *idemrpc.Call {
 	return &idemrpc.Call{
-		Method: spec.Procedure, Header: header, Stream: spec.StreamType != connect.StreamTypeUnary,
+		Method: spec.Procedure, Header: toHTTP(info.RequestHeader()), Stream: spec.StreamType != connect.StreamTypeUnary,
 		Safe: spec.IdempotencyLevel != connect.IdempotencyUnknown,
 	}
 }
 
-// metadata is what is sent beside the messages of a call.
-type metadata interface {
-	Peer() connect.Peer
-	ResponseHeader() http.Header
-	ResponseTrailer() http.Header
+// replyOf returns the reply with this message, which may be nil, and the handler's metadata.
+func (in incoming) replyOf(message any) *idemrpc.Reply {
+	return idemrpc.ReplyOf(message, toHTTP(in.info.ResponseHeader()), toHTTP(in.info.ResponseTrailer()))
 }
 
 // ownMetadata returns where this package adds its metadata. A header would keep a gRPC-Web error from being trailers-only,
 // which retry policies require. Connect cannot send trailers-only responses in plain gRPC.
-func ownMetadata(of metadata, failed bool) http.Header {
-	if failed && of.Peer().Protocol == connect.ProtocolGRPCWeb {
-		return of.ResponseTrailer()
+func (in incoming) ownMetadata(failed bool) *connect.Header {
+	if failed && in.info.Protocol == connect.ProtocolNameGRPCWeb {
+		return in.info.ResponseTrailer()
 	}
-	return of.ResponseHeader()
+	return in.info.ResponseHeader()
 }
 
-// finish writes the metadata of an answer without a handler, and returns its error.
-func finish(to metadata, answer idemrpc.Answer) error {
-	own := ownMetadata(to, answer.Reply.Status.GetCode() != 0 && len(answer.Messages) == 0)
+// answer sends an answer without a handler, and returns its error.
+func (in incoming) answer(answer idemrpc.Answer) error {
+	own := in.ownMetadata(answer.Reply.Status.GetCode() != 0 && len(answer.Messages) == 0)
 	tell(own, answer.About)
-	add(to.ResponseHeader(), answer.Reply.Header)
-	add(to.ResponseTrailer(), answer.Reply.Trailer)
+	add(in.info.ResponseHeader(), answer.Reply.Header)
+	add(in.info.ResponseTrailer(), answer.Reply.Trailer)
 	if delay, ok := idemrpc.RetryDelay(answer.Reply.Status); ok { // for clients that know HTTP only
-		own["Retry-After"] = []string{strconv.Itoa(int(math.Ceil(delay.Seconds())))}
+		own.Set("Retry-After", strconv.Itoa(int(math.Ceil(delay.Seconds()))))
+	}
+	for _, message := range answer.Messages {
+		if err := in.stream.Send(message); err != nil {
+			return err
+		}
 	}
 	return errorOf(answer.Reply.Status)
-}
-
-// tell writes names and values in turn.
-func tell(to http.Header, about []string) {
-	for i := 0; i < len(about); i += 2 {
-		to[about[i]] = about[i+1 : i+2 : i+2]
-	}
-}
-
-func add(to, from http.Header) {
-	for name, values := range from {
-		to[name] = append(to[name], values...)
-	}
-}
-
-func merged(a, b http.Header) http.Header {
-	h := make(http.Header, len(a)+len(b))
-	add(h, a)
-	add(h, b)
-	return h
 }

@@ -3,12 +3,16 @@ package idemconnect_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
+	"connectrpc.com/connect/v2/connectproto"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/protobuf/proto"
@@ -27,7 +31,7 @@ func TestRepeatGetsTheSameReply(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := &payments{charge: func(ctx context.Context, r *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
-				info, _ := connect.CallInfoForHandlerContext(ctx)
+				info, _ := connect.CallInfoForServerContext(ctx)
 				info.ResponseHeader().Set("Region", "eu")
 				info.ResponseHeader().Set("Session", "secret")
 				info.ResponseTrailer().Set("Cost", "7")
@@ -43,12 +47,12 @@ func TestRepeatGetsTheSameReply(t *testing.T) {
 					first = reply
 				}
 				require.True(t, proto.Equal(first, reply), "%v", reply)
-				require.Equal(t, []string{want}, info.ResponseHeader()["Idempotency-Status"])
+				require.Equal(t, []string{want}, info.ResponseHeader().Values("Idempotency-Status"))
 				require.Equal(t, want == "replayed", info.ResponseHeader().Get("Idempotent-Replayed") == "true")
-				require.Len(t, info.ResponseHeader()["Idempotency-Expires"], 1)
-				require.Equal(t, []string{"eu"}, info.ResponseHeader()["Region"])
+				require.Len(t, info.ResponseHeader().Values("Idempotency-Expires"), 1)
+				require.Equal(t, []string{"eu"}, info.ResponseHeader().Values("Region"))
 				require.Equal(t, want == "executed", info.ResponseHeader().Get("Session") != "")
-				require.Equal(t, []string{"7"}, info.ResponseTrailer()["Cost"])
+				require.Equal(t, []string{"7"}, info.ResponseTrailer().Values("Cost"))
 			}
 			require.Equal(t, "17", first.GetId())
 			require.EqualValues(t, 1, p.runs.Load())
@@ -71,7 +75,7 @@ func TestOneKeyOverAllProtocols(t *testing.T) {
 	server := serve(t, handlerOf(p, protect(t, idemconnect.Config{})))
 	for name, opts := range protocols {
 		ctx, _ := keyed(t, "k")
-		reply, err := paymentspbconnect.NewPaymentsClient(http2(t), server.URL, opts...).Charge(ctx, order("17", 1))
+		reply, err := clientOf(http2(t), server.URL, opts).Charge(ctx, order("17", 1))
 		require.NoError(t, err, name)
 		require.Equal(t, "charge of 17", reply.GetId(), name)
 	}
@@ -83,11 +87,12 @@ func TestErrorsAreReplayedWithDetails(t *testing.T) {
 	for name, opts := range protocols {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := &payments{charge: func(_ context.Context, r *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
-				declined := connect.NewError(connect.CodeFailedPrecondition, errors.New("card declined"))
-				info, err := connect.NewErrorDetail(&errdetails.ErrorInfo{Reason: "DECLINED", Domain: "payments"})
-				declined.AddDetail(info)
-				declined.Meta().Set("Region", "eu")
+			p := &payments{charge: func(ctx context.Context, r *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
+				declined := connect.NewError(connect.CodeFailedPrecondition, "card declined")
+				info, err := connectproto.NewErrorDetail(&errdetails.ErrorInfo{Reason: "DECLINED", Domain: "payments"})
+				declined = declined.WithDetail(info)
+				call, _ := connect.CallInfoForServerContext(ctx)
+				call.ResponseHeader().Set("Region", "eu")
 				if r.GetCents() == 0 {
 					return nil, idem.Permanent(declined)
 				}
@@ -96,15 +101,15 @@ func TestErrorsAreReplayedWithDetails(t *testing.T) {
 			client := guarded(t, p, idemconnect.Config{StoreHeaders: []string{"region"}}, opts...)
 			for cents, key := range []string{"marked", "by its status"} {
 				for _, want := range []string{"executed", "replayed", "replayed"} {
-					ctx, _ := keyed(t, key)
+					ctx, info := keyed(t, key)
 					_, err := client.Charge(ctx, order("17", int64(cents)))
 					received := new(connect.Error)
 					require.ErrorAs(t, err, &received)
 					require.Equal(t, connect.CodeFailedPrecondition, received.Code())
 					require.Equal(t, "card declined", received.Message())
 					require.Equal(t, "DECLINED", detail[*errdetails.ErrorInfo](t, err).GetReason())
-					require.Equal(t, []string{"eu"}, received.Meta()["Region"])
-					require.Equal(t, []string{want}, received.Meta()["Idempotency-Status"])
+					require.Equal(t, []string{"eu"}, info.ResponseHeader().Values("Region"))
+					require.Equal(t, want, keyStatus(info))
 				}
 			}
 			require.EqualValues(t, 2, p.runs.Load())
@@ -196,21 +201,52 @@ func TestWhatIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	const health = "/grpc.health.v1.Health/Check"
 	p, s := new(payments), protect(t, idemconnect.Config{})
-	mux := http.NewServeMux()
-	mux.Handle("/", handlerOf(p, s))
-	mux.Handle(health, connect.NewUnaryHandlerSimple(health, func(context.Context, *emptypb.Empty) (*emptypb.Empty, error) {
+	services, check := serverOf(p, s), connect.Spec{Procedure: health}
+	services.Register(connect.Method{Spec: check, Handler: func(_ context.Context, _ connect.Spec, stream connect.ServerStream) error {
 		p.runs.Add(1)
-		return new(emptypb.Empty), nil
-	}, connect.WithInterceptors(s)))
-	server := serve(t, mux)
-	client := paymentspbconnect.NewPaymentsClient(server.Client(), server.URL, connect.WithHTTPGet())
+		return stream.Send(new(emptypb.Empty))
+	}})
+	server := serve(t, mount(services))
+	conn := connect.NewClient(connecthttp.NewTransport(server.Client(), server.URL, connecthttp.WithHTTPGet()))
+	client := paymentspbconnect.NewPaymentsClient(conn)
 	for range 2 {
-		ctx, info := keyed(t, "k")
+		ctx, _ := keyed(t, "k")
 		_, err := client.Find(ctx, new(paymentspb.FindRequest))
 		require.NoError(t, err)
-		require.Equal(t, http.MethodGet, info.HTTPMethod())
-		_, err = connect.NewClient[emptypb.Empty, emptypb.Empty](server.Client(), server.URL+health).CallUnary(t.Context(), connect.NewRequest(new(emptypb.Empty)))
-		require.NoError(t, err)
+		exchange, _ := connecthttp.ClientInfoForContext(ctx)
+		require.Equal(t, http.MethodGet, exchange.HTTPMethod())
+		require.NoError(t, conn.CallUnary(t.Context(), check, new(emptypb.Empty), new(emptypb.Empty)))
 	}
 	require.EqualValues(t, 4, p.runs.Load())
+}
+
+func TestReplayRevealsNoMoreThanTheFirstAnswer(t *testing.T) {
+	t.Parallel()
+	for want, failure := range map[string]error{
+		"unknown":           errors.New("secret"),
+		"internal":          connect.NewError(connect.CodeNotFound, "secret").WithRemote(),
+		"not_found: public": connect.NewError(connect.CodeNotFound, "public").WithCause(errors.New("secret")),
+		"canceled":          idem.Permanent(fmt.Errorf("secret: %w", context.Canceled)),
+		"deadline_exceeded": idem.Permanent(fmt.Errorf("secret: %w", os.ErrDeadlineExceeded)),
+	} {
+		client := guarded(t, failing(failure), idemconnect.Config{})
+		for _, status := range []string{"executed", "replayed"} {
+			ctx, info := keyed(t, "k")
+			_, err := client.Charge(ctx, order("17", 1))
+			require.EqualError(t, err, want)
+			require.Equal(t, status, keyStatus(info))
+		}
+	}
+}
+
+func TestReplyThatCannotBeEncodedIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	client := guarded(t, &payments{charge: func(context.Context, *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
+		return &paymentspb.ChargeReply{Id: "\xff"}, nil
+	}}, idemconnect.Config{})
+	ctx, _ := keyed(t, "k")
+	_, err := client.Charge(ctx, order("17", 1))
+	require.Equal(t, connect.CodeInternal, connect.CodeOf(err))
+	_, err = client.Charge(ctx, order("17", 1))
+	requireReason(t, err, connect.CodeAlreadyExists, idemrpc.ReasonNotKept)
 }

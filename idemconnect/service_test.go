@@ -1,6 +1,7 @@
 package idemconnect_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -10,7 +11,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
+	"connectrpc.com/connect/v2/connectproto"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 
@@ -26,7 +29,7 @@ type payments struct {
 
 	runs      atomic.Int64
 	charge    func(context.Context, *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error)
-	chargeAll func(context.Context, *paymentspb.ChargeAllRequest, *connect.ServerStream[paymentspb.ChargeReply]) error
+	chargeAll func(context.Context, *paymentspb.ChargeAllRequest, paymentspbconnect.PaymentsChargeAllServerStream) error
 }
 
 func (p *payments) Charge(ctx context.Context, r *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
@@ -37,12 +40,12 @@ func (p *payments) Charge(ctx context.Context, r *paymentspb.ChargeRequest) (*pa
 	return p.charge(ctx, r)
 }
 
-func (p *payments) ChargeAll(ctx context.Context, r *paymentspb.ChargeAllRequest, stream *connect.ServerStream[paymentspb.ChargeReply]) error {
+func (p *payments) ChargeAll(ctx context.Context, r *paymentspb.ChargeAllRequest, stream paymentspbconnect.PaymentsChargeAllServerStream) error {
 	p.runs.Add(1)
 	return p.chargeAll(ctx, r, stream)
 }
 
-func (p *payments) ChargeEach(_ context.Context, stream *connect.BidiStream[paymentspb.ChargeRequest, paymentspb.ChargeReply]) error {
+func (p *payments) ChargeEach(_ context.Context, stream paymentspbconnect.PaymentsChargeEachServerStream) error {
 	p.runs.Add(1)
 	for {
 		r, err := stream.Receive()
@@ -63,7 +66,7 @@ func (p *payments) Find(context.Context, *paymentspb.FindRequest) (*paymentspb.C
 	return &paymentspb.ChargeReply{}, nil
 }
 
-func protect(t testing.TB, c idemconnect.Config) *idemconnect.Server {
+func protect(t testing.TB, c idemconnect.Config) connect.ServerInterceptor {
 	t.Helper()
 	guard, err := idem.Open(filepath.Join(t.TempDir(), "connect.db"))
 	require.NoError(t, err)
@@ -77,11 +80,11 @@ func protect(t testing.TB, c idemconnect.Config) *idemconnect.Server {
 }
 
 // protocols are the ways to the same handlers.
-var protocols = map[string][]connect.ClientOption{
+var protocols = map[string][]connecthttp.Option{
 	"Connect":           nil,
-	"Connect with JSON": {connect.WithProtoJSON()},
-	"gRPC":              {connect.WithGRPC()},
-	"gRPC-Web":          {connect.WithGRPCWeb()},
+	"Connect with JSON": {connecthttp.WithProtoJSON()},
+	"gRPC":              {connecthttp.WithGRPC()},
+	"gRPC-Web":          {connecthttp.WithGRPCWeb()},
 }
 
 // serve serves a handler over HTTP/1 and HTTP/2 without TLS.
@@ -105,20 +108,39 @@ func http2(t testing.TB) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-func handlerOf(p *payments, with ...connect.Interceptor) http.Handler {
+func serverOf(p *payments, with ...connect.ServerInterceptor) *connect.Server {
+	server := connect.NewServer(with...)
+	paymentspbconnect.RegisterPaymentsHandler(server, p)
+	return server
+}
+
+func mount(server *connect.Server, opts ...connecthttp.Option) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle(paymentspbconnect.NewPaymentsHandler(p, connect.WithInterceptors(with...)))
+	connecthttp.Mount(mux, server, opts...)
 	return mux
 }
 
+func handlerOf(p *payments, with ...connect.ServerInterceptor) http.Handler {
+	return mount(serverOf(p, with...))
+}
+
+func clientOf(link connecthttp.HTTPClient, url string, opts []connecthttp.Option, with ...connect.ClientInterceptor) paymentspbconnect.PaymentsClient {
+	return paymentspbconnect.NewPaymentsClient(connect.NewClient(connecthttp.NewTransport(link, url, opts...), with...))
+}
+
+// keyStatus is the status of the key, in the header or else in the trailer.
+func keyStatus(info *connect.CallInfo) string {
+	return cmp.Or(info.ResponseHeader().Get("Idempotency-Status"), info.ResponseTrailer().Get("Idempotency-Status"))
+}
+
 // guarded serves p behind the interceptor and returns a client without any.
-func guarded(t testing.TB, p *payments, c idemconnect.Config, opts ...connect.ClientOption) paymentspbconnect.PaymentsClient {
+func guarded(t testing.TB, p *payments, c idemconnect.Config, opts ...connecthttp.Option) paymentspbconnect.PaymentsClient {
 	t.Helper()
-	return paymentspbconnect.NewPaymentsClient(http2(t), serve(t, handlerOf(p, protect(t, c))).URL, opts...)
+	return clientOf(http2(t), serve(t, handlerOf(p, protect(t, c))).URL, opts)
 }
 
 // keyed returns a context whose call has a key, and what is received beside its reply.
-func keyed(t testing.TB, key string, more ...string) (context.Context, connect.CallInfo) {
+func keyed(t testing.TB, key string, more ...string) (context.Context, *connect.CallInfo) {
 	t.Helper()
 	ctx, info := connect.NewClientContext(t.Context())
 	info.RequestHeader().Set("Idempotency-Key", key)
@@ -144,7 +166,7 @@ func detail[T any](t testing.TB, err error) (found T) {
 	e := new(connect.Error)
 	require.True(t, errors.As(err, &e), "%v", err)
 	for _, d := range e.Details() {
-		value, err := d.Value()
+		value, err := connectproto.UnmarshalErrorDetail(d)
 		require.NoError(t, err)
 		if is, ok := value.(T); ok {
 			return is

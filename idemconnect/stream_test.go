@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"testing"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem/idemconnect"
@@ -18,12 +17,13 @@ import (
 )
 
 // chargeEach answers with a message for each order, and fails where it has no cents.
-func chargeEach(_ context.Context, r *paymentspb.ChargeAllRequest, stream *connect.ServerStream[paymentspb.ChargeReply]) error {
-	stream.ResponseHeader().Set("Region", "eu")
-	stream.ResponseTrailer().Set("Cost", fmt.Sprint(len(r.GetCharges())))
+func chargeEach(ctx context.Context, r *paymentspb.ChargeAllRequest, stream paymentspbconnect.PaymentsChargeAllServerStream) error {
+	info, _ := connect.CallInfoForServerContext(ctx)
+	info.ResponseHeader().Set("Region", "eu")
+	info.ResponseTrailer().Set("Cost", fmt.Sprint(len(r.GetCharges())))
 	for _, charge := range r.GetCharges() {
 		if charge.GetCents() == 0 {
-			return connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf("nothing to charge for %s", charge.GetOrder()))
+			return connect.Errorf(connect.CodeFailedPrecondition, "nothing to charge for %s", charge.GetOrder())
 		}
 		if err := stream.Send(&paymentspb.ChargeReply{Id: "charge of " + charge.GetOrder()}); err != nil {
 			return err
@@ -33,29 +33,25 @@ func chargeEach(_ context.Context, r *paymentspb.ChargeAllRequest, stream *conne
 }
 
 type streamed struct {
-	ids             []string
-	header, trailer http.Header
-	err             error
+	ids []string
+	err error
 }
 
 func chargeAll(ctx context.Context, t testing.TB, client paymentspbconnect.PaymentsClient, orders ...*paymentspb.ChargeRequest) (got streamed) {
 	t.Helper()
 	stream, err := client.ChargeAll(ctx, &paymentspb.ChargeAllRequest{Charges: orders})
 	require.NoError(t, err)
-	for stream.Receive() {
-		got.ids = append(got.ids, stream.Msg().GetId())
+	defer func() { require.NoError(t, stream.Close()) }()
+	for {
+		reply, err := stream.Receive()
+		if err != nil {
+			if !errors.Is(err, io.EOF) {
+				got.err = err
+			}
+			return got
+		}
+		got.ids = append(got.ids, reply.GetId())
 	}
-	got.err, got.header, got.trailer = stream.Err(), stream.ResponseHeader(), stream.ResponseTrailer()
-	require.NoError(t, stream.Close())
-	return got
-}
-
-// said is the status of the key, wherever it stands.
-func (s streamed) said() string {
-	if e := new(connect.Error); errors.As(s.err, &e) {
-		return e.Meta().Get("Idempotency-Status")
-	}
-	return s.header.Get("Idempotency-Status") + s.trailer.Get("Idempotency-Status")
 }
 
 func TestStreams(t *testing.T) {
@@ -80,18 +76,18 @@ func TestStreams(t *testing.T) {
 				{[]*paymentspb.ChargeRequest{order("1", 1), order("2", 0)}, []string{"charge of 1"}, connect.CodeFailedPrecondition},
 			} {
 				for _, want := range []string{"executed", "replayed", "replayed"} {
-					ctx, _ := keyed(t, fmt.Sprint(i))
+					ctx, info := keyed(t, fmt.Sprint(i))
 					got := chargeAll(ctx, t, client, tt.orders...)
 					require.Equal(t, tt.ids, got.ids)
-					require.Equal(t, want, got.said())
+					require.Equal(t, want, keyStatus(info))
 					if tt.code != 0 {
 						require.Equal(t, tt.code, connect.CodeOf(got.err))
 						require.Contains(t, got.err.Error(), "nothing to charge")
 						continue
 					}
 					require.NoError(t, got.err)
-					require.Equal(t, []string{"eu"}, got.header["Region"])
-					require.Equal(t, []string{fmt.Sprint(len(tt.orders))}, got.trailer["Cost"])
+					require.Equal(t, []string{"eu"}, info.ResponseHeader().Values("Region"))
+					require.Equal(t, []string{fmt.Sprint(len(tt.orders))}, info.ResponseTrailer().Values("Cost"))
 				}
 				require.EqualValues(t, i+1, p.runs.Load())
 			}
@@ -109,7 +105,7 @@ func TestStreamOfRequests(t *testing.T) {
 			t.Parallel()
 			p := new(payments)
 			client := guarded(t, p, idemconnect.Config{Methods: map[string]idemrpc.Mode{paymentspbconnect.PaymentsChargeEachProcedure: idemrpc.Require}}, opts...)
-			receive := func(stream *connect.BidiStreamForClientSimple[paymentspb.ChargeRequest, paymentspb.ChargeReply], id string) {
+			receive := func(stream paymentspbconnect.PaymentsChargeEachClientStream, id string) {
 				reply, err := stream.Receive()
 				require.NoError(t, err)
 				require.Equal(t, "charge of "+id, reply.GetId())
@@ -121,10 +117,10 @@ func TestStreamOfRequests(t *testing.T) {
 				require.NoError(t, stream.Send(order(id, 1)))
 				receive(stream, id)
 			}
-			require.NoError(t, stream.CloseRequest())
+			require.NoError(t, stream.CloseSend())
 			_, err = stream.Receive()
 			require.ErrorIs(t, err, io.EOF)
-			require.NoError(t, stream.CloseResponse())
+			require.NoError(t, stream.Close())
 
 			ctx, _ = keyed(t, "k")
 			stream, err = client.ChargeEach(ctx)
@@ -135,7 +131,7 @@ func TestStreamOfRequests(t *testing.T) {
 			}
 			_, err = stream.Receive()
 			require.ErrorIs(t, err, io.EOF)
-			require.NoError(t, stream.CloseResponse())
+			require.NoError(t, stream.Close())
 			require.EqualValues(t, 1, p.runs.Load())
 		})
 	}

@@ -17,11 +17,17 @@ type Stream interface {
 
 // Stream answers a stream that Guards has reported true for, by its first message. The handler is called with the stream
 // that it is to use. It returns the metadata that it has sent, and its error as it is.
+//
+// It also answers a unary call whose request arrives on a stream, as in Connect. That handler only
+// receives from the stream, and returns its whole reply, as for Unary.
 func (s *Server) Stream(ctx context.Context, call *Call, with Stream, handler func(context.Context, Stream) (*Reply, error)) Answer {
 	guarded := &guardedStream{Stream: with, limit: max(0, s.config.MaxReply)}
 	return s.serve(ctx, call, func() (proto.Message, error) { return guarded.receiveFirst(call) },
 		func(ctx context.Context) (*Reply, error) {
 			reply, err := handler(ctx, guarded)
+			if !call.Stream {
+				return reply, err
+			}
 			sent := guarded.sent
 			sent.Header, sent.Trailer = reply.Header, reply.Trailer
 			return &sent, err

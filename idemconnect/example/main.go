@@ -9,9 +9,11 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"sync/atomic"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemconnect"
@@ -48,34 +50,36 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	services := connect.NewServer(protect)
+	paymentspbconnect.RegisterPaymentsHandler(services, payments{})
 	mux := http.NewServeMux()
-	mux.Handle(paymentspbconnect.NewPaymentsHandler(payments{}, connect.WithInterceptors(loseFirstReply(), protect)))
+	connecthttp.Mount(mux, services)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		log.Fatal(err)
 	}
-	server := &http.Server{Handler: mux}
+	server := &http.Server{Handler: loseFirstReply(mux)}
 	go func() { _ = server.Serve(listener) }()
 	defer server.Shutdown(context.Background())
 
 	retry := idemconnect.NewClient(idemconnect.ClientConfig{}) // one key per call, the same on every try
-	client := paymentspbconnect.NewPaymentsClient(http.DefaultClient, "http://"+listener.Addr().String(), connect.WithInterceptors(retry))
+	transport := connecthttp.NewTransport(http.DefaultClient, "http://"+listener.Addr().String())
+	client := paymentspbconnect.NewPaymentsClient(connect.NewClient(transport, retry))
 	ctx, call := connect.NewClientContext(context.Background())
 	call.RequestHeader().Set("Authorization", "Bearer ann-token")
 	reply, err := client.Charge(ctx, &paymentspb.ChargeRequest{Order: "order-17", Cents: 1999})
 	fmt.Println("client:", reply.GetId(), reply.GetCents(), err)
 }
 
-// loseFirstReply stands for a connection that breaks when the work is done.
-func loseFirstReply() connect.UnaryInterceptorFunc {
+// loseFirstReply stands for a gateway that fails when the work is done.
+func loseFirstReply(next http.Handler) http.Handler {
 	var calls atomic.Int32
-	return func(next connect.UnaryFunc) connect.UnaryFunc {
-		return func(ctx context.Context, r connect.AnyRequest) (connect.AnyResponse, error) {
-			reply, err := next(ctx, r)
-			if calls.Add(1) == 1 {
-				return nil, connect.NewError(connect.CodeUnavailable, errors.New("connection lost"))
-			}
-			return reply, err
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if calls.Add(1) == 1 {
+			next.ServeHTTP(httptest.NewRecorder(), r)
+			w.WriteHeader(http.StatusBadGateway)
+			return
 		}
-	}
+		next.ServeHTTP(w, r)
+	})
 }

@@ -7,202 +7,289 @@
 package paymentspbconnect
 
 import (
-	connect "connectrpc.com/connect"
+	connect "connectrpc.com/connect/v2"
 	context "context"
-	errors "errors"
 	paymentspb "github.com/idembolt/idem/idemconnect/example/paymentspb"
-	http "net/http"
-	strings "strings"
+	sync "sync"
 )
-
-// This is a compile-time assertion to ensure that this generated file and the connect package are
-// compatible. If you get a compiler error that this constant is not defined, this code was
-// generated with a version of connect newer than the one compiled into your binary. You can fix the
-// problem by either regenerating this code with an older version of connect or updating the connect
-// version compiled into your binary.
-const _ = connect.IsAtLeastVersion1_13_0
 
 const (
 	// PaymentsName is the fully-qualified name of the Payments service.
 	PaymentsName = "idem.example.payments.Payments"
 )
 
-// These constants are the fully-qualified names of the RPCs defined in this package. They're
-// exposed at runtime as Spec.Procedure and as the final two segments of the HTTP route.
+// These constants are the procedure names of the RPCs defined in this package. They're exposed at
+// runtime as Spec.Procedure and as the final two segments of the HTTP route.
 //
 // Note that these are different from the fully-qualified method names used by
 // google.golang.org/protobuf/reflect/protoreflect. To convert from these constants to
 // reflection-formatted method names, remove the leading slash and convert the remaining slash to a
 // period.
 const (
-	// PaymentsChargeProcedure is the fully-qualified name of the Payments's Charge RPC.
+	// PaymentsChargeProcedure is the procedure name of the Payments's Charge RPC.
 	PaymentsChargeProcedure = "/idem.example.payments.Payments/Charge"
-	// PaymentsChargeAllProcedure is the fully-qualified name of the Payments's ChargeAll RPC.
+	// PaymentsChargeAllProcedure is the procedure name of the Payments's ChargeAll RPC.
 	PaymentsChargeAllProcedure = "/idem.example.payments.Payments/ChargeAll"
-	// PaymentsChargeEachProcedure is the fully-qualified name of the Payments's ChargeEach RPC.
+	// PaymentsChargeEachProcedure is the procedure name of the Payments's ChargeEach RPC.
 	PaymentsChargeEachProcedure = "/idem.example.payments.Payments/ChargeEach"
-	// PaymentsFindProcedure is the fully-qualified name of the Payments's Find RPC.
+	// PaymentsFindProcedure is the procedure name of the Payments's Find RPC.
 	PaymentsFindProcedure = "/idem.example.payments.Payments/Find"
+)
+
+var (
+	paymentsChargeSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     paymentspb.File_payments_proto.Services().ByName("Payments").Methods().ByName("Charge"),
+			Procedure:  PaymentsChargeProcedure,
+		}
+	})
+	paymentsChargeAllSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeServer,
+			Schema:     paymentspb.File_payments_proto.Services().ByName("Payments").Methods().ByName("ChargeAll"),
+			Procedure:  PaymentsChargeAllProcedure,
+		}
+	})
+	paymentsChargeEachSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeBidi,
+			Schema:     paymentspb.File_payments_proto.Services().ByName("Payments").Methods().ByName("ChargeEach"),
+			Procedure:  PaymentsChargeEachProcedure,
+		}
+	})
+	paymentsFindSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType:       connect.StreamTypeUnary,
+			Schema:           paymentspb.File_payments_proto.Services().ByName("Payments").Methods().ByName("Find"),
+			Procedure:        PaymentsFindProcedure,
+			IdempotencyLevel: connect.IdempotencyNoSideEffects,
+		}
+	})
 )
 
 // PaymentsClient is a client for the idem.example.payments.Payments service.
 type PaymentsClient interface {
 	Charge(context.Context, *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error)
 	// ChargeAll is answered with a message for each of the orders.
-	ChargeAll(context.Context, *paymentspb.ChargeAllRequest) (*connect.ServerStreamForClient[paymentspb.ChargeReply], error)
+	ChargeAll(context.Context, *paymentspb.ChargeAllRequest) (PaymentsChargeAllClientStream, error)
 	// ChargeEach answers each order as it comes.
-	ChargeEach(context.Context) (*connect.BidiStreamForClientSimple[paymentspb.ChargeRequest, paymentspb.ChargeReply], error)
+	ChargeEach(context.Context) (PaymentsChargeEachClientStream, error)
 	Find(context.Context, *paymentspb.FindRequest) (*paymentspb.ChargeReply, error)
 }
 
-// NewPaymentsClient constructs a client for the idem.example.payments.Payments service. By default,
-// it uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and
-// sends uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC()
-// or connect.WithGRPCWeb() options.
-//
-// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
-// http://api.acme.com or https://acme.com/grpc).
-func NewPaymentsClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) PaymentsClient {
-	baseURL = strings.TrimRight(baseURL, "/")
-	paymentsMethods := paymentspb.File_payments_proto.Services().ByName("Payments").Methods()
-	return &paymentsClient{
-		charge: connect.NewClient[paymentspb.ChargeRequest, paymentspb.ChargeReply](
-			httpClient,
-			baseURL+PaymentsChargeProcedure,
-			connect.WithSchema(paymentsMethods.ByName("Charge")),
-			connect.WithClientOptions(opts...),
-		),
-		chargeAll: connect.NewClient[paymentspb.ChargeAllRequest, paymentspb.ChargeReply](
-			httpClient,
-			baseURL+PaymentsChargeAllProcedure,
-			connect.WithSchema(paymentsMethods.ByName("ChargeAll")),
-			connect.WithClientOptions(opts...),
-		),
-		chargeEach: connect.NewClient[paymentspb.ChargeRequest, paymentspb.ChargeReply](
-			httpClient,
-			baseURL+PaymentsChargeEachProcedure,
-			connect.WithSchema(paymentsMethods.ByName("ChargeEach")),
-			connect.WithClientOptions(opts...),
-		),
-		find: connect.NewClient[paymentspb.FindRequest, paymentspb.ChargeReply](
-			httpClient,
-			baseURL+PaymentsFindProcedure,
-			connect.WithSchema(paymentsMethods.ByName("Find")),
-			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
-			connect.WithClientOptions(opts...),
-		),
+// NewPaymentsClient constructs a client for the idem.example.payments.Payments service. Multiple
+// service clients may share a single connect.Client.
+func NewPaymentsClient(client *connect.Client) PaymentsClient {
+	return &paymentsClient{client: client}
+}
+
+// PaymentsChargeAllClientStream is the client stream for the Payments's ChargeAll RPC.
+type PaymentsChargeAllClientStream struct {
+	stream connect.ClientStream
+}
+
+// Receive returns the next response message from the server.
+func (s PaymentsChargeAllClientStream) Receive() (*paymentspb.ChargeReply, error) {
+	var res paymentspb.ChargeReply
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
 	}
+	return &res, nil
 }
 
-// paymentsClient implements PaymentsClient.
-type paymentsClient struct {
-	charge     *connect.Client[paymentspb.ChargeRequest, paymentspb.ChargeReply]
-	chargeAll  *connect.Client[paymentspb.ChargeAllRequest, paymentspb.ChargeReply]
-	chargeEach *connect.Client[paymentspb.ChargeRequest, paymentspb.ChargeReply]
-	find       *connect.Client[paymentspb.FindRequest, paymentspb.ChargeReply]
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s PaymentsChargeAllClientStream) Close() error {
+	return s.stream.Close()
 }
 
-// Charge calls idem.example.payments.Payments.Charge.
-func (c *paymentsClient) Charge(ctx context.Context, req *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
-	response, err := c.charge.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
+// PaymentsChargeEachClientStream is the client stream for the Payments's ChargeEach RPC.
+type PaymentsChargeEachClientStream struct {
+	stream connect.ClientStream
+}
+
+// SendHeaders opens the stream and flushes the request headers without a message. The first Send or
+// Receive does this implicitly.
+func (s PaymentsChargeEachClientStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a request message to the server.
+func (s PaymentsChargeEachClientStream) Send(req *paymentspb.ChargeRequest) error {
+	return s.stream.Send(req)
+}
+
+// CloseSend closes the request side of the stream.
+func (s PaymentsChargeEachClientStream) CloseSend() error {
+	return s.stream.CloseSend()
+}
+
+// Receive returns the next response message from the server.
+func (s PaymentsChargeEachClientStream) Receive() (*paymentspb.ChargeReply, error) {
+	var res paymentspb.ChargeReply
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
 	}
-	return nil, err
+	return &res, nil
 }
 
-// ChargeAll calls idem.example.payments.Payments.ChargeAll.
-func (c *paymentsClient) ChargeAll(ctx context.Context, req *paymentspb.ChargeAllRequest) (*connect.ServerStreamForClient[paymentspb.ChargeReply], error) {
-	return c.chargeAll.CallServerStream(ctx, connect.NewRequest(req))
-}
-
-// ChargeEach calls idem.example.payments.Payments.ChargeEach.
-func (c *paymentsClient) ChargeEach(ctx context.Context) (*connect.BidiStreamForClientSimple[paymentspb.ChargeRequest, paymentspb.ChargeReply], error) {
-	return c.chargeEach.CallBidiStreamSimple(ctx)
-}
-
-// Find calls idem.example.payments.Payments.Find.
-func (c *paymentsClient) Find(ctx context.Context, req *paymentspb.FindRequest) (*paymentspb.ChargeReply, error) {
-	response, err := c.find.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s PaymentsChargeEachClientStream) Close() error {
+	return s.stream.Close()
 }
 
 // PaymentsHandler is an implementation of the idem.example.payments.Payments service.
 type PaymentsHandler interface {
 	Charge(context.Context, *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error)
 	// ChargeAll is answered with a message for each of the orders.
-	ChargeAll(context.Context, *paymentspb.ChargeAllRequest, *connect.ServerStream[paymentspb.ChargeReply]) error
+	ChargeAll(context.Context, *paymentspb.ChargeAllRequest, PaymentsChargeAllServerStream) error
 	// ChargeEach answers each order as it comes.
-	ChargeEach(context.Context, *connect.BidiStream[paymentspb.ChargeRequest, paymentspb.ChargeReply]) error
+	ChargeEach(context.Context, PaymentsChargeEachServerStream) error
 	Find(context.Context, *paymentspb.FindRequest) (*paymentspb.ChargeReply, error)
 }
 
-// NewPaymentsHandler builds an HTTP handler from the service implementation. It returns the path on
-// which to mount the handler and the handler itself.
-//
-// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
-// and JSON codecs. They also support gzip compression.
-func NewPaymentsHandler(svc PaymentsHandler, opts ...connect.HandlerOption) (string, http.Handler) {
-	paymentsMethods := paymentspb.File_payments_proto.Services().ByName("Payments").Methods()
-	paymentsChargeHandler := connect.NewUnaryHandlerSimple(
-		PaymentsChargeProcedure,
-		svc.Charge,
-		connect.WithSchema(paymentsMethods.ByName("Charge")),
-		connect.WithHandlerOptions(opts...),
+// RegisterPaymentsHandler registers svc as the idem.example.payments.Payments implementation on
+// server.
+func RegisterPaymentsHandler(server *connect.Server, svc PaymentsHandler) {
+	adapter := paymentsHandler{svc: svc}
+	server.Register(
+		connect.Method{Spec: paymentsChargeSpec(), Handler: adapter.charge},
+		connect.Method{Spec: paymentsChargeAllSpec(), Handler: adapter.chargeAll},
+		connect.Method{Spec: paymentsChargeEachSpec(), Handler: adapter.chargeEach},
+		connect.Method{Spec: paymentsFindSpec(), Handler: adapter.find},
 	)
-	paymentsChargeAllHandler := connect.NewServerStreamHandlerSimple(
-		PaymentsChargeAllProcedure,
-		svc.ChargeAll,
-		connect.WithSchema(paymentsMethods.ByName("ChargeAll")),
-		connect.WithHandlerOptions(opts...),
-	)
-	paymentsChargeEachHandler := connect.NewBidiStreamHandler(
-		PaymentsChargeEachProcedure,
-		svc.ChargeEach,
-		connect.WithSchema(paymentsMethods.ByName("ChargeEach")),
-		connect.WithHandlerOptions(opts...),
-	)
-	paymentsFindHandler := connect.NewUnaryHandlerSimple(
-		PaymentsFindProcedure,
-		svc.Find,
-		connect.WithSchema(paymentsMethods.ByName("Find")),
-		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
-		connect.WithHandlerOptions(opts...),
-	)
-	return "/idem.example.payments.Payments/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case PaymentsChargeProcedure:
-			paymentsChargeHandler.ServeHTTP(w, r)
-		case PaymentsChargeAllProcedure:
-			paymentsChargeAllHandler.ServeHTTP(w, r)
-		case PaymentsChargeEachProcedure:
-			paymentsChargeEachHandler.ServeHTTP(w, r)
-		case PaymentsFindProcedure:
-			paymentsFindHandler.ServeHTTP(w, r)
-		default:
-			http.NotFound(w, r)
-		}
-	})
+}
+
+// PaymentsChargeAllServerStream is the server stream for the Payments's ChargeAll RPC.
+type PaymentsChargeAllServerStream struct {
+	stream connect.ServerStream
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s PaymentsChargeAllServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s PaymentsChargeAllServerStream) Send(res *paymentspb.ChargeReply) error {
+	return s.stream.Send(res)
+}
+
+// PaymentsChargeEachServerStream is the server stream for the Payments's ChargeEach RPC.
+type PaymentsChargeEachServerStream struct {
+	stream connect.ServerStream
+}
+
+// Receive returns the next request message from the client.
+func (s PaymentsChargeEachServerStream) Receive() (*paymentspb.ChargeRequest, error) {
+	var req paymentspb.ChargeRequest
+	if err := s.stream.Receive(&req); err != nil {
+		return nil, err
+	}
+	return &req, nil
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s PaymentsChargeEachServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s PaymentsChargeEachServerStream) Send(res *paymentspb.ChargeReply) error {
+	return s.stream.Send(res)
 }
 
 // UnimplementedPaymentsHandler returns CodeUnimplemented from all methods.
 type UnimplementedPaymentsHandler struct{}
 
 func (UnimplementedPaymentsHandler) Charge(context.Context, *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("idem.example.payments.Payments.Charge is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "idem.example.payments.Payments.Charge is not implemented")
 }
 
-func (UnimplementedPaymentsHandler) ChargeAll(context.Context, *paymentspb.ChargeAllRequest, *connect.ServerStream[paymentspb.ChargeReply]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("idem.example.payments.Payments.ChargeAll is not implemented"))
+func (UnimplementedPaymentsHandler) ChargeAll(context.Context, *paymentspb.ChargeAllRequest, PaymentsChargeAllServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "idem.example.payments.Payments.ChargeAll is not implemented")
 }
 
-func (UnimplementedPaymentsHandler) ChargeEach(context.Context, *connect.BidiStream[paymentspb.ChargeRequest, paymentspb.ChargeReply]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("idem.example.payments.Payments.ChargeEach is not implemented"))
+func (UnimplementedPaymentsHandler) ChargeEach(context.Context, PaymentsChargeEachServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "idem.example.payments.Payments.ChargeEach is not implemented")
 }
 
 func (UnimplementedPaymentsHandler) Find(context.Context, *paymentspb.FindRequest) (*paymentspb.ChargeReply, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("idem.example.payments.Payments.Find is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "idem.example.payments.Payments.Find is not implemented")
+}
+
+type paymentsClient struct {
+	client *connect.Client
+}
+
+func (c *paymentsClient) Charge(ctx context.Context, req *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
+	var res paymentspb.ChargeReply
+	if err := c.client.CallUnary(ctx, paymentsChargeSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *paymentsClient) ChargeAll(ctx context.Context, req *paymentspb.ChargeAllRequest) (PaymentsChargeAllClientStream, error) {
+	stream, err := c.client.CallServerStream(ctx, paymentsChargeAllSpec(), req)
+	if err != nil {
+		return PaymentsChargeAllClientStream{}, err
+	}
+	return PaymentsChargeAllClientStream{stream: stream}, nil
+}
+
+func (c *paymentsClient) ChargeEach(ctx context.Context) (PaymentsChargeEachClientStream, error) {
+	stream, err := c.client.CallClientStream(ctx, paymentsChargeEachSpec())
+	if err != nil {
+		return PaymentsChargeEachClientStream{}, err
+	}
+	return PaymentsChargeEachClientStream{stream: stream}, nil
+}
+
+func (c *paymentsClient) Find(ctx context.Context, req *paymentspb.FindRequest) (*paymentspb.ChargeReply, error) {
+	var res paymentspb.ChargeReply
+	if err := c.client.CallUnary(ctx, paymentsFindSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+type paymentsHandler struct{ svc PaymentsHandler }
+
+func (h paymentsHandler) charge(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req paymentspb.ChargeRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Charge(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h paymentsHandler) chargeAll(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req paymentspb.ChargeAllRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	return h.svc.ChargeAll(ctx, &req, PaymentsChargeAllServerStream{stream: stream})
+}
+
+func (h paymentsHandler) chargeEach(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	return h.svc.ChargeEach(ctx, PaymentsChargeEachServerStream{stream: stream})
+}
+
+func (h paymentsHandler) find(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req paymentspb.FindRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Find(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
 }
