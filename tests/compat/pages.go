@@ -31,7 +31,7 @@ var executedPages = []page{
 	{file: "docs/library.md"},
 	{file: "docs/inspecting.md"},
 	{file: "docs/edge.md", prepare: onlySection("Forwarding events")},
-	{file: "docs/jobs.md"},
+	{file: "docs/jobs.md", inClone: true},
 	{file: "docs/jobs-reference.md"},
 	{file: "docs/recipes.md"},
 	{file: "docs/files.md"},
