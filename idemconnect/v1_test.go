@@ -36,7 +36,7 @@ func TestV1SizeLimits(t *testing.T) {
 	t.Parallel()
 	for name, protocol := range v1Protocols {
 		t.Run(name, func(t *testing.T) {
-			rpctest.SizeLimits(t, rpctest.Limited{Start: func(t *testing.T, l rpctest.Limits) func(context.Context) error {
+			rpctest.SizeLimits(t, rpctest.Limited{HidesSender: true, Start: func(t *testing.T, l rpctest.Limits) func(context.Context) error {
 				t.Helper()
 				handle := func(_ context.Context, r *paymentspb.ChargeRequest) (*paymentspb.ChargeReply, error) {
 					if r.GetOrder() == "" { // v1 sends an empty body in place of a request that is too large

@@ -59,12 +59,7 @@ func statusOf(err error) status {
 }
 
 func connectV1Status(err reflect.Value) status {
-	ownLimit := connectSendLimit
-	// IsWireError reads this field, and no method does.
-	if wire := err.Elem().FieldByName("wireErr"); wire.Kind() == reflect.Bool && wire.Bool() {
-		ownLimit = ""
-	}
-	s := status{code: codeOf(err), tooLarge: reportsLargeAnswer(messageOf(err), ownLimit)}
+	s := status{code: codeOf(err), tooLarge: reportsLargeAnswer(messageOf(err), connectSendLimit)}
 	for _, detail := range result(err.MethodByName("Details")).Seq2() {
 		if !detail.IsNil() && isRetryInfo(result(detail.MethodByName("Type"))) {
 			s.unprocessed = true
