@@ -43,16 +43,15 @@ var (
 		"remove its COMMIT or ROLLBACK, check the data, and resolve the key")
 	errUntraced = errors.New("the function has hidden whether its transaction is still open, so its work may be partly or wholly committed: " +
 		"remove its RESET ALL, close its rows and batches, check the data, and resolve the key")
-	errUnread  = errors.New("the function has left the rows of a query open: close them before it returns")
+	errUnread  = errors.New("the function has left the results of a query or a batch unread: scan or close them before it returns")
 	errAborted = fmt.Errorf("the transaction is aborted, because the function ignored the error of a statement: %w", pgx.ErrTxCommitRollback)
 )
 
 // callersTx is the transaction as the function of DoTx or Inbox.Handle sees it.
 type callersTx struct {
-	pgx.Tx
-	rows     pgx.Rows // of the latest query, which the function may have left open
-	ended    error    // why the transaction has or may have ended: errEnded, errUntraced or nil
-	panicked any      // the value of a panic that followed
+	watchedTx
+	ended    error // why the transaction has or may have ended: errEnded, errUntraced or nil
+	panicked any   // the value of a panic that followed
 }
 
 // Commit implements pgx.Tx.
@@ -76,15 +75,6 @@ func (c *callersTx) Exec(ctx context.Context, sql string, arguments ...any) (pgc
 	return tag, err
 }
 
-// Query implements pgx.Tx. It keeps the rows, because open ones would block the check.
-func (c *callersTx) Query(ctx context.Context, sql string, arguments ...any) (pgx.Rows, error) {
-	rows, err := c.Tx.Query(ctx, sql, arguments...)
-	if err == nil {
-		c.rows = rows
-	}
-	return rows, err
-}
-
 func (c *callersTx) noticeIdle() {
 	if c.Conn().PgConn().TxStatus() == statusIdle {
 		c.ended = errEnded
@@ -94,7 +84,7 @@ func (c *callersTx) noticeIdle() {
 // run calls fn in tx, which began with traced, and returns nil only if tx can be committed. If fn
 // may have ended tx, the error is marked with idem.Unknown, and a panic is held back for resumePanic.
 func (c *callersTx) run(tx pgx.Tx, limit time.Duration, fn func(pgx.Tx) error) (err error) {
-	c.Tx = tx
+	c.watchedTx = watchedTx{tx, new(func())}
 	defer func() {
 		unusable := c.inspect(limit)
 		switch {
@@ -132,8 +122,8 @@ func (c *callersTx) resumePanic() {
 // would interrupt its key: pgx closes the connection when a statement's context ends.
 func (c *callersTx) inspect(limit time.Duration) error {
 	var unread error
-	if c.rows != nil && c.Conn().PgConn().IsBusy() {
-		c.rows.Close()
+	if discard := *c.discard; discard != nil && c.busy() {
+		discard()
 		unread = errUnread
 	}
 	if c.noticeIdle(); c.ended != nil {

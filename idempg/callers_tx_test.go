@@ -200,3 +200,69 @@ func TestStatementsThatKeepTheTransaction(t *testing.T) {
 		}
 	})
 }
+
+func TestUnreadResultsReleaseTheKey(t *testing.T) {
+	onEachLender(t, func(t *testing.T, l lender) {
+		send := func(ctx context.Context, tx pgx.Tx, statements ...string) pgx.BatchResults {
+			var batch pgx.Batch
+			for _, statement := range statements {
+				batch.Queue(statement)
+			}
+			batch.Queue("SELECT 2").QueryRow(func(pgx.Row) error { panic("a callback ran after its function") })
+			return tx.SendBatch(ctx, &batch)
+		}
+		for name, leave := range map[string]func(context.Context, pgx.Tx){
+			"an unread batch": func(ctx context.Context, tx pgx.Tx) { send(ctx, tx, "SELECT 1") },
+			"a missing row": func(ctx context.Context, tx pgx.Tx) {
+				require.ErrorIs(t, send(ctx, tx, "SELECT 1 WHERE false").QueryRow().Scan(new(int)), pgx.ErrNoRows)
+			},
+			"a failed statement": func(ctx context.Context, tx pgx.Tx) {
+				_, err := send(ctx, tx, "SELECT 1 / (random() * 0)::int").Exec()
+				require.Error(t, err)
+			},
+			"an unread failure": func(ctx context.Context, tx pgx.Tx) { send(ctx, tx, "SELECT 1 / (random() * 0)::int") },
+			"open rows of a batch": func(ctx context.Context, tx pgx.Tx) {
+				rows, err := send(ctx, tx, "SELECT generate_series(1, 3)").Query()
+				require.NoError(t, err)
+				require.True(t, rows.Next())
+			},
+			"an unread row": func(ctx context.Context, tx pgx.Tx) { tx.QueryRow(ctx, "SELECT 1") },
+			"requests on a busy connection": func(ctx context.Context, tx pgx.Tx) {
+				send(ctx, tx)
+				send(ctx, tx)
+				tx.QueryRow(ctx, "SELECT 1")
+				_ = leaveRows(ctx, tx) // pgx may report the busy connection only through the rows
+			},
+			"a batch after a savepoint": func(ctx context.Context, tx pgx.Tx) {
+				nested, err := tx.Begin(ctx)
+				require.NoError(t, err)
+				send(ctx, nested)
+			},
+		} {
+			before := l.amount(t, "a")
+			for _, ending := range []string{"error", "nil"} {
+				err := l.do(name, func(ctx context.Context, tx pgx.Tx) error {
+					require.NoError(t, l.add(ctx, tx, "a"))
+					leave(ctx, tx)
+					return endings[ending](nil)
+				})
+				require.Error(t, err, name)
+				require.NotErrorIs(t, err, idem.ErrInterrupted, name)
+			}
+			require.NoError(t, l.do(name, l.script("ADD", endings["nil"])), name)
+			require.Equal(t, before+1, l.amount(t, "a"), name)
+		}
+	})
+}
+
+func TestClosedBatchRunsItsCallbacks(t *testing.T) {
+	onEachLender(t, func(t *testing.T, l lender) {
+		var got int
+		require.NoError(t, l.do("batch", func(ctx context.Context, tx pgx.Tx) error {
+			var batch pgx.Batch
+			batch.Queue("SELECT 7").QueryRow(func(row pgx.Row) error { return row.Scan(&got) })
+			return tx.SendBatch(ctx, &batch).Close()
+		}))
+		require.Equal(t, 7, got)
+	})
+}
