@@ -56,13 +56,21 @@ func shapeOf(codec jsontype.Codec, v reflect.Value) *jsontype.Shape {
 }
 
 // Marshal encodes a result or a row. Unless lossy is set, lost reports a value in an interface that
-// would lose something. The caller has judged the type itself, with jsontype.Stored.
+// would lose something, or a map key that would change. The caller has judged the type itself, with
+// jsontype.Stored.
 func Marshal[T any](value T, lossy bool) (data []byte, lost, err error) {
 	data, err = json.Marshal(&value)
-	if sum := jsontype.Stored(reflect.TypeFor[T]()); err == nil && !lossy && sum.Open && sum.Lost == nil {
+	sum := jsontype.Stored(reflect.TypeFor[T]())
+	if err != nil || lossy || sum.Lost != nil {
+		return data, nil, err
+	}
+	if sum.Open {
 		lost = Choice{}.inspect(jsontype.Current, &value, false).Lost
 	}
-	return data, lost, err
+	if sum.TextKeys && lost == nil {
+		lost = jsontype.CheckKeys(reflect.ValueOf(&value).Elem())
+	}
+	return data, lost, nil
 }
 
 type inspection struct {

@@ -44,15 +44,15 @@ func acceptMethods(p Place) error {
 }
 
 // acceptKey accepts a map whose keys are strings, integers, or of a concrete type that a method writes whole as text.
-// The decoder always calls UnmarshalText, but the encoder calls MarshalText neither for a string nor through a pointer.
+// The decoder always calls UnmarshalText, but the encoder does not call MarshalText through a
+// pointer. Nor does it for a string, which CheckKeys judges by its value.
 func acceptKey(p Place) error {
 	key := p.Type.Key()
 	decodes := p.Stored && implements[encoding.TextUnmarshaler](reflect.PointerTo(key))
 	switch {
+	case key.Kind() == reflect.String:
 	case decodes && writesText(reflect.PointerTo(key)) && !writesText(key):
 		return fmt.Errorf("the key %s %w: give its MarshalText a value receiver, or use string keys", key, ErrGarbled)
-	case decodes && key.Kind() == reflect.String && writesText(key):
-		return fmt.Errorf("the encoder skips the MarshalText of the key %s: use string keys", key)
 	case key.Kind() == reflect.Interface, !isKey(key) && !writesText(key):
 		return fmt.Errorf("different keys of %s can have the same name in JSON: use strings or integers as keys", p.Type)
 	case pointee(key).Kind() == reflect.Struct:

@@ -42,8 +42,9 @@ type Shape struct {
 	// Summary covers the children too. They can form a cycle, so it is computed on first use.
 	Summary func() Summary
 
-	decodes bool  // a method decodes the value
-	changed error // see Summary.Changed
+	decodes  bool  // a method decodes the value
+	textKeys bool  // see Summary.TextKeys
+	changed  error // see Summary.Changed
 }
 
 // Child is a field that the encoder writes. It has no JSONName if its method encodes the whole struct.
@@ -69,6 +70,8 @@ type Summary struct {
 	Lost   error // one of the losses; it matches ErrGarbled if any does
 	Hashed bool  // a loss is Hashed
 	Open   bool  // it has an interface, whose value needs a separate look
+	// TextKeys means that a stored value has a map whose keys need CheckKeys.
+	TextKeys bool
 	// Changed names something that Go126 encodes differently, or in a stored place decodes
 	// differently, and the change that removes the difference.
 	Changed error
@@ -113,6 +116,7 @@ func newShape(p Place) *Shape {
 		s.Elem = p.within(t.Elem(), p.Addressable || t.Kind() == reflect.Slice)
 	case reflect.Map:
 		s.Elem = p.within(t.Elem(), false)
+		s.textKeys = p.Stored && isStringWithText(t.Key())
 		s.require(acceptKey(p))
 	}
 	return s
@@ -246,7 +250,7 @@ func summarize(p Place, seen map[Place]bool) (sum Summary) {
 	}
 	seen[p] = true
 	s := ShapeOf(p)
-	sum.Open, sum.Changed = p.Type.Kind() == reflect.Interface, s.changed
+	sum.Open, sum.TextKeys, sum.Changed = p.Type.Kind() == reflect.Interface, s.textKeys, s.changed
 	for _, l := range s.Losses {
 		sum.add(Summary{Lost: l.Err, Hashed: l.Hashed})
 	}
@@ -268,5 +272,5 @@ func (s *Summary) add(other Summary) {
 		s.Lost = nil
 	}
 	s.Lost, s.Hashed, s.Open = cmp.Or(s.Lost, other.Lost), s.Hashed || other.Hashed, s.Open || other.Open
-	s.Changed = cmp.Or(s.Changed, other.Changed)
+	s.TextKeys, s.Changed = s.TextKeys || other.TextKeys, cmp.Or(s.Changed, other.Changed)
 }
