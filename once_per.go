@@ -20,7 +20,8 @@ import (
 // The length is "hour", "day", "week", "month", "year" or "boot", a number of days such as "3d", or
 // minutes or hours that divide a day, such as "15m" or "6h". Weeks start on Monday, and days count
 // from 1970-01-01. Each length and each zone is a separate job. A zone that is nil or time.Local is
-// that of the machine, and a period that has run in any other zone then counts as run.
+// that of the machine, and a period that has run in any other zone then counts as run. If the
+// program has assigned another zone to time.Local, passing that selects it like any other zone.
 //
 // The record is kept until a day after the period, or for a longer retention of the policy. A
 // call's own WithRetention replaces that, and is a *PolicyError if it ends before the period does.
@@ -35,7 +36,7 @@ import (
 // record is kept for at least a period and a day.
 func WithOncePer(length string, zone *time.Location) CallOption {
 	begin := func(ctx context.Context, retention time.Duration) (period.Current, error) {
-		s := period.Schedule{Retention: retention, AnyZone: zone == nil || zone == time.Local, Inherited: os.Getenv(period.Variable)}
+		s := period.Schedule{Retention: retention, AnyZone: zone == nil || period.IsMachineZone(zone), Inherited: os.Getenv(period.Variable)}
 		var err error
 		if s.Unit, err = period.ParseUnit(length); err != nil {
 			return period.Current{}, rules.Misuse(fmt.Errorf("%w: WithOncePer: %w", ErrInvalidInput, err))

@@ -3,6 +3,10 @@ package guard_test
 import (
 	"context"
 	"errors"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -140,4 +144,46 @@ func TestNestedCallTakesThePeriodOfItsJob(t *testing.T) {
 			"publish@2000-01-01@UTC", "publish@2000-01-03@UTC",
 		}, n.runs)
 	})
+}
+
+// time.Local is global, so each case has a process.
+func TestOncePerInAnAssignedZone(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Go ignores TZ there")
+	}
+	const variable = "IDEM_TEST_MACHINE_ZONE"
+	machine := os.Getenv(variable)
+	if machine == "" {
+		for _, zone := range []string{"UTC", "Asia/Shanghai", "America/Los_Angeles"} {
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+			cmd.Env = append(os.Environ(), "TZ="+zone, variable+"="+zone)
+			out, err := cmd.CombinedOutput()
+			require.NoError(t, err, "%s: %s", zone, out)
+		}
+		return
+	}
+	inNights(t, func(t *testing.T, n *nights) { // the machine's zone still accepts a run in any other
+		time.Sleep(12 * time.Hour)
+		require.NoError(t, n.do(t.Context(), "a", taking(0), idem.WithOncePer("day", time.FixedZone("", 3600))))
+		require.NoError(t, n.do(t.Context(), "a", taking(0), idem.WithOncePer("day", time.Local)))
+		require.Len(t, n.runs, 1)
+	})
+	for _, name := range []string{"Asia/Shanghai", "UTC"} {
+		zone, err := time.LoadLocation(name)
+		require.NoError(t, err)
+		time.Local = zone
+		inNights(t, func(t *testing.T, n *nights) {
+			for _, at := range []int{7, 9, 23, 24 + 7} {
+				time.Sleep(time.Until(time.Date(2000, 1, 3, at, 0, 0, 0, zone)))
+				require.NoError(t, n.do(t.Context(), "a", taking(0), idem.WithOncePer("day", zone)))
+			}
+			require.Equal(t, []string{"a@2000-01-03@" + name, "a@2000-01-04@" + name}, n.runs)
+		})
+		inNights(t, func(t *testing.T, n *nights) { // only the same zone shares the machine's keys
+			time.Sleep(12 * time.Hour)
+			require.NoError(t, n.do(t.Context(), "a", taking(0), idem.WithOncePer("day", nil)))
+			require.NoError(t, n.do(t.Context(), "a", taking(0), idem.WithOncePer("day", zone)))
+			require.Equal(t, slices.Compact([]string{"a@2000-01-01@" + machine, "a@2000-01-01@" + name}), n.runs)
+		})
+	}
 }

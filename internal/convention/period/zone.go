@@ -53,6 +53,21 @@ func ZoneOf(name string, getenv func(string) string) (Zone, error) {
 	}, os.Readlink)
 }
 
+// initialLocal and initialTZ are time.Local and $TZ before main can change them.
+var initialLocal, initialTZ = time.Local, os.Getenv("TZ")
+
+// IsMachineZone reports whether loc is the zone that Go has taken from the machine, and not one that
+// the program has assigned to time.Local. A package that is initialized before this one may have
+// done that, so loc must also have a name that Go gives to the machine's zone.
+func IsMachineZone(loc *time.Location) bool {
+	if loc != initialLocal || loc == time.UTC {
+		return false
+	}
+	name := loc.String()
+	setBy := func(tz string) bool { return name != "" && name == strings.TrimPrefix(tz, ":") }
+	return name == "Local" || name == "UTC" || setBy(initialTZ) || setBy(os.Getenv("TZ"))
+}
+
 // namedZone refuses what Go would quietly take for UTC or for whatever zone is
 // local: the name must say which zone it is.
 func namedZone(from, name string) (Zone, error) {
