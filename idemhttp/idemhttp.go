@@ -66,8 +66,8 @@
 //
 // Responses with 2xx, 3xx and 4xx, with their status, body and the handler's headers: see
 // StoreHeaders for the exceptions. 401, 403, 407, 425 and 429 free the key: a request with a bad
-// signature must not block the genuine one. So do any 4xx and 503 with a Retry-After
-// header; without one, 408 and 503 leave the outcome unknown, as 504 does, since a timeout
+// signature must not block the genuine one. So do 408 and 503 with a Retry-After
+// header; without one they leave the outcome unknown, as 504 does, since a timeout
 // answers so for a handler that goes on working. FreeOn has the list. Any other 5xx is
 // stored by a policy that fails closed; under Rerun and Reconcile it is an unknown
 // outcome, see Policy.

@@ -10,8 +10,8 @@ import (
 // the default is 401, 403, 407, 408, 425, 429 and 503. To add a status, list the
 // defaults too. For webhooks, use Webhook instead.
 //
-// Any 4xx to which the handler adds a Retry-After header counts as a 429, so it frees the key
-// unless the list omits 429.
+// A Retry-After header does not free the key for a status that is not listed, because some rate
+// limiters add it to every response. If a 409 or 423 of the handler means "try later", list it.
 //
 // 408, 503 and 504 free the key only with a Retry-After header. Without one they are also
 // what a timeout or a proxy in front of the handler answers when it has given up on

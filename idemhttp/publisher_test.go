@@ -125,6 +125,17 @@ func TestPublisherJudgesAnswers(t *testing.T) {
 	}
 }
 
+// A webhook route releases the key of every failure, and its rate limiter may add Retry-After to each.
+func TestPublisherFailsARejectedEventDespiteRetryAfter(t *testing.T) {
+	for _, code := range []int{http.StatusBadRequest, http.StatusUnprocessableEntity, http.StatusLocked} {
+		send := eventSender(t, trustedLink(func(*http.Request) (*http.Response, error) {
+			header := http.Header{idemhttp.HeaderStatus: {string(idemhttp.StatusReleased)}, "Retry-After": {"3600"}}
+			return &http.Response{StatusCode: code, Header: header, Body: http.NoBody}, nil
+		}))
+		require.Equal(t, "fails", send(saleEvent("1")), code)
+	}
+}
+
 func TestPublisherTrustsLoopback(t *testing.T) {
 	accept := eventLink(func(*http.Request) (*http.Response, error) { return httptest.NewRecorder().Result(), nil })
 	for host, want := range map[string]string{
@@ -269,7 +280,6 @@ func TestPublisherPacesAnHourOffline(t *testing.T) {
 		{503, "600", 1, 6, 6},
 		{503, "600", 50, 6, 20},
 		{429, "600", 50, 6, 6},
-		{423, "600", 50, 6, 6},
 		{429, "Fri, 01 Jan 2027 10:10:00 GMT", 50, 6, 6},
 		{429, "99999999999999999999", 50, 1, 1},
 	} {
@@ -278,9 +288,6 @@ func TestPublisherPacesAnHourOffline(t *testing.T) {
 			send := eventSender(t, trustedLink(func(*http.Request) (*http.Response, error) {
 				requests++
 				header := http.Header{"Retry-After": {tt.retryAfter}, "Date": {date}}
-				if code == http.StatusLocked {
-					header.Set(idemhttp.HeaderStatus, string(idemhttp.StatusReleased))
-				}
 				return &http.Response{StatusCode: code, Header: header, Body: http.NoBody}, nil
 			}))
 			for range 720 {

@@ -149,7 +149,8 @@ func TestComparedHeaders(t *testing.T) {
 	}
 }
 
-func TestRetryAfterReleasesA4xx(t *testing.T) {
+// Some rate limiters add Retry-After to every response.
+func TestRetryAfterReleasesOnlyAListedStatus(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		status     int
@@ -157,14 +158,19 @@ func TestRetryAfterReleasesA4xx(t *testing.T) {
 		freeOn     []int
 		runs       int64
 	}{
-		"409":                {409, "1", nil, 2},
-		"423":                {423, "1", nil, 2},
-		"409 without it":     {409, "", nil, 1},
-		"202":                {202, "1", nil, 1},
-		"303":                {303, "1", nil, 1},
-		"500":                {500, "1", nil, 1},
-		"a list with 429":    {409, "1", []int{400, 429}, 2},
-		"a list without 429": {409, "1", []int{400}, 1},
+		"400":             {400, "1", nil, 1},
+		"402":             {402, "1", nil, 1},
+		"409":             {409, "1", nil, 1},
+		"423":             {423, "1", nil, 1},
+		"408":             {408, "1", nil, 2},
+		"408 without it":  {408, "", nil, 1},
+		"429":             {429, "1", nil, 2},
+		"503":             {503, "1", nil, 2},
+		"202":             {202, "1", nil, 1},
+		"303":             {303, "1", nil, 1},
+		"500":             {500, "1", nil, 1},
+		"a list with 429": {409, "1", []int{400, 429}, 1},
+		"a list with 409": {409, "1", []int{409}, 2},
 	} {
 		eachFront(t, name, func(t *testing.T, front frontFunc) {
 			t.Helper()
