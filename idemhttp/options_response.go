@@ -55,7 +55,7 @@ func StoreHeaders(names ...string) Option {
 
 // WithProblem answers refusals in the form of the service's own errors. Problem.Status
 // is the status to answer with, and Idempotency-Status, Idempotency-Expires,
-// Retry-After and Cache-Control are set when write is called. It may be called
+// Retry-After, WWW-Authenticate and Cache-Control are set when write is called. It may be called
 // concurrently. The default is Problem.WriteTo.
 func WithProblem(write func(http.ResponseWriter, *http.Request, *Problem)) Option {
 	return func(c *config) { c.writeProblem = write }

@@ -110,9 +110,16 @@ func (p *Problem) WriteTo(w http.ResponseWriter) {
 	_, _ = w.Write(body) // a client that is gone cannot be told
 }
 
+// challenge is the WWW-Authenticate header that a 401 must have. The service's scheme is unknown
+// here, and a browser shows a password dialog only for one that it implements, such as Basic.
+const challenge = `Credentials realm="idem"`
+
 // setHeader sets the headers that do not depend on the form of the body.
 func (p *Problem) setHeader(h http.Header) {
 	h.Set("Cache-Control", "no-store")
+	if p.Type == ProblemAnonymous && h.Get("WWW-Authenticate") == "" {
+		h.Set("WWW-Authenticate", challenge)
+	}
 	if p.RetryAfter > 0 {
 		h.Set("Retry-After", strconv.FormatInt(int64((p.RetryAfter+time.Second-1)/time.Second), 10))
 	}

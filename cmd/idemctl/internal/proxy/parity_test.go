@@ -89,6 +89,7 @@ func TestCallersOfBothFronts(t *testing.T) {
 			w := postTo(h, r.Header, "", r.TLS)
 			if w.Code == http.StatusUnauthorized {
 				require.Contains(t, w.Body.String(), idemhttp.ProblemAnonymous)
+				require.Equal(t, []string{`Credentials realm="idem"`}, w.Header().Values("WWW-Authenticate"))
 				return callers.Unauthenticated
 			}
 			return w.Header().Get(idemhttp.HeaderStatus)
