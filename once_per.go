@@ -72,10 +72,7 @@ func (c *call) enterPeriod(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if retention == 0 && (c.callSettings.chosen || c.retains) {
-		retention = c.policy.Retention
-	}
-	c.policy.Retention, c.retains = max(retention, cmp.Or(current.Retention, MaxRetention)), true
+	c.policy.Retention, c.retains = max(c.policy.Retention, cmp.Or(current.Retention, MaxRetention)), true
 	c.rules.Turn = &rules.Turn{Current: current, Job: c.key.ID, Limited: c.setsWait}
 	c.key.ID = period.ID(c.key.ID, current.Name)
 	return c.key.Validate()

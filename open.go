@@ -133,9 +133,9 @@ func (g *Guard) reportRound(removed int, err error) {
 // See TransientStore.
 //
 // Do and Func remember a key for 400 to 500 days after the last call that named it, unless the
-// guard or the call has WithPolicy or WithRetention. Choose a retention if work must run again
-// after some time, or if the disk is small. Transactions, and calls that set another kind with
-// WithKind, as the adapters do, keep their own defaults.
+// guard or the call chooses a retention, which a preset does not: see Policy.Retention. Pass
+// WithRetention if work must run again after some time, or if the disk is small. Transactions, and
+// calls that set another kind with WithKind, as the adapters do, keep their own defaults.
 //
 // It takes the options of Open. admin.Socket serves nothing, because idemctl opens a shared file itself. Transactions need
 // Open. docs/concepts.md lists the other differences.

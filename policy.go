@@ -26,6 +26,10 @@ type Policy struct {
 	// Retention is how long a finished record answers repeats, from the time it
 	// finished. More than RetryWindow, from MinRetention to MaxRetention. Required.
 	// An unresolved record stays for at least 90 days, whatever this says.
+	//
+	// The retention of a preset is a minimum: a call keeps a longer one that it would have without
+	// the preset, such as the guard's, or the default of a tool, a batch or a webhook. Assigning
+	// the preset's own value does not change that, so use WithRetention to get exactly that value.
 	Retention time.Duration
 	// Lease is how long a running attempt is trusted without a sign of life. It
 	// is renewed at a third of its length while the function runs, so it need
@@ -45,7 +49,19 @@ type Policy struct {
 	// function. The zero value is Strict.
 	Durability Durability
 
-	presetLease time.Duration // equals Lease as long as no caller has chosen one
+	presetRetention time.Duration // equals Retention as long as no caller has chosen one
+	presetLease     time.Duration // likewise for Lease
+}
+
+// asPreset returns p with its retention and its lease marked as defaults.
+func (p Policy) asPreset() Policy {
+	p.presetRetention, p.presetLease = p.Retention, p.Lease
+	return p
+}
+
+// choosesRetention reports whether the retention is another than that of p's preset, if it has one.
+func (p Policy) choosesRetention() bool {
+	return p.presetRetention == 0 || p.Retention != p.presetRetention
 }
 
 // outlasting returns p with a lease that does not end before a session with the given timeout, unless the caller chose the lease.
@@ -75,16 +91,16 @@ const (
 	Relaxed
 )
 
-// Presets. They are values to copy, not to change.
+// Presets. They are values to copy, not to change. Their retentions are minimums: see
+// Policy.Retention.
 var (
 	// Payments keeps records for 72 hours, so that a weekend passes before a
 	// retry would charge again, and fails closed.
-	Payments = Policy{Retention: 72 * time.Hour, Lease: time.Minute, RetryWindow: 48 * time.Hour, presetLease: time.Minute}
+	Payments = Policy{Retention: 72 * time.Hour, Lease: time.Minute, RetryWindow: 48 * time.Hour}.asPreset()
 	// Orders keeps records for 24 hours and fails closed.
-	Orders = Policy{Retention: 24 * time.Hour, Lease: time.Minute, RetryWindow: 12 * time.Hour, presetLease: time.Minute}
-	// API keeps records for 24 hours and fails closed. It is the default, except that under
-	// OpenShared or WithRerunOnChange, Do and Func keep a key until 400 days after its last call.
-	API = Policy{Retention: 24 * time.Hour, Lease: 30 * time.Second, RetryWindow: 12 * time.Hour, presetLease: 30 * time.Second}
+	Orders = Policy{Retention: 24 * time.Hour, Lease: time.Minute, RetryWindow: 12 * time.Hour}.asPreset()
+	// API keeps records for 24 hours and fails closed. It is the default.
+	API = Policy{Retention: 24 * time.Hour, Lease: 30 * time.Second, RetryWindow: 12 * time.Hour}.asPreset()
 )
 
 // Validate returns a *PolicyError that names the field and the rule it breaks,

@@ -38,8 +38,8 @@ var ErrIncomplete = errors.New("not all items are done")
 // A duplicate runs once, and counts as skipped. An item fails without running if its id is invalid,
 // or if an earlier item had the same id and another input. That takes up to 16 bytes of memory for each id.
 //
-// Unless the guard or With has a policy or a retention, an item is remembered until 400 days after
-// the last call that listed it.
+// Unless the guard or With chooses a retention, which a preset does not, an item is remembered
+// until 400 days after the last call that listed it.
 //
 // Run reads items in a separate goroutine, ahead of the workers, so the sequence must not reuse the
 // memory of an item. An item that has not started leaves no record, and a later call must list it

@@ -83,7 +83,7 @@ func MissingKey(m Missing) Option { return func(c *config) { c.missing = m } }
 
 // Policy sets the policy of these routes. The default is that of the guard, but see Webhook for
 // the retention of events. Its OnInterrupted also decides what a 5xx status of the handler means.
-// A later Policy replaces the whole value.
+// A preset does not shorten the guard's retention. A later Policy replaces the whole value.
 func Policy(p idem.Policy) Option { return func(c *config) { c.policy = &p } }
 
 // Route names the route of a request for routers other than net/http's. The

@@ -11,8 +11,8 @@ import (
 // with a bad signature does not occupy the id of a real event. Such a response with a status below 400 is logged, at a
 // limited rate, because its handler has probably done the work.
 //
-// Events are kept for 35 days, because senders redeliver for up to 30. A Policy replaces that
-// retention, as does the guard's idem.WithPolicy or idem.WithRetention.
+// Events are kept for 35 days, because senders redeliver for up to 30. A retention that Policy or the
+// guard chooses replaces that, but the unchanged retention of a preset does not.
 //
 // accepted reports whether a response is a success; nil accepts any 2xx. It receives the decompressed body, which it
 // must not change or keep, and may be called concurrently.

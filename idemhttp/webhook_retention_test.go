@@ -13,7 +13,7 @@ import (
 func TestWebhookRetention(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
-	hook := options{idemhttp.Webhook(nil)}
+	hook, own := options{idemhttp.Webhook(nil)}, idem.Policy{Retention: day, Lease: time.Minute}
 	for name, tt := range map[string]struct {
 		guard []idem.Option
 		route options
@@ -21,10 +21,13 @@ func TestWebhookRetention(t *testing.T) {
 	}{
 		"no choice":          {nil, hook, 35 * day},
 		"only a recovery":    {[]idem.Option{idem.WithRecovery(idem.Rerun())}, hook, 35 * day},
-		"guard's policy":     {[]idem.Option{idem.WithPolicy(idem.API)}, hook, day},
+		"guard's policy":     {[]idem.Option{idem.WithPolicy(own)}, hook, day},
+		"guard's preset":     {[]idem.Option{idem.WithPolicy(idem.Payments)}, hook, 35 * day},
 		"guard's retention":  {[]idem.Option{idem.WithRetention(day)}, hook, day},
 		"a longer retention": {[]idem.Option{idem.WithRetention(90 * day)}, hook, 90 * day},
-		"route's policy":     {nil, options{idemhttp.Policy(idem.API), idemhttp.Webhook(nil)}, day},
+		"route's policy":     {nil, options{idemhttp.Policy(own), idemhttp.Webhook(nil)}, day},
+		"route's preset":     {nil, options{idemhttp.Policy(idem.API), idemhttp.Webhook(nil)}, 35 * day},
+		"preset, no webhook": {nil, options{idemhttp.Policy(idem.Payments)}, 3 * day},
 		"no webhook":         {nil, nil, day},
 	} {
 		t.Run(name, func(t *testing.T) {

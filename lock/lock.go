@@ -140,5 +140,6 @@ func (l *Locks) options(wait time.Duration) []idem.CallOption {
 	nothing := func(error) idem.Outcome { return idem.OutcomeNothing }
 	return []idem.CallOption{
 		idem.WithKind(kind), idem.WithPolicy(l.policy()), idem.WithWait(wait), idem.WithClassifier(nothing),
+		idem.WithRetention(remembered), // equal to the preset's, which would yield to the guard's
 	}
 }

@@ -195,3 +195,21 @@ func TestCloseWakesWaiter(t *testing.T) {
 		require.NotErrorIs(t, err, lock.ErrHeld, "a loop that retries while the lock is held must end")
 	})
 }
+
+func TestLockIgnoresTheGuardsRetention(t *testing.T) {
+	t.Parallel()
+	store := idem.NewMemoryStore(idem.MemoryConfig{})
+	guard, err := idem.New(store, idem.WithRetention(idem.MaxRetention))
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, guard.Close()) })
+	l, err := lock.New(guard, "jobs")
+	require.NoError(t, err)
+	held, records := take(t, l, "a"), 0
+	for rec, err := range store.Scan(t.Context(), idem.Query{}) {
+		require.NoError(t, err)
+		require.WithinDuration(t, time.Now().Add(24*time.Hour), rec.ExpiresAt, time.Hour)
+		records++
+	}
+	require.Equal(t, 1, records)
+	require.NoError(t, held.Unlock(t.Context()))
+}

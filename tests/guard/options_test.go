@@ -14,6 +14,7 @@ import (
 func TestCallOptionsOverrideTheGuards(t *testing.T) {
 	t.Parallel()
 	type traceKey struct{}
+	brief := idem.Policy{Retention: time.Hour, Lease: time.Minute}
 	ctx := context.WithValue(t.Context(), traceKey{}, "from-context")
 	g := memoryGuard(t, idem.WithPolicy(idem.Payments), idem.WithKind("pay"),
 		idem.WithTraceFrom(func(ctx context.Context) string { id, _ := ctx.Value(traceKey{}).(string); return id }))
@@ -29,8 +30,8 @@ func TestCallOptionsOverrideTheGuards(t *testing.T) {
 		{"trace from the context", ctx, nil, "pay", "from-context", idem.Payments.Retention},
 		{"trace of the call", ctx, []idem.CallOption{idem.WithTraceID("own")}, "pay", "own", idem.Payments.Retention},
 		{"kind", ctx, []idem.CallOption{idem.WithKind("refund")}, "refund", "from-context", idem.Payments.Retention},
-		{"policy", ctx, []idem.CallOption{idem.WithPolicy(idem.Orders)}, "pay", "from-context", idem.Orders.Retention},
-		{"last one wins", ctx, []idem.CallOption{idem.WithPolicy(idem.Payments), idem.WithPolicy(idem.Orders)}, "pay", "from-context", idem.Orders.Retention},
+		{"policy", ctx, []idem.CallOption{idem.WithPolicy(brief)}, "pay", "from-context", brief.Retention},
+		{"last one wins", ctx, []idem.CallOption{idem.WithPolicy(idem.Payments), idem.WithPolicy(brief)}, "pay", "from-context", brief.Retention},
 		{"retention of a policy without retry window", ctx, []idem.CallOption{
 			idem.WithPolicy(idem.Policy{Retention: 1, Lease: time.Minute}), idem.WithRetention(time.Hour),
 		}, "pay", "from-context", time.Hour},

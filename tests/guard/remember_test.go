@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
@@ -16,6 +17,8 @@ import (
 func TestToolRemembersItsKeys(t *testing.T) {
 	type options = []idem.CallOption
 	onChange, batch := idem.WithRerunOnChange(), private.With(private.Rules{Remember: true})
+	own, slow := idem.Policy{Retention: day, Lease: time.Minute}, idem.API
+	slow.Lease = 15 * time.Minute
 	commit := func(g *idem.Guard) idem.CallOption {
 		return idem.WithCommit(func(ctx context.Context, end idem.Record) (idem.Record, error) {
 			return g.Store().Swap(ctx, end.Version, end)
@@ -36,9 +39,16 @@ func TestToolRemembersItsKeys(t *testing.T) {
 		{name: "rerun of the guard", open: idem.Open, guard: []idem.Option{onChange}, remembers: true},
 		{name: "batch", open: idem.Open, call: options{batch, idem.WithKind("own")}, remembers: true},
 		{name: "service", open: idem.Open},
-		{name: "guard's policy", open: idem.OpenShared, guard: []idem.Option{idem.WithPolicy(idem.API)}, call: options{onChange}},
+		{name: "guard's policy", open: idem.OpenShared, guard: []idem.Option{idem.WithPolicy(own)}, call: options{onChange}},
 		{name: "guard's retention", open: idem.OpenShared, guard: []idem.Option{idem.WithRetention(day)}, call: options{batch}},
-		{name: "call's policy", open: idem.OpenShared, call: options{idem.WithPolicy(idem.API)}},
+		{name: "call's policy", open: idem.OpenShared, call: options{idem.WithPolicy(own)}},
+		{name: "guard's preset", open: idem.OpenShared, guard: []idem.Option{idem.WithPolicy(idem.Orders)}, remembers: true},
+		{name: "call's preset", open: idem.OpenShared, call: options{idem.WithPolicy(idem.Payments)}, remembers: true},
+		{name: "longer lease", open: idem.OpenShared, guard: []idem.Option{idem.WithPolicy(slow)}, remembers: true},
+		{name: "batch with a preset", open: idem.Open, call: options{batch, idem.WithPolicy(idem.Payments)}, remembers: true},
+		{name: "rerun with a preset", open: idem.Open, call: options{onChange, idem.WithPolicy(idem.API)}, remembers: true},
+		{name: "preset and its retention", open: idem.OpenShared, call: options{idem.WithPolicy(idem.API), idem.WithRetention(day)}},
+		{name: "service with a preset", open: idem.Open, call: options{idem.WithPolicy(idem.API)}},
 		{name: "call's retention", open: idem.OpenShared, call: options{idem.WithRetention(day)}},
 		{name: "adapter", open: idem.OpenShared, guard: []idem.Option{onChange}, call: options{idem.WithKind("own")}},
 		{name: "transaction", open: idem.OpenShared, call: options{onChange}, commits: true},
@@ -70,4 +80,45 @@ func TestToolRemembersItsKeys(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPresetNeverShortensARetention(t *testing.T) {
+	t.Parallel()
+	type options = []idem.CallOption
+	payments, orders := idem.WithPolicy(idem.Payments), idem.WithPolicy(idem.Orders)
+	changed := idem.Payments
+	changed.Retention = 60 * time.Hour
+	copied := memoryGuard(t, idem.WithRetention(day)).Policy()
+	onChange := idem.WithRerunOnChange()
+	for name, tt := range map[string]struct {
+		guard idem.Option
+		call  options
+		want  time.Duration
+	}{
+		"guard's longer retention":  {idem.WithRetention(90 * day), options{payments}, 90 * day},
+		"guard's shorter retention": {idem.WithRetention(time.Hour), options{payments}, 3 * day},
+		"a tool's chosen retention": {idem.WithRetention(time.Hour), options{payments, onChange}, 3 * day},
+		"guard's longer preset":     {payments, options{orders}, 3 * day},
+		"guard's shorter preset":    {orders, options{payments}, 3 * day},
+		"the last of two presets":   {orders, options{payments, orders}, day},
+		"changed preset":            {idem.WithRetention(90 * day), options{idem.WithPolicy(changed), onChange}, 60 * time.Hour},
+		"call's retention":          {idem.WithRetention(90 * day), options{orders, idem.WithRetention(day)}, day},
+		"another guard's choice":    {payments, options{idem.WithPolicy(copied), onChange}, day},
+		"period and retention":      {idem.WithRetention(90 * day), options{payments, daily}, 90 * day},
+		"period":                    {orders, options{payments, daily}, 3 * day},
+	} {
+		res, err := idem.Do(t.Context(), memoryGuard(t, tt.guard), idem.Key{Scope: "s", ID: "k"}, nil, returns(1, nil), tt.call...)
+		require.NoError(t, err, name)
+		assert.Equal(t, tt.want, res.Record.ExpiresAt.Sub(res.Record.UpdatedAt), name)
+	}
+
+	g, key := memoryGuard(t, idem.WithRetention(90*day)), idem.Key{Scope: "s", ID: "k"}
+	_, err := idem.Do(t.Context(), g, key, nil, mustNotRun[int](t), idem.WithPolicy(idem.Policy{Lease: time.Minute}))
+	require.ErrorAs(t, err, new(*idem.PolicyError), "a policy without a retention is no preset")
+
+	_, err = idem.Do(t.Context(), g, key, nil, returns(0, idem.Unknown(context.Canceled)), idem.WithRetention(time.Hour))
+	require.ErrorIs(t, err, idem.ErrInterrupted)
+	rec, err := g.Settle(t.Context(), key, idem.Done(1), "checked", payments)
+	require.NoError(t, err)
+	require.Equal(t, 90*day, rec.ExpiresAt.Sub(rec.UpdatedAt))
 }

@@ -38,11 +38,11 @@ type Call[Parts, Record any] struct {
 	Admit func(context.Context) error
 	// Claimed is called before the function runs, with how long the record will be kept after the attempt ends.
 	Claimed func(lifetime time.Duration)
-	// DefaultRetention replaces the retention of the default policy, unless the guard or the call
-	// has idem.WithPolicy or idem.WithRetention.
+	// DefaultRetention replaces the retention of a preset, which it must exceed, unless the guard
+	// or the call has chosen one.
 	DefaultRetention time.Duration
 	// Remember gives the call the default retention of idem.OpenShared, on any guard and with any
-	// kind: expiry.JobRetention, sliding. It yields to idem.WithPolicy and idem.WithRetention.
+	// kind: expiry.JobRetention, sliding. It yields to a chosen retention.
 	Remember bool
 	// Began is when a call began, on this process's clock, if that was before idem.Do. It orders
 	// the calls that wait under idem.WithRerunOnChange.

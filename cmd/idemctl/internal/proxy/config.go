@@ -60,8 +60,8 @@ type Config struct {
 	LockTimeout *time.Duration
 
 	policyAt place // of Policy, if the file sets it
-	// defaultRetention names the policies of the file that omit retention.
-	defaultRetention []string
+	// setsRetention names the policies of the file that set retention.
+	setsRetention []string
 }
 
 // Route is a set of requests that are protected.

@@ -266,8 +266,8 @@ func (p *parser) policy(f field) {
 	for _, s := range settings {
 		apply(p, what+": ", s, &policy, policySettings())
 	}
-	if !slices.ContainsFunc(settings, func(s field) bool { return s.name == "retention" }) {
-		p.config.defaultRetention = append(p.config.defaultRetention, f.name)
+	if slices.ContainsFunc(settings, func(s field) bool { return s.name == "retention" }) {
+		p.config.setsRetention = append(p.config.setsRetention, f.name)
 	}
 	if err := checkPolicy(policy); err != nil && len(p.errs) == before {
 		p.wrong(f.line, fmt.Errorf("%s: %w", what, err))

@@ -14,13 +14,15 @@ import (
 func TestWebhookRetention(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
-	const policies = "policies: {rerun: {interrupted: rerun}, week: {retention: 7d}}\n"
+	const policies = "policies: {rerun: {interrupted: rerun}, week: {retention: 7d}, day: {retention: 24h}}\n"
 	for file, want := range map[string]time.Duration{
 		"routes: {/a: {webhook: true}}":                   35 * day,
 		"routes: {/a: {webhook: true, policy: rerun}}":    35 * day,
 		"routes: {/a: {webhook: true, policy: week}}":     7 * day,
-		"routes: {/a: {webhook: true, policy: api}}":      day,
-		"routes: {/a: {webhook: true}}\npolicy: payments": 3 * day,
+		"routes: {/a: {webhook: true, policy: day}}":      day,
+		"routes: {/a: {webhook: true, policy: api}}":      35 * day,
+		"routes: {/a: {policy: payments}}":                3 * day,
+		"routes: {/a: {webhook: true}}\npolicy: payments": 35 * day,
 		"routes: {/a: {policy: rerun}}":                   day,
 		"routes: {/a: {}}":                                day,
 	} {

@@ -20,7 +20,7 @@ The spellings :id, <id> and <int:id> also match any one segment; a final *,
 The policy sets retention and crash recovery: payments (72 hours), orders and
 api (24 hours), or one defined in the file. The presets never rerun a request
 whose outcome is unknown. A webhook route keeps its events for 35 days, unless
-it has a preset or a policy that sets retention.
+its policy is defined in the file and sets retention.
 
 Every route needs --credentials, --scope-header or a signature, because a replay
 skips the service's authentication. --credentials names the headers that
