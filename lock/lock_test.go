@@ -205,11 +205,11 @@ func TestLockIgnoresTheGuardsRetention(t *testing.T) {
 	l, err := lock.New(guard, "jobs")
 	require.NoError(t, err)
 	held, records := take(t, l, "a"), 0
+	defer func() { require.NoError(t, held.Unlock(t.Context())) }()
 	for rec, err := range store.Scan(t.Context(), idem.Query{}) {
 		require.NoError(t, err)
 		require.WithinDuration(t, time.Now().Add(24*time.Hour), rec.ExpiresAt, time.Hour)
 		records++
 	}
 	require.Equal(t, 1, records)
-	require.NoError(t, held.Unlock(t.Context()))
 }

@@ -52,7 +52,7 @@ func (r *replayedStore) callAll(g *idem.Guard, replayed bool) {
 
 func (r *replayedStore) replay() {
 	counting := engine.Hooks{Commit: func(next func() error) error { r.commits++; return next() }}
-	g, err := idem.OpenShared(r.path, idem.WithPolicy(idem.API), idem.WithBolt(hook.With(idem.BoltConfig{}, counting)))
+	g, err := idem.OpenShared(r.path, idem.WithRetention(idem.API.Retention), idem.WithBolt(hook.With(idem.BoltConfig{}, counting)))
 	require.NoError(r, err)
 	r.callAll(g, true)
 	r.replays++

@@ -51,7 +51,7 @@ func TestImportedKeysReplayUntilTheyExpire(t *testing.T) {
 					require.NoError(t, err)
 					defer func() { require.NoError(t, g.Close()) }()
 					call := func(row int) int {
-						res, err := idem.Do(t.Context(), g, importedKey(row), "any input", work, idem.WithPolicy(idem.API))
+						res, err := idem.Do(t.Context(), g, importedKey(row), "any input", work, idem.WithRetention(idem.API.Retention))
 						require.NoError(t, err)
 						return res.Value
 					}

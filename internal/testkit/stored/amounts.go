@@ -152,7 +152,7 @@ func retried[T any](in T, choice ...idem.CallOption) func(*Run) {
 			work.expect("pay")
 			return
 		}
-		call(idem.WithRerunOnChange(), idem.WithPolicy(idem.API))
+		call(idem.WithRerunOnChange(), idem.WithRetention(idem.API.Retention))
 		// The longer retention makes a renewal due, except in a store whose clock is far behind the
 		// fixture's.
 		const year = 365 * 24 * time.Hour

@@ -75,7 +75,7 @@ func TestWritingARouteDefaultEqualsOmittingIt(t *testing.T) {
 	g := newGuard(t)
 	for name, value := range documentedDefaults(t, "Route setting", routeSettings()) {
 		for _, other := range []string{"", "webhook=true", "key-fields=id", "ignore-fields=sign"} {
-			if strings.HasPrefix(other, name+"=") || name == "policy" { // naming a policy is a choice: see TestWebhookRetention
+			if strings.HasPrefix(other, name+"=") || name == "policy" { // a named policy is an extra option: see TestWebhookRetention
 				continue
 			}
 			t.Run(name+" "+other, func(t *testing.T) {
