@@ -64,6 +64,12 @@ func (p Policy) choosesRetention() bool {
 	return p.presetRetention == 0 || p.Retention != p.presetRetention
 }
 
+// ChoosingRetention returns p with a retention that counts as chosen, even if it equals its preset's.
+func (door) ChoosingRetention(p Policy) Policy {
+	p.presetRetention = 0
+	return p
+}
+
 // outlasting returns p with a lease that does not end before a session with the given timeout, unless the caller chose the lease.
 func (p Policy) outlasting(sessionTimeout time.Duration) Policy {
 	if p.Lease == p.presetLease {

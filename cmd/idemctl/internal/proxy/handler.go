@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/idemhttp"
@@ -98,10 +97,8 @@ func (c *Config) routes() []Route {
 // policy returns a named policy as it applies to a route.
 func (c *Config) policy(name string, r Route) idem.Policy {
 	policy := c.Policies[name]
-	if r.webhook.on && slices.Contains(c.setsRetention, name) && policy.Retention == idem.API.Retention {
-		// The preset's own value would yield to the webhook's default, and a policy that is not a
-		// copy of a preset would lose the extension of its lease.
-		policy.Retention += time.Nanosecond
+	if slices.Contains(c.setsRetention, name) {
+		policy = idem.Internal.ChoosingRetention(policy)
 	}
 	return policy
 }
