@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/idembolt/idem/internal/core/rules"
 )
@@ -14,19 +15,35 @@ type markedCall struct {
 	input  call // the input, fingerprinted with secret
 }
 
-// doMarked is Do for a call that has a Decider.
-func doMarked[T any](ctx context.Context, g *Guard, c *call, input any, fn func(context.Context, *Attempt) (T, error)) (Result[T], error) {
+// DoMarked is Do for work that commits with a marker. The decider takes over between the claim and
+// the end of the attempt.
+func (door) DoMarked[T any](ctx context.Context, g *Guard, key Key, input any, decider rules.Decider[Record],
+	fn func(context.Context, *Attempt) (T, error), opts ...CallOption,
+) (Result[T], error) {
+	if err := checkFunction[T](g, fn == nil); err != nil {
+		return Result[T]{}, err
+	}
+	relaxed := callOption(func(c *callSettings) { c.policy.Durability = Relaxed })
+	c, err := g.newCall(ctx, databaseTx, key, input, append(slices.Clip(opts), relaxed))
+	if err != nil {
+		return Result[T]{}, err
+	}
+	c.marked, c.badResult = true, checkResult[T](c.lossy)
 	if c.sliding {
 		return Result[T]{}, fmt.Errorf("%w: WithSlidingRetention cannot renew the marker in the database: use a guard and a call without it", ErrInvalidInput)
 	}
-	c.policy.Durability = Relaxed // with options, the settings are the call's own copy
 	// Every host must derive the same secret. It is part of the marker's stored format, so it is
 	// derived before adoptFormerKey can change the key.
 	m := &markedCall{[]byte("idem marker\x00" + c.key.String()), call{callSettings: c.callSettings, key: c.key}}
 	if err := m.input.setInput(m.secret, input); err != nil {
 		return Result[T]{}, err
 	}
-	return once(ctx, g, c, func(a *Attempt) (Result[T], error) { return runMarked(ctx, c, a, m, fn) })
+	a, rec, err := g.begin(ctx, &c)
+	if a == nil {
+		return answer[T](ctx, g, &c, rec, err)
+	}
+	defer a.close()
+	return runMarked(&c, a, m, decider, fn)
 }
 
 // portable returns a finished record in the form that a marker holds.
@@ -44,12 +61,14 @@ func (m *markedCall) compare(marker *Record) *MismatchError {
 	return nil
 }
 
-// runMarked is run for a markedCall.
-func runMarked[T any](ctx context.Context, c *call, a *Attempt, m *markedCall, fn func(context.Context, *Attempt) (T, error)) (res Result[T], err error) {
+// runMarked is run and finish for a markedCall.
+func runMarked[T any](c *call, a *Attempt, m *markedCall, decider rules.Decider[Record],
+	fn func(context.Context, *Attempt) (T, error),
+) (res Result[T], err error) {
 	returned := false
 	defer func() {
 		if !returned {
-			_, _ = a.fail(nil, errors.New("the function did not return"), OutcomeNothing) // the caller sees the panic
+			_, _ = a.fail(errors.New("the function did not return"), OutcomeNothing) // the caller sees the panic
 		}
 	}()
 	var end attemptEnd
@@ -58,7 +77,7 @@ func runMarked[T any](ctx context.Context, c *call, a *Attempt, m *markedCall, f
 	pending := a.endOf(&a.rec, nil, nil, 0).rec
 	pending.ValueOmitted = 1
 	rejected := c.rejects(&a.rec) // capturing c would make every call allocate
-	err = c.rules.Decider.Decide(a.start(ctx), &rules.Marked[Record]{
+	err = decider.Decide(a.context(), &rules.Marked[Record]{
 		Retention: a.call.lifetime(), Pending: m.portable(pending),
 		Run: func(ctx context.Context) (Record, error) {
 			if rejected != nil {
@@ -93,7 +112,7 @@ func runMarked[T any](ctx context.Context, c *call, a *Attempt, m *markedCall, f
 	returned = true
 	switch {
 	case err != nil && mismatch != nil && m.input.incomparable != nil:
-		rec, err := a.fail(nil, m.input.incomparable, OutcomeNothing)
+		rec, err := a.fail(m.input.incomparable, OutcomeNothing)
 		return Result[T]{Record: rec}, err
 	case err != nil && mismatch != nil:
 		return Result[T]{Record: mismatch.Record}, a.rejectMarked(mismatch)
@@ -101,15 +120,15 @@ func runMarked[T any](ctx context.Context, c *call, a *Attempt, m *markedCall, f
 		if errors.Is(err, rules.ErrPartial) {
 			outcome = OutcomeUnknown
 		}
-		rec, err := a.fail(nil, err, outcome)
+		rec, err := a.fail(err, outcome)
 		return Result[T]{Record: rec}, err
 	}
-	stored, lost := a.cacheMarked(&end)
+	stored := a.cacheMarked(&end)
 	if end.kind == EventReplayed {
 		return replayMarked[T](a, stored)
 	}
 	res.Record = stored
-	return res, a.report(&end, &stored, nil, lost)
+	return res, a.report(&end, &stored, nil)
 }
 
 // replayMarked answers a call with the outcome that it has adopted from a marker.
@@ -127,14 +146,14 @@ func replayMarked[T any](a *Attempt, rec Record) (Result[T], error) {
 }
 
 // cacheMarked stores an outcome that a marker holds. The call succeeds even if that fails: a duplicate then reads the marker.
-func (a *Attempt) cacheMarked(end *attemptEnd) (stored Record, lost error) {
+func (a *Attempt) cacheMarked(end *attemptEnd) Record {
 	claim, lost := a.stop()
-	end.rec.Version = claim.Version
+	end.rec.Version, end.lost = claim.Version, lost
 	stored, err := a.settle(&end.rec, false)
 	if err != nil && !errors.Is(err, ErrLeaseLost) {
 		a.guard.emit(a.call.event(EventStoreError, &stored, err))
 	}
-	return stored, lost
+	return stored
 }
 
 // rejectMarked releases the key, so that the input which the marker was written for can still be replayed.

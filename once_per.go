@@ -8,7 +8,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/idembolt/idem/internal/convention/kind"
 	"github.com/idembolt/idem/internal/convention/period"
 	"github.com/idembolt/idem/internal/core/rules"
 )
@@ -57,12 +56,8 @@ func WithOncePer(length string, zone *time.Location) CallOption {
 
 // enterPeriod applies WithOncePer to the call's key and to its own copy of the settings.
 func (c *call) enterPeriod(ctx context.Context) error {
-	if _, builtin := kind.Lookup(c.kind); c.mode != externalEffect || builtin && c.kind != kind.Func {
+	if !c.isPlain() {
 		return rules.Misuse(fmt.Errorf("%w: WithOncePer applies only to Do, Func and batches", ErrInvalidInput))
-	}
-	if c.rules.PeriodRetention > 0 {
-		c.policy.Retention, c.retains = c.rules.PeriodRetention, true
-		return nil
 	}
 	var retention time.Duration
 	if c.asked.retention {

@@ -56,22 +56,22 @@ func (c *call) confirms(rec *Record) bool {
 		(c.waited > 0 || c.arrived.Before(rec.UpdatedAt.Add(wakeTime)))
 }
 
-// restorable returns a copy of the record that a rerun on change replaces, or nil for another claim.
-func (c *call) restorable(prev *Record) *Record {
-	if !c.rerunOnChange || c.force || !prev.State.Finished() {
+// restorable returns the record that a rerun on change has replaced, or nil for another attempt.
+func (a *Attempt) restorable() *Record {
+	if !a.call.rerunOnChange || a.call.force || a.previous == nil || !a.previous.State.Finished() {
 		return nil
 	}
-	return new(prev.clone())
+	return a.previous
 }
 
 // release frees the key of an attempt that did nothing. It restores the result that the attempt has
 // replaced, and otherwise deletes the claim.
 func (a *Attempt) release(ctx context.Context, version uint64) error {
-	store, now := a.guard.store, a.guard.now()
-	if a.replaced == nil || a.replaced.Expired(now) {
+	store, now, replaced := a.guard.store, a.guard.now(), a.restorable()
+	if replaced == nil || replaced.Expired(now) {
 		return store.Delete(ctx, a.rec.Key, version)
 	}
-	restored := *a.replaced
+	restored := *replaced
 	if a.call.renews(&restored, now) {
 		until, _ := expiry.Renewal(restored.OrdinaryExpiry(), now, a.call.policy.Retention)
 		restored.Retain(until)

@@ -12,7 +12,7 @@ import (
 )
 
 // errOtherZone ends a try whose period has been taken under the key of another zone.
-var errOtherZone error = &rules.Refusal{Err: errors.New("the period has begun in another time zone")}
+var errOtherZone = &rules.Refusal{Err: errors.New("the period has begun in another time zone")}
 
 // turn keeps a call apart from the runs of its job in other periods and zones.
 type turn struct {
@@ -21,10 +21,21 @@ type turn struct {
 	call  *call
 }
 
-// doInTurn is Do for a call in a calendar period. It copies c, which would otherwise escape to the
-// heap in every call of Do.
-func doInTurn[T any](ctx context.Context, g *Guard, c call, fn func(context.Context, *Attempt) (T, error)) (Result[T], error) {
-	t := turn{c.rules.Turn, g, &c}
+// beginInTurn is begin for a call that may have a calendar period. It leaves the key that the call
+// has adopted in c.
+func (g *Guard) beginInTurn(ctx context.Context, c *call) (*Attempt, Record, error) {
+	if c.rules.Turn == nil || !c.rules.Turn.Calendar() {
+		return g.begin(ctx, c)
+	}
+	periodic := *c // c would otherwise escape to the heap in every call
+	a, rec, err := turn{c.rules.Turn, g, &periodic}.begin(ctx)
+	c.callTerms = periodic.callTerms
+	return a, rec, err
+}
+
+// begin repeats Guard.begin until no other period of the job is running.
+func (t turn) begin(ctx context.Context) (*Attempt, Record, error) {
+	g, c := t.guard, t.call
 	if next := c.rules.Admit; !t.Marks {
 		c.rules.Admit = func(ctx context.Context) error {
 			if err := t.admit(ctx); err != nil || next == nil {
@@ -36,25 +47,17 @@ func doInTurn[T any](ctx context.Context, g *Guard, c call, fn func(context.Cont
 	c.began = time.Now()
 	for {
 		if err := t.adoptKey(ctx); err != nil {
-			return Result[T]{}, g.claimError(ctx, &c, err)
+			return nil, Record{}, g.claimError(ctx, c, err)
 		}
-		ran := false
-		res, err := once(ctx, g, &c, func(a *Attempt) (Result[T], error) {
-			ran = true
-			ctx, leave := t.Enter(ctx)
-			defer leave()
-			return run(ctx, a, fn)
-		})
+		a, rec, err := g.begin(ctx, c)
 		other, busy := errors.AsType[*InProgressError](err)
 		switch {
-		case ran: // the error may be that of a nested call
-			return res, err
 		case errors.Is(err, errOtherZone):
 		case !busy || other.Record.Key == c.key:
-			return res, err
+			return a, rec, err
 		default:
 			if err := t.await(ctx, other); err != nil {
-				return Result[T]{Record: other.Record}, err
+				return nil, other.Record, err
 			}
 		}
 	}

@@ -109,7 +109,7 @@ func (g *Guard) outlastCall(ctx context.Context, c *call, rec *Record) {
 	if probe := *rec; c.isLock() || !kind.IsKey(rec.BuiltinKind()) || !raise(&probe) {
 		return
 	}
-	current, err := amend(ctx, g.store, *rec, c.rules.RecordOnly, raise)
+	current, err := amend(ctx, g.store, *rec, c.rules.Retention.RecordOnly, raise)
 	if err != nil {
 		_ = g.storeError(ctx, &c.callTerms, "update", fmt.Errorf("keep the unresolved record: %w", err))
 	}

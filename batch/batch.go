@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"sync"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/schedule"
@@ -62,7 +63,10 @@ func Run[T, R any](ctx context.Context, g *idem.Guard, scope string, items iter.
 	if err := b.configure(ctx, opts); err != nil {
 		return Summary{}, fmt.Errorf("batch %q: %w", scope, err)
 	}
-	err := b.run(ctx, items, id)
+	var err error
+	var scheduling sync.WaitGroup
+	scheduling.Go(func() { err = b.protect(func() error { return b.run(ctx, items, id) }) }) // OnItem may end that goroutine
+	scheduling.Wait()
 	if p := b.panicked.Load(); p != nil {
 		panic(p)
 	}
@@ -73,7 +77,7 @@ func Run[T, R any](ctx context.Context, g *idem.Guard, scope string, items iter.
 }
 
 // run is Run with valid arguments.
-func (b *batch[T, R]) run(ctx context.Context, items iter.Seq[T], id func(T) string) error {
+func (b *batch[T, R]) run(ctx context.Context, items iter.Seq[T], id func(T) string) (err error) {
 	b.starting, b.stop = context.WithCancelCause(ctx)
 	defer b.stop(nil)
 	running, abort := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -116,9 +120,15 @@ func (b *batch[T, R]) run(ctx context.Context, items iter.Seq[T], id func(T) str
 		Settings: b.Settings, Starting: b.starting, Stop: b.stop,
 		Queue:     schedule.ReadAhead(ctx, schedule.Source[entry[T]]{Items: b.entries(items, id), Ahead: readAhead, Unbuffered: true}),
 		Postponed: &postponed[T]{}, Tally: &b.tally, List: &schedule.ListRecord{Store: store, Ledger: b.ledger, Periodic: b.terms.Turn != nil},
-		LookUp: b.lookUp, Attempt: b.attempt, Count: b.count, Flush: b.flush,
+		LookUp: b.lookUp, Begin: b.begin, Perform: b.work, Count: b.count,
 	}
+	defer func() { err = b.windDown(ctx, s) }()
 	s.Run(running)
+	return nil
+}
+
+// windDown stores what the call has learned about its list, and returns the error of Run.
+func (b *batch[T, R]) windDown(ctx context.Context, s *schedule.Scheduler[entry[T], detail[R]]) error {
 	s.CountRemaining(ctx, schedule.Probe[entry[T]]{Indexed: b.indexed, Skips: b.skips})
 	s.Queue.CloseAndWait()
 	_ = s.RememberSize(nil) // no item depends on it, and the next call stores it again

@@ -1,7 +1,6 @@
 package batch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -23,7 +22,7 @@ type batch[T, R any] struct {
 	scope  string
 	fn     func(context.Context, T) (R, error)
 	label  func(T) string // or nil
-	terms  rules.Terms[idem.Fingerprint]
+	terms  private.Terms
 	ledger *ledger.Ledger
 	period *periodic.Call // nil unless the batch runs items in a calendar period
 
@@ -42,13 +41,19 @@ type batch[T, R any] struct {
 type detail[R any] struct {
 	value R
 	err   error
+	claim *idem.Attempt // until the outcome is recorded
 }
+
+type (
+	attempt[T, R any] = schedule.Attempt[entry[T], detail[R]]
+	outcome[R any]    = schedule.Outcome[detail[R]]
+)
 
 func (b *batch[T, R]) key(id string) idem.Key { return idem.Key{Scope: b.scope, ID: id} }
 
 // indexed returns the expiry of an item's record if the ledger's index shows that the item is done.
 func (b *batch[T, R]) indexed(e entry[T]) (time.Time, bool) {
-	return b.ledger.Completed(e.listed(), func() (idem.Fingerprint, error) { return e.fp, e.invalid })
+	return b.ledger.Completed(e.listed(), func() (idem.Fingerprint, error) { return e.fingerprint() })
 }
 
 func (b *batch[T, R]) isIndexed(e entry[T]) bool {
@@ -59,7 +64,7 @@ func (b *batch[T, R]) isIndexed(e entry[T]) bool {
 // predict returns what the item's claim would do about its record, which it reads if that is nil.
 func (b *batch[T, R]) predict(ctx context.Context, e entry[T], read *idem.Record) (action idem.Action, rec idem.Record, err error) {
 	err = b.protect(func() (err error) {
-		action, rec, err = b.guard.Predict(ctx, b.key(e.id), e.item, b.options(private.Rules{Read: read})...)
+		action, rec, err = e.call.Predict(ctx, read)
 		return err
 	})
 	return action, rec, err
@@ -67,164 +72,54 @@ func (b *batch[T, R]) predict(ctx context.Context, e entry[T], read *idem.Record
 
 // skips reports whether an item with the given record is done.
 func (b *batch[T, R]) skips(ctx context.Context, e entry[T], rec *idem.Record) (bool, error) {
+	if e.call == nil {
+		return false, nil
+	}
 	action, _, _ := b.predict(ctx, e, rec) // after an error, the item is not done
 	return action == idem.ActionReplay, nil
 }
 
 // lookUp decides without a claim what it can about an item, so that skipping it decodes no result and
 // takes no worker.
-func (b *batch[T, R]) lookUp(e entry[T]) (o schedule.Outcome[detail[R]], _ error) {
-	if errors.Is(e.invalid, rules.ErrMisuse) {
-		return o, e.invalid
-	}
-	if e.invalid != nil {
-		o.Status, o.Invalid, o.Detail.err = schedule.Failed, true, e.invalid
-		o.Changed = errors.Is(e.invalid, idem.ErrMismatch)
-		o.HeldBack = !o.Changed
-		return o, nil
+func (b *batch[T, R]) lookUp(e entry[T]) (outcome[R], error) {
+	switch {
+	case errors.Is(e.invalid, rules.ErrMisuse):
+		return outcome[R]{}, e.invalid
+	case errors.Is(e.invalid, idem.ErrMismatch):
+		return outcome[R]{Status: schedule.Failed, Cause: schedule.SharedID, Detail: detail[R]{err: e.invalid}}, nil
+	case e.invalid != nil:
+		return outcome[R]{Status: schedule.Failed, Cause: schedule.InvalidID, Detail: detail[R]{err: e.invalid}}, nil
 	}
 	if expires, done := b.indexed(e); done {
-		o.Status, o.Expires = schedule.Skipped, expires
-		return o, nil
+		return outcome[R]{Status: schedule.Skipped, Expires: expires}, nil
 	}
 	action, rec, err := b.predict(b.starting, e, nil)
+	if err != nil {
+		return b.answered(err), nil
+	}
+	o := schedule.Predicted[detail[R]](action, &rec)
 	adopts := b.terms.RerunOnChange && rec.Imported() && rec.Fingerprint.IsZero() && !b.DryRun
 	switch {
-	case err != nil:
-		return b.rejected(err), nil
-	case action == idem.ActionReplay && !adopts:
+	case o.Status == schedule.Skipped && !adopts:
 		b.ledger.Skipped(e.listed())
-		o.Status, o.Expires = schedule.Skipped, rec.ExpiresAt
-	case action == idem.ActionWait && rec.State == idem.Processing:
-		o.Status = schedule.Elsewhere
-	case action.Retries() && !rec.State.Finished():
-		o.FailedAt = schedule.RepeatedFailure(&rec)
-	case !b.DryRun: // the claim decides, and returns the error of a stored failure
-	case action == idem.ActionWait:
-		wait := private.RetryAt(&rec, b.terms.Backoff).Sub(idem.StoreNow(b.guard.Store()))
-		o = b.rejected(&idem.InProgressError{Record: rec, RetryAfter: wait})
-	case action == idem.ActionFail:
-		o = b.rejected(&idem.FailedError{Record: rec})
-	case action == idem.ActionReject, action == idem.ActionReconcile:
-		o = b.rejected(&idem.InterruptedError{Record: rec})
+	case o.Status == schedule.Pending, o.Status == schedule.Elsewhere:
+	case !b.DryRun: // the claim decides, and returns the error
+		return outcome[R]{}, nil
+	default:
+		o.Detail.err = b.predictedError(o.Status, &rec)
 	}
 	return o, nil
 }
 
-// attempt calls the guard for an item.
-func (b *batch[T, R]) attempt(ctx context.Context, a schedule.Attempt[entry[T]]) schedule.Outcome[detail[R]] {
-	var (
-		res      idem.Result[R]
-		ran      bool
-		failures int // of the calls in a row that have failed, if this attempt does
-		deferred schedule.Deferred[detail[R]]
-	)
-	ended := func(rec idem.Record, err error) schedule.Outcome[detail[R]] {
-		o := b.ended(&rec, err)
-		o.Detail.value = res.Value
-		return o
-	}
-	opts := b.options(private.Rules{
-		Retry: a.Number > 1,
-		Admit: func(ctx context.Context) error {
-			if a.Awaited && b.outwaited() {
-				return rules.ErrOutwaited
-			}
-			return b.admit(ctx)
-		},
-		Carry:    a.Carry,
-		Defer:    func(s rules.Success) { deferred.Success = s },
-		Recorded: func(rec idem.Record, err error) { deferred.Finish(ended(rec, err)) },
-		Replacing: func(rec idem.Record) {
-			if failures = 0; rec.Failures != nil && !rec.State.Finished() {
-				failures = rec.Failures.Count
-			}
-		},
-	})
-	work := func(ctx context.Context, at *idem.Attempt) (R, error) {
-		if ran = true; a.Number == 1 {
-			failures++
-		}
-		a.Begin()
-		value, err := b.fn(ctx, a.Item.item)
-		if err != nil && b.giveUpAfter > 0 && failures >= b.giveUpAfter && !a.WillRetry && at.Outcome(err) == idem.OutcomeNothing {
-			err = idem.Permanent(err)
-		}
-		return value, err
-	}
-	err := b.protect(func() (err error) {
-		if b.label != nil {
-			opts = append(opts, idem.WithLabel(b.label(a.Item.item)))
-		}
-		res, err = idem.Do(ctx, b.guard, b.key(a.Item.id), a.Item.item, work, opts...)
-		return err
-	})
-	if !ran {
-		o := b.rejected(err)
-		o.Expires = res.Record.ExpiresAt
-		return o
-	}
-	if deferred.Success != nil {
-		return schedule.Outcome[detail[R]]{Deferred: &deferred}
-	}
-	return ended(res.Record, err)
-}
-
-// flush writes a success that no claim has carried.
-func (b *batch[T, R]) flush(s rules.Success) {
-	_ = b.protect(func() error { s.Flush(); return nil }) // Run continues the panic of an observer
-}
-
-// admit keeps an item from being claimed after a stop, or when its period no longer allows it.
-func (b *batch[T, R]) admit(context.Context) error {
-	if err := cmp.Or(b.starting.Err(), b.period.Admit(b.starting)); err != nil {
-		return &rules.Refusal{Err: err}
-	}
-	return nil
-}
-
-// ended is the outcome of an attempt that ran, and has left rec. The record decides, because the
-// error may wrap that of another key.
-func (b *batch[T, R]) ended(rec *idem.Record, err error) schedule.Outcome[detail[R]] {
-	o := schedule.Outcome[detail[R]]{Status: schedule.Failed, Ran: true, Detail: detail[R]{err: err}}
-	_, notRecorded := err.(*idem.NotRecordedError) //nolint:errorlint // only that of this call
-	_, panicked := err.(*panicError)               //nolint:errorlint // likewise
-	switch {
-	case notRecorded, panicked:
-		o.Status = schedule.Interrupted
-		b.stop(err)
-	case rec.State == idem.Completed: // even if its result could not be stored
-		o.Status, o.Expires, o.Detail.err = schedule.Completed, rec.ExpiresAt, nil
-	case rec.State == idem.Interrupted && !rec.Resume:
-		o.Status, o.Retryable = schedule.Interrupted, b.terms.RerunsInterrupted
+// predictedError returns the error with which the guard would answer an item that is not done.
+func (b *batch[T, R]) predictedError(status schedule.Status, rec *idem.Record) error {
+	switch status {
+	case schedule.Waiting:
+		wait := private.RetryAt(rec, b.terms.Backoff).Sub(idem.StoreNow(b.guard.Store()))
+		return &idem.InProgressError{Record: *rec, RetryAfter: wait}
+	case schedule.Failed:
+		return &idem.FailedError{Record: *rec}
 	default:
-		o.Retryable = rec.State != idem.Failed
+		return &idem.InterruptedError{Record: *rec}
 	}
-	return o
-}
-
-// rejected is the outcome of an item that the guard has answered with err instead of running it. An
-// error that would affect every item stops the batch.
-func (b *batch[T, R]) rejected(err error) schedule.Outcome[detail[R]] {
-	o := schedule.Outcome[detail[R]]{Status: schedule.Failed, Detail: detail[R]{err: err}}
-	_, notDue := private.Waiting(err)
-	switch {
-	case err == nil, errors.Is(err, idem.ErrValueNotKept), errors.Is(err, idem.ErrUndecodable): // Item.Result reports those
-		o.Status, o.Detail.err = schedule.Skipped, nil
-	case errors.Is(err, idem.ErrInterrupted):
-		o.Status = schedule.Interrupted
-	case notDue:
-		o.Status = schedule.Waiting
-	case errors.Is(err, idem.ErrFailed):
-		o.Recorded = true
-	case errors.Is(err, idem.ErrMismatch):
-		o.Changed = true
-	case errors.Is(err, idem.ErrCorrupt), errors.Is(err, idem.ErrHeldByCaller), errors.Is(err, rules.ErrOutwaited):
-	case errors.Is(err, idem.ErrInProgress):
-		o.Status = schedule.Elsewhere
-	default:
-		o.Status = schedule.Pending
-		b.stop(err)
-	}
-	return o
 }

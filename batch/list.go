@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/schedule/idset"
 	"github.com/idembolt/idem/internal/schedule/ledger"
 )
@@ -20,8 +21,8 @@ type entry[T any] struct {
 	item     T
 	id       string
 	position int64
-	fp       idem.Fingerprint
-	invalid  error // why the item cannot have a record
+	call     private.Prepared // nil if the item has no key or no fingerprint
+	invalid  error            // why the item cannot have a record
 }
 
 // ID implements schedule.Item.
@@ -31,6 +32,13 @@ func (e entry[T]) ID() string { return e.id }
 func (e entry[T]) Position() int64 { return e.position }
 
 func (e *entry[T]) listed() ledger.Item { return ledger.Item{ID: e.id, Compared: true} }
+
+func (e *entry[T]) fingerprint() (idem.Fingerprint, error) {
+	if e.invalid != nil {
+		return idem.Fingerprint{}, e.invalid
+	}
+	return e.call.Fingerprint(), nil
+}
 
 // entries yields the items with their ids, and keeps their records from expiring.
 func (b *batch[T, R]) entries(items iter.Seq[T], id func(T) string) iter.Seq2[entry[T], error] {
@@ -43,11 +51,11 @@ func (b *batch[T, R]) entries(items iter.Seq[T], id func(T) string) iter.Seq2[en
 				e := entry[T]{item: item, id: id(item), position: position}
 				if e.invalid = b.key(e.id).Validate(); e.invalid == nil {
 					b.ledger.Keep(e.listed())
-					e.fp, e.invalid = b.terms.Fingerprint(item)
+					e.call, e.invalid = b.terms.Prepare(b.scope, e.id, item)
 				}
 				// The record of a completed item rejects another input, so skipping it takes no memory here.
 				guarded := e.invalid != nil || !b.terms.RerunOnChange && !seen.ids.Has(e.id) && b.isIndexed(e)
-				if !guarded && !seen.add(e.id, e.fp) {
+				if !guarded && !seen.add(e.id, e.call.Fingerprint()) {
 					e.invalid = fmt.Errorf("%w: an earlier item of the sequence has the same id and another input", idem.ErrMismatch)
 				}
 				if !yield(e, nil) {

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/schedule"
 )
 
@@ -73,8 +71,8 @@ func Label[T any](f func(T) string) Option { return func(s *settings) { s.labelO
 // and the batch waits for them. After an error, no more items start, f is not called again, and Run
 // returns the error. T and R must be those of Run.
 //
-// In a file, the next item may already be claimed, because it shares a sync with this outcome. To stop,
-// f must therefore return an error: exiting interrupts that item, and closing the guard waits for it.
+// A worker claims its next item only after f has returned, so f may exit without blocking an item
+// that never started. In a file, that takes two syncs for each item instead of one.
 func OnItem[T, R any](f func(Item[T, R]) error) Option { return func(s *settings) { s.onItem = f } }
 
 // configure applies the options, and rejects bad ones before anything is read or written.
@@ -96,19 +94,9 @@ func (b *batch[T, R]) configure(ctx context.Context, opts []Option) (err error) 
 	case b.limited && b.Limit < 0, b.Retries < 0, b.RetryDelay < 0, b.MaxFailures < 0, b.giveUpAfter < 0:
 		return fmt.Errorf("%w: Limit, Retries, MaxFailures and GiveUpAfter must not be negative", idem.ErrInvalidInput)
 	}
-	if b.terms, err = idem.Internal.Terms(ctx, b.guard, b.key("id"), b.options(private.Rules{})); err != nil {
+	if b.terms, err = idem.Internal.Terms[R](ctx, b.guard, b.scope, b.call); err != nil {
 		return err
 	}
 	b.Wait, b.TakesAll = cmp.Or(b.terms.Wait, idem.UntilDeadline), b.terms.Force
-	b.call = append(b.call, idem.WithKeepFailure(), idem.WithWait(0)) // the scheduler waits, so that no worker has to
 	return nil
-}
-
-// options returns the options of an item's call.
-func (b *batch[T, R]) options(r private.Rules) []idem.CallOption {
-	r.Remember, r.SilentReplay = true, true
-	if b.terms.Turn != nil {
-		r.PeriodRetention = b.terms.Retention
-	}
-	return append(slices.Clip(b.call), private.With(r))
 }

@@ -20,28 +20,23 @@ func (p *panicError) Unwrap() error {
 	return err
 }
 
-// protect calls f, which runs the caller's code. A panic stops the batch and is kept for Run. f gets
-// a separate goroutine, so that not even runtime.Goexit can end one of the scheduler's.
+// protect calls f, which runs the caller's code. A panic stops the batch and is kept for Run. So
+// does runtime.Goexit, but protect then does not return.
 func (b *batch[T, R]) protect(f func() error) (err error) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		returned := false
-		defer func() {
-			if returned {
-				return
-			}
-			p := &panicError{value: recover(), stack: debug.Stack()}
-			if p.value == nil {
-				p.value = "a function of the batch ended its goroutine"
-			}
-			err = p
-			b.panicked.CompareAndSwap(nil, p)
-			b.stop(p)
-		}()
-		err = f()
-		returned = true
+	returned := false
+	defer func() {
+		if returned {
+			return
+		}
+		p := &panicError{value: recover(), stack: debug.Stack()}
+		if p.value == nil {
+			p.value = "a function of the batch ended its goroutine"
+		}
+		err = p
+		b.panicked.CompareAndSwap(nil, p)
+		b.stop(p)
 	}()
-	<-done
+	err = f()
+	returned = true
 	return err
 }

@@ -37,6 +37,3 @@ func (b *batch[T, R]) enterPeriod(running context.Context) (_ context.Context, l
 	running, end := turn.Enter(running)
 	return running, func() { end(); b.period.Leave() }, nil
 }
-
-// outwaited reports whether the batch's period has ended, so that an awaited item must not start.
-func (b *batch[T, R]) outwaited() bool { return b.period != nil && b.period.Period.Ended() }

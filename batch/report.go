@@ -99,7 +99,7 @@ func (it Item[T, R]) Result(ctx context.Context) (R, error) {
 }
 
 // count adds the final outcome of an item, and reports it.
-func (b *batch[T, R]) count(e entry[T], o schedule.Outcome[detail[R]]) {
+func (b *batch[T, R]) count(e entry[T], o outcome[R]) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.tally.Add(e.id, &o)
@@ -107,17 +107,23 @@ func (b *batch[T, R]) count(e entry[T], o schedule.Outcome[detail[R]]) {
 	if o.Status == schedule.Elsewhere {
 		err = fmt.Errorf("%q: %w", key.String(), idem.ErrInProgress)
 	}
+	if p := b.panicked.Load(); o.Status == schedule.Interrupted && err == nil && p != nil { // its worker has ended
+		err = p
+	}
 	if err != nil && b.firstErr == nil {
 		b.firstErr = fmt.Errorf("%q: %w", e.id, err)
 	}
-	if b.report == nil {
+	report := b.report
+	if report == nil {
 		return
 	}
+	b.report = nil // unless it returns without an error
 	it := Item[T, R]{Input: e.item, Key: key, Status: statuses[o.Status], Err: err, Counts: b.counts(), store: b.guard.Store(), value: o.Detail.value}
-	if err := b.protect(func() error { return b.report(it) }); err != nil {
-		b.report, b.fault = nil, err
-		b.stop(err)
+	if b.fault = b.protect(func() error { return report(it) }); b.fault != nil {
+		b.stop(b.fault)
+		return
 	}
+	b.report = report
 }
 
 func (b *batch[T, R]) counts() Counts {

@@ -46,7 +46,7 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 	if x.proxied.CompareAll || x.m.compared.keepsQuery() {
 		parts = append(parts, idem.Part{Name: allFieldsPart})
 	}
-	in := private.Rules{Claimed: x.claimed}
+	var in private.Rules
 	in.Uncompared = func(rec idem.Record, part string) bool {
 		return x.uncompared(rec, part, x.choiceFor(&rec, lacksFields, trusted))
 	}
@@ -70,7 +70,7 @@ func (x *exchange) input(ctx context.Context, trusted bool, extra ...idem.Part) 
 		in.Admit = rejectConsumed
 	}
 	if x.m.webhook {
-		in.DefaultRetention = expiry.WebhookRetention
+		in.Retention.Default = expiry.WebhookRetention
 		in.Supersedes = func(rec idem.Record, _ bool) bool { return rec.Imported() && x.m.importedFailure(rec) }
 	}
 	return x.complete(parts, x.m.headers, extra), in, nil

@@ -2,7 +2,6 @@ package idemhttp
 
 import (
 	"context"
-	"time"
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/result"
@@ -31,11 +30,11 @@ func Sweep(ctx context.Context, store idem.Store) error {
 // newChunks returns where the response of an attempt goes if it is large, or nil. They
 // are kept for longer than the record that refers to them, unless the handler outlasts
 // its context: then repeats are told that the response was not kept.
-func (m *middleware) newChunks(a *idem.Attempt, lifetime time.Duration) *result.ChunkWriter {
+func (m *middleware) newChunks(a *idem.Attempt) *result.ChunkWriter {
 	if m.keep == Never || m.maxStored <= int64(m.maxResponse) {
 		return nil
 	}
-	return result.NewChunkWriter(m.guard.Store(), bodyOf(a.Key(), a.Version()), m.maxStored, m.handlerTimeout+lifetime)
+	return result.NewChunkWriter(m.guard.Store(), bodyOf(a.Key(), a.Version()), m.maxStored, m.handlerTimeout+idem.Internal.Lifetime(a))
 }
 
 // bodyOf names the chunks of the body that an attempt has sent.

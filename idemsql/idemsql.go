@@ -25,7 +25,6 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/core/retry"
 	"github.com/idembolt/idem/internal/core/rules"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // DoTx is idem.Do for work in db: what fn writes through tx commits together with the key's marker, once or not at all.
@@ -74,7 +73,7 @@ func DoTx[T any](ctx context.Context, g *idem.Guard, db *sql.DB, key idem.Key, i
 		}
 	}
 	g.Sweep(t.name, t.sweeper(g.Store()))
-	return idem.Do(ctx, g, key, input, func(ctx context.Context, _ *idem.Attempt) (T, error) {
+	return idem.Internal.DoMarked(ctx, g, key, input, t, func(ctx context.Context, _ *idem.Attempt) (T, error) {
 		var mark rules.OpenTx
 		defer mark.Leave()
 		value, err := fn(mark.Enter(ctx), t.tx.Tx)
@@ -85,7 +84,7 @@ func DoTx[T any](ctx context.Context, g *idem.Guard, db *sql.DB, key idem.Key, i
 			err = idem.Retryable(fmt.Errorf("%w: %w", ctx.Err(), err))
 		}
 		return value, err
-	}, append(all, private.With(private.Rules{Decider: t}))...)
+	}, all...)
 }
 
 // WithIsolation sets the isolation level of the transaction. The default is the database's. Only DoTx accepts this option.

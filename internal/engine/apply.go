@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem/internal/convention/transfer"
@@ -87,34 +88,33 @@ func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte,
 	return w.version, w.current, err
 }
 
-// ApplyPair makes both changes in one commit, or neither, and returns their versions. They must
-// have different keys, and the first must replace a version. Relaxed and Damaged do not apply.
-// The errors are those of Apply.
-func (db *DB) ApplyPair(ctx context.Context, ops [2]Op) (versions [2]uint64, err error) {
+// ApplyAll makes in one commit each change that Apply would make, and returns their versions. That
+// of a change which Apply would reject is 0. The changes from index later on are made only if all
+// earlier ones are. Relaxed and Damaged do not apply. The other errors are those of Apply.
+func (db *DB) ApplyAll(ctx context.Context, ops []Op, later int) (versions []uint64, err error) {
 	if err := db.enterWrite(ctx); err != nil {
-		return versions, err
+		return nil, err
 	}
 	defer db.w.Health.Leave()
-	first, second := &ops[0], &ops[1]
-	values := len(first.Value) + len(second.Value)
-	err = db.write(ctx, &write{
-		size: len(first.Key) + len(second.Key) + values + writeOverhead, direct: db.bypassesJournal(values),
-		planner: planFunc(func(b *batch.Batch) error {
-			st, value, err := b.Live(first.Key)
-			if err != nil {
+	versions, size := make([]uint64, len(ops)), 0
+	for i := range ops {
+		size += len(ops[i].Key) + len(ops[i].Value) + writeOverhead
+	}
+	err = db.write(ctx, &write{size: size, direct: db.bypassesJournal(size), planner: planFunc(func(b *batch.Batch) error {
+		clear(versions)
+		for i := range ops { // first, because nothing can be unstaged after a failed read
+			if _, err := b.Lookup(ops[i].Key); err != nil {
 				return err
 			}
-			if !first.If.holds(value) {
-				return storage.ErrConflict
+		}
+		for i := range ops {
+			if i == later && slices.Contains(versions[:later], 0) {
+				break
 			}
-			if versions[1], _, err = second.plan(b); err != nil {
-				return err
-			}
-			b.Set(st, first.Value, first.Expires, false) // last, because nothing can be unstaged
-			versions[0] = st.Version
-			return nil
-		}),
-	})
+			versions[i], _, _ = ops[i].plan(b) // Apply tells the caller why
+		}
+		return nil
+	})})
 	return versions, err
 }
 

@@ -21,3 +21,15 @@ var _ rules.Carrier[idem.Parts, idem.Record] = (*option)(nil)
 
 // PrivateRules implements rules.Carrier.
 func (o *option) PrivateRules() Rules { return o.rules }
+
+// These are the types of a batch's steps: see idem.Internal.Advance.
+type (
+	// Prepared is the call of one item.
+	Prepared = rules.Prepared[idem.Fingerprint, idem.Action, idem.Record]
+	// Terms are the resolved options of a batch.
+	Terms = rules.Terms[Prepared]
+	// Next is a call to begin.
+	Next = rules.Next[Prepared]
+	// Answer is the result of a step.
+	Answer = rules.Answer[*idem.Attempt, idem.Record]
+)

@@ -44,7 +44,7 @@ func (s *Scheduler[T, D]) AtLimit() bool {
 // exhausts counts the final outcome of an item, and reports whether it reaches MaxFailures. Only items that ran count: what
 // earlier calls have left would stop every call at the same place.
 func (s *Scheduler[T, D]) exhausts(o *Outcome[D]) bool {
-	return o.Ran && (o.Status == Failed || o.Status == Interrupted) && s.limits.failures.Add(1) == int64(s.MaxFailures)
+	return o.Ran() && (o.Status == Failed || o.Status == Interrupted) && s.limits.failures.Add(1) == int64(s.MaxFailures)
 }
 
 // Failures returns how many items have counted towards MaxFailures.

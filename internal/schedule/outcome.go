@@ -19,42 +19,59 @@ const (
 	Elsewhere
 	Waiting // not due under its back-off
 	Marked  // by idemctl each, which then needs no Scheduler
+
+	// These pass only between the steps of a worker.
+	Claimed    // the item's work is to run
+	Unrecorded // that has succeeded, and the next Work.Begin records it
+)
+
+// Cause is why an item has its Status.
+type Cause int
+
+// The values of Cause. Those from Recorded on explain a failure without an attempt.
+const (
+	Found      Cause = iota // its record has the status, or nothing else applies
+	Ran                     // an attempt has ended so
+	Retryable               // like Ran, and another attempt can follow
+	RanChanged              // like Ran, and the input has changed meanwhile
+	EarlierKey              // like Found or Recorded, for a record under another spelling of the key
+
+	Recorded   // an earlier call has stored a permanent failure
+	Changed    // its input does not match its record
+	NotStarted // it has no record
+	HeldBack   // it has no record, and the next call rejects it too
+	InvalidID  // its id is no key
+	SharedID   // an earlier item has its id, and another input
 )
 
 // Outcome is the state of an item, as found or as left by an attempt.
 type Outcome[D any] struct {
 	Status  Status
+	Cause   Cause
 	Reason  string    // of a failure or an interruption
 	Expires time.Time // of a record that keeps the item from running
 
 	FailedAt time.Time // of a pending item that keeps failing: see RepeatedFailure
 	Due      time.Time // of a waiting item, which a dry run first finds pending
 
-	Ran        bool
-	Retryable  bool // another attempt can follow the one that ran
-	Recorded   bool // the failure is the permanent one of an earlier call
-	Invalid    bool // the failure is that the item has no key, or none of its own
-	NotStarted bool // the item has no record, although it has failed
-	HeldBack   bool // like NotStarted, but the next call rejects the item too
-	Changed    bool // the failure is that the item's input does not match its record
-	EarlierKey bool // the outcome is that of a record under another spelling of the key
-
 	Detail D
+}
 
-	// Deferred, unless nil, replaces all other fields. Only Work.Attempt may set it.
-	Deferred *Deferred[D]
+// Ran reports whether the outcome is that of an attempt of this call.
+func (o *Outcome[D]) Ran() bool {
+	return o.Cause == Ran || o.Cause == Retryable || o.Cause == RanChanged
 }
 
 // isOpen reports whether the item is known to have a record, and is not done.
 func (o *Outcome[D]) isOpen() bool {
-	failed := o.Status == Failed && (o.Ran || o.Recorded || o.Changed && !o.Invalid)
+	failed := o.Status == Failed && (o.Ran() || o.Cause == Recorded || o.Cause == Changed)
 	unfinished := o.Status == Interrupted || o.Status == Elsewhere || o.Status == Waiting
-	return !o.EarlierKey && (failed || unfinished)
+	return o.Cause != EarlierKey && (failed || unfinished)
 }
 
 // isDone reports whether the item is known to have a completed record. A duplicate has no expiry.
 func (o *Outcome[D]) isDone() bool {
-	return !o.EarlierKey && (o.Status == Completed || o.Status == Skipped) && !o.Expires.IsZero()
+	return o.Cause != EarlierKey && (o.Status == Completed || o.Status == Skipped) && !o.Expires.IsZero()
 }
 
 // Tally counts the items of one call. Its JSON is a part of the summary of idemctl each.
@@ -89,24 +106,34 @@ func (t *Tally) Add[D any](id string, o *Outcome[D]) {
 		t.Skipped++
 	case Failed:
 		t.Failed++
-		if o.NotStarted || o.HeldBack && t.outcomes.HeldBackItems.Add(id) {
-			t.unstarted++
-		}
-		if o.Changed {
-			t.outcomes.ChangedItems.Add(id)
-		}
+		t.addFailure(id, o.Cause)
 	case Interrupted:
 		t.Interrupted++
 	case Elsewhere:
 		t.InProgress++
 	case Waiting:
 		t.Waiting++
-	case Marked:
+	case Marked, Claimed, Unrecorded:
 	}
 	if o.isOpen() {
 		t.outcomes.Open.Add(id)
 	} else if o.isDone() {
 		t.outcomes.AddDone(id, o.Expires)
+	}
+}
+
+// addFailure notes why an item has failed, for the record of the batch.
+func (t *Tally) addFailure(id string, cause Cause) {
+	switch cause {
+	case NotStarted:
+		t.unstarted++
+	case HeldBack, InvalidID:
+		if t.outcomes.HeldBackItems.Add(id) {
+			t.unstarted++
+		}
+	case Changed, RanChanged, SharedID:
+		t.outcomes.ChangedItems.Add(id)
+	default:
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem/internal/core/retry"
-	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // Item is one unit of work.
@@ -48,28 +47,31 @@ type Work[T Item, D any] struct {
 	// LookUp decides without a claim what it can about an item. An item that it returns as Pending
 	// may still turn out to be done. An error stops the batch.
 	LookUp func(T) (Outcome[D], error)
-	// Attempt claims and runs an item. It returns Pending only if the batch has stopped.
-	Attempt func(context.Context, Attempt[T]) Outcome[D]
-	// Count receives the final outcome of every item, and must add it to the Tally. Like Attempt,
-	// it is called concurrently.
+	// Perform does the work of the items that Begin has claimed, and returns their outcomes. It may leave
+	// successes Unrecorded. Without Begin, it also claims the items. An outcome is Pending only if the
+	// batch has stopped.
+	Perform func(context.Context, []*Attempt[T, D]) []Outcome[D]
+	// Count receives the final outcome of every item, and must add it to the Tally. Like Perform and
+	// Begin, it is called concurrently.
 	Count func(T, Outcome[D])
 
 	// The other functions may be nil.
 
+	// Begin records the successes that Perform has left Unrecorded, even if it does not return, and
+	// claims the next items. Each of those is then Claimed, or has the outcome that Perform describes.
+	Begin func(ctx context.Context, successes, next []*Attempt[T, D]) (recorded, begun []Outcome[D])
 	// Take is called in the order of the list for an item that is no duplicate, and that LookUp has
 	// not skipped. Its result stands for the item from then on.
 	Take func(T) T
 	// MayFailFast reports whether an earlier call may have left an item in a state that triggers FailFast.
 	MayFailFast func(T) bool
 	// Retrying announces that an attempt is repeated after the delay.
-	Retrying func(failed Attempt[T], o Outcome[D], delay time.Duration)
+	Retrying func(failed *Attempt[T, D], o Outcome[D], delay time.Duration)
 	// Attempted follows a worker's last attempt at an item, or takes its place after a stop. If the
 	// attempt vacates its slot, Attempted is called then, with the outcome that is expected.
 	Attempted func(it T, slot int, o Outcome[D])
 	// Finish precedes Count for a taken item.
 	Finish func(context.Context, T, Outcome[D])
-	// Flush flushes the success of an Outcome.Deferred. Without it, Attempt must defer nothing.
-	Flush func(rules.Success)
 	// Draining announces that the call now waits for the items that it has started. It may be repeated.
 	Draining func()
 	// Awaiting announces a long wait for items that are in progress elsewhere.
@@ -152,17 +154,16 @@ const maxWaiting = 1024
 // claim until its outcome is durable or it calls Attempt.Vacate, which bounds the number of items that
 // a crash interrupts.
 func (s *Scheduler[T, D]) dispatch(ctx context.Context, next func() (task[T], bool)) {
-	var workers sync.WaitGroup
-	defer workers.Wait()
+	waiting := 0
+	if s.Begin != nil { // workers that share a sync all ask for their next task immediately after it
+		waiting = min(s.Workers, maxWaiting)
+	}
+	workers, slots := &crew[T]{tasks: make(chan []task[T], waiting)}, 0
+	defer workers.running.Wait()
 	if s.Draining != nil {
 		defer s.Draining()
 	}
-	waiting := 0
-	if s.Flush != nil { // workers that share a sync all ask for their next task immediately after it
-		waiting = min(s.Workers, maxWaiting)
-	}
-	tasks, slots := make(chan task[T], waiting), 0
-	defer close(tasks)
+	defer close(workers.tasks)
 	for s.Starting.Err() == nil && !s.AtLimit() {
 		t, ok := next()
 		if !ok {
@@ -191,16 +192,16 @@ func (s *Scheduler[T, D]) dispatch(ctx context.Context, next func() (task[T], bo
 		default:
 			if slots < s.Workers {
 				slots++
-				s.startWorker(ctx, &workers, tasks, slots)
+				s.startWorker(ctx, workers, slots)
 			}
-			s.start(t, tasks)
+			s.start(t, workers.tasks)
 		}
 	}
 }
 
 // admit takes a task from the list and reports true, unless it counts or postpones the item instead.
 func (s *Scheduler[T, D]) admit(t *task[T], o *Outcome[D]) bool {
-	if o.Invalid || o.Status == Skipped && !s.TakesAll {
+	if o.Cause == InvalidID || o.Cause == SharedID || o.Status == Skipped && !s.TakesAll {
 		s.count(t.item, *o)
 		return false
 	}
@@ -223,7 +224,7 @@ func (s *Scheduler[T, D]) admit(t *task[T], o *Outcome[D]) bool {
 // start hands a task to a worker. Only the worker finds out whether the item runs, so start waits
 // for that where the next item depends on it. Without that wait, other workers would start later
 // items while one triggers FailFast, and every call would get a little further past it.
-func (s *Scheduler[T, D]) start(t task[T], tasks chan<- task[T]) {
+func (s *Scheduler[T, D]) start(t task[T], tasks chan<- []task[T]) {
 	if s.Delay == 0 && (s.MayFailFast == nil || !s.MayFailFast(t.item)) {
 		s.sendToWorker(t, tasks)
 		return
@@ -239,10 +240,10 @@ func (s *Scheduler[T, D]) start(t task[T], tasks chan<- task[T]) {
 	}
 }
 
-func (s *Scheduler[T, D]) sendToWorker(t task[T], tasks chan<- task[T]) {
+func (s *Scheduler[T, D]) sendToWorker(t task[T], tasks chan<- []task[T]) {
 	s.limits.reserve()
 	s.working.Add(1)
-	tasks <- t
+	tasks <- []task[T]{t}
 }
 
 // awaitPrevious waits until the previous item has ended, here or in another process, and reports whether the next may start.
@@ -304,7 +305,8 @@ func (s *Scheduler[T, D]) finish(ctx context.Context, t task[T], o Outcome[D]) {
 // failsFast reports whether an outcome triggers FailFast. Resolving an item as failed lets a batch pass it, unless failures are
 // replayed: the record then stands for the failure that stopped the earlier call.
 func (s *Scheduler[T, D]) failsFast(o *Outcome[D]) bool {
-	failed := o.Status == Failed && (!o.Recorded || s.ReplaysFailures)
+	recorded := o.Cause == Recorded || o.Cause == EarlierKey
+	failed := o.Status == Failed && (!recorded || s.ReplaysFailures)
 	return failed || o.Status == Interrupted || o.Status == Waiting
 }
 
@@ -344,7 +346,7 @@ func (s *Scheduler[T, D]) awaitOthers(ctx context.Context) {
 
 // count has the final outcome of an item counted.
 func (s *Scheduler[T, D]) count(it T, o Outcome[D]) {
-	if !o.Ran {
+	if !o.Ran() {
 		s.keepsItem()
 	}
 	s.Count(it, o)

@@ -3,18 +3,18 @@ package schedule
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/idembolt/idem/internal/core/retry"
-	"github.com/idembolt/idem/internal/core/rules"
 )
 
 // maxRetryDelay is where the delay between attempts stops doubling.
 const maxRetryDelay = 5 * time.Minute
 
-// Attempt is one try at an item.
-type Attempt[T any] struct {
+// Attempt is a worker's current try at an item.
+type Attempt[T Item, D any] struct {
 	Item T
 	// Slot numbers the workers, from 1.
 	Slot int
@@ -24,135 +24,190 @@ type Attempt[T any] struct {
 	WillRetry bool
 	// Awaited means that the call has found the item in progress elsewhere, and has not started it.
 	Awaited bool
-	// Begin must be called when the item is claimed and its work starts.
-	Begin func()
-	// Vacate may be called once, by a work that has succeeded and has only to wait. The next item then
-	// gets the slot, and this attempt is the item's last. It must not defer its outcome.
-	Vacate func()
-	// Carry is the worker's previous success, for rules.Call.Carry, or nil.
-	Carry rules.Success
+	// Detail is that of the outcome which the attempt's last step has returned.
+	Detail D
+
+	worker    *worker[T, D]
+	task      task[T]
+	outcome   Outcome[D] // Pending until a step returns another
+	announced bool       // the dispatcher knows whether the item runs
 }
 
-// Deferred stands for the outcome of an attempt that has succeeded, until that is durable. The
-// worker's next attempt carries it if a task is waiting, and otherwise Work.Flush writes it.
-type Deferred[D any] struct {
-	Success rules.Success
-	finish  func(Outcome[D]) // nil after Finish
+// Start must be called when the item is claimed and its work starts.
+func (a *Attempt[T, D]) Start() {
+	a.outcome = Outcome[D]{Status: Interrupted, Cause: Ran} // unless Work.Perform returns
+	a.announce(true)
 }
 
-// Finish delivers the outcome once the success has been written.
-func (d *Deferred[D]) Finish(o Outcome[D]) {
-	finish := d.finish
-	d.finish = nil
-	finish(o)
+// Vacate may be called once, by a work that has succeeded and has only to wait. The next item then
+// gets the slot, and this attempt is the item's last.
+func (a *Attempt[T, D]) Vacate(ctx context.Context) {
+	w := a.worker
+	if w.Attempted != nil {
+		w.Attempted(a.Item, w.slot, Outcome[D]{Status: Completed, Cause: Ran})
+	}
+	w.vacated = true
+	w.startWorker(ctx, w.crew, w.slot)
 }
 
-// flush finishes a deferred outcome, which may be nil, unless a claim has carried it.
-func (s *Scheduler[T, D]) flush(d *Deferred[D]) {
-	if d == nil || d.finish == nil {
+func (a *Attempt[T, D]) announce(runs bool) {
+	if a.announced {
 		return
 	}
-	if s.Flush(d.Success); d.finish != nil { // a panic has kept the outcome from being delivered
-		d.Finish(Outcome[D]{Status: Interrupted, Ran: true})
+	a.announced = true
+	if a.worker.limits.decide(runs); a.task.started != nil {
+		a.task.started <- runs
+		a.task.started = nil
 	}
 }
 
-// worker is a goroutine that runs the tasks of one slot.
-type worker struct {
+// crew is the workers of one pass over the list.
+type crew[T any] struct {
+	tasks   chan []task[T]
+	running sync.WaitGroup
+}
+
+// worker runs the tasks of one slot.
+type worker[T Item, D any] struct {
+	*Scheduler[T, D]
+	crew    *crew[T]
 	slot    int
-	vacate  func() // passes the slot to a new worker
 	vacated bool
+	held    []*Attempt[T, D] // taken, and not yet reported
 }
 
-// startWorker adds a worker to the group.
-func (s *Scheduler[T, D]) startWorker(ctx context.Context, group *sync.WaitGroup, tasks <-chan task[T], slot int) {
-	w := &worker{slot: slot}
-	w.vacate = func() {
-		w.vacated = true
-		s.startWorker(ctx, group, tasks, slot)
-	}
-	group.Go(func() { s.serve(ctx, tasks, w) })
+func (s *Scheduler[T, D]) startWorker(ctx context.Context, c *crew[T], slot int) {
+	(&worker[T, D]{Scheduler: s, crew: c, slot: slot}).start(ctx)
 }
 
-// serve runs tasks until the dispatcher has no more, or one vacates the slot. It never waits for a
-// task with a deferred outcome.
-func (s *Scheduler[T, D]) serve(ctx context.Context, tasks <-chan task[T], w *worker) {
-	var last *Deferred[D]
-	defer func() { s.flush(last) }()
-	for open := true; open && !w.vacated; {
-		var t task[T]
-		select {
-		case t, open = <-tasks:
-		default:
-			s.flush(last)
-			t, open = <-tasks
-		}
-		if open {
-			last = s.work(ctx, t, w, last)
-		}
-	}
+// start runs the worker in a new goroutine, and in another whenever runtime.Goexit ends that.
+func (w *worker[T, D]) start(ctx context.Context) {
+	w.crew.running.Go(func() {
+		returned := false
+		defer func() {
+			if !returned {
+				w.start(ctx)
+			}
+		}()
+		w.report(ctx, nil)
+		w.serve(ctx)
+		returned = true
+	})
 }
 
-// work runs a task and finishes the previous outcome. It returns the task's outcome if that is deferred.
-func (s *Scheduler[T, D]) work(ctx context.Context, t task[T], w *worker, previous *Deferred[D]) *Deferred[D] {
-	started, announced := t.started, false
-	t.started = nil
-	announce := func(runs bool) {
-		if announced {
+// serve works until the dispatcher has no more tasks, or an item vacates the slot.
+func (w *worker[T, D]) serve(ctx context.Context) {
+	for !w.vacated {
+		group, open := w.take()
+		if !open && len(w.held) == 0 {
 			return
 		}
-		announced = true
-		if s.limits.decide(runs); started != nil {
-			started <- runs
+		for delay := w.RetryDelay; ; delay = max(delay, min(2*delay, maxRetryDelay)) {
+			w.run(ctx, w.begin(ctx, group))
+			group = slices.DeleteFunc(group, w.isLast)
+			if w.report(ctx, group); len(group) == 0 {
+				break
+			}
+			w.awaitRetry(group, delay)
 		}
 	}
-	a := Attempt[T]{Item: t.item, Slot: w.slot, Awaited: t.awaited, Begin: func() { announce(true) }}
-	a.Vacate = func() {
-		if s.Attempted != nil {
-			s.Attempted(t.item, w.slot, Outcome[D]{Status: Completed, Ran: true})
-		}
-		w.vacate()
-	}
-	if previous != nil {
-		a.Carry = previous.Success
-	}
-	o := s.attempts(ctx, a, w)
-	s.flush(previous)
-	finish := func(o Outcome[D]) {
-		defer s.working.Done()
-		defer announce(false)
-		if s.Attempted != nil && !w.vacated {
-			s.Attempted(t.item, w.slot, o)
-		}
-		if o.Status == Pending {
-			s.leave(t)
-			return
-		}
-		s.finish(ctx, t, o)
-	}
-	if o.Deferred == nil {
-		finish(o)
-	} else {
-		o.Deferred.finish = finish
-	}
-	return o.Deferred
 }
 
-// attempts attempts an item, up to Retries more times.
-func (s *Scheduler[T, D]) attempts(ctx context.Context, a Attempt[T], w *worker) (o Outcome[D]) {
-	delay := s.RetryDelay
-	for a.Number = 1; s.Starting.Err() == nil; a.Number++ {
-		a.WillRetry = a.Number <= s.Retries
-		o = s.Attempt(ctx, a)
-		a.Awaited = false // an item that has started keeps its retries
-		if !o.Ran || !o.Retryable || !a.WillRetry || w.vacated || s.Starting.Err() != nil {
-			break
+// take returns the next attempts. It does not wait for them while a success is unrecorded.
+func (w *worker[T, D]) take() (group []*Attempt[T, D], open bool) {
+	var tasks []task[T]
+	select {
+	case tasks, open = <-w.crew.tasks:
+	default:
+		if len(w.held) > 0 {
+			return nil, true
 		}
-		if s.Retrying != nil {
-			s.Retrying(a, o, delay)
-		}
-		retry.Sleep(s.Starting, delay+rand.N(delay/4+1))
-		delay = max(delay, min(2*delay, maxRetryDelay))
+		tasks, open = <-w.crew.tasks
 	}
-	return o
+	for _, t := range tasks {
+		group = append(group, &Attempt[T, D]{Item: t.item, Slot: w.slot, Awaited: t.awaited, worker: w, task: t})
+	}
+	w.held = append(w.held, group...)
+	return group, open
+}
+
+// begin records the worker's unrecorded successes, and claims the group unless the batch has
+// stopped. It returns the attempts that are to run.
+func (w *worker[T, D]) begin(ctx context.Context, group []*Attempt[T, D]) (claimed []*Attempt[T, D]) {
+	if w.Starting.Err() != nil {
+		group = nil
+	}
+	for _, a := range group {
+		a.Number++
+		a.WillRetry, a.Awaited = a.Number <= w.Retries, a.Awaited && a.Number == 1 // an item that has started keeps its retries
+	}
+	if w.Begin == nil {
+		return group
+	}
+	var successes []*Attempt[T, D]
+	for _, a := range w.held {
+		if a.outcome.Status == Unrecorded {
+			a.outcome.Status, successes = Interrupted, append(successes, a) // unless Begin returns
+		}
+	}
+	recorded, begun := w.Begin(ctx, successes, group)
+	setOutcomes(successes, recorded)
+	setOutcomes(group, begun)
+	return slices.DeleteFunc(slices.Clone(group), func(a *Attempt[T, D]) bool { return a.outcome.Status != Claimed })
+}
+
+func (w *worker[T, D]) run(ctx context.Context, claimed []*Attempt[T, D]) {
+	if len(claimed) > 0 {
+		setOutcomes(claimed, w.Perform(ctx, claimed))
+	}
+}
+
+func setOutcomes[T Item, D any](attempts []*Attempt[T, D], outcomes []Outcome[D]) {
+	for i, a := range attempts {
+		a.outcome, a.Detail = outcomes[i], outcomes[i].Detail
+	}
+}
+
+// isLast reports whether no retry follows an attempt.
+func (w *worker[T, D]) isLast(a *Attempt[T, D]) bool {
+	return a.outcome.Cause != Retryable || !a.WillRetry || w.vacated || w.Starting.Err() != nil
+}
+
+func (w *worker[T, D]) awaitRetry(group []*Attempt[T, D], delay time.Duration) {
+	if w.Retrying != nil {
+		for _, a := range group {
+			w.Retrying(a, a.outcome, delay)
+		}
+	}
+	retry.Sleep(w.Starting, delay+rand.N(delay/4+1))
+}
+
+// report finishes the held attempts that have a final outcome, which those in retried have not. It
+// drops each before it calls anything, so that a new goroutine can continue.
+func (w *worker[T, D]) report(ctx context.Context, retried []*Attempt[T, D]) {
+	for i := 0; i < len(w.held); {
+		a := w.held[i]
+		if len(retried) > 0 && retried[0] == a {
+			retried, i = retried[1:], i+1
+		} else if a.outcome.Status == Unrecorded {
+			i++
+		} else {
+			w.held = slices.Delete(w.held, i, i+1)
+			w.finishAttempt(ctx, a)
+		}
+	}
+}
+
+func (w *worker[T, D]) finishAttempt(ctx context.Context, a *Attempt[T, D]) {
+	defer w.working.Done()
+	defer a.announce(false)
+	if w.Attempted != nil && !w.vacated {
+		w.Attempted(a.Item, w.slot, a.outcome)
+	}
+	t := a.task
+	if t.started = nil; a.outcome.Status == Pending {
+		w.leave(t)
+		return
+	}
+	w.finish(ctx, t, a.outcome)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/kind"
+	"github.com/idembolt/idem/internal/core/rules"
 	"github.com/idembolt/idem/internal/private"
 )
 
@@ -24,9 +25,9 @@ func TestRenewalSparesChunksOnlyIfAsked(t *testing.T) {
 			return err
 		}
 	}
-	byCall := func(rules private.Rules) renewal {
+	byCall := func(r private.Rules) renewal {
 		return func(ctx context.Context, g *idem.Guard, rec idem.Record) error {
-			_, err := idem.Do(ctx, g, rec.Key, nil, mustNotRun[map[string]int](t), private.With(rules))
+			_, err := idem.Do(ctx, g, rec.Key, nil, mustNotRun[map[string]int](t), private.With(r))
 			return err
 		}
 	}
@@ -37,7 +38,7 @@ func TestRenewalSparesChunksOnlyIfAsked(t *testing.T) {
 		"Amend":              {byTool(idem.Internal.Amend), false},
 		"AmendRecordOnly":    {byTool(idem.Internal.AmendRecordOnly), true},
 		"a call":             {byCall(private.Rules{}), false},
-		"a record-only call": {byCall(private.Rules{RecordOnly: true}), true},
+		"a record-only call": {byCall(private.Rules{Retention: rules.Retention{RecordOnly: true}}), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

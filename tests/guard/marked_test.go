@@ -12,7 +12,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/core/rules"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // markerTable stands for the database of package idemsql, with the marker of one key. Guards on
@@ -45,9 +44,6 @@ func (m *markerTable) Decide(ctx context.Context, a *rules.Marked[idem.Record]) 
 	return nil
 }
 
-// option is how idemsql.DoTx passes its transaction to Do.
-func (m *markerTable) option() idem.CallOption { return private.With(private.Rules{Decider: m}) }
-
 func TestMarkerReplaysOnEveryHost(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -63,7 +59,7 @@ func TestMarkerReplaysOnEveryHost(t *testing.T) {
 			named := idem.WithError("declined", errDeclined)
 			first, second := memoryGuard(t, named), memoryGuard(t, named)
 			for i, g := range []*idem.Guard{first, first, second, second} {
-				res, err := idem.Do(t.Context(), g, order, "input", returns(7+i, c.end), table.option())
+				res, err := idem.Internal.DoMarked(t.Context(), g, order, "input", &table, returns(7+i, c.end))
 				for _, want := range c.want {
 					require.ErrorIs(t, err, want, i)
 				}
@@ -79,18 +75,18 @@ func TestMarkerReplaysOnEveryHost(t *testing.T) {
 func TestMarkerRejectsAnotherInput(t *testing.T) {
 	t.Parallel()
 	var table markerTable
-	_, err := idem.Do(t.Context(), memoryGuard(t), order, map[string]int{"amount": 5}, returns(7, nil), table.option())
+	_, err := idem.Internal.DoMarked(t.Context(), memoryGuard(t), order, map[string]int{"amount": 5}, &table, returns(7, nil))
 	require.NoError(t, err)
 
 	g := memoryGuard(t)
-	res, err := idem.Do(t.Context(), g, order, map[string]int{"amount": 6}, mustNotRun[int](t), table.option())
+	res, err := idem.Internal.DoMarked(t.Context(), g, order, map[string]int{"amount": 6}, &table, mustNotRun[int](t))
 	var mismatch *idem.MismatchError
 	require.ErrorAs(t, err, &mismatch)
 	require.Equal(t, []string{"amount"}, mismatch.Parts)
 	require.Zero(t, res.Value)
 	require.Equal(t, idem.Completed, res.Record.State)
 
-	res, err = idem.Do(t.Context(), g, order, map[string]int{"amount": 5}, mustNotRun[int](t), table.option())
+	res, err = idem.Internal.DoMarked(t.Context(), g, order, map[string]int{"amount": 5}, &table, mustNotRun[int](t))
 	require.NoError(t, err, "the rejected call has left the key free")
 	require.Equal(t, 7, res.Value)
 }
@@ -116,7 +112,7 @@ func TestMarkedCallThatDoesNotCommit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g, table := memoryGuard(t), markerTable{commitsEarly: c.commitsEarly}
 			first := func() {
-				_, err := idem.Do(t.Context(), g, order, nil, c.fn, table.option())
+				_, err := idem.Internal.DoMarked(t.Context(), g, order, nil, &table, c.fn)
 				require.Error(t, err)
 			}
 			if name == "panic" {
@@ -124,7 +120,7 @@ func TestMarkedCallThatDoesNotCommit(t *testing.T) {
 			} else {
 				first()
 			}
-			res, err := idem.Do(t.Context(), g, order, nil, returns(7.0, nil), table.option())
+			res, err := idem.Internal.DoMarked(t.Context(), g, order, nil, &table, returns(7.0, nil))
 			require.ErrorIs(t, err, c.retry)
 			require.False(t, res.Replayed)
 			require.Equal(t, c.commits, table.commits)
@@ -136,9 +132,9 @@ func TestMarkedCallThatDoesNotCommit(t *testing.T) {
 func TestMarkerWithoutAResultReplaysNoValue(t *testing.T) {
 	t.Parallel()
 	table := markerTable{commitsEarly: true}
-	_, err := idem.Do(t.Context(), memoryGuard(t), order, nil, returns([]byte("receipt"), nil), table.option())
+	_, err := idem.Internal.DoMarked(t.Context(), memoryGuard(t), order, nil, &table, returns([]byte("receipt"), nil))
 	require.NoError(t, err)
-	_, err = idem.Do(t.Context(), memoryGuard(t), order, nil, mustNotRun[[]byte](t), table.option())
+	_, err = idem.Internal.DoMarked(t.Context(), memoryGuard(t), order, nil, &table, mustNotRun[[]byte](t))
 	require.ErrorIs(t, err, idem.ErrValueNotKept)
 }
 
@@ -149,13 +145,13 @@ func TestMarkerDecidesWhenTheRecordCannotBeWritten(t *testing.T) {
 		store := newHookStore()
 		store.onSwap = func(context.Context, uint64, idem.Record) (idem.Record, error) { return idem.Record{}, idem.ErrFull }
 		g := guardOn(t, store)
-		res, err := idem.Do(t.Context(), g, order, nil, returns(7, nil), table.option())
+		res, err := idem.Internal.DoMarked(t.Context(), g, order, nil, &table, returns(7, nil))
 		require.NoError(t, err, "the work has committed")
 		require.Equal(t, 7, res.Value)
 
 		store.onSwap = nil
 		time.Sleep(g.Policy().Lease)
-		res, err = idem.Do(t.Context(), g, order, nil, mustNotRun[int](t), table.option())
+		res, err = idem.Internal.DoMarked(t.Context(), g, order, nil, &table, mustNotRun[int](t))
 		require.NoError(t, err)
 		require.Equal(t, 7, res.Value)
 	})
@@ -165,10 +161,10 @@ func TestReplayOfAMarkerStartsNoRetention(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var table markerTable
-		first, err := idem.Do(t.Context(), memoryGuard(t), order, nil, returns(7, nil), table.option())
+		first, err := idem.Internal.DoMarked(t.Context(), memoryGuard(t), order, nil, &table, returns(7, nil))
 		require.NoError(t, err)
 		time.Sleep(time.Hour)
-		again, err := idem.Do(t.Context(), memoryGuard(t), order, nil, mustNotRun[int](t), table.option())
+		again, err := idem.Internal.DoMarked(t.Context(), memoryGuard(t), order, nil, &table, mustNotRun[int](t))
 		require.NoError(t, err)
 		require.Equal(t, first.Record.ExpiresAt, again.Record.ExpiresAt)
 	})
@@ -178,6 +174,6 @@ func TestReplayOfAMarkerStartsNoRetention(t *testing.T) {
 func TestMarkedCallRefusesASlidingRetention(t *testing.T) {
 	t.Parallel()
 	var table markerTable
-	_, err := idem.Do(t.Context(), memoryGuard(t), order, nil, mustNotRun[int](t), table.option(), idem.WithSlidingRetention())
+	_, err := idem.Internal.DoMarked(t.Context(), memoryGuard(t), order, nil, &table, mustNotRun[int](t), idem.WithSlidingRetention())
 	require.ErrorIs(t, err, idem.ErrInvalidInput)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // sameSecret is a store with the secret of another.
@@ -45,7 +44,7 @@ func TestPredictAgreesWithDo(t *testing.T) {
 			require.Equal(t, before, after)
 			require.Equal(t, counters, g.Counters())
 			if before.Version != 0 { // a guard whose store lacks the record can only judge the one that it is given
-				given, _, err := elsewhere.Predict(t.Context(), listedKey, input, append(opts, private.With(private.Rules{Read: &before}))...)
+				given, _, err := idem.Internal.Predict(t.Context(), elsewhere, &before, input, opts...)
 				require.Equal(t, action, given)
 				require.Equal(t, predicted, err)
 			}

@@ -3,6 +3,8 @@ package guard_test
 import (
 	"context"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,12 +13,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/batch"
 )
 
 func TestToolRemembersItsKeys(t *testing.T) {
 	type options = []idem.CallOption
-	onChange, batch := idem.WithRerunOnChange(), private.With(private.Rules{Remember: true})
+	onChange := idem.WithRerunOnChange()
 	own, slow := idem.Policy{Retention: day, Lease: time.Minute}, idem.API
 	slow.Lease = 15 * time.Minute
 	commit := func(g *idem.Guard) idem.CallOption {
@@ -29,6 +31,7 @@ func TestToolRemembersItsKeys(t *testing.T) {
 		open      func(string, ...idem.Option) (*idem.Guard, error)
 		guard     []idem.Option
 		call      options
+		batch     bool
 		commits   bool
 		remembers bool
 	}{
@@ -37,15 +40,15 @@ func TestToolRemembersItsKeys(t *testing.T) {
 		{name: "shared with the guard's kind", open: idem.OpenShared, guard: []idem.Option{idem.WithKind("own")}, remembers: true},
 		{name: "rerun of the call", open: idem.Open, call: options{onChange}, remembers: true},
 		{name: "rerun of the guard", open: idem.Open, guard: []idem.Option{onChange}, remembers: true},
-		{name: "batch", open: idem.Open, call: options{batch, idem.WithKind("own")}, remembers: true},
+		{name: "batch", open: idem.Open, batch: true, call: options{idem.WithKind("own")}, remembers: true},
 		{name: "service", open: idem.Open},
 		{name: "guard's policy", open: idem.OpenShared, guard: []idem.Option{idem.WithPolicy(own)}, call: options{onChange}},
-		{name: "guard's retention", open: idem.OpenShared, guard: []idem.Option{idem.WithRetention(day)}, call: options{batch}},
+		{name: "guard's retention", open: idem.OpenShared, guard: []idem.Option{idem.WithRetention(day)}, batch: true},
 		{name: "call's policy", open: idem.OpenShared, call: options{idem.WithPolicy(own)}},
 		{name: "guard's preset", open: idem.OpenShared, guard: []idem.Option{idem.WithPolicy(idem.Orders)}, remembers: true},
 		{name: "call's preset", open: idem.OpenShared, call: options{idem.WithPolicy(idem.Payments)}, remembers: true},
 		{name: "longer lease", open: idem.OpenShared, guard: []idem.Option{idem.WithPolicy(slow)}, remembers: true},
-		{name: "batch with a preset", open: idem.Open, call: options{batch, idem.WithPolicy(idem.Payments)}, remembers: true},
+		{name: "batch with a preset", open: idem.Open, batch: true, call: options{idem.WithPolicy(idem.Payments)}, remembers: true},
 		{name: "rerun with a preset", open: idem.Open, call: options{onChange, idem.WithPolicy(idem.API)}, remembers: true},
 		{name: "preset and its retention", open: idem.OpenShared, call: options{idem.WithPolicy(idem.API), idem.WithRetention(day)}},
 		{name: "service with a preset", open: idem.Open, call: options{idem.WithPolicy(idem.API)}},
@@ -66,8 +69,12 @@ func TestToolRemembersItsKeys(t *testing.T) {
 						opts = append(options{commit(g)}, opts...)
 					}
 					ran := false
-					_, err = idem.Do(t.Context(), g, idem.Key{Scope: "charge", ID: "1"}, 120,
-						func(context.Context, *idem.Attempt) (bool, error) { ran = true; return true, nil }, opts...)
+					charge := func(context.Context, int) (bool, error) { ran = true; return true, nil }
+					if tc.batch {
+						_, err = batch.Run(t.Context(), g, "charge", slices.Values([]int{120}), strconv.Itoa, charge, batch.With(opts...))
+					} else {
+						_, err = idem.Func(g, "charge", strconv.Itoa, charge, opts...)(t.Context(), 120)
+					}
 					require.NoError(t, err)
 					require.Equal(t, day, g.Policy().Retention, "adapters copy the guard's policy")
 					return ran

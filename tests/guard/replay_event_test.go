@@ -8,7 +8,6 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/core/rules"
-	"github.com/idembolt/idem/internal/private"
 )
 
 // oneMarker keeps the outcome of one key, as the application's database does.
@@ -23,6 +22,17 @@ func (d *oneMarker) Decide(ctx context.Context, m *rules.Marked[idem.Record]) er
 	return err
 }
 
+type doFunc[T any] = func(context.Context, *idem.Guard, idem.Key, any, func(context.Context, *idem.Attempt) (T, error), ...idem.CallOption) (idem.Result[T], error)
+
+// doMarked returns idem.Do for calls that the marker decides.
+func doMarked[T any](marker *oneMarker) doFunc[T] {
+	return func(ctx context.Context, g *idem.Guard, key idem.Key, input any,
+		fn func(context.Context, *idem.Attempt) (T, error), opts ...idem.CallOption,
+	) (idem.Result[T], error) {
+		return idem.Internal.DoMarked(ctx, g, key, input, marker, fn, opts...)
+	}
+}
+
 func TestReplayEventHasTheErrorOfTheCall(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ returned, replayed error }{
@@ -34,15 +44,16 @@ func TestReplayEventHasTheErrorOfTheCall(t *testing.T) {
 				t.Parallel()
 				var events []idem.Event
 				g := memoryGuard(t, idem.WithObserver(func(e idem.Event) { events = append(events, e) }))
-				first, opts := g, []idem.CallOption{}
+				first, doText, doNumber := g, idem.Do[string], idem.Do[int]
 				if source == "marker" {
-					first, opts = memoryGuard(t), append(opts, private.With(private.Rules{Decider: &oneMarker{}}))
+					marker := &oneMarker{}
+					first, doText, doNumber = memoryGuard(t), doMarked[string](marker), doMarked[int](marker)
 				}
-				_, err := idem.Do(t.Context(), first, order, pay, returns("text", c.returned), opts...)
+				_, err := doText(t.Context(), first, order, pay, returns("text", c.returned))
 				require.Equal(t, c.returned == nil, err == nil, err)
 
 				events = nil
-				_, err = idem.Do(t.Context(), g, order, pay, mustNotRun[int](t), opts...)
+				_, err = doNumber(t.Context(), g, order, pay, mustNotRun[int](t))
 				require.ErrorIs(t, err, c.replayed)
 				require.Len(t, events, 1)
 				require.Equal(t, idem.EventReplayed, events[0].Kind)

@@ -12,76 +12,52 @@ import (
 // Call holds the private rules of one call. Every field is optional. The type parameters are always idem.Parts and
 // idem.Record, which this package cannot import.
 type Call[Parts, Record any] struct {
+	Comparison[Parts, Record]
+	Retention Retention
+
+	// Admit is called before the claim is written and again after it, so that of two calls that look for each
+	// other's claim at least one finds it. An error withdraws the claim and ends the call. It counts as a failure of the
+	// store, unless it is a *Refusal or reports another attempt.
+	Admit func(context.Context) error
+	// Turn is that of a call in a calendar period.
+	Turn *Turn
+	// Began is when a call began, on this process's clock, if that was before idem.Do. It orders
+	// the calls that wait under idem.WithRerunOnChange.
+	Began time.Time
+	// Retry means that the call repeats an attempt which has just failed, as part of the same
+	// request. It ignores the wait of idem.WithBackoff, and its failure is not counted again.
+	Retry bool
+	// SilentReplay means that a completed record answers the call without an event, so that no replay is counted.
+	SilentReplay bool
+
+	// Note is stored in the attempt's record.
+	Note string
+	// KeepUnknown stores the value that the function returns alongside an error whose outcome is unknown.
+	KeepUnknown bool
+	// Losing is called when the attempt loses its lease or its session, with the earliest time at which another attempt can
+	// start, which may have passed. It must not block. If it is called more than once, the earliest time counts.
+	Losing func(takeover time.Time)
+}
+
+// Comparison changes how the input of a call is compared with a record.
+type Comparison[Parts, Record any] struct {
 	// Matches reports whether the input matches a record although their fingerprints differ. It passes other forms of the
 	// input to same, such as the form under the rules that wrote rec; nil or an invalid form stands for the input itself. A
 	// mismatch names the parts in which the last form differs. Every claim stores the input itself, including a takeover.
 	Matches func(rec Record, same func(form Parts) bool) bool
 	// Uncompared reports whether a part of any form may differ from that of a record of the call's kind, or be missing on either side.
 	Uncompared func(rec Record, part string) bool
-
 	// Supersedes reports whether the call treats a record of its kind, or an imported one, as idem.WithForce does;
 	// changed is true if the fingerprints differ. It may be called more than once.
 	Supersedes func(rec Record, changed bool) bool
-	// Read is the key's record, which the caller has read. Guard.Predict judges it, and reads
-	// neither the store nor the process table. idem.Do ignores it.
-	Read *Record
-	// Replacing is called with each record that the call tries to replace.
-	Replacing func(Record)
-	// Retry means that the call repeats an attempt which has just failed, as part of the same
-	// request. It ignores the wait of idem.WithBackoff, and its failure is not counted again.
-	Retry bool
-	// KeepUnknown stores the value that the function returns alongside an error whose outcome is unknown.
-	KeepUnknown bool
-	// Admit is called before the claim is written and again after it, so that of two calls that look for each
-	// other's claim at least one finds it. An error withdraws the claim and ends the call. It counts as a failure of the
-	// store, unless it is a *Refusal or reports another attempt.
-	Admit func(context.Context) error
-	// Claimed is called before the function runs, with how long the record will be kept after the attempt ends.
-	Claimed func(lifetime time.Duration)
-	// DefaultRetention replaces the retention of a preset, which it must exceed, unless the guard
-	// or the call has chosen one.
-	DefaultRetention time.Duration
-	// Remember gives the call the default retention of idem.OpenShared, on any guard and with any
-	// kind: expiry.JobRetention, sliding. It yields to a chosen retention.
-	Remember bool
-	// Began is when a call began, on this process's clock, if that was before idem.Do. It orders
-	// the calls that wait under idem.WithRerunOnChange.
-	Began time.Time
-	// RecordOnly means that the call renews a record as idem.Internal.AmendRecordOnly does.
-	RecordOnly bool
-	// SilentReplay means that a completed record answers the call without an event, so that no replay is counted.
-	SilentReplay bool
-	// Losing is called when the attempt loses its lease or its session, with the earliest time at which another attempt can
-	// start, which may have passed. It must not block. If it is called more than once, the earliest time counts.
-	Losing func(takeover time.Time)
-	// Turn is that of a call in a calendar period.
-	Turn *Turn
-	// PeriodRetention, if not 0, means that the key's scope already has the period of
-	// idem.WithOncePer, which then only sets this retention.
-	PeriodRetention time.Duration
-
-	// Note is stored in the attempt's record.
-	Note string
-	// Decider takes over between the claim and the end of an attempt of idem.Do.
-	Decider Decider[Record]
-
-	// Defer may receive the call's success before it is written, if the store is a file. idem.Do then
-	// returns the value without a record. The caller must immediately pass the success to its next
-	// call on the same guard as Carry, or flush it.
-	Defer func(Success)
-	// Recorded receives the record and the error of a deferred success once it has been written. A
-	// claim that carried it is withdrawn if Recorded panics or is slow. Defer requires it.
-	Recorded func(Record, error)
-	// Carry is written in one commit with the call's claim, or before the call waits. The caller must
-	// flush it when idem.Do returns or panics, because a call may end without a claim.
-	Carry Success
 }
 
-// Success is the unwritten outcome of a function that has succeeded. Its lease is not renewed, and
-// the guard's Close waits for it. It belongs to one goroutine.
-type Success interface {
-	// Flush writes the outcome and calls Call.Recorded, unless that has happened.
-	Flush()
+// Retention changes how long the record of a call is kept.
+type Retention struct {
+	// Default replaces the retention of a preset, unless the guard or the call has chosen one.
+	Default time.Duration
+	// RecordOnly means that the call renews a record as idem.Internal.AmendRecordOnly does.
+	RecordOnly bool
 }
 
 // ErrRerouted is matched by an error that releases a key because the work continues at another key or URL. The history does not count it.

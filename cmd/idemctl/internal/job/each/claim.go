@@ -26,7 +26,7 @@ func (c content) claim(f *job.Flags) itemClaim {
 	if rerun { // only then can a rerun be owed, and this closure allocates
 		r.Supersedes = func(rec idem.Record, _ bool) bool { return !job.Finished(&rec) || c.owesRerun(f, &rec) }
 	}
-	r.SilentReplay, r.RecordOnly = true, f.RetainsByDefault()
+	r.SilentReplay, r.Retention.RecordOnly = true, f.RetainsByDefault()
 	return itemClaim{content: c, rules: r, rerun: rerun}
 }
 
@@ -76,16 +76,20 @@ func (c *itemClaim) options(f *job.Flags) (opts []idem.CallOption) {
 
 // rejected is the outcome of an item whose claim the guard rejected with err and the given record.
 func (w *worker) rejected(it item, rec *idem.Record, err error) itemOutcome {
-	if waiting, ok := private.Waiting(err); ok {
-		return itemOutcome{Status: schedule.Waiting, Due: private.RetryAt(&waiting.Record, w.flags.Backoff)}
-	}
 	var mismatch *idem.MismatchError
 	var missing *missingInputError
-	switch {
-	case errors.Is(err, idem.ErrInProgress):
-		return itemOutcome{Status: schedule.Elsewhere}
+	switch o := schedule.Answered[itemDetail](err); {
+	case o.Status == schedule.Waiting:
+		waiting, _ := private.Waiting(err)
+		o.Due = private.RetryAt(&waiting.Record, w.flags.Backoff)
+		return o
+	case o.Status == schedule.Elsewhere:
+		return o
 	case errors.Is(err, rules.ErrOutwaited):
-		return itemOutcome{Status: schedule.Failed, Reason: err.Error(), NotStarted: rec.Version == 0}
+		if o.Reason = err.Error(); rec.Version == 0 {
+			o.Cause = schedule.NotStarted
+		}
+		return o
 	case errors.As(err, &missing):
 		return itemOutcome{Status: schedule.Failed, Reason: missing.Error()}
 	case !job.AnswersCommands(rec) || rec.Resume:

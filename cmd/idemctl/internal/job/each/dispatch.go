@@ -51,7 +51,7 @@ func (d *dispatcher) process(ctx context.Context, queue *schedule.Queue[task], w
 		LookUp:      func(t task) (itemOutcome, error) { return d.finder.lookUp(t.item) },
 		Take:        func(t task) task { return task{t.item, d.output.newOutput(t.item)} },
 		MayFailFast: d.mayFailFast,
-		Attempt:     d.worker.attempt,
+		Perform:     d.worker.perform,
 		Retrying:    d.noteRetry,
 		Attempted:   d.attempted,
 		Finish:      d.finish,
@@ -88,7 +88,7 @@ func (d *dispatcher) mayFailFast(t task) bool {
 	return mayWait || action != idem.ActionReplay && !action.Retries()
 }
 
-func (d *dispatcher) noteRetry(failed schedule.Attempt[task], o itemOutcome, delay time.Duration) {
+func (d *dispatcher) noteRetry(failed *itemAttempt, o itemOutcome, delay time.Duration) {
 	d.report.note(fmt.Sprintf("%s: %s; retry %d of %d in %s", d.key(failed.Item.item), o.Reason, failed.Number, d.flags.retries, delay))
 }
 
@@ -100,7 +100,7 @@ func (d *dispatcher) noteWait(items int) {
 func (d *dispatcher) attempted(t task, slot int, o itemOutcome) {
 	d.report.running.remove(slot)
 	t.out.endAttempts(o.Status)
-	if o.Ran {
+	if o.Ran() {
 		d.report.ran.Add(1)
 	}
 	if o.Status == schedule.Pending {
@@ -116,7 +116,7 @@ func (d *dispatcher) finish(ctx context.Context, t task, o itemOutcome) {
 	switch {
 	case o.Status == schedule.Pending:
 		t.out.preview()
-	case d.flags.replays() && !o.Ran && (o.Status == schedule.Skipped || o.Status == schedule.Failed):
+	case d.flags.replays() && !o.Ran() && (o.Status == schedule.Skipped || o.Status == schedule.Failed):
 		t.out.replay(ctx, o.Status)
 	}
 	t.out.close()
@@ -124,7 +124,7 @@ func (d *dispatcher) finish(ctx context.Context, t task, o itemOutcome) {
 
 // count adds the final outcome of an item to the summary.
 func (d *dispatcher) count(t task, o itemOutcome) {
-	o.Detail.renewing = !o.Ran && d.ledger.IsDue(o.Expires, d.began)
+	o.Detail.renewing = !o.Ran() && d.ledger.IsDue(o.Expires, d.began)
 	if o.Detail.doubts != nil {
 		d.addDoubted(t.item, o.Detail.doubts)
 	}

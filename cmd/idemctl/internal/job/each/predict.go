@@ -18,9 +18,8 @@ type predictor struct {
 
 // ask returns the guard's action, and the changed parts if it rejects the content.
 func (p predictor) ask(ctx context.Context, claim itemClaim, rec *idem.Record) (idem.Action, []string, error) {
-	claim.rules.Read = rec
 	opts := append(claim.options(p.flags), private.With(claim.rules))
-	action, _, err := p.guard.Predict(ctx, rec.Key, claim.content.parts, opts...)
+	action, _, err := idem.Internal.Predict(ctx, p.guard, rec, claim.content.parts, opts...)
 	if err == nil { // before mismatch, which is allocated
 		return action, nil, nil
 	}

@@ -3,6 +3,7 @@ package store_test
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"strconv"
 	"testing"
@@ -57,21 +58,37 @@ func TestBatchSharesSyncs(t *testing.T) {
 			_, err := batch.Run(t.Context(), g, "item", stalling, strconv.Itoa, pace)
 			require.NoError(t, err)
 		},
-		"a stop withdraws the claim": func(t *testing.T, g *idem.Guard, _ *journalSyncs) {
-			ctx, stop := context.WithCancel(t.Context())
-			summary, err := batch.Run(ctx, g, "item", items, strconv.Itoa, pace, batch.OnItem(func(batch.Item[int, int]) error {
-				assert.Equal(t, []idem.State{idem.Completed, idem.Processing}, itemStates(t, g))
-				stop()
+		"OnItem runs under no claim": func(t *testing.T, g *idem.Guard, _ *journalSyncs) {
+			_, err := batch.Run(t.Context(), g, "item", items, strconv.Itoa, pace, batch.OnItem(func(it batch.Item[int, int]) error {
+				assert.Equal(t, slices.Repeat([]idem.State{idem.Completed}, it.Input+1), itemStates(t, g))
 				return nil
 			}))
+			require.NoError(t, err)
+		},
+		"a stop withdraws the claim": func(t *testing.T, g *idem.Guard, j *journalSyncs) {
+			ctx, stop := context.WithCancel(t.Context())
+			j.onExecuted = func() {
+				assert.Equal(t, []idem.State{idem.Completed, idem.Processing}, itemStates(t, g))
+				stop()
+			}
+			summary, err := batch.Run(ctx, g, "item", items, strconv.Itoa, pace)
 			require.ErrorIs(t, err, context.Canceled)
 			require.Equal(t, 9, summary.NotStarted)
 			require.Equal(t, []idem.State{idem.Completed}, itemStates(t, g))
 		},
-		"a panic withdraws the claim": func(t *testing.T, g *idem.Guard, _ *journalSyncs) {
-			require.Panics(t, func() {
-				_, _ = batch.Run(t.Context(), g, "item", items, strconv.Itoa, pace, batch.OnItem(func(batch.Item[int, int]) error { panic("callback") }))
+		"an observer's panic withdraws the claim": func(t *testing.T, g *idem.Guard, j *journalSyncs) {
+			j.onExecuted = func() { panic("observer") }
+			require.Panics(t, func() { _, _ = batch.Run(t.Context(), g, "item", items, strconv.Itoa, pace) })
+			require.Equal(t, []idem.State{idem.Completed}, itemStates(t, g))
+		},
+		"a label that ends the worker loses no success": func(t *testing.T, g *idem.Guard, _ *journalSyncs) {
+			label := batch.Label(func(n int) string {
+				if n == 1 {
+					runtime.Goexit()
+				}
+				return "first"
 			})
+			require.Panics(t, func() { _, _ = batch.Run(t.Context(), g, "item", items, strconv.Itoa, pace, label) })
 			require.Equal(t, []idem.State{idem.Completed}, itemStates(t, g))
 		},
 		"a limit claims no further item": func(t *testing.T, g *idem.Guard, _ *journalSyncs) {

@@ -1,0 +1,140 @@
+package batch
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/core/rules"
+	"github.com/idembolt/idem/internal/private"
+	"github.com/idembolt/idem/internal/schedule"
+)
+
+// This file has the two steps that a worker alternates between: begin and work.
+
+// begin records the worker's last successes and claims its next items, in one commit of a file.
+func (b *batch[T, R]) begin(ctx context.Context, successes, next []*attempt[T, R]) (recorded, begun []outcome[R]) {
+	calls := make([]private.Next, len(next))
+	for i, a := range next {
+		calls[i] = private.Next{Call: a.Item.call, Retry: a.Number > 1, Admit: b.admit}
+		if a.Awaited {
+			calls[i].Admit = b.admitAwaited
+		}
+		if b.label != nil {
+			calls[i].Label = func() string { return b.label(a.Item.item) }
+		}
+	}
+	return b.advance(ctx, successes, calls)
+}
+
+// advance is idem.Internal.Advance in terms of outcomes.
+func (b *batch[T, R]) advance(ctx context.Context, ended []*attempt[T, R], next []private.Next) (recorded, begun []outcome[R]) {
+	claims := make([]*idem.Attempt, len(ended))
+	for i, a := range ended {
+		claims[i] = a.Detail.claim
+	}
+	var finished, answers []private.Answer
+	err := b.protect(func() error {
+		finished, answers = idem.Internal.Advance(ctx, b.guard, claims, next)
+		return nil
+	})
+	if err != nil {
+		return aborted[R](len(ended), err), make([]outcome[R], len(next))
+	}
+	recorded, begun = make([]outcome[R], len(ended)), make([]outcome[R], len(next))
+	for i := range finished {
+		recorded[i] = b.ended(&finished[i], ended[i].Detail.value)
+	}
+	for i, answer := range answers {
+		if answer.Attempt != nil {
+			begun[i] = outcome[R]{Status: schedule.Claimed, Detail: detail[R]{claim: answer.Attempt}}
+		} else {
+			begun[i] = b.answered(answer.Err)
+			begun[i].Expires = answer.Record.ExpiresAt
+		}
+	}
+	return recorded, begun
+}
+
+// work calls the function for a claimed item. It leaves a success for the worker's next begin,
+// unless OnItem is waiting for it: that must not run under a claim whose item has not started.
+func (b *batch[T, R]) work(ctx context.Context, claimed []*attempt[T, R]) []outcome[R] {
+	a, succeeded := claimed[0], false
+	a.Start()
+	err := b.protect(func() error {
+		a.Detail.value, succeeded = idem.Internal.Run(a.Detail.claim, func(ctx context.Context, _ *idem.Attempt) (R, error) {
+			value, err := b.fn(ctx, a.Item.item)
+			return value, b.judge(a, err)
+		})
+		return nil
+	})
+	switch {
+	case err != nil:
+		return aborted[R](1, err)
+	case succeeded && b.onItem == nil:
+		return []outcome[R]{{Status: schedule.Unrecorded, Cause: schedule.Ran, Detail: a.Detail}}
+	}
+	recorded, _ := b.advance(ctx, claimed, nil)
+	return recorded
+}
+
+// judge applies GiveUpAfter to the error of the function.
+func (b *batch[T, R]) judge(a *attempt[T, R], err error) error {
+	if err == nil || b.giveUpAfter == 0 || a.WillRetry {
+		return err
+	}
+	failures := 0 // of the calls in a row, including this one
+	if prev := idem.Internal.Previous(a.Detail.claim); prev != nil && prev.Failures != nil && !prev.State.Finished() {
+		failures = prev.Failures.Count
+	}
+	if a.Number == 1 {
+		failures++
+	}
+	if failures >= b.giveUpAfter && a.Detail.claim.Outcome(err) == idem.OutcomeNothing {
+		return idem.Permanent(err)
+	}
+	return err
+}
+
+// admit keeps an item from being claimed after a stop, or when its period no longer allows it.
+func (b *batch[T, R]) admit(context.Context) error {
+	if err := cmp.Or(b.starting.Err(), b.period.Admit(b.starting)); err != nil {
+		return &rules.Refusal{Err: err}
+	}
+	return nil
+}
+
+// admitAwaited is admit for an item that the batch has found in progress elsewhere.
+func (b *batch[T, R]) admitAwaited(ctx context.Context) error {
+	if b.period != nil && b.period.Period.Ended() {
+		return rules.ErrOutwaited
+	}
+	return b.admit(ctx)
+}
+
+// ended is the outcome of an attempt that the guard has finished.
+func (b *batch[T, R]) ended(answer *private.Answer, value R) outcome[R] {
+	o, recorded := schedule.Ended[detail[R]](&answer.Record, answer.Err, b.terms.RerunsInterrupted)
+	if !recorded {
+		b.stop(answer.Err)
+	}
+	if o.Detail.value = value; o.Status != schedule.Completed {
+		o.Detail.err = answer.Err
+	}
+	return o
+}
+
+// aborted returns the outcomes of n attempts that a panic has ended.
+func aborted[R any](n int, err error) []outcome[R] {
+	return slices.Repeat([]outcome[R]{{Status: schedule.Interrupted, Cause: schedule.Ran, Detail: detail[R]{err: err}}}, n)
+}
+
+// answered is the outcome of an item that the guard has answered with err instead of running it.
+func (b *batch[T, R]) answered(err error) outcome[R] {
+	o := schedule.Answered[detail[R]](err)
+	if o.Detail.err = err; o.Status == schedule.Pending {
+		b.stop(err)
+	}
+	return o
+}
