@@ -26,7 +26,8 @@ func (door) Terms[R any](ctx context.Context, g *Guard, scope string, opts []Cal
 		Sliding: c.sliding, Force: c.force, RerunOnChange: c.rerunOnChange, Turn: c.rules.Turn,
 		RerunsInterrupted: c.policy.OnInterrupted.Kind() == RecoveryRerun,
 	}
-	c.wait, c.rules.Turn, c.rules.SilentReplay = 0, nil, true // the batch puts its period into the scope
+	c.wait = 0
+	c.rules = rules.Call[Parts, Record]{SilentReplay: true, KeepPrevious: true} // without Turn: the period is in the scope
 	badResult := cmp.Or(checkFunction[R](g, false), checkResult[R](c.lossy))
 	terms.Prepare = func(scope, id string, input any) (prepared, error) {
 		p := &preparedCall{guard: g, call: c, unstorable: badResult}
@@ -86,8 +87,8 @@ func (a *Attempt) hasFailed() bool { return a.end.kind != EventExecuted || a.cal
 // endsWithPut reports whether storing that outcome takes only the write of its record.
 func (a *Attempt) endsWithPut() bool { return !a.end.releases() && a.call.commit == nil }
 
-// Previous returns the record that an attempt has replaced, or nil for a new key. The caller must
-// not change it.
+// Previous returns the record that an attempt has replaced, or nil for a new key. It requires
+// rules.Call.KeepPrevious. The caller must not change the record.
 func (door) Previous(a *Attempt) *Record { return a.previous }
 
 // Lifetime returns how long the record of an attempt will be kept after it ends.

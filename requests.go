@@ -29,12 +29,15 @@ func (c *callTerms) isPlain() bool {
 // tracedError is an error for which Classify returns the given outcome. It lets a Classifier that
 // defers to Classify follow the trace, and any other keep its own answer.
 type tracedError struct {
-	error
+	err     error
 	outcome Outcome
 }
 
+// Error returns the text of the function's error.
+func (e *tracedError) Error() string { return e.err.Error() }
+
 // Unwrap returns the function's error.
-func (e *tracedError) Unwrap() error { return e.error }
+func (e *tracedError) Unwrap() error { return e.err }
 
 // correctByRequests returns the outcome of err, which is o by the error alone.
 func (a *Attempt) correctByRequests(err error, o Outcome) Outcome {

@@ -32,6 +32,8 @@ type Call[Parts, Record any] struct {
 
 	// Note is stored in the attempt's record.
 	Note string
+	// KeepPrevious keeps the record that the claim replaces for idem.Internal.Previous.
+	KeepPrevious bool
 	// KeepUnknown stores the value that the function returns alongside an error whose outcome is unknown.
 	KeepUnknown bool
 	// Losing is called when the attempt loses its lease or its session, with the earliest time at which another attempt can
