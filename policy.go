@@ -64,9 +64,15 @@ func (p Policy) choosesRetention() bool {
 	return p.presetRetention == 0 || p.Retention != p.presetRetention
 }
 
-// ChoosingRetention returns p with a retention that counts as chosen, even if it equals its preset's.
-func (door) ChoosingRetention(p Policy) Policy {
-	p.presetRetention = 0
+// ChooseRetention returns p with a retention that counts as chosen, even if it equals its preset's.
+func (door) ChooseRetention(p Policy, retention time.Duration) Policy {
+	p.Retention, p.presetRetention = retention, 0
+	return p
+}
+
+// ChooseLease is ChooseRetention for the lease.
+func (door) ChooseLease(p Policy, lease time.Duration) Policy {
+	p.Lease, p.presetLease = lease, 0
 	return p
 }
 

@@ -60,8 +60,6 @@ type Config struct {
 	LockTimeout *time.Duration
 
 	policyAt place // of Policy, if the file sets it
-	// setsRetention names the policies of the file that set retention.
-	setsRetention []string
 }
 
 // Route is a set of requests that are protected.

@@ -262,12 +262,8 @@ func (p *parser) policy(f field) {
 	}
 	policy, before := idem.API, len(p.errs)
 	policy.RetryWindow = 0 // only one that the file sets limits the retention
-	settings := p.fields(what, f.value)
-	for _, s := range settings {
+	for _, s := range p.fields(what, f.value) {
 		apply(p, what+": ", s, &policy, policySettings())
-	}
-	if slices.ContainsFunc(settings, func(s field) bool { return s.name == "retention" }) {
-		p.config.setsRetention = append(p.config.setsRetention, f.name)
 	}
 	if err := checkPolicy(policy); err != nil && len(p.errs) == before {
 		p.wrong(f.line, fmt.Errorf("%s: %w", what, err))

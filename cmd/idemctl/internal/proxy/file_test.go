@@ -77,7 +77,7 @@ func TestParsePolicyBeginsAsAPI(t *testing.T) {
 	t.Parallel()
 	c, err := Parse("f", strings.NewReader("policies: {mine: {lease: 1m}, plain: }"))
 	require.NoError(t, err)
-	require.Equal(t, idem.Policy{Retention: idem.API.Retention, Lease: time.Minute}, c.Policies["mine"])
+	require.EqualExportedValues(t, idem.Policy{Retention: idem.API.Retention, Lease: time.Minute}, c.Policies["mine"])
 	want := idem.API
 	want.RetryWindow = 0
 	require.Equal(t, want, c.Policies["plain"])

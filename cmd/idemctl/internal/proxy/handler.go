@@ -94,15 +94,6 @@ func (c *Config) routes() []Route {
 	return []Route{{Pattern: "/"}}
 }
 
-// policy returns a named policy as it applies to a route.
-func (c *Config) policy(name string, r Route) idem.Policy {
-	policy := c.Policies[name]
-	if slices.Contains(c.setsRetention, name) {
-		policy = idem.Internal.ChoosingRetention(policy)
-	}
-	return policy
-}
-
 // options are those of the middleware of a route that the configuration decides.
 func (c *Config) options(r Route) []idemhttp.Option {
 	missing := idemhttp.Require
@@ -117,7 +108,7 @@ func (c *Config) options(r Route) []idemhttp.Option {
 		idemhttp.Route(func(*http.Request) string { return r.Pattern }), idemhttp.CompareRoute(false),
 	}, r.options...)
 	if name := cmp.Or(r.Policy, c.Policy); name != "" {
-		opts = append(opts, idemhttp.Policy(c.policy(c.policyName(name), r)))
+		opts = append(opts, idemhttp.Policy(c.Policies[c.policyName(name)]))
 	}
 	if r.webhook.on {
 		opts = append(opts, r.webhook.option())

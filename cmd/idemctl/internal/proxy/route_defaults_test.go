@@ -14,10 +14,11 @@ import (
 func TestWebhookRetention(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
-	const policies = "policies: {rerun: {interrupted: rerun}, week: {retention: 7d}, day: {retention: 24h}}\n"
+	const policies = "policies: {rerun: {interrupted: rerun}, slow: {lease: 2m}, week: {retention: 7d}, day: {retention: 24h}}\n"
 	for file, want := range map[string]time.Duration{
 		"routes: {/a: {webhook: true}}":                   35 * day,
 		"routes: {/a: {webhook: true, policy: rerun}}":    35 * day,
+		"routes: {/a: {webhook: true, policy: slow}}":     35 * day,
 		"routes: {/a: {webhook: true, policy: week}}":     7 * day,
 		"routes: {/a: {webhook: true, policy: day}}":      day,
 		"routes: {/a: {webhook: true, policy: api}}":      35 * day,

@@ -73,11 +73,14 @@ func policySettings() []setting[idem.Policy] {
 	interrupted := oneOf(map[string]idem.Recovery{"fail": idem.FailClosed(), "rerun": idem.Rerun()})
 	durability := oneOf(map[string]idem.Durability{"strict": idem.Strict, "relaxed": idem.Relaxed})
 	return []setting[idem.Policy]{
-		{"retention", func(p *idem.Policy, v string) (err error) { p.Retention, err = duration(v); return err }},
+		{"retention", func(p *idem.Policy, v string) error {
+			retention, err := duration(v)
+			*p = idem.Internal.ChooseRetention(*p, retention)
+			return err
+		}},
 		{"lease", func(p *idem.Policy, v string) error {
 			lease, err := duration(v)
-			// This is no longer a copy of a preset, whose lease the guard would extend if the value happened to be the same.
-			*p = idem.Policy{Retention: p.Retention, Lease: lease, RetryWindow: p.RetryWindow, OnInterrupted: p.OnInterrupted, Durability: p.Durability}
+			*p = idem.Internal.ChooseLease(*p, lease)
 			return err
 		}},
 		{"retry-window", func(p *idem.Policy, v string) (err error) { p.RetryWindow, err = durationOrNone(v); return err }},
