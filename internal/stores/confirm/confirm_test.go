@@ -50,7 +50,7 @@ func (s *server) write(apply func() error) error {
 		f.meanwhile()
 	}
 	s.back = time.Now().Add(f.outage)
-	return f.err
+	return retry.DisregardBroken(f.err) // as the real stores do
 }
 
 func (s *server) Swap(ctx context.Context, version uint64, rec idem.Record) (current idem.Record, err error) {
