@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -57,9 +58,29 @@ func TestTokenRefusedByTheServerOfTheAPI(t *testing.T) {
 	s := newSite(t, expiredToken)
 	serveAPI(s)
 	origin := "http://" + s.front.address
-	work := func(ctx context.Context) error { return posting(s, tokenClient(ctx, s, origin+"/token"), origin)(ctx) }
+	work := posting(s, tokenClient(t.Context(), s, origin+"/token"), origin)
 	s.broken.Store(true)
 	require.Equal(t, released, guarded(t, s, work)())
 	require.Equal(t, released, guarded(t, s, sending(work))())
 	require.Zero(t, s.effects())
+}
+
+func TestTokenRefusedByTheServerOfTheEffect(t *testing.T) {
+	var charges atomic.Int64
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path != "/token":
+			charges.Add(1)
+			http.Redirect(w, r, "/receipt", http.StatusSeeOther)
+		case charges.Load() > 0:
+			w.WriteHeader(http.StatusServiceUnavailable)
+		default:
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, `{"access_token":"access","token_type":"Bearer","expires_in":5}`)
+		}
+	}))
+	t.Cleanup(api.Close)
+	s := newSite(t, expiredToken)
+	require.Equal(t, interrupted, guarded(t, s, posting(s, tokenClient(t.Context(), s, api.URL+"/token"), api.URL))())
+	require.EqualValues(t, 1, charges.Load())
 }

@@ -63,7 +63,7 @@ func (s search) finds(err error) bool {
 	case isConnectFailure(err):
 		return s.seen.mayHaveSent(s.request)
 	case isTokenRefusal(err):
-		return s.request != nil && s.seen.mayHaveSentBefore(err, s.request)
+		return s.request != nil && s.seen.mayHaveSent(s.request)
 	case err == io.EOF && !s.ignoresEOF, isCut(err), isCutCommand(err), isAbortedHTTP2(err):
 		return true
 	}

@@ -46,21 +46,6 @@ func isTokenRefusal(err error) bool {
 	return isType(reflect.TypeOf(err), "golang.org/x/oauth2", "RetrieveError")
 }
 
-// tokenURL returns Response.Request.URL of a token server's refusal, or "".
-func tokenURL(refusal error) string {
-	v := reflect.ValueOf(refusal)
-	for _, name := range []string{"Response", "Request", "URL"} {
-		if v.IsNil() {
-			return ""
-		}
-		v = v.Elem().FieldByName(name)
-	}
-	if u, _ := reflect.TypeAssert[*url.URL](v); u != nil {
-		return u.String()
-	}
-	return ""
-}
-
 // isType reports whether t is the named type, or a pointer to it. It is for the packages that the
 // core does not import.
 func isType(t reflect.Type, pkg, name string) bool {

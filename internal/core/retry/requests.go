@@ -34,6 +34,7 @@ type seen struct {
 	reached   int      // how many of those were asked for before the last connection
 	waiting   string   // the last address, unless a connection has followed
 	anywhere  bool     // a connection came unasked, so its address is unknown
+	leftOpen  bool     // a request was unanswered at a Reset
 }
 
 // event is one call of a hook.
@@ -120,11 +121,12 @@ func (s *seen) add(e event) {
 	}
 }
 
-// Reset forgets the requests so far, because their outcome has been recorded.
+// Reset forgets the requests so far, because their outcome has been recorded. One that is still
+// unanswered may belong to other work, so the attempt can no longer count as unconnected.
 func (r *Requests) Reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.seen = seen{}
+	r.seen = seen{leftOpen: r.seen.leftOpen || r.seen.unanswered > 0}
 }
 
 func (r *Requests) snapshot() seen {
@@ -136,20 +138,22 @@ func (r *Requests) snapshot() seen {
 // NeverConnected reports whether the work has asked for a connection, and obtained none at all.
 func (r *Requests) NeverConnected() bool { return r.snapshot().neverConnected() }
 
-func (s seen) neverConnected() bool { return s.asked > 0 && s.connected == 0 }
+func (s seen) neverConnected() bool { return s.asked > 0 && s.unconnected() }
+
+func (s seen) unconnected() bool { return s.connected == 0 && !s.leftOpen }
 
 // Unsent reports whether the trace confirms that the failed request has not left.
 func (r *Requests) Unsent(failed *url.Error) bool {
 	s := r.snapshot()
 	switch cause := rootCause(failed); {
-	case s.neverConnected():
+	case s.neverConnected() && slices.Contains(s.addresses, addressOf(failed.URL)): // or it may be untraced
 		return !search{unconnected: true}.finds(failed)
 	case r.ctx.Err() != nil: // the cause may be that of the context, and so of another request
 		return false
 	case isTokenRefusal(cause):
-		return !s.mayHaveSentBefore(cause, failed)
+		return !s.mayHaveSent(failed)
 	default:
-		return s.connected == 0 && (isMalformedURL(failed) || isBadURL(cause)) // otherwise a redirect may have led there
+		return s.unconnected() && (isMalformedURL(failed) || isBadURL(cause)) // otherwise a redirect may have led there
 	}
 }
 
@@ -159,18 +163,11 @@ func (r *Requests) BrokenExchange(err error, skip func(error) bool) bool {
 	return search{skip: skip, seen: r.snapshot()}.finds(err)
 }
 
-// mayHaveSent reports whether a failure to connect may follow a try that the server has processed.
-// failed is the error of the request, or nil.
+// mayHaveSent reports whether a failure to connect, or to fetch a token, may follow a try that the
+// server has processed. failed is the error of the request, or nil.
 func (s seen) mayHaveSent(failed *url.Error) bool {
 	return s.unanswered > 0 || s.hasReached(s.waiting) || // the address of a proxy is not in the URL
 		failed != nil && s.hasReached(addressOf(failed.URL))
-}
-
-// mayHaveSentBefore is mayHaveSent for a token server's refusal. A connection to that server's own
-// address shows nothing, because it may have been the one that fetched the token.
-func (s seen) mayHaveSentBefore(refusal error, failed *url.Error) bool {
-	address := addressOf(failed.URL)
-	return s.unanswered > 0 || s.hasReached(address) && address != addressOf(tokenURL(refusal))
 }
 
 func (s seen) hasReached(address string) bool {

@@ -116,6 +116,7 @@ func TestRequestsDecideTheOutcome(t *testing.T) {
 	}
 	deferring := idem.WithClassifier(func(err error) idem.Outcome { return idem.Classify(fmt.Errorf("own: %w", err)) })
 	retried, hangs := []string{"http://a/stop", "http://a/"}, []string{"http://hangs/"}
+	alert := &url.Error{Op: "Post", URL: hangs[0], Err: &net.OpError{Op: "remote error", Err: plain}}
 
 	for name, c := range map[string]struct {
 		urls   []string
@@ -133,10 +134,14 @@ func TestRequestsDecideTheOutcome(t *testing.T) {
 		"dial hangs":                  {urls: hangs, want: nothing},
 		"dial hangs after an answer":  {urls: []string{"http://a/", "http://hangs/"}, want: unknown},
 		"dial hangs after a redirect": {urls: []string{"http://a/redirect?http://hangs/"}, want: unknown},
-		"TLS alert":                   {urls: hangs, change: instead(failedTo("remote error", plain)), want: nothing},
+		"TLS alert":                   {urls: hangs, change: instead(alert), want: nothing},
 		"reset of an unseen request":  {urls: hangs, change: instead(errReset), want: unknown},
 		"timeout of other work":       {urls: hangs, change: instead(context.DeadlineExceeded), want: unknown},
 		"timeout of an unseen client": {change: instead(posted(context.DeadlineExceeded)), want: unknown},
+
+		"unseen client after a refusal": {
+			urls: []string{"http://refuses/"}, change: instead(posted(context.DeadlineExceeded)), want: unknown,
+		},
 
 		"empty URL":             {urls: []string{""}, want: nothing},
 		"mistyped scheme":       {urls: []string{"htps://a/"}, want: nothing},
@@ -243,6 +248,17 @@ func TestFinishedStepResetsTheTrace(t *testing.T) {
 			return n.post(ctx, "http://a/")
 		}), url)
 	}
+}
+
+func TestStepDoesNotHideARequestInFlight(t *testing.T) {
+	n := newNetwork(t)
+	require.Equal(t, unknown, outcomeOf(t.Context(), t, newGuard(t), "1", func(ctx context.Context) error {
+		attempt, _ := idem.AttemptFrom(ctx)
+		require.Error(t, n.post(ctx, "http://a/lose"))
+		_, _ = idem.Step(ctx, attempt, "log", func(context.Context) (int, error) { return 0, nil })
+		n.down.Store("a:80", os.ErrDeadlineExceeded)
+		return n.post(ctx, "http://a/")
+	}))
 }
 
 func TestOnlyTheInnermostAttemptSeesARequest(t *testing.T) {
