@@ -152,7 +152,7 @@ func (r *round) commitTogether(ctx context.Context) {
 		records[len(records)-1].Version = b.prev.Version
 	}
 	err := r.guard.store.(commitSharer).putAll(ctx, records, len(outcomes))
-	if errors.Is(err, ErrConflict) || nothingWritten(err) {
+	if errors.Is(err, ErrConflict) || nothingWritten(err) { // a conflict is with a key that a DoTx holds
 		return
 	}
 	for i, e := range outcomes {
@@ -171,7 +171,7 @@ func (r *round) writeOutcomes() {
 	unwritten := func(e finishing) bool { return !e.written }
 	forEach(r.endings, slices.ContainsFunc(r.endings, unwritten), func(e *finishing) {
 		if !e.written {
-			e.written = true
+			e.written, e.Err = true, errAbandoned // unless store returns
 			e.Record, e.Err = e.attempt.store(e.attempt.end)
 			e.unrecorded = e.Err != nil
 		}

@@ -62,7 +62,7 @@ func (g *Guard) nextCall(ctx context.Context, next rules.Next[prepared]) call {
 	c := p.call
 	c.badResult, c.rules.Retry, c.rules.Admit = p.unstorable, next.Retry, next.Admit
 	if next.Label != nil {
-		c.ownLabel = cutText(next.Label(), MaxLabelBytes)
+		c.ownLabel = new(cutText(next.Label(), MaxLabelBytes))
 	}
 	g.arrive(ctx, &c)
 	return c

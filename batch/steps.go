@@ -85,7 +85,8 @@ func (b *batch[T, R]) judge(a *attempt[T, R], err error) error {
 		return err
 	}
 	failures := 0 // of the calls in a row, including this one
-	if prev := idem.Internal.Previous(a.Detail.claim); prev != nil && prev.Failures != nil && !prev.State.Finished() {
+	prev := idem.Internal.Previous(a.Detail.claim)
+	if prev != nil && prev.Failures != nil && !prev.State.Finished() && (prev.Resume || b.terms.RerunsInterrupted) { // not reconciled
 		failures = prev.Failures.Count
 	}
 	if a.Number == 1 {

@@ -57,7 +57,6 @@ func (a *Attempt[T, D]) announce(runs bool) {
 	a.announced = true
 	if a.worker.limits.decide(runs); a.task.started != nil {
 		a.task.started <- runs
-		a.task.started = nil
 	}
 }
 
