@@ -23,6 +23,7 @@ const (
 	// These pass only between the steps of a worker.
 	Claimed    // the item's work is to run
 	Unrecorded // that has succeeded, and the next Work.Begin records it
+	Paused     // nothing has happened, and the item runs again after Work.PausedUntil
 )
 
 // Cause is why an item has its Status.
@@ -35,6 +36,7 @@ const (
 	Retryable               // like Ran, and another attempt can follow
 	RanChanged              // like Ran, and the input has changed meanwhile
 	EarlierKey              // like Found or Recorded, for a record under another spelling of the key
+	Duplicate               // an earlier item has its id and its input, and has this status
 
 	Recorded   // an earlier call has stored a permanent failure
 	Changed    // its input does not match its record
@@ -113,7 +115,7 @@ func (t *Tally) Add[D any](id string, o *Outcome[D]) {
 		t.InProgress++
 	case Waiting:
 		t.Waiting++
-	case Marked, Claimed, Unrecorded:
+	case Marked, Claimed, Unrecorded, Paused:
 	}
 	if o.isOpen() {
 		t.outcomes.Open.Add(id)

@@ -23,7 +23,7 @@ type Source[T any] struct {
 // Queue reads a list ahead of the batch, so that a list that stalls never keeps the batch from stopping.
 type Queue[T any] struct {
 	items  chan T
-	err    error // why the list ended early; valid once items is closed
+	err    atomic.Pointer[error] // why the list ended early
 	finite bool
 
 	size  atomic.Pointer[int64] // nil until the length is known
@@ -43,7 +43,7 @@ func ReadAhead[T any](signalled context.Context, from Source[T]) *Queue[T] {
 		survived := q.finite
 		for it, err := range from.Items {
 			if err != nil {
-				q.err = err
+				q.err.Store(new(err))
 				q.size.Store(nil)
 				return
 			}
@@ -68,6 +68,14 @@ func ReadAhead[T any](signalled context.Context, from Source[T]) *Queue[T] {
 
 // Size returns the length of the list, or nil while that is unknown.
 func (q *Queue[T]) Size() *int64 { return q.size.Load() }
+
+// Err returns the error that has ended the list, or nil.
+func (q *Queue[T]) Err() error {
+	if err := q.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
 
 // Close stops the reading. A read cannot be cancelled, so the goroutine of a list that has stalled
 // ends with that read or with the process.

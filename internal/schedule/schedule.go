@@ -135,7 +135,7 @@ func (s *Scheduler[T, D]) Run(ctx context.Context) {
 		}
 		it, ok, ended := s.Queue.next(s.Starting, nil)
 		if ended {
-			if listErr = s.Queue.err; listErr == nil {
+			if listErr = s.Queue.Err(); listErr == nil {
 				return s.nextPostponed()
 			}
 		}
