@@ -139,8 +139,8 @@ func (r *round) commitTogether(ctx context.Context) {
 	var records []Record
 	var outcomes []*finishing
 	for i := range r.endings {
-		if e := &r.endings[i]; !e.written && e.attempt.endsWithPut() {
-			records, outcomes = append(records, e.attempt.end.rec), append(outcomes, e)
+		if e := &r.endings[i]; !e.written && e.attempt.call.commit == nil {
+			records, outcomes = append(records, e.attempt.lastWrite()), append(outcomes, e)
 		}
 	}
 	claims := slices.Collect(r.in(phaseAdmitted))
@@ -158,6 +158,9 @@ func (r *round) commitTogether(ctx context.Context) {
 	for i, e := range outcomes {
 		if err == nil && records[i].Version != 0 {
 			e.written, e.Record = true, records[i]
+			if e.attempt.end.releases() {
+				e.Record = e.attempt.end.rec
+			}
 		}
 	}
 	for i, b := range claims {

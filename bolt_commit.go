@@ -9,15 +9,21 @@ import (
 // commitSharer is a file store, which can write several records in one commit. A type that embeds
 // one may override its writes, so isBareFile must hold too.
 type commitSharer interface {
-	// putAll stores each record that replaces its Version, which is 0 for a new key. Those from
-	// index later on are stored only if all earlier ones are. After a nil error, each record has its
-	// new Version, or 0 if it was not stored.
+	// putAll stores each record that replaces its Version, which is 0 for a new key. One without a
+	// State deletes that version. Those from index later on are stored only if all earlier ones are.
+	// After a nil error, a record's Version is the new one, or 0 if the write was not made.
 	putAll(ctx context.Context, records []Record, later int) error
 }
 
 func (s *BoltStore) putAll(ctx context.Context, records []Record, later int) error {
 	ops := make(opList, 0, len(records))
 	for i := range records {
+		if records[i].State == 0 {
+			if err := s.remove(ctx, &ops, records[i].Key, records[i].Version); err != nil {
+				return err
+			}
+			continue
+		}
 		condition := engine.Absent()
 		if version := records[i].Version; version != 0 {
 			condition = engine.At(version)

@@ -141,7 +141,7 @@ func (g *Guard) RecordEvent(e Event) {
 // emit counts, stores, logs and hands on one event.
 func (g *Guard) emit(e Event) {
 	g.counters.add(e)
-	planned := e.Kind == EventReleased && (errors.Is(e.Err, rules.ErrRerouted) || errors.Is(e.Err, rules.ErrUnlocked))
+	planned := e.Kind == EventReleased && (errors.Is(e.Err, rules.ErrRerouted) || errors.Is(e.Err, rules.ErrUnlocked) || errors.As(e.Err, new(*rules.Pause)))
 	if g.recorder != nil && !planned {
 		g.recorder.RecordEvent(e)
 	}

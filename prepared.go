@@ -25,6 +25,8 @@ func (door) Terms[R any](ctx context.Context, g *Guard, scope string, opts []Cal
 		Kind: c.kind, Retention: c.policy.Retention, Wait: c.wait, Backoff: c.backoff,
 		Sliding: c.sliding, Force: c.force, RerunOnChange: c.rerunOnChange, Turn: c.rules.Turn,
 		RerunsInterrupted: c.policy.OnInterrupted.Kind() == RecoveryRerun,
+		NeedsOperator:     c.policy.OnInterrupted.Kind() == RecoveryFailClosed,
+		Forgotten:         g.forgotten.Load,
 	}
 	c.wait = 0
 	c.rules = rules.Call[Parts, Record]{SilentReplay: true, KeepPrevious: true} // without Turn: the period is in the scope
@@ -84,8 +86,19 @@ func (door) Run[R any](a *Attempt, fn func(context.Context, *Attempt) (R, error)
 // hasFailed reports whether the outcome that Run has left is anything but a plain success.
 func (a *Attempt) hasFailed() bool { return a.end.kind != EventExecuted || a.call.commit != nil }
 
-// endsWithPut reports whether storing that outcome takes only the write of its record.
-func (a *Attempt) endsWithPut() bool { return !a.end.releases() && a.call.commit == nil }
+// lastWrite returns what putAll needs to store that outcome.
+func (a *Attempt) lastWrite() Record {
+	if !a.end.releases() {
+		return a.end.rec
+	}
+	rec := *cmp.Or(a.restored(), &Record{Key: a.rec.Key})
+	rec.Version = a.end.rec.Version
+	return rec
+}
+
+// HasSteps reports whether an attempt has finished steps, of its own or of an earlier one. Its
+// function must have returned.
+func (door) HasSteps(a *Attempt) bool { return len(a.rec.Steps) > 0 }
 
 // Previous returns the record that an attempt has replaced, or nil for a new key. It requires
 // rules.Call.KeepPrevious. The caller must not change the record.

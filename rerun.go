@@ -64,18 +64,30 @@ func (a *Attempt) restorable() *Record {
 	return a.previous
 }
 
-// release frees the key of an attempt that did nothing. It restores the result that the attempt has
-// replaced, and otherwise deletes the claim.
-func (a *Attempt) release(ctx context.Context, version uint64) error {
-	store, now, replaced := a.guard.store, a.guard.now(), a.restorable()
+// restored returns the record that takes the place of a released claim, or nil if none does.
+func (a *Attempt) restored() *Record {
+	now, replaced := a.guard.now(), a.restorable()
+	if a.paused {
+		replaced = a.previous
+	}
 	if replaced == nil || replaced.Expired(now) {
-		return store.Delete(ctx, a.rec.Key, version)
+		return nil
 	}
 	restored := *replaced
 	if a.call.renews(&restored, now) {
 		until, _ := expiry.Renewal(restored.OrdinaryExpiry(), now, a.call.policy.Retention)
 		restored.Retain(until)
 	}
-	_, err := store.Swap(ctx, version, restored)
+	return &restored
+}
+
+// release frees the key of an attempt that did nothing. It restores the record that the attempt has
+// replaced, and otherwise deletes the claim.
+func (a *Attempt) release(ctx context.Context, version uint64) error {
+	restored := a.restored()
+	if restored == nil {
+		return a.guard.store.Delete(ctx, a.rec.Key, version)
+	}
+	_, err := a.guard.store.Swap(ctx, version, *restored)
 	return err
 }

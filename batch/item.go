@@ -15,33 +15,39 @@ import (
 	"github.com/idembolt/idem/internal/schedule/periodic"
 )
 
-// batch is one call of Run.
+// batch is one call of Run or RunGroups.
 type batch[T, R any] struct {
 	settings
-	guard  *idem.Guard
-	scope  string
-	fn     func(context.Context, T) (R, error)
-	label  func(T) string // or nil
-	terms  private.Terms
-	ledger *ledger.Ledger
-	period *periodic.Call // nil unless the batch runs items in a calendar period
+	guard   *idem.Guard
+	scope   string
+	id      func(T) string
+	fn      func(context.Context, T) (R, error) // nil under RunGroups
+	groupFn func(context.Context, []T) ([]Result[R], error)
+	label   func(T) string // or nil
+	terms   private.Terms
+	ledger  *ledger.Ledger
+	period  *periodic.Call // nil unless the batch runs items in a calendar period
 
 	starting context.Context // ends when no further item may start
 	stop     context.CancelCauseFunc
 	panicked atomic.Pointer[panicError] // the first
+	pauses   pauses
 
-	mu       sync.Mutex
-	report   func(Item[T, R]) error // nil without OnItem, and after its error
-	tally    schedule.Tally
-	firstErr error // of an item
-	fault    error // of report, which counts even if the batch had stopped before
+	mu         sync.Mutex
+	report     func(Item[T, R]) error // nil without OnItem, and after its error
+	order      *order[T, R]
+	tally      schedule.Tally
+	firstErr   error // of an item
+	mayRecover bool  // an item is not done, and has no permanent failure
+	fault      error // of report, which counts even if the batch had stopped before
 }
 
 // detail is what a batch adds to the outcome of an item.
 type detail[R any] struct {
-	value R
-	err   error
-	claim *idem.Attempt // until the outcome is recorded
+	value  R
+	err    error
+	claim  *idem.Attempt // until the outcome is recorded
+	paused bool
 }
 
 type (
@@ -54,11 +60,6 @@ func (b *batch[T, R]) key(id string) idem.Key { return idem.Key{Scope: b.scope, 
 // indexed returns the expiry of an item's record if the ledger's index shows that the item is done.
 func (b *batch[T, R]) indexed(e entry[T]) (time.Time, bool) {
 	return b.ledger.Completed(e.listed(), func() (idem.Fingerprint, error) { return e.fingerprint() })
-}
-
-func (b *batch[T, R]) isIndexed(e entry[T]) bool {
-	_, done := b.indexed(e)
-	return done
 }
 
 // predict returns what the item's claim would do about its record, which it reads if that is nil.

@@ -10,8 +10,8 @@ import (
 	"github.com/idembolt/idem/internal/schedule"
 )
 
-// Option configures one call of Run. Of two options with the same name, the last one wins, except
-// that With adds to the earlier ones.
+// Option configures one call of Run or RunGroups. Of two options with the same name, the last one
+// wins, except that With adds to the earlier ones.
 type Option func(*settings)
 
 type settings struct {
@@ -28,8 +28,8 @@ type settings struct {
 func Workers(n int) Option { return func(s *settings) { s.Workers = n } }
 
 // Limit starts at most n items. Those that have failed in at least two calls in a row wait in memory
-// until the list has ended, and then start with the oldest failure. A limit of 0 starts none, and
-// only counts what remains.
+// until the list has ended, or has been blocked for a second while nothing runs, and then start with
+// the oldest failure. A limit of 0 starts none, and only counts what remains.
 func Limit(n int) Option { return func(s *settings) { s.Limit, s.limited = n, true } }
 
 // Retries repeats a failed item up to n times within the call. The delay before a retry doubles each
@@ -40,11 +40,20 @@ func Retries(n int, delay time.Duration) Option {
 }
 
 // MaxFailures starts no more items after n have failed or were interrupted in this call. Failures that
-// earlier calls have recorded do not count. The default, 0, means no limit.
-func MaxFailures(n int) Option { return func(s *settings) { s.MaxFailures = n } }
+// earlier calls have recorded do not count, and 0 means no limit.
+//
+// Without this option, a batch stops when ten attempts in a row have an unknown outcome, because an
+// outage would otherwise leave every item for an operator. A group counts once, and only a success
+// resets the count. That does not apply under idem.Rerun or idem.Reconcile.
+func MaxFailures(n int) Option {
+	return func(s *settings) { s.MaxFailures, s.StopsAtOutage = n, false }
+}
 
 // GiveUpAfter makes an item's failure permanent, as idem.Permanent does, once it has failed in n calls
 // in a row. The Retries of one call count as one failure. The default, 0, means never.
+//
+// It does not give up on an error that is marked idem.Retryable, so mark those of an outage. Nor does
+// it give up on an item with finished steps, which a new start would repeat.
 func GiveUpAfter(n int) Option { return func(s *settings) { s.giveUpAfter = n } }
 
 // DryRun runs nothing and writes nothing. The items that would run have the status WouldRun.
@@ -56,6 +65,9 @@ func Abort(ctx context.Context) Option { return func(s *settings) { s.abort = ct
 
 // With passes options to the idem.Do of every item, such as idem.WithBackoff or idem.WithRerunOnChange.
 // idem.WithWait limits the whole wait for items in progress elsewhere, which otherwise has no limit.
+//
+// idem.WithForce is rejected, because a stopped batch could not tell which items it had reached. To
+// run items again, call Guard.Forget for each of them first.
 //
 // idem.WithOncePer runs every item once in each period, as idemctl each --once-per does. Each period is
 // a scope, such as "dump@2026-12-28@UTC", and a call keeps the period in which it began.
@@ -71,16 +83,23 @@ func Label[T any](f func(T) string) Option { return func(s *settings) { s.labelO
 // and the batch waits for them. After an error, no more items start, f is not called again, and Run
 // returns the error. T and R must be those of Run.
 //
-// A worker claims its next item only after f has returned, so f may exit without blocking an item
-// that never started. In a file, that takes two syncs for each item instead of one.
+// A duplicate is reported after its original. With one worker, the reports follow the list, except
+// for items that another process holds, that Limit postpones or that were paused three times. At
+// most 1,024 reports wait for an earlier one. The batch then stops reading, and starts an
+// incomplete group.
+//
+// A worker claims its next item only after f has returned, so with one worker f may exit without
+// blocking an item that never started. In a file, that takes two syncs for each item instead of one.
 func OnItem[T, R any](f func(Item[T, R]) error) Option { return func(s *settings) { s.onItem = f } }
 
 // configure applies the options, and rejects bad ones before anything is read or written.
 func (b *batch[T, R]) configure(ctx context.Context, opts []Option) (err error) {
 	b.Workers, b.Limit = 1, schedule.NoLimit
+	b.StopsAtOutage, b.ListMayWait = true, true
 	for _, o := range opts {
 		o(&b.settings)
 	}
+	b.abort = cmp.Or(b.abort, context.Background())
 	var fits, labelFits bool
 	b.label, labelFits = b.labelOf.(func(T) string)
 	b.report, fits = b.onItem.(func(Item[T, R]) error)
@@ -97,6 +116,9 @@ func (b *batch[T, R]) configure(ctx context.Context, opts []Option) (err error) 
 	if b.terms, err = idem.Internal.Terms[R](ctx, b.guard, b.scope, b.call); err != nil {
 		return err
 	}
-	b.Wait, b.TakesAll = cmp.Or(b.terms.Wait, idem.UntilDeadline), b.terms.Force
+	if b.terms.Force {
+		return fmt.Errorf("%w: a batch that is stopped under WithForce would skip the rest: call Guard.Forget for each item instead", idem.ErrInvalidInput)
+	}
+	b.Wait, b.StopsAtOutage = cmp.Or(b.terms.Wait, idem.UntilDeadline), b.StopsAtOutage && b.terms.NeedsOperator
 	return nil
 }

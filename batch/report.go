@@ -2,6 +2,7 @@ package batch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/idembolt/idem"
@@ -15,7 +16,7 @@ type Status string
 // The values of Status. An item is done if it is Completed or Skipped.
 const (
 	Completed   Status = "completed"   // it ran in this call
-	Skipped     Status = "skipped"     // it was done before, or is a duplicate
+	Skipped     Status = "skipped"     // it was done before, or is a duplicate of one that is done
 	Failed      Status = "failed"      // now or permanently, or it was rejected
 	Interrupted Status = "interrupted" // whether it did its work is unknown
 	InProgress  Status = "in progress" // another process is still running it
@@ -41,7 +42,7 @@ type Summary struct {
 	Counts
 	// Stopped reports that the call ended before every item had a status.
 	Stopped bool
-	// Listed is the length of the sequence, or -1 if it was not read to its end.
+	// Listed is the length of the list, or -1 if it is a sequence that was not read to its end.
 	Listed int
 	// Remaining is the number of distinct items that have no status and are not done, or -1 if unknown.
 	Remaining int
@@ -72,7 +73,8 @@ type Item[T, R any] struct {
 	Input  T
 	Key    idem.Key
 	Status Status
-	// Err is nil if the item is done or would run. Otherwise it is the error that idem.Do returns for it.
+	// Err is nil if the item is done or would run. Otherwise it is the error that idem.Do returns
+	// for it, except that a duplicate only names the status of its original.
 	Err error
 	// Counts include this item.
 	Counts Counts
@@ -83,7 +85,7 @@ type Item[T, R any] struct {
 
 // Result returns the item's result, or else Err. It reads the result of a skipped item from the store,
 // and has the errors of a replay: see idem.Do. The error matches idem.ErrNotFound if there is no
-// result yet, as for an item that would run, or a duplicate of one that has not completed.
+// result yet, as for an item that would run.
 func (it Item[T, R]) Result(ctx context.Context) (R, error) {
 	if it.Status == Completed || it.Err != nil {
 		return it.value, it.Err
@@ -98,14 +100,52 @@ func (it Item[T, R]) Result(ctx context.Context) (R, error) {
 	return idem.Internal.Replay[R](rec)
 }
 
-// count adds the final outcome of an item, and reports it.
+// count, take, setAside and room connect the scheduler with the order of the reports.
+
 func (b *batch[T, R]) count(e entry[T], o outcome[R]) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.order.add(e, o)
+}
+
+func (b *batch[T, R]) take(e entry[T]) entry[T] {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.order.take(e)
+	return e
+}
+
+func (b *batch[T, R]) setAside(e entry[T]) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.order.setAside(e)
+}
+
+func (b *batch[T, R]) room() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.order.room()
+}
+
+// errReport stops a batch whose OnItem has returned an error.
+var errReport = errors.New("OnItem has failed")
+
+// emit adds the final outcome of an item to the tally, and reports it. The caller holds mu, or is
+// the only goroutine that is left.
+func (b *batch[T, R]) emit(e entry[T], o outcome[R]) {
+	if e.duplicate && o.Status == schedule.Skipped {
+		o.Cause = schedule.Duplicate
+	}
 	b.tally.Add(e.id, &o)
 	key, err := b.key(e.id), o.Detail.err
-	if o.Status == schedule.Elsewhere {
-		err = fmt.Errorf("%q: %w", key.String(), idem.ErrInProgress)
+	switch {
+	case o.Status == schedule.Completed, o.Status == schedule.Skipped, o.Status == schedule.Pending:
+	case o.Cause == schedule.Duplicate:
+		err = fmt.Errorf("%q is a duplicate of an item with the status %q", key.String(), statuses[o.Status])
+	case o.Status == schedule.Elsewhere:
+		b.mayRecover, err = true, fmt.Errorf("%q: %w", key.String(), idem.ErrInProgress)
+	case o.Status != schedule.Failed, o.Cause != schedule.Ran && o.Cause != schedule.Recorded:
+		b.mayRecover = true
 	}
 	if p := b.panicked.Load(); o.Status == schedule.Interrupted && err == nil && p != nil { // its worker has ended
 		err = p
@@ -120,7 +160,7 @@ func (b *batch[T, R]) count(e entry[T], o outcome[R]) {
 	b.report = nil // unless it returns without an error
 	it := Item[T, R]{Input: e.item, Key: key, Status: statuses[o.Status], Err: err, Counts: b.counts(), store: b.guard.Store(), value: o.Detail.value}
 	if b.fault = b.protect(func() error { return report(it) }); b.fault != nil {
-		b.stop(b.fault)
+		b.stop(errReport)
 		return
 	}
 	b.report = report

@@ -3,6 +3,7 @@ package batch
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/idembolt/idem"
@@ -44,7 +45,7 @@ func (b *batch[T, R]) advance(ctx context.Context, ended []*attempt[T, R], next 
 	}
 	recorded, begun = make([]outcome[R], len(ended)), make([]outcome[R], len(next))
 	for i := range finished {
-		recorded[i] = b.ended(&finished[i], ended[i].Detail.value)
+		recorded[i] = b.ended(&finished[i], &ended[i].Detail)
 	}
 	for i, answer := range answers {
 		if answer.Attempt != nil {
@@ -57,31 +58,62 @@ func (b *batch[T, R]) advance(ctx context.Context, ended []*attempt[T, R], next 
 	return recorded, begun
 }
 
-// work calls the function for a claimed item. It leaves a success for the worker's next begin,
-// unless OnItem is waiting for it: that must not run under a claim whose item has not started.
+// work calls the function for the claimed items. It leaves successes for the worker's next begin,
+// unless OnItem is waiting for them: that must not run under a claim whose item has not started.
 func (b *batch[T, R]) work(ctx context.Context, claimed []*attempt[T, R]) []outcome[R] {
-	a, succeeded := claimed[0], false
-	a.Start()
-	err := b.protect(func() error {
-		a.Detail.value, succeeded = idem.Internal.Run(a.Detail.claim, func(ctx context.Context, _ *idem.Attempt) (R, error) {
-			value, err := b.fn(ctx, a.Item.item)
-			return value, b.judge(a, err)
-		})
-		return nil
-	})
-	switch {
-	case err != nil:
-		return aborted[R](1, err)
-	case succeeded && b.onItem == nil:
-		return []outcome[R]{{Status: schedule.Unrecorded, Cause: schedule.Ran, Detail: a.Detail}}
+	for _, a := range claimed {
+		a.Start()
 	}
-	recorded, _ := b.advance(ctx, claimed, nil)
-	return recorded
+	run, succeeded := b.runItem, false
+	if b.groupFn != nil {
+		run = b.runGroup
+	}
+	if err := b.protect(func() error { succeeded = run(ctx, claimed); return nil }); err != nil {
+		return aborted[R](len(claimed), err)
+	}
+	if !succeeded || b.onItem != nil {
+		recorded, _ := b.advance(ctx, claimed, nil)
+		return recorded
+	}
+	unrecorded := make([]outcome[R], len(claimed))
+	for i, a := range claimed {
+		unrecorded[i] = outcome[R]{Status: schedule.Unrecorded, Cause: schedule.Ran, Detail: a.Detail}
+	}
+	return unrecorded
 }
 
-// judge applies GiveUpAfter to the error of the function.
-func (b *batch[T, R]) judge(a *attempt[T, R], err error) error {
-	if err == nil || b.giveUpAfter == 0 || a.WillRetry {
+// runItem calls the function of Run for the only claimed item, and reports whether it has succeeded.
+func (b *batch[T, R]) runItem(_ context.Context, claimed []*attempt[T, R]) (succeeded bool) {
+	a := claimed[0]
+	a.Detail.value, succeeded = idem.Internal.Run(a.Detail.claim, func(ctx context.Context, _ *idem.Attempt) (R, error) {
+		value, err := b.fn(ctx, a.Item.item)
+		errs := []error{b.giveUp(a, err)}
+		b.review(claimed, errs)
+		return value, errs[0]
+	})
+	return succeeded
+}
+
+// review acts on the errors of one call of the function, and replaces those of paused items.
+func (b *batch[T, R]) review(claimed []*attempt[T, R], errs []error) {
+	if slices.Contains(errs, nil) {
+		b.pauses.succeeded()
+	}
+	for i, a := range claimed {
+		pause := pauseOf(errs[i])
+		if pause == nil || a.Detail.claim.Outcome(errs[i]) != idem.OutcomeNothing {
+			continue
+		}
+		a.Detail.paused, errs[i] = true, &rules.Pause{Err: errs[i]}
+		if err := b.pauses.add(pause); err != nil {
+			b.stop(err)
+		}
+	}
+}
+
+// giveUp applies GiveUpAfter to the error of an item.
+func (b *batch[T, R]) giveUp(a *attempt[T, R], err error) error {
+	if err == nil || b.giveUpAfter == 0 || a.WillRetry || idem.Internal.HasSteps(a.Detail.claim) {
 		return err
 	}
 	failures := 0 // of the calls in a row, including this one
@@ -92,7 +124,8 @@ func (b *batch[T, R]) judge(a *attempt[T, R], err error) error {
 	if a.Number == 1 {
 		failures++
 	}
-	if failures >= b.giveUpAfter && a.Detail.claim.Outcome(err) == idem.OutcomeNothing {
+	_, marked := errors.AsType[rules.Mark](err)
+	if failures >= b.giveUpAfter && !marked && a.Detail.claim.Outcome(err) == idem.OutcomeNothing {
 		return idem.Permanent(err)
 	}
 	return err
@@ -115,12 +148,15 @@ func (b *batch[T, R]) admitAwaited(ctx context.Context) error {
 }
 
 // ended is the outcome of an attempt that the guard has finished.
-func (b *batch[T, R]) ended(answer *private.Answer, value R) outcome[R] {
+func (b *batch[T, R]) ended(answer *private.Answer, ran *detail[R]) outcome[R] {
 	o, recorded := schedule.Ended[detail[R]](&answer.Record, answer.Err, b.terms.RerunsInterrupted)
 	if !recorded {
 		b.stop(answer.Err)
 	}
-	if o.Detail.value = value; o.Status != schedule.Completed {
+	if ran.paused && o.Status == schedule.Failed { // otherwise it has lost its lease, or was not recorded
+		return outcome[R]{Status: schedule.Paused}
+	}
+	if o.Detail.value = ran.value; o.Status != schedule.Completed {
 		o.Detail.err = answer.Err
 	}
 	return o

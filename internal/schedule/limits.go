@@ -15,12 +15,13 @@ type limits struct {
 	taken     atomic.Int64   // items that have started, or may yet
 	undecided sync.WaitGroup // those of which a worker has yet to find that out
 	failures  atomic.Int64
+	unknown   atomic.Int64 // groups with an unknown outcome since the last success
 }
 
-// reserve counts an item as started. The caller, or its worker, must call decide.
-func (l *limits) reserve() {
-	l.taken.Add(1)
-	l.undecided.Add(1)
+// reserve counts n items as started. Their worker must call decide for each.
+func (l *limits) reserve(n int) {
+	l.taken.Add(int64(n))
+	l.undecided.Add(n)
 }
 
 // decide returns the place of an item that has turned out not to run, as when another process was faster.
@@ -39,6 +40,31 @@ func (s *Scheduler[T, D]) AtLimit() bool {
 	}
 	s.limits.undecided.Wait()
 	return s.limits.taken.Load() >= int64(s.Limit)
+}
+
+// wouldReachLimit reports whether n more items may use up the Limit.
+func (s *Scheduler[T, D]) wouldReachLimit(n int) bool {
+	return s.Limit != NoLimit && s.limits.taken.Load()+int64(n) >= int64(s.Limit)
+}
+
+// OutageAfter is the number of unknown outcomes in a row that suggests an outage, in which every
+// further item would be left for an operator too.
+const OutageAfter = 10
+
+// watchForOutage applies StopsAtOutage to the outcomes of one group.
+func (s *Scheduler[T, D]) watchForOutage(outcomes []Outcome[D]) {
+	unknown := false
+	for i := range outcomes {
+		o := &outcomes[i]
+		if o.Status == Completed || o.Status == Unrecorded {
+			s.limits.unknown.Store(0)
+			return
+		}
+		unknown = unknown || o.Status == Interrupted && o.Ran()
+	}
+	if unknown && s.limits.unknown.Add(1) == OutageAfter && s.StopsAtOutage {
+		s.Stop(ErrOutage)
+	}
 }
 
 // exhausts counts the final outcome of an item, and reports whether it reaches MaxFailures. Only items that ran count: what

@@ -11,7 +11,8 @@ import (
 // always fail cannot use up every call's limit.
 type Postponed[T any] interface {
 	Add(it T, failedAt time.Time) error
-	// Next returns the item that failed longest ago. No item is added afterwards.
+	// Next returns the item that failed longest ago. No item is added afterwards, except under
+	// Settings.ListMayWait.
 	Next() (it T, ok bool, err error)
 }
 
@@ -35,11 +36,46 @@ func RepeatedFailure(rec *idem.Record) time.Time {
 // PutsUntriedFirst reports whether the call postpones the items that keep failing.
 func (s *Settings) PutsUntriedFirst() bool { return s.Limit != NoLimit && !s.FailFast }
 
-// nextPostponed returns the next task after the end of the list.
-func (s *Scheduler[T, D]) nextPostponed() (task[T], bool) {
-	it, ok, err := s.Postponed.Next()
-	if err != nil {
+func (s *Scheduler[T, D]) postpone(it T, failedAt time.Time) {
+	if s.SetAside != nil {
+		s.SetAside(it)
+	}
+	if err := s.Postponed.Add(it, failedAt); err != nil {
 		s.Stop(err)
 	}
-	return task[T]{item: it, taken: true}, ok
+	s.postponed++
+}
+
+// setAside adds a task to elsewhere or behind.
+func (s *Scheduler[T, D]) setAside(list *[]task[T], t task[T]) {
+	if s.SetAside != nil {
+		s.SetAside(t.item)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	*list = append(*list, t)
+}
+
+func (s *Scheduler[T, D]) hasSetAside() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.postponed+len(s.behind)+len(s.elsewhere) > 0
+}
+
+// nextSetAside returns a postponed task, or else one that went behind the others.
+func (s *Scheduler[T, D]) nextSetAside() (t task[T], ok bool) {
+	if s.postponed > 0 {
+		s.postponed--
+		it, ok, err := s.Postponed.Next()
+		if err != nil {
+			s.Stop(err)
+		}
+		return task[T]{item: it, taken: true}, ok
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ok = len(s.behind) > 0; ok {
+		t, s.behind = s.behind[0], s.behind[1:]
+	}
+	return t, ok
 }

@@ -3,6 +3,7 @@ package schedule
 import (
 	"context"
 	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -15,9 +16,6 @@ type Source[T any] struct {
 	Ahead int
 	// Size is the length of a list that is finite and cannot stall, and otherwise nil.
 	Size *int64
-	// Unbuffered means that an item which follows the user's stop shows that the stop has not cut the
-	// list short. That is not so for a pipe, whose items outlast its writer.
-	Unbuffered bool
 }
 
 // Queue reads a list ahead of the batch, so that a list that stalls never keeps the batch from stopping.
@@ -31,16 +29,15 @@ type Queue[T any] struct {
 	close context.CancelFunc
 }
 
-// ReadAhead starts to read a list. signalled ends when the user stops the batch. The caller must
+// ReadAhead starts to read a list. One of signals ends when the user stops the batch. The caller must
 // close the queue.
-func ReadAhead[T any](signalled context.Context, from Source[T]) *Queue[T] {
+func ReadAhead[T any](from Source[T], signals ...context.Context) *Queue[T] {
 	open, cancel := context.WithCancel(context.Background())
 	q := &Queue[T]{items: make(chan T, from.Ahead), finite: from.Size != nil, sized: make(chan struct{}), close: cancel}
 	q.size.Store(from.Size)
 	go func() {
 		defer close(q.items)
 		var n int64
-		survived := q.finite
 		for it, err := range from.Items {
 			if err != nil {
 				q.err.Store(new(err))
@@ -50,7 +47,6 @@ func ReadAhead[T any](signalled context.Context, from Source[T]) *Queue[T] {
 			if open.Err() != nil {
 				return
 			}
-			survived = survived || from.Unbuffered && signalled.Err() != nil
 			select {
 			case q.items <- it:
 				n++
@@ -58,7 +54,8 @@ func ReadAhead[T any](signalled context.Context, from Source[T]) *Queue[T] {
 				return
 			}
 		}
-		if survived || signalled.Err() == nil { // Ctrl-C also ends a pipe's writer, or a sequence that watches for it
+		signalled := slices.ContainsFunc(signals, func(ctx context.Context) bool { return ctx.Err() != nil })
+		if q.finite || !signalled { // Ctrl-C also ends a pipe's writer, or a sequence that watches for it
 			q.size.Store(&n)
 			close(q.sized)
 		}

@@ -4,14 +4,11 @@
 package schedule
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
+	"fmt"
 	"sync"
 	"time"
-
-	"github.com/idembolt/idem/internal/core/retry"
 )
 
 // Item is one unit of work.
@@ -25,6 +22,7 @@ type Item interface {
 // Settings specify when items start.
 type Settings struct {
 	Workers     int
+	GroupSize   int // the most items that a worker takes at once; 0 means 1
 	Limit       int // of the items that start, or NoLimit
 	MaxFailures int // 0 means no limit
 	Retries     int
@@ -35,6 +33,11 @@ type Settings struct {
 	FailFast    bool
 	// ReplaysFailures means that a failure can be permanent by the caller's choice. Its record then triggers FailFast.
 	ReplaysFailures bool
+	// StopsAtOutage means that OutageAfter unknown outcomes in a row stop the batch.
+	StopsAtOutage bool
+	// ListMayWait means that the list may block until an earlier item has its outcome. The items that
+	// were set aside then get their turn before it has ended, so Postponed must allow Add after Next.
+	ListMayWait bool
 	// TakesAll means that skipped items are taken too, and that no item is taken twice.
 	TakesAll bool
 }
@@ -63,6 +66,13 @@ type Work[T Item, D any] struct {
 	// Take is called in the order of the list for an item that is no duplicate, and that LookUp has
 	// not skipped. Its result stands for the item from then on.
 	Take func(T) T
+	// SetAside announces that a taken item loses its place in the order. It may be repeated.
+	SetAside func(T)
+	// Room returns nil if the next item of the list may be taken, and otherwise a channel that is
+	// closed when it may.
+	Room func() <-chan struct{}
+	// PausedUntil returns the time before which no item may start.
+	PausedUntil func() time.Time
 	// MayFailFast reports whether an earlier call may have left an item in a state that triggers FailFast.
 	MayFailFast func(T) bool
 	// Retrying announces that an attempt is repeated after the delay.
@@ -95,11 +105,15 @@ type Scheduler[T Item, D any] struct {
 	limits    limits
 	nextStart time.Time      // with Delay
 	working   sync.WaitGroup // the tasks that workers have
+	listEnded bool
+	silent    time.Duration // about how long the list has yielded nothing
+	postponed int           // the items in Postponed
 
 	mu sync.Mutex
 	// taken recognizes duplicates. Without TakesAll, the store does that for the completed items.
 	taken     IDs
 	elsewhere []task[T] // that another process was running
+	behind    []task[T] // that were paused too often
 	left      []T       // taken from the queue, but without an outcome when the batch stopped
 }
 
@@ -110,6 +124,7 @@ type task[T any] struct {
 	// started, unless nil, receives true when the work starts, or false when the item has finished without that.
 	started chan bool
 	awaited bool // the call has found the item in progress elsewhere
+	tries   int  // the attempts that have counted before it went behind the others
 }
 
 // These stop a batch without being errors themselves.
@@ -117,87 +132,33 @@ var (
 	ErrFailFast    = errors.New("an item did not complete")
 	ErrLimit       = errors.New("the limit of items was reached")
 	ErrMaxFailures = errors.New("the limit of failures was reached")
+	ErrOutage      = fmt.Errorf("%d attempts in a row have an unknown outcome", OutageAfter)
 )
 
 // IsPlanned reports whether a batch stopped because its Settings told it to.
 func IsPlanned(cause error) bool {
-	return errors.Is(cause, ErrFailFast) || errors.Is(cause, ErrLimit) || errors.Is(cause, ErrMaxFailures)
+	return errors.Is(cause, ErrFailFast) || errors.Is(cause, ErrLimit) || errors.Is(cause, ErrMaxFailures) || errors.Is(cause, ErrOutage)
 }
 
 // Run works through the list. The end of ctx stops the running items.
 func (s *Scheduler[T, D]) Run(ctx context.Context) {
 	s.taken = IDs{}
 	defer s.publishSize()()
-	var listErr error
-	s.dispatch(ctx, func() (task[T], bool) {
-		if s.InOrder() && !s.awaitPrevious(ctx) {
-			return task[T]{}, false
-		}
-		it, ok, ended := s.Queue.next(s.Starting, nil)
-		if ended {
-			if listErr = s.Queue.Err(); listErr == nil {
-				return s.nextPostponed()
-			}
-		}
-		return task[T]{item: it}, ok
-	})
-	if listErr != nil {
-		s.Stop(listErr)
+	for s.mayStart() && (!s.listEnded || len(s.behind) > 0) {
+		s.dispatch(ctx, (*pass[T, D]).next)
+		s.awaitOthers(ctx)
 	}
-	s.awaitOthers(ctx)
-}
-
-// maxWaiting bounds the tasks that wait for a worker.
-const maxWaiting = 1024
-
-// dispatch runs the pending items, Workers at a time. An item holds its worker from before its
-// claim until its outcome is durable or it calls Attempt.Vacate, which bounds the number of items that
-// a crash interrupts.
-func (s *Scheduler[T, D]) dispatch(ctx context.Context, next func() (task[T], bool)) {
-	waiting := 0
-	if s.Begin != nil { // workers that share a sync all ask for their next task immediately after it
-		waiting = min(s.Workers, maxWaiting)
+	s.stopAwaiting()
+	for _, t := range s.behind {
+		s.leave(t)
 	}
-	workers, slots := &crew[T]{tasks: make(chan []task[T], waiting)}, 0
-	defer workers.running.Wait()
-	if s.Draining != nil {
-		defer s.Draining()
-	}
-	defer close(workers.tasks)
-	for s.Starting.Err() == nil && !s.AtLimit() {
-		t, ok := next()
-		if !ok {
-			return
-		}
-		o, err := s.LookUp(t.item)
-		if err != nil {
-			s.Stop(err)
-		}
-		if s.Starting.Err() != nil {
-			s.leaveUnlessTaken(t)
-			return
-		}
-		if !t.taken && !s.admit(&t, &o) {
-			continue
-		}
-		if !o.Due.IsZero() { // only now, because a real call also postpones the item first
-			o = Outcome[D]{Status: Waiting, Due: o.Due}
-		}
-		switch {
-		case o.Status != Pending:
-			s.finish(ctx, t, o)
-		case s.DryRun:
-			s.limits.taken.Add(1)
-			s.finish(ctx, t, o)
-		default:
-			if slots < s.Workers {
-				slots++
-				s.startWorker(ctx, workers, slots)
-			}
-			s.start(t, workers.tasks)
-		}
+	if err := s.Queue.Err(); s.listEnded && err != nil {
+		s.Stop(err)
 	}
 }
+
+// mayStart reports whether another item may start. Only the goroutine of Run may call it.
+func (s *Scheduler[T, D]) mayStart() bool { return s.Starting.Err() == nil && !s.AtLimit() }
 
 // admit takes a task from the list and reports true, unless it counts or postpones the item instead.
 func (s *Scheduler[T, D]) admit(t *task[T], o *Outcome[D]) bool {
@@ -206,7 +167,7 @@ func (s *Scheduler[T, D]) admit(t *task[T], o *Outcome[D]) bool {
 		return false
 	}
 	if !s.take(t.item) {
-		s.Count(t.item, Outcome[D]{Status: Skipped})
+		s.Count(t.item, Outcome[D]{Status: Skipped, Cause: Duplicate})
 		return false
 	}
 	if t.taken = true; s.Take != nil {
@@ -215,44 +176,8 @@ func (s *Scheduler[T, D]) admit(t *task[T], o *Outcome[D]) bool {
 	if o.Status != Pending || o.FailedAt.IsZero() || !s.PutsUntriedFirst() {
 		return true
 	}
-	if err := s.Postponed.Add(t.item, o.FailedAt); err != nil {
-		s.Stop(err)
-	}
+	s.postpone(t.item, o.FailedAt)
 	return false
-}
-
-// start hands a task to a worker. Only the worker finds out whether the item runs, so start waits
-// for that where the next item depends on it. Without that wait, other workers would start later
-// items while one triggers FailFast, and every call would get a little further past it.
-func (s *Scheduler[T, D]) start(t task[T], tasks chan<- []task[T]) {
-	if s.Delay == 0 && (s.MayFailFast == nil || !s.MayFailFast(t.item)) {
-		s.sendToWorker(t, tasks)
-		return
-	}
-	if !retry.Sleep(s.Starting, time.Until(s.nextStart)) {
-		s.leave(t)
-		return
-	}
-	t.started = make(chan bool, 1)
-	s.sendToWorker(t, tasks)
-	if <-t.started {
-		s.nextStart = time.Now().Add(s.Delay)
-	}
-}
-
-func (s *Scheduler[T, D]) sendToWorker(t task[T], tasks chan<- []task[T]) {
-	s.limits.reserve()
-	s.working.Add(1)
-	tasks <- []task[T]{t}
-}
-
-// awaitPrevious waits until the previous item has ended, here or in another process, and reports whether the next may start.
-func (s *Scheduler[T, D]) awaitPrevious(ctx context.Context) bool {
-	s.working.Wait()
-	if s.awaitOthers(ctx); s.Tally.InProgress > 0 {
-		s.Stop(ErrFailFast)
-	}
-	return s.Starting.Err() == nil && !s.AtLimit()
 }
 
 // take reports whether the item is not a duplicate of a taken one.
@@ -285,21 +210,20 @@ func (s *Scheduler[T, D]) finish(ctx context.Context, t task[T], o Outcome[D]) {
 	if s.exhausts(&o) {
 		s.Stop(ErrMaxFailures)
 	}
-	s.mu.Lock()
 	if o.Status == Elsewhere {
 		t.awaited = true
-		s.elsewhere = append(s.elsewhere, t)
-		s.mu.Unlock()
+		s.setAside(&s.elsewhere, t)
 		return
 	}
-	if (o.Status == Completed || o.Status == Skipped) && !s.TakesAll {
-		delete(s.taken, digestOf(t.item.ID()))
-	}
-	s.mu.Unlock()
 	if s.Finish != nil {
 		s.Finish(ctx, t.item, o)
 	}
 	s.count(t.item, o)
+	if (o.Status == Completed || o.Status == Skipped) && !s.TakesAll {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.taken, digestOf(t.item.ID()))
+	}
 }
 
 // failsFast reports whether an outcome triggers FailFast. Resolving an item as failed lets a batch pass it, unless failures are
@@ -308,40 +232,6 @@ func (s *Scheduler[T, D]) failsFast(o *Outcome[D]) bool {
 	recorded := o.Cause == Recorded || o.Cause == EarlierKey
 	failed := o.Status == Failed && (!recorded || s.ReplaysFailures)
 	return failed || o.Status == Interrupted || o.Status == Waiting
-}
-
-// awaitOthers follows the items that other processes were running, so that success means that the whole list is done. A call that
-// has reached its Limit leaves them to those processes.
-func (s *Scheduler[T, D]) awaitOthers(ctx context.Context) {
-	const poll, quietRounds = 100 * time.Millisecond, 10
-	began := time.Now().Add(-s.Waited)
-	defer func() { s.Waited = time.Since(began) }()
-	for round := 0; len(s.elsewhere) > 0 && s.Starting.Err() == nil && !s.AtLimit(); round++ {
-		if round > 0 && (s.DryRun || time.Since(began) >= s.Wait || !retry.Sleep(s.Starting, poll)) {
-			break
-		}
-		if round == quietRounds && s.Awaiting != nil {
-			s.Awaiting(len(s.elsewhere))
-		}
-		again := s.elsewhere
-		s.elsewhere = nil
-		slices.SortFunc(again, func(x, y task[T]) int { return cmp.Compare(x.item.Position(), y.item.Position()) })
-		s.dispatch(ctx, func() (t task[T], ok bool) {
-			if ok = len(again) > 0; ok {
-				t, again = again[0], again[1:]
-			}
-			return t, ok
-		})
-		s.elsewhere = append(s.elsewhere, again...)
-	}
-	for _, t := range s.elsewhere {
-		if s.AtLimit() {
-			s.leave(t)
-		} else {
-			s.Count(t.item, Outcome[D]{Status: Elsewhere})
-		}
-	}
-	s.elsewhere = nil
 }
 
 // count has the final outcome of an item counted.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/idembolt/idem/internal/core/retry"
@@ -13,12 +12,15 @@ import (
 // maxRetryDelay is where the delay between attempts stops doubling.
 const maxRetryDelay = 5 * time.Minute
 
+// maxPauses is the number of pauses after which an item goes behind the untried ones.
+const maxPauses = 3
+
 // Attempt is a worker's current try at an item.
 type Attempt[T Item, D any] struct {
 	Item T
 	// Slot numbers the workers, from 1.
 	Slot int
-	// Number counts the attempts at the item in this call, from 1.
+	// Number counts the attempts at the item in this call, from 1. One that was paused does not count.
 	Number int
 	// WillRetry means that another attempt may follow a failure.
 	WillRetry bool
@@ -31,6 +33,7 @@ type Attempt[T Item, D any] struct {
 	task      task[T]
 	outcome   Outcome[D] // Pending until a step returns another
 	announced bool       // the dispatcher knows whether the item runs
+	pauses    int
 }
 
 // Start must be called when the item is claimed and its work starts.
@@ -47,7 +50,7 @@ func (a *Attempt[T, D]) Vacate(ctx context.Context) {
 		w.Attempted(a.Item, w.slot, Outcome[D]{Status: Completed, Cause: Ran})
 	}
 	w.vacated = true
-	w.startWorker(ctx, w.crew, w.slot)
+	w.startWorker(ctx, w.slot)
 }
 
 func (a *Attempt[T, D]) announce(runs bool) {
@@ -60,32 +63,25 @@ func (a *Attempt[T, D]) announce(runs bool) {
 	}
 }
 
-// crew is the workers of one pass over the list.
-type crew[T any] struct {
-	tasks   chan []task[T]
-	running sync.WaitGroup
-}
-
 // worker runs the tasks of one slot.
 type worker[T Item, D any] struct {
-	*Scheduler[T, D]
-	crew    *crew[T]
+	*pass[T, D]
 	slot    int
 	vacated bool
 	held    []*Attempt[T, D] // taken, and not yet reported
 }
 
-func (s *Scheduler[T, D]) startWorker(ctx context.Context, c *crew[T], slot int) {
-	(&worker[T, D]{Scheduler: s, crew: c, slot: slot}).start(ctx)
+func (p *pass[T, D]) startWorker(ctx context.Context, slot int) {
+	(&worker[T, D]{pass: p, slot: slot}).launch(ctx)
 }
 
-// start runs the worker in a new goroutine, and in another whenever runtime.Goexit ends that.
-func (w *worker[T, D]) start(ctx context.Context) {
-	w.crew.running.Go(func() {
+// launch runs the worker in a new goroutine, and in another whenever runtime.Goexit ends that.
+func (w *worker[T, D]) launch(ctx context.Context) {
+	w.workers.Go(func() {
 		returned := false
 		defer func() {
 			if !returned {
-				w.start(ctx)
+				w.launch(ctx)
 			}
 		}()
 		w.report(ctx, nil)
@@ -101,14 +97,42 @@ func (w *worker[T, D]) serve(ctx context.Context) {
 		if !open && len(w.held) == 0 {
 			return
 		}
-		for delay := w.RetryDelay; ; delay = max(delay, min(2*delay, maxRetryDelay)) {
-			w.run(ctx, w.begin(ctx, group))
-			group = slices.DeleteFunc(group, w.isLast)
-			if w.report(ctx, group); len(group) == 0 {
-				break
-			}
-			w.awaitRetry(group, delay)
+		if len(group) == 0 {
+			w.recordSuccesses(ctx, nil)
+		} else {
+			w.try(ctx, group)
 		}
+	}
+}
+
+// try runs a group, and repeats those of its attempts that are not the last.
+func (w *worker[T, D]) try(ctx context.Context, group []*Attempt[T, D]) {
+	defer w.busy.Add(-1)
+	for delay := w.RetryDelay; len(group) > 0; {
+		w.awaitPause(ctx, group)
+		w.run(ctx, w.begin(ctx, group))
+		group = slices.DeleteFunc(group, w.isLast)
+		w.report(ctx, group)
+		if slices.ContainsFunc(group, func(a *Attempt[T, D]) bool { return a.outcome.Status != Paused }) {
+			w.awaitRetry(ctx, group, delay)
+			delay = max(delay, min(2*delay, maxRetryDelay))
+		}
+	}
+}
+
+// recordSuccesses precedes every wait, so that the worker holds no claim then. waiting are the
+// attempts that it has yet to make.
+func (w *worker[T, D]) recordSuccesses(ctx context.Context, waiting []*Attempt[T, D]) {
+	if len(w.held) > len(waiting) {
+		w.begin(ctx, nil)
+		w.report(ctx, waiting)
+	}
+}
+
+func (w *worker[T, D]) awaitPause(ctx context.Context, group []*Attempt[T, D]) {
+	for w.PausedUntil != nil && w.Starting.Err() == nil && time.Until(w.PausedUntil()) > 0 {
+		w.recordSuccesses(ctx, group)
+		retry.Sleep(w.Starting, time.Until(w.PausedUntil()))
 	}
 }
 
@@ -116,15 +140,15 @@ func (w *worker[T, D]) serve(ctx context.Context) {
 func (w *worker[T, D]) take() (group []*Attempt[T, D], open bool) {
 	var tasks []task[T]
 	select {
-	case tasks, open = <-w.crew.tasks:
+	case tasks, open = <-w.groups:
 	default:
 		if len(w.held) > 0 {
 			return nil, true
 		}
-		tasks, open = <-w.crew.tasks
+		tasks, open = <-w.groups
 	}
 	for _, t := range tasks {
-		group = append(group, &Attempt[T, D]{Item: t.item, Slot: w.slot, Awaited: t.awaited, worker: w, task: t})
+		group = append(group, &Attempt[T, D]{Item: t.item, Slot: w.slot, Number: t.tries, Awaited: t.awaited, worker: w, task: t})
 	}
 	w.held = append(w.held, group...)
 	return group, open
@@ -137,7 +161,9 @@ func (w *worker[T, D]) begin(ctx context.Context, group []*Attempt[T, D]) (claim
 		group = nil
 	}
 	for _, a := range group {
-		a.Number++
+		if a.outcome.Status != Paused {
+			a.Number++
+		}
 		a.WillRetry, a.Awaited = a.Number <= w.Retries, a.Awaited && a.Number == 1 // an item that has started keeps its retries
 	}
 	if w.Begin == nil {
@@ -156,23 +182,31 @@ func (w *worker[T, D]) begin(ctx context.Context, group []*Attempt[T, D]) (claim
 }
 
 func (w *worker[T, D]) run(ctx context.Context, claimed []*Attempt[T, D]) {
-	if len(claimed) > 0 {
-		setOutcomes(claimed, w.Perform(ctx, claimed))
+	if len(claimed) == 0 {
+		return
 	}
+	outcomes := w.Perform(ctx, claimed)
+	setOutcomes(claimed, outcomes)
+	w.watchForOutage(outcomes)
 }
 
 func setOutcomes[T Item, D any](attempts []*Attempt[T, D], outcomes []Outcome[D]) {
 	for i, a := range attempts {
 		a.outcome, a.Detail = outcomes[i], outcomes[i].Detail
+		if a.outcome.Status == Paused {
+			a.pauses++
+		}
 	}
 }
 
 // isLast reports whether no retry follows an attempt.
 func (w *worker[T, D]) isLast(a *Attempt[T, D]) bool {
-	return a.outcome.Cause != Retryable || !a.WillRetry || w.vacated || w.Starting.Err() != nil
+	repeats := a.outcome.Cause == Retryable && a.WillRetry || a.outcome.Status == Paused && a.pauses < maxPauses
+	return !repeats || w.vacated || w.Starting.Err() != nil
 }
 
-func (w *worker[T, D]) awaitRetry(group []*Attempt[T, D], delay time.Duration) {
+func (w *worker[T, D]) awaitRetry(ctx context.Context, group []*Attempt[T, D], delay time.Duration) {
+	w.recordSuccesses(ctx, group)
 	if w.Retrying != nil {
 		for _, a := range group {
 			w.Retrying(a, a.outcome, delay)
@@ -204,9 +238,15 @@ func (w *worker[T, D]) finishAttempt(ctx context.Context, a *Attempt[T, D]) {
 		w.Attempted(a.Item, w.slot, a.outcome)
 	}
 	t := a.task
-	if t.started = nil; a.outcome.Status == Pending {
+	t.started = nil
+	switch a.outcome.Status {
+	case Pending:
 		w.leave(t)
-		return
+	case Paused:
+		t.awaited, t.tries = false, a.Number-1
+		w.limits.taken.Add(-1) // it takes a place again when it returns
+		w.setAside(&w.behind, t)
+	default:
+		w.finish(ctx, t, a.outcome)
 	}
-	w.finish(ctx, t, a.outcome)
 }

@@ -13,7 +13,11 @@ type Terms[Prepared any] struct {
 	Kind                          string
 	Retention, Wait, Backoff      time.Duration
 	Sliding, Force, RerunOnChange bool
-	RerunsInterrupted             bool
+	// RerunsInterrupted and NeedsOperator say what follows an unknown outcome. Under idem.Reconcile,
+	// neither is set.
+	RerunsInterrupted, NeedsOperator bool
+	// Forgotten returns how many keys the guard has forgotten so far.
+	Forgotten func() uint64
 	// Turn has the period of idem.WithOncePer, and is nil without that.
 	Turn *Turn
 	// Prepare fingerprints the input of a valid key.

@@ -33,6 +33,8 @@ type scopeIndex struct {
 	ended   time.Time
 	records int64
 
+	deletions uint64 // Settings.Forgotten, when the scan began
+
 	entries []doneEntry     // sorted; a map would take twice the memory
 	seeds   [2]maphash.Seed // random, so that no list can be made to collide
 

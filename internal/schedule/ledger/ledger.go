@@ -45,6 +45,8 @@ type Settings struct {
 	Amend func(context.Context, idem.Store, idem.Record, func(*idem.Record) bool) (idem.Record, error)
 	// Extend, unless nil, moves the expiry of a record to a longer retention, and reports whether it did.
 	Extend func(*idem.Record) bool
+	// Forgotten, unless nil, returns a count that grows when this process deletes a record.
+	Forgotten func() uint64
 	// NewSpellings is nil unless a record can hold back an item with a similar key.
 	NewSpellings func() Spellings
 }
@@ -167,10 +169,17 @@ func (l *Ledger) ExpiresSoon() (left time.Duration, soon bool) {
 // trusted returns the index, or nil if there is no recent one. A record that the scan did not find due, or that was written after
 // it, stays safe for at least a sixteenth of the retention.
 func (l *Ledger) trusted() *scopeIndex {
-	if x := l.index.Load(); x != nil && time.Since(x.ended) <= min(indexLife, l.Retention/32) {
+	if x := l.index.Load(); x != nil && time.Since(x.ended) <= min(indexLife, l.Retention/32) && x.deletions == l.deletions() {
 		return x
 	}
 	return nil
+}
+
+func (l *Ledger) deletions() uint64 {
+	if l.Forgotten == nil {
+		return 0
+	}
+	return l.Forgotten()
 }
 
 // scan returns a trusted index, and scans the scope if there is none. After an error, the index is incomplete. The caller holds mu.
@@ -188,6 +197,7 @@ var errLargeScope = errors.New("the scope is too large to scan")
 func (l *Ledger) scanUpTo(ctx context.Context, limit int64) (*scopeIndex, error) {
 	l.index.Swap(nil).close() // two would take too much memory
 	x := newScopeIndex(&l.Settings, idem.StoreNow(l.store), l.rows)
+	x.deletions = l.deletions()
 	err := l.ScanHolders(ctx, func(rec *idem.Record) error {
 		if x.records == limit {
 			return errLargeScope

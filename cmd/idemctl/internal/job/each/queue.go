@@ -33,5 +33,5 @@ func readAhead(signalled context.Context, v *invocation) *schedule.Queue[task] {
 			}
 		}
 	}
-	return schedule.ReadAhead(signalled, from)
+	return schedule.ReadAhead(from, signalled)
 }

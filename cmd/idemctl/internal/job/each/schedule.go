@@ -12,6 +12,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
+	"github.com/idembolt/idem/cmd/idemctl/internal/job"
 	"github.com/idembolt/idem/internal/schedule"
 )
 
@@ -24,6 +25,7 @@ type scheduleFlags struct {
 	limit, maxFailures int
 	delay, waitOthers  time.Duration
 	dryRun, failFast   bool
+	maxFailuresSet     bool
 }
 
 func (f *eachFlags) registerSchedule(cmd *cobra.Command) {
@@ -34,7 +36,7 @@ func (f *eachFlags) registerSchedule(cmd *cobra.Command) {
 	flags.BoolVar(&f.failFast, "fail-fast", false, "start no more items after one fails or is interrupted; with one job, wait for an item that runs elsewhere before the next")
 	flags.Var(app.NewCountFlag("limit", &f.limit, schedule.NoLimit), "limit", "start at most `N` items, those that have failed twice in a row last unless --fail-fast is given; 0 starts none and reports what remains (default no limit)")
 	flags.Lookup("limit").DefValue = ""
-	flags.Var(app.NewCountFlag("max-failures", &f.maxFailures, 0), "max-failures", "start no more items after `N` have failed or were interrupted in this call (default 0, no limit)")
+	flags.Var(app.NewCountFlag("max-failures", &f.maxFailures, 0), "max-failures", "start no more items after `N` have failed or were interrupted in this call; 0 is no limit (default: stop when 10 in a row are interrupted)")
 	flags.Var(app.NewDurationFlag(&f.waitOthers, 0), "wait", "wait at most this long for items in progress elsewhere (default no limit)")
 }
 
@@ -51,6 +53,7 @@ func (f *eachFlags) schedule() schedule.Settings {
 		Workers: f.jobs, Limit: f.limit, MaxFailures: f.maxFailures, Retries: f.retries, RetryDelay: f.retryDelay,
 		Delay: f.delay, Wait: idem.UntilDeadline, DryRun: f.dryRun, FailFast: f.failFast,
 		ReplaysFailures: f.ReplaysFailures(), TakesAll: f.replays(),
+		StopsAtOutage: !f.maxFailuresSet && f.OnInterrupted != job.RerunInterrupted,
 	}
 	if f.WaitSet {
 		s.Wait = f.waitOthers
