@@ -87,16 +87,16 @@ func TestOutcomes(t *testing.T) {
 	j.failWith(map[string]error{"plain": errBusy, "permanent": idem.Permanent(errBusy), "unknown": idem.Unknown(errBusy)})
 	errs := map[string]error{}
 	note := batch.OnItem(func(it batch.Item[string, string]) error {
-		if it.Err != nil {
+		if it.Err != nil && errs[it.Input] == nil {
 			errs[it.Input] = it.Err
 		}
 		return nil
 	})
 	retries := batch.Retries(1, 0)
-	ran := j.expect("8 items: 1 completed, 2 skipped, 4 failed, 1 interrupted", batch.ErrIncomplete, ids, note, retries)
+	ran := j.expect("8 items: 1 completed, 1 skipped, 5 failed, 1 interrupted", batch.ErrIncomplete, ids, note, retries)
 	require.Equal(t, []string{"done", "plain", "plain", "permanent", "unknown"}, ran)
-	require.Empty(t, j.expect("8 items: 1 would run, 3 skipped, 3 failed, 1 interrupted", batch.ErrIncomplete, ids, batch.DryRun()))
-	require.Equal(t, []string{"plain"}, j.expect("8 items: 3 skipped, 4 failed, 1 interrupted", batch.ErrIncomplete, ids, note))
+	require.Empty(t, j.expect("8 items: 2 would run, 2 skipped, 3 failed, 1 interrupted", batch.ErrIncomplete, ids, batch.DryRun()))
+	require.Equal(t, []string{"plain"}, j.expect("8 items: 2 skipped, 5 failed, 1 interrupted", batch.ErrIncomplete, ids, note))
 	for id, want := range map[string]error{"plain": errBusy, "permanent": idem.ErrFailed, "unknown": idem.ErrInterrupted, "": idem.ErrInvalidKey} {
 		require.ErrorIs(t, errs[id], want, id)
 	}
@@ -140,10 +140,9 @@ func TestChangedInput(t *testing.T) {
 	counts, err = run([]doc{{"0", "old"}, {"0", "other"}}, idem.WithRerunOnChange())
 	require.ErrorIs(t, err, idem.ErrMismatch)
 	require.Equal(t, "2 items: 1 skipped, 1 failed", counts)
-	counts, err = run(append(docs, docs[0]), idem.WithForce())
-	require.NoError(t, err)
-	require.Equal(t, "1,501 items: 1,500 completed, 1 skipped", counts)
-	require.EqualValues(t, 3001, ran.Load())
+	_, err = run(docs, idem.WithForce())
+	require.ErrorIs(t, err, idem.ErrInvalidInput)
+	require.EqualValues(t, 1501, ran.Load())
 }
 
 func TestLimitsAndBackoff(t *testing.T) {
@@ -218,8 +217,8 @@ func TestCancelledBatchCountsWhatRemains(t *testing.T) {
 		pause             time.Duration
 		listed, remaining int
 	}{
-		"slice":                 {n: 2000, listed: 2000, remaining: 1976},
-		"just over the queue":   {n: 100, listed: 100, remaining: 76},
+		"within the queue":      {n: 60, listed: 60, remaining: 36},
+		"ends after the stop":   {n: 2000, listed: -1, remaining: -1},
 		"cut short by ctx":      {n: 2000, watches: true, listed: -1, remaining: -1},
 		"idle until ctx ends":   {n: 24, end: func(ctx, _ context.Context) { <-ctx.Done() }, listed: -1, remaining: -1},
 		"blocked after its end": {n: 2000, end: func(_, test context.Context) { <-test.Done() }, listed: -1, remaining: -1},

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"time"
 
@@ -32,13 +31,9 @@ type sender func(context.Context, file) (url string, err error)
 func main() {
 	log.SetFlags(0)
 	path := flag.String("db", "uploads.db", "`file` that records the uploads")
-	force := flag.Bool("force", false, "upload unchanged files too")
 	backoff := flag.Duration("backoff", 0, "let a failing file wait between runs, for up to this `duration`")
 	flag.Parse()
 	opts := []batch.Option{batch.Workers(4), batch.With(idem.WithBackoff(*backoff))}
-	if *force {
-		opts = append(opts, batch.With(idem.WithForce()))
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
 	if err := uploadAll(ctx, *path, flag.Args(), send, opts...); err != nil {
@@ -47,6 +42,7 @@ func main() {
 }
 
 var (
+	force      = flag.Bool("force", false, "upload unchanged files too")
 	offline    = flag.Bool("offline", false, "simulate an outage")
 	errOffline = errors.New("503 Service Unavailable")
 )
@@ -80,7 +76,14 @@ func uploadAll(ctx context.Context, db string, names []string, send sender, opts
 		}
 		files = append(files, file{path, sha256.Sum256(content)})
 	}
-	summary, err := batch.Run(ctx, guard, "upload", slices.Values(files), file.id, send, opts...)
+	if *force { // before any upload, so that a run without -force can continue this one
+		for _, f := range files {
+			if err := guard.Forget(ctx, idem.Key{Scope: "upload", ID: f.id()}); err != nil {
+				return errors.Join(err, guard.Close())
+			}
+		}
+	}
+	summary, err := batch.Run(ctx, guard, "upload", files, file.id, send, opts...)
 	fmt.Println(summary)
 	return errors.Join(unreadable, err, guard.Close())
 }

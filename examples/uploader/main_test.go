@@ -8,9 +8,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/batch"
 )
 
 func TestStopAndUploadOnlyEdits(t *testing.T) {
@@ -21,7 +18,7 @@ func TestStopAndUploadOnlyEdits(t *testing.T) {
 		write(name, "draft")
 	}
 	// run returns the files that were sent. The upload of b ends with failure; context.Canceled stands for Ctrl-C.
-	run := func(failure error, opts ...batch.Option) (sent string) {
+	run := func(failure error) (sent string) {
 		ctx, ctrlC := context.WithCancel(t.Context())
 		defer ctrlC()
 		err := uploadAll(ctx, "uploads.db", files, func(_ context.Context, f file) (string, error) {
@@ -33,7 +30,7 @@ func TestStopAndUploadOnlyEdits(t *testing.T) {
 				ctrlC()
 			}
 			return "", failure
-		}, opts...)
+		})
 		require.ErrorIs(t, err, failure)
 		return sent
 	}
@@ -45,5 +42,8 @@ func TestStopAndUploadOnlyEdits(t *testing.T) {
 	require.Empty(t, run(nil))
 	write("c", "final")
 	require.Equal(t, "c", run(nil))
-	require.Equal(t, "abc", run(nil, batch.With(idem.WithForce())))
+	*force = true
+	require.Equal(t, "ab", run(context.Canceled))
+	*force = false
+	require.Equal(t, "bc", run(nil))
 }

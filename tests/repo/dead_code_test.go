@@ -31,7 +31,7 @@ func (canary) NeverCalled()   {}
 
 func main() {
 	fmt.Println(canary{}, idem.Open, idem.OpenShared, idem.Do[canary], idem.DoTx[canary])
-	fmt.Println(batch.Run[canary, canary], idemhttp.New, outbox.NewRelay, table.New[canary])
+	fmt.Println(batch.Run[canary, canary, []canary], idemhttp.New, outbox.NewRelay, table.New[canary])
 }
 `
 

@@ -48,6 +48,18 @@ func TestBatchSharesSyncs(t *testing.T) {
 			require.ErrorIs(t, err, errRejected)
 			require.Equal(t, []int64{1, 1, 1, 1, 2, 1, 1, 1, 1}, between[1:])
 		},
+		"a group has one sync for its claims, and one for its outcomes": func(t *testing.T, g *idem.Guard, syncs *journalSyncs) {
+			paused, failed := batch.Result[int]{Err: batch.Pause(errRejected, time.Millisecond)}, batch.Result[int]{Err: errRejected}
+			answers := [][]batch.Result[int]{{{}, {}, {}, {}}, {{}, failed, paused, paused}, {paused, paused}, {{}, {}}, {{}, {}}}
+			var between []int64
+			summary, _ := batch.RunGroups(t.Context(), g, "item", items, strconv.Itoa, 4, func(ctx context.Context, _ []int) ([]batch.Result[int], error) {
+				between = append(between, syncs.count.Swap(0))
+				_, err := pace(ctx, 0)
+				return answers[len(between)-1], err
+			})
+			require.Equal(t, "10 items: 9 completed, 1 failed", summary.String())
+			require.Equal(t, []int64{1, 2, 2, 1}, between[1:])
+		},
 		"an outcome does not wait for the sequence": func(t *testing.T, g *idem.Guard, _ *journalSyncs) {
 			stalling := func(yield func(int) bool) {
 				for n := 0; n < 3 && yield(n); n++ {
