@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/platform/flush"
 	"github.com/idembolt/idem/internal/result"
 )
 
@@ -29,7 +29,7 @@ func NewBacklog(files *flush.Group) *Backlog {
 	if !ok {
 		return nil
 	}
-	return &Backlog{mount: mount, places: make(chan struct{}, maxBacklog)}
+	return &Backlog{mount: result.Mount(mount), places: make(chan struct{}, maxBacklog)}
 }
 
 // flushInBacklog waits for a place, stores the success in its claim, vacates the job slot, and waits

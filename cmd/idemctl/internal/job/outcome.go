@@ -13,9 +13,9 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
 	"github.com/idembolt/idem/internal/core/retry"
+	"github.com/idembolt/idem/internal/platform/flush"
 	"github.com/idembolt/idem/internal/result"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
+	"github.com/idembolt/idem/internal/platform/flush"
 	"github.com/idembolt/idem/internal/platform/proc"
 	"github.com/idembolt/idem/internal/result"
 	"github.com/idembolt/idem/internal/stores/bulk"
@@ -91,7 +91,7 @@ func (r *Recovery) Run(ctx context.Context) error {
 		r.outcomes = map[idem.Key]orphan{}
 	}
 	for mount, claims := range byMount {
-		found, lost := flush.Later(mount)
+		found, lost := flush.Later(flush.Mount(mount))
 		for i, claim := range claims {
 			if found {
 				if claims[i], err = concluded(&claim, idem.StoreNow(r.Store), lost); err != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
+	"github.com/idembolt/idem/internal/platform/flush"
 )
 
 // SyncFlags specify which file systems are flushed before a success is recorded.

@@ -18,8 +18,8 @@ import (
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/cmd/idemctl/internal/app"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job"
-	"github.com/idembolt/idem/cmd/idemctl/internal/job/flush"
 	"github.com/idembolt/idem/cmd/idemctl/internal/job/runner"
+	"github.com/idembolt/idem/internal/platform/flush"
 )
 
 // waitNotice is a standard error that acts when the call reports that it waits.

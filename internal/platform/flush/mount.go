@@ -4,12 +4,18 @@ import (
 	"os"
 
 	"github.com/idembolt/idem/internal/platform/proc"
-	"github.com/idembolt/idem/internal/result"
 )
+
+// Mount is a file system for as long as it stays mounted.
+type Mount struct {
+	Boot string
+	ID   string // unique within the boot
+	Dir  string // a directory on it
+}
 
 // Mount identifies the file system of a default Group, so that another process can make up for a
 // flush with Later. It reports false for any other Group, and where the system cannot tell.
-func (g *Group) Mount() (m result.Mount, ok bool) {
+func (g *Group) Mount() (m Mount, ok bool) {
 	if !g.byDefault {
 		return m, false
 	}
@@ -23,7 +29,7 @@ func (g *Group) Mount() (m result.Mount, ok bool) {
 // Later makes the flush that another process owed. It reports false if the unflushed writes may be
 // gone, because the file system has not stayed mounted since, or if this process cannot reach it.
 // The error is an *Error.
-func Later(m result.Mount) (found bool, _ error) {
+func Later(m Mount) (found bool, _ error) {
 	if boot, err := proc.BootID(); err != nil || boot != m.Boot || m.ID == "" {
 		return false, nil //nolint:nilerr // an unknown boot may be another one
 	}

@@ -1,4 +1,5 @@
-// Package flush makes the files that commands have written durable, by flushing the file systems that hold them.
+// Package flush makes the files that commands have written durable, by flushing the file systems
+// that hold them. The function of a batch counts as a command.
 package flush
 
 import (
@@ -60,7 +61,7 @@ func newGroup(dirs []string, open func(dir string) (volume, error)) *Group {
 		for _, dir := range dirs {
 			v, err := open(dir)
 			if err != nil {
-				return fmt.Errorf("--sync: %w", err)
+				return err
 			}
 			g.volumes = append(g.volumes, v)
 		}
