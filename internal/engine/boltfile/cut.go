@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/platform/dirty"
 )
 
 // oldReaders is how long writers are held up until those have ended who read what was there before the last commit.
@@ -23,6 +24,7 @@ const truncatedAtOnce = 4 << 20
 
 // truncate gives back a part of what lies behind the last page, and returns how many bytes are left there.
 func (f *File) truncate() (left int64, err error) {
+	defer dirty.Exclude()()
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if !f.cutting.TryLock() {
@@ -82,6 +84,7 @@ func (c *compaction) cutEnd() error { return c.file.replaceFreelist(c.keepsList,
 
 // replaceFreelist lets change store another freelist while no reader needs a page outside the last commit.
 func (f *File) replaceFreelist(keepList bool, change func(pagewalk.File, pagewalk.Meta, func(newest uint64)) error) error {
+	defer dirty.Exclude()()
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if err := f.releaseFreePages(keepList); err != nil {

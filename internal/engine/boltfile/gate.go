@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/idembolt/idem/internal/platform/dirty"
 )
 
 // gate keeps callers away from bbolt's locks once they are lost. bbolt reads the header under a mutex to begin a read transaction, and
@@ -78,6 +80,7 @@ func (g *gate) commit(tx *bolt.Tx) error {
 	g.draining.Lock()
 	defer g.draining.Unlock()
 	return g.detach(func() error {
+		defer dirty.Exclude()()
 		defer func() { _ = tx.Rollback() }() // for a panic; otherwise tx has ended
 		return tx.Commit()
 	})

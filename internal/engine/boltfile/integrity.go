@@ -12,6 +12,7 @@ import (
 	"github.com/idembolt/idem/internal/engine/checked"
 	"github.com/idembolt/idem/internal/engine/pagewalk"
 	"github.com/idembolt/idem/internal/engine/storage"
+	"github.com/idembolt/idem/internal/platform/dirty"
 )
 
 // integrity is what is known about corruption in an open file.
@@ -81,6 +82,7 @@ func (f *File) prepare() error {
 // seal protects the last commit, which is durable. The caller holds writing. A failure is harmless: without a seal the next opening
 // verifies the whole file.
 func (f *File) seal() {
+	defer dirty.Exclude()()
 	_ = f.read(func(tx *bolt.Tx) error { return checked.Pages(tx).Seal(f.handle) })
 }
 

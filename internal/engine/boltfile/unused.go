@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/idembolt/idem/internal/engine/pagewalk"
+	"github.com/idembolt/idem/internal/platform/dirty"
 )
 
 // HeaderSector is the part of a header page that has the header and the seal.
@@ -18,6 +19,7 @@ func (f *File) ReadAt(b []byte, offset int64) (int, error) { return f.handle.Rea
 // WriteAt writes without a commit, and does not sync the bytes. It accepts only space on which no commit depends: a header page after
 // its HeaderSector, and whatever follows the last page. The file must be locked.
 func (f *File) WriteAt(b []byte, offset int64) (int, error) {
+	defer dirty.Exclude()()
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	last, err := pagewalk.ReadMeta(f.handle, math.MaxUint64)

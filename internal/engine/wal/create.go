@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/idembolt/idem/internal/platform/dirty"
 	"github.com/idembolt/idem/internal/platform/disk"
 )
 
@@ -38,6 +39,7 @@ func HasMagic(head []byte) bool { return bytes.HasPrefix(head, []byte(headerMagi
 // generation. Nothing may be there. The file is complete and synced before it
 // gets its name; the caller syncs the directory.
 func Create(path string, c Config, flushed uint64) (*Log, error) {
+	defer dirty.Exclude()()
 	if c.SegmentBytes <= 0 || c.SegmentBytes%headerSize != 0 {
 		return nil, fmt.Errorf("create journal %s: segment size %d is not a multiple of %d", path, c.SegmentBytes, headerSize)
 	}
@@ -51,6 +53,7 @@ func Create(path string, c Config, flushed uint64) (*Log, error) {
 		return nil, errors.Join(err, os.Remove(path))
 	}
 	if c.Shared {
+		dirty.ExcludeReads(l.file)
 		enrol(l.file)
 	}
 	return l, nil

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/idembolt/idem/internal/platform/dirty"
 	"github.com/idembolt/idem/internal/platform/disk"
 )
 
@@ -38,6 +39,7 @@ type syncs struct {
 
 // IsShared reports whether there is a shared journal at path.
 func IsShared(path string) bool {
+	defer dirty.Exclude()()
 	f, err := os.Open(path)
 	if err != nil {
 		return false
@@ -68,6 +70,7 @@ func Join(path string, c Config, r Recovered, flushed uint64) (*Log, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	if !c.ReadOnly {
+		dirty.ExcludeReads(f)
 		l.deserted = resign(f)
 		enrol(f)
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/idembolt/idem/internal/engine/format"
+	"github.com/idembolt/idem/internal/platform/dirty"
 	"github.com/idembolt/idem/internal/platform/disk"
 )
 
@@ -31,6 +32,7 @@ func (w *Writer) readFence() uint64 {
 
 // writeFence is best effort: a store also works in a directory where it cannot create files.
 func (w *Writer) writeFence() {
+	defer dirty.Exclude()()
 	b := binary.BigEndian.AppendUint64(nil, w.resumed)
 	_ = disk.WriteFile(w.Path+fenceSuffix, bytes.NewReader(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))), w.Path)
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"github.com/idembolt/idem/internal/platform/dirty"
 )
 
 // Calls holds the calls by which a file reaches its disk. Tests replace them; a nil field means the system's.
@@ -20,7 +22,7 @@ type Calls struct {
 // WithDefaults replaces the nil fields.
 func (d Calls) WithDefaults() Calls {
 	if d.WriteAt == nil {
-		d.WriteAt = (*os.File).WriteAt
+		d.WriteAt = writeAt
 	}
 	if d.Sync == nil {
 		d.Sync = SyncData
@@ -29,6 +31,11 @@ func (d Calls) WithDefaults() Calls {
 		d.ReadStored = readStored
 	}
 	return d
+}
+
+func writeAt(f *os.File, b []byte, off int64) (int, error) {
+	defer dirty.Exclude()()
+	return f.WriteAt(b, off)
 }
 
 // Confirm makes durable the bytes b that were read from f at off, and reports whether it has written them again.

@@ -6,12 +6,15 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/idembolt/idem/internal/platform/dirty"
 )
 
 const fallocKeepSize = 1 // FALLOC_FL_KEEP_SIZE
 
 // Preallocate allocates disk blocks for part of a file without changing its size. It does nothing if the file system cannot.
 func Preallocate(f *os.File, offset, length int64) error {
+	defer dirty.Exclude()()
 	if onFAT(f) {
 		return nil
 	}

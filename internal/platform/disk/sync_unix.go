@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/idembolt/idem/internal/platform/dirty"
 )
 
 // SyncReadOnly syncs a file that is open for reading, where that is allowed.
@@ -43,6 +45,7 @@ func sameDevice(a, b string) bool {
 
 // SyncDir makes a new name in dir durable.
 func SyncDir(dir string) error {
+	defer dirty.Exclude()()
 	d, err := os.Open(dir)
 	if err != nil {
 		return err

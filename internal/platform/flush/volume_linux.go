@@ -5,6 +5,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/idembolt/idem/internal/platform/dirty"
 )
 
 // Supported reports whether the platform can flush a file system, wait for that, and report errors.
@@ -22,6 +24,7 @@ func openVolume(dir string) (volume, error) {
 
 // Flush implements volume.
 func (d directory) Flush() error {
+	defer dirty.Exclude()()
 	if err := d.checkDevice(); err != nil {
 		return err
 	}
