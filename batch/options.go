@@ -16,6 +16,7 @@ type Option func(*settings)
 
 type settings struct {
 	schedule.Settings
+	syncSettings
 	limited     bool
 	giveUpAfter int
 	abort       context.Context
