@@ -94,6 +94,13 @@ func (b *batch[T, R]) run(ctx context.Context, items list[T]) (err error) {
 		return context.Cause(b.starting)
 	}
 
+	if !b.DryRun {
+		if b.files, err = b.openFiles(); err != nil {
+			return err
+		}
+		defer b.files.close()
+	}
+
 	running, leave, err := b.enterPeriod(running)
 	if err != nil {
 		return err

@@ -59,6 +59,7 @@ func (b *batch[T, R]) runGroup(ctx context.Context, group []*attempt[T, R]) bool
 		items[i], keys[i], claims[i] = a.Item.item, b.key(a.Item.id), a.Detail.claim
 	}
 	values, succeeded := idem.Internal.RunGroup(ctx, claims, func(ctx context.Context) ([]R, []error) {
+		mark := b.files.mark()
 		results, err := b.groupFn(context.WithValue(ctx, groupKeysKey{}, keys), items)
 		switch {
 		case err == nil && len(results) != len(group):
@@ -72,7 +73,7 @@ func (b *batch[T, R]) runGroup(ctx context.Context, group []*attempt[T, R]) bool
 				values[i], errs[i] = results[i].Value, b.giveUp(a, results[i].Err)
 			}
 		}
-		b.review(group, errs)
+		b.review(group, errs, mark)
 		return values, errs
 	})
 	for i, a := range group {

@@ -26,6 +26,7 @@ type batch[T, R any] struct {
 	label   func(T) string // or nil
 	terms   private.Terms
 	ledger  *ledger.Ledger
+	files   *files         // nil in a dry run
 	period  *periodic.Call // nil unless the batch runs items in a calendar period
 
 	starting context.Context // ends when no further item may start

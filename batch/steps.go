@@ -8,6 +8,7 @@ import (
 
 	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/core/rules"
+	"github.com/idembolt/idem/internal/platform/dirty"
 	"github.com/idembolt/idem/internal/private"
 	"github.com/idembolt/idem/internal/schedule"
 )
@@ -86,20 +87,27 @@ func (b *batch[T, R]) work(ctx context.Context, claimed []*attempt[T, R]) []outc
 func (b *batch[T, R]) runItem(_ context.Context, claimed []*attempt[T, R]) (succeeded bool) {
 	a := claimed[0]
 	a.Detail.value, succeeded = idem.Internal.Run(a.Detail.claim, func(ctx context.Context, _ *idem.Attempt) (R, error) {
+		mark := b.files.mark()
 		value, err := b.fn(ctx, a.Item.item)
 		errs := []error{b.giveUp(a, err)}
-		b.review(claimed, errs)
+		b.review(claimed, errs, mark)
 		return value, errs[0]
 	})
 	return succeeded
 }
 
-// review acts on the errors of one call of the function, and replaces those of paused items.
-func (b *batch[T, R]) review(claimed []*attempt[T, R], errs []error) {
+// review follows one call of the function. It flushes the files of the successes and begins the
+// pauses, and replaces the errors that this changes.
+func (b *batch[T, R]) review(claimed []*attempt[T, R], errs []error, mark dirty.Count) {
+	var lost error
 	if slices.Contains(errs, nil) {
 		b.pauses.succeeded()
+		if lost = b.files.flush(mark); lost != nil {
+			b.stop(lost)
+		}
 	}
 	for i, a := range claimed {
+		errs[i] = cmp.Or(errs[i], idem.Unknown(lost))
 		pause := pauseOf(errs[i])
 		if pause == nil || a.Detail.claim.Outcome(errs[i]) != idem.OutcomeNothing {
 			continue
