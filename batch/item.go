@@ -105,12 +105,22 @@ func (b *batch[T, R]) lookUp(e entry[T]) (outcome[R], error) {
 	case o.Status == schedule.Skipped && !adopts:
 		b.ledger.Skipped(e.listed())
 	case o.Status == schedule.Pending, o.Status == schedule.Elsewhere:
-	case !b.DryRun: // the claim decides, and returns the error
-		return outcome[R]{}, nil
-	default:
+	case b.DryRun:
 		o.Detail.err = b.predictedError(o.Status, &rec)
+	case b.GroupSize > 1 && action != idem.ActionReconcile: // it would take a place in a group
+		return b.ask(e), nil
+	default: // the claim decides, and returns the error
+		return outcome[R]{}, nil
 	}
 	return o, nil
+}
+
+var errOnlyAsking = &rules.Refusal{Err: errors.New("the item has yet to join a group")}
+
+// ask returns the guard's answer for an item, which is Pending if the guard would claim it.
+func (b *batch[T, R]) ask(e entry[T]) outcome[R] {
+	_, answers := b.advance(b.starting, nil, []private.Next{{Call: e.call, Admit: func(context.Context) error { return errOnlyAsking }}})
+	return answers[0]
 }
 
 // predictedError returns the error with which the guard would answer an item that is not done.

@@ -178,7 +178,7 @@ func aborted[R any](n int, err error) []outcome[R] {
 // answered is the outcome of an item that the guard has answered with err instead of running it.
 func (b *batch[T, R]) answered(err error) outcome[R] {
 	o := schedule.Answered[detail[R]](err)
-	if o.Detail.err = err; o.Status == schedule.Pending {
+	if o.Detail.err = err; o.Status == schedule.Pending && !errors.Is(err, errOnlyAsking) {
 		b.stop(err)
 	}
 	return o
