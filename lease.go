@@ -49,11 +49,14 @@ type ownerLoss struct {
 	takeover time.Time
 }
 
-// leaseTerms are the length of a lease, and the lifetime and the retention of its call.
-type leaseTerms struct{ length, lifetime, retention time.Duration }
+// leaseTerms are the length of a lease, and how long its call keeps a record.
+type leaseTerms struct {
+	length, lifetime, retention time.Duration
+	inPeriod                    bool
+}
 
 func (c *callTerms) leaseTerms() leaseTerms {
-	return leaseTerms{length: c.policy.Lease, lifetime: c.lifetime(), retention: c.retention()}
+	return leaseTerms{length: c.policy.Lease, lifetime: c.lifetime(), retention: c.retention(), inPeriod: c.inPeriod}
 }
 
 // start begins the lease of an attempt whose function has the context ctx, and returns when its
@@ -172,7 +175,7 @@ func (g *Guard) leased(rec Record, terms leaseTerms) Record {
 	now := g.now()
 	rec.UpdatedAt, rec.LeaseUntil = now, now.Add(terms.length)
 	rec.ExpiresAt, rec.Floor = rec.LeaseUntil.Add(terms.lifetime), Floor{}
-	rec.applyFloor(rec.LeaseUntil, terms.retention)
+	terms.applyFloor(&rec, rec.LeaseUntil)
 	return rec
 }
 

@@ -24,7 +24,8 @@ import (
 //
 // The record is kept until a day after the period, or for a longer retention of the policy. A
 // call's own WithRetention replaces that, and is a *PolicyError if it ends before the period does.
-// An interrupted attempt blocks only its own period.
+// An interrupted attempt blocks only its own period. Except under "boot", it expires like any other
+// record of that period, and does not stay for 90 days.
 //
 // While the run of another period is in progress, the call waits for it: until its own period or
 // its context ends, or for WithWait if that is given. The error then matches ErrInProgress.
@@ -69,6 +70,7 @@ func (c *call) enterPeriod(ctx context.Context) error {
 	}
 	c.policy.Retention, c.retains = max(c.policy.Retention, cmp.Or(current.Retention, MaxRetention)), true
 	c.rules.Turn = &rules.Turn{Current: current, Job: c.key.ID, Limited: c.setsWait}
+	c.inPeriod = current.Calendar()
 	c.key.ID = period.ID(c.key.ID, current.Name)
 	return c.key.Validate()
 }

@@ -73,6 +73,14 @@ func (r *Record) applyFloor(from time.Time, retention time.Duration) {
 	}
 }
 
+// applyFloor is Record.applyFloor, unless WithOncePer has added a calendar period to the key. Only
+// the call knows that, because a program may spell such a key itself, and use it again.
+func (t leaseTerms) applyFloor(rec *Record, from time.Time) {
+	if !t.inPeriod {
+		rec.applyFloor(from, t.retention)
+	}
+}
+
 // raise reports whether it had to move the record's expiry up to the floor.
 func (r *Record) raise(from time.Time, retention time.Duration) bool {
 	due := expiry.BelowFloor(r.ExpiresAt, from) && !r.inCalendarPeriod()
@@ -93,8 +101,8 @@ func (r *Record) setFloor(from time.Time, retention time.Duration) {
 }
 
 // inCalendarPeriod reports whether idemctl has added a calendar period to the key. Its retention
-// covers that period, and no call uses the key afterwards. The key of a function does not count,
-// because a program may have spelled it so itself, and use it again.
+// covers that period, and no call uses the key afterwards. For the key of a function, see
+// leaseTerms.applyFloor.
 func (r *Record) inCalendarPeriod() bool {
 	return r.BuiltinKind() == kind.Run && period.InCalendar(r.Key.Scope, r.Key.ID)
 }
@@ -106,7 +114,7 @@ func (g *Guard) outlastCall(ctx context.Context, c *call, rec *Record) {
 	raise := func(next *Record) bool {
 		return next.Owner == rec.Owner && next.unfinished() && !next.released() && next.raise(now, c.retention())
 	}
-	if probe := *rec; c.isLock() || !kind.IsKey(rec.BuiltinKind()) || !raise(&probe) {
+	if probe := *rec; c.inPeriod || c.isLock() || !kind.IsKey(rec.BuiltinKind()) || !raise(&probe) {
 		return
 	}
 	current, err := amend(ctx, g.store, *rec, c.rules.Retention.RecordOnly, raise)
