@@ -26,7 +26,7 @@ func TestGoGuides(t *testing.T) {
 	clone := filepath.Join(home, "idem")
 	require.NoError(t, pages.Clone("../..", clone))
 	bin := t.TempDir()
-	env := []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "GOBIN=" + bin, "GOSUMDB=off"}
+	env := []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "GOBIN=" + bin, "GOSUMDB=off", "XDG_STATE_HOME=" + t.TempDir()}
 	read := func(t *testing.T, path ...string) string {
 		text, err := os.ReadFile(filepath.Join(path...))
 		require.NoError(t, err)
@@ -35,6 +35,7 @@ func TestGoGuides(t *testing.T) {
 
 	t.Run("tool", func(t *testing.T) {
 		require.NoError(t, execute(t, read(t, clone, "docs/tool.md"), clone, env))
+		require.NoFileExists(t, filepath.Join(home, "invite/invite.db"))
 		require.Equal(t, "ann\nbob\ncy\ndee\neve\n", read(t, home, "invite/mail/sent.txt"))
 	})
 	t.Run("service", func(t *testing.T) {

@@ -32,8 +32,8 @@ func (a *App) DBPath() (path string, named bool, err error) {
 	}
 	path = a.namedDB()
 	if named = path != ""; !named {
-		if path, err = a.defaultDB(); err != nil {
-			return "", false, err
+		if path, err = idem.Internal.StorePath("idem", a.Getenv); err != nil {
+			return "", false, Fail(ExitUsage, "--db PATH", "no store specified, and no home directory for the default store")
 		}
 	}
 	if path, err = disk.ResolveStorePath(path); err != nil {
@@ -43,21 +43,6 @@ func (a *App) DBPath() (path string, named bool, err error) {
 		path = filepath.Clean(path)
 	}
 	return path, named, nil
-}
-
-// defaultDB returns the path of the user's own store. It avoids filepath.Join, which removes "..".
-func (a *App) defaultDB() (_ string, err error) {
-	state := a.Getenv("XDG_STATE_HOME")
-	if !filepath.IsAbs(state) { // the XDG rules say to ignore a relative one
-		home := a.Getenv("HOME")
-		if home == "" {
-			if home, err = os.UserHomeDir(); err != nil {
-				return "", Fail(ExitUsage, "--db PATH", "no store specified, and no home directory for the default store")
-			}
-		}
-		state = home + "/.local/state"
-	}
-	return state + "/idem/idem.db", nil
 }
 
 // WritePath returns the path of a store that the command may create. It makes the
