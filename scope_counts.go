@@ -13,6 +13,7 @@ import (
 // Counts are the unexpired keys of a scope by Status.Outcome, as idemctl stats --scope shows them.
 // Table rows, tokens and other data do not count. Failed includes the items that the last call of a
 // batch rejected for a changed input, or held back without a record, as for an invalid id.
+// A duplicate in the last list of package batch counts like its key, as in the batch's summary.
 type Counts struct {
 	Done, Failed, Interrupted, Running int64
 	// Retryable counts those of Failed and Interrupted that the next call recovers by itself,
@@ -23,6 +24,8 @@ type Counts struct {
 	// If it was not read to its end, as for a long sequence while its batch runs, Listed is -1 and
 	// NotStarted is a lower bound. Otherwise NotStarted can be an estimate, as after a kill.
 	Listed, NotStarted int64
+	// ListError is the stored text of the error that ended the last list, or "".
+	ListError string
 }
 
 // Counts reads every record of a scope, and counts its keys. A plain failure leaves a record only
@@ -54,7 +57,7 @@ func (g *Guard) Counts(ctx context.Context, scope string) (Counts, error) {
 	list := Internal.ReadList(ctx, g.store, scope).Current(&keys, watched)
 	counts := Counts{Done: keys.Done, Failed: keys.Failed, Interrupted: keys.Interrupted, Running: keys.Running, Retryable: keys.Retryable}
 	if list != nil {
-		counts.Listed, counts.NotStarted = -1, list.Remaining()
+		counts.Listed, counts.NotStarted, counts.ListError = -1, list.Remaining(), list.Error
 		if list.Items != nil {
 			counts.Listed = *list.Items
 		}
@@ -71,23 +74,35 @@ func (door) Count(c *worklist.Keys, watched *worklist.Watch, rec *Record, status
 	if e := kind.Of(rec.BuiltinKind()); e.Role != kind.Key || e.Unlisted || status == StatusExpired || status == StatusDamaged {
 		return false
 	}
+	var one worklist.Keys
 	switch status.Outcome(rec) {
 	case StatusCompleted:
 		if !note.IsRespelled(rec.Note) { // otherwise its copy counts
-			c.Done++
+			one.Done++
 		}
 	case StatusProcessing:
-		c.Running++
+		one.Running++
 	case StatusFailed:
-		c.Failed++
+		one.Failed++
 	default:
-		c.Interrupted++
+		one.Interrupted++
 	}
 	if status == StatusRetryable && !Internal.AwaitsFlush(rec, status) {
-		c.Retryable++
+		one.Retryable++
 	}
+	c.Add(one)
+	watched.MeetRepeats(rec.Key.ID, one)
 	return true
 }
+
+// CheckComplete returns ErrElsewhere if some records of the guard's store have moved.
+func (door) CheckComplete(ctx context.Context, g *Guard) error { return g.complete.check(ctx, g.store) }
+
+// StoredFailure returns the error with which a call replays a permanent failure.
+func (door) StoredFailure(g *Guard, rec Record) error { return g.storedFailure(&rec, ActionFail) }
+
+// StoredError returns the text that a record keeps of an error.
+func (door) StoredError(err error) string { return storedError(err) }
 
 // ReadList returns the stored list of a scope, or nil if it has no readable one.
 func (door) ReadList(ctx context.Context, s Store, scope string) *worklist.Stored {

@@ -70,8 +70,8 @@ func (s *Scheduler[T, D]) publishSize() (stop func()) {
 }
 
 // RememberSize stops a call that has reached its Limit with ErrLimit, and stores what
-// CountRemaining has found out about the list. warnEmpty may be nil. It is called for an empty list
-// until it has reported a warning about that.
+// CountRemaining has found out about the list, and the error that has ended it. warnEmpty may be
+// nil. It is called for an empty list until it has reported a warning about that.
 func (s *Scheduler[T, D]) RememberSize(warnEmpty func() bool) error {
 	sum := s.Tally
 	if s.AtLimit() && !sum.ReachedAll {
@@ -82,6 +82,9 @@ func (s *Scheduler[T, D]) RememberSize(warnEmpty func() bool) error {
 	}
 	list := worklist.Stored{
 		Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(context.Cause(s.Starting), ErrLimit), Outcomes: sum.outcomes,
+	}
+	if err := s.Queue.Err(); err != nil {
+		list.Error = cmp.Or(idem.Internal.StoredError(err), "an error without a message")
 	}
 	if _, end := period.OfKey(s.List.Ledger.Scope, ""); !end.IsZero() && end.Before(list.DoneUntil) {
 		list.DoneUntil = end.UTC() // no call lists the items afterwards
@@ -132,6 +135,10 @@ func (l *ListRecord) storeSize(list worklist.Stored) error {
 		list.Listed = stored.Listed
 		if list.Process != "" { // the call has yet to find out
 			list.HeldBackItems, list.ChangedItems = stored.HeldBackItems, stored.ChangedItems
+			list.Repeats = stored.Repeats
+		}
+		if list.Items == nil && list.AtLeast == 0 { // nothing else would show that items are missing
+			list.Error = cmp.Or(list.Error, stored.Error)
 		}
 		if l.since.Load() != nil {
 			list.Listed = l.withThisCall(list.Listed)

@@ -3,6 +3,7 @@ package schedule
 import (
 	"time"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/convention/worklist"
 )
 
@@ -117,10 +118,25 @@ func (t *Tally) Add[D any](id string, o *Outcome[D]) {
 		t.Waiting++
 	case Marked, Claimed, Unrecorded, Paused:
 	}
-	if o.isOpen() {
+	switch {
+	case o.Cause == Duplicate:
+		t.repeatsOf(o.Status).Repeat(id)
+	case o.isOpen():
 		t.outcomes.Open.Add(id)
-	} else if o.isDone() {
+	case o.isDone():
 		t.outcomes.AddDone(id, o.Expires)
+	}
+}
+
+// repeatsOf returns the sample of the duplicates with a status.
+func (t *Tally) repeatsOf(status Status) *worklist.Sample {
+	switch status {
+	case Completed, Skipped:
+		return &t.outcomes.Repeats.Done
+	case Failed, Waiting:
+		return &t.outcomes.Repeats.Failed
+	default:
+		return &t.outcomes.Repeats.Other
 	}
 }
 
@@ -129,11 +145,18 @@ func (t *Tally) addFailure(id string, cause Cause) {
 	switch cause {
 	case NotStarted:
 		t.unstarted++
-	case HeldBack, InvalidID:
+	case HeldBack:
 		if t.outcomes.HeldBackItems.Add(id) {
 			t.unstarted++
 		}
-	case Changed, RanChanged, SharedID:
+	case InvalidID, SharedID:
+		t.unstarted++
+		// A valid id may have the record of another item. The first invalid one is stored as it is,
+		// so that a call which does not reach the item can still recognize it.
+		if valid := (idem.Key{Scope: "any", ID: id}).Validate() == nil; valid || !t.outcomes.HeldBackItems.Add(id) {
+			t.outcomes.HeldBackItems.AddUnnamed()
+		}
+	case Changed, RanChanged:
 		t.outcomes.ChangedItems.Add(id)
 	default:
 	}

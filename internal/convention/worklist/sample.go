@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"slices"
+	"strconv"
 )
 
 const (
@@ -23,15 +24,29 @@ type Sample struct {
 // Add includes the item with the given id. It reports false for a duplicate within the sample.
 func (s *Sample) Add(id string) bool {
 	hash := hashOfItem(id)
-	at, found := slices.BinarySearch(s.Lowest, hash)
-	if found {
-		return false
+	_, found := slices.BinarySearch(s.Lowest, hash)
+	if !found {
+		s.insert(hash)
 	}
+	return !found
+}
+
+// Repeat includes the item with the given id once more, even if the sample has it.
+func (s *Sample) Repeat(id string) { s.insert(hashOfItem(id)) }
+
+// AddUnnamed includes an item that no record stands for, whatever its id. Its pseudo id is no valid
+// key, and does not depend on the order of the items, so that equal calls store equal values.
+func (s *Sample) AddUnnamed() {
+	for n := s.Count; !s.Add("\x00" + strconv.FormatInt(n, 10)); {
+		n++
+	}
+}
+
+func (s *Sample) insert(hash uint32) {
 	s.Count++
-	if at < MostSampled {
+	if at, _ := slices.BinarySearch(s.Lowest, hash); at < MostSampled {
 		s.Lowest = slices.Insert(s.Lowest[:min(len(s.Lowest), MostSampled-1)], at, hash)
 	}
-	return true
 }
 
 // Remove excludes an item if it is in the sample.

@@ -8,6 +8,13 @@ import (
 // Watch compares the Outcomes of a list with the records that its scope has now. It may be nil.
 type Watch struct {
 	open, done, heldBack, changed sighting
+	repeats                       [3]repeatSighting
+}
+
+// repeatSighting counts the duplicates of a sample by the outcome of their records.
+type repeatSighting struct {
+	sighting
+	keys Keys
 }
 
 // sighting is which items of a sample were met.
@@ -42,6 +49,9 @@ func (s *Stored) Watch(now time.Time) *Watch {
 		return nil
 	}
 	w := &Watch{open: newSighting(s.Open), heldBack: newSighting(s.HeldBackItems), changed: newSighting(s.ChangedItems)}
+	for i, sample := range []Sample{s.Repeats.Done, s.Repeats.Failed, s.Repeats.Other} {
+		w.repeats[i].sighting = newSighting(sample)
+	}
 	if now.Before(s.DoneUntil) {
 		w.done = newSighting(s.Done)
 	}
@@ -61,6 +71,40 @@ func (w *Watch) Meet(id string, completed bool) (changed bool) {
 	return completed && w.changed.meet(hash)
 }
 
+// MeetRepeats counts each duplicate of an item like its record, which has added one to the keys.
+func (w *Watch) MeetRepeats(id string, one Keys) {
+	if w == nil {
+		return
+	}
+	for i := range w.repeats {
+		r := &w.repeats[i]
+		if r.Count == 0 {
+			continue
+		}
+		hash := hashOfItem(id)
+		for at, _ := slices.BinarySearch(r.Lowest, hash); at < len(r.Lowest) && r.Lowest[at] == hash && !r.met[at]; at++ {
+			r.met[at] = true // another id may have the same hash
+			r.keys.Add(one)
+		}
+	}
+}
+
+// Duplicates returns the outcomes of the duplicates whose records were met. None is Retryable,
+// because a call retries only the key.
+func (w *Watch) Duplicates() (sum Keys) {
+	if w == nil {
+		return sum
+	}
+	for i := range w.repeats {
+		r := &w.repeats[i]
+		sum.Add(Keys{
+			Done: r.scale(r.keys.Done), Failed: r.scale(r.keys.Failed),
+			Interrupted: r.scale(r.keys.Interrupted), Running: r.scale(r.keys.Running),
+		})
+	}
+	return sum
+}
+
 // ChangedOutsideSample estimates for how many more items Meet would have reported a change.
 func (w *Watch) ChangedOutsideSample() int64 {
 	if w == nil {
@@ -71,8 +115,8 @@ func (w *Watch) ChangedOutsideSample() int64 {
 }
 
 // Current returns the list as it is after a count of the scope's keys, or nil if s is nil. It adds
-// to keys the failed items that no record shows. w is nil if the count has omitted records, and
-// then the list is as the last call left it.
+// to keys the duplicates, and the failed items that no record shows. w is nil if the count has
+// omitted records, and then the list is as the last call left it.
 func (s *Stored) Current(keys *Keys, w *Watch) *List {
 	if s == nil {
 		return nil
@@ -87,6 +131,9 @@ func (s *Stored) Current(keys *Keys, w *Watch) *List {
 		list.HeldBack, _ = w.heldBack.missing(s.HeldBackItems)
 		changed := min(keys.Done, w.ChangedOutsideSample())
 		keys.Done, keys.Failed = keys.Done-changed, keys.Failed+changed
+		duplicates := w.Duplicates()
+		keys.Add(duplicates)
+		list.Duplicates = duplicates.Total()
 	}
 	keys.Failed += list.HeldBack
 	switch {

@@ -20,6 +20,15 @@ type Keys struct {
 // Total is the number of keys counted.
 func (k *Keys) Total() int64 { return k.Done + k.Failed + k.Interrupted + k.Running }
 
+// Add adds the counts of other.
+func (k *Keys) Add(other Keys) {
+	k.Done += other.Done
+	k.Failed += other.Failed
+	k.Interrupted += other.Interrupted
+	k.Running += other.Running
+	k.Retryable += other.Retryable
+}
+
 // List describes the last list that a batch was given for a scope.
 type List struct {
 	Items      *int64 `json:"items"`       // nil if the list was not read to its end
@@ -33,6 +42,11 @@ type List struct {
 	// HeldBack counts the items that are failed without a record. Current takes them out of
 	// NotStarted. It is never stored.
 	HeldBack int64 `json:"held_back,omitempty"`
+	// Duplicates counts the items that Current has added to the keys because they repeat an earlier
+	// one. It is never stored.
+	Duplicates int64 `json:"duplicates,omitempty"`
+	// Error is why the listing failed, masked like the error of a record.
+	Error string `json:"error,omitempty"`
 }
 
 // Stored is the value of a scope's each.command record.
@@ -57,6 +71,16 @@ type Outcomes struct {
 
 	HeldBackItems Sample `json:"held_back_items,omitzero"` // failed without getting a record
 	ChangedItems  Sample `json:"changed_items,omitzero"`   // failed because their input does not match their record
+
+	Repeats Repeats `json:"repeats,omitzero"`
+}
+
+// Repeats has the id of an item once for each of its duplicates. Each outcome has a separate
+// sample, so that the counts of a long list are exact until its records change.
+type Repeats struct {
+	Done   Sample `json:"done,omitzero"`
+	Failed Sample `json:"failed,omitzero"`
+	Other  Sample `json:"other,omitzero"`
 }
 
 // AddDone includes a completed item whose record expires at the given time.
@@ -65,6 +89,9 @@ func (o *Outcomes) AddDone(id string, expires time.Time) {
 		o.DoneUntil = expires.Truncate(time.Second).UTC() // like the times of an index, so that equal calls store equal values
 	}
 }
+
+// Failed reports whether the listing failed. l may be nil.
+func (l *List) Failed() bool { return l != nil && l.Error != "" }
 
 // Remaining is the number of items that are known or estimated not to have started. l may be nil.
 func (l *List) Remaining() int64 {

@@ -25,9 +25,10 @@ func (b *Batch) ReadList(ctx context.Context, store idem.Store) {
 }
 
 func (b *Batch) setList(stored *worklist.Stored) {
-	done := b.Done
+	if stored != nil {
+		b.Changed += min(b.Done, b.watched.ChangedOutsideSample())
+	}
 	b.List = stored.Current(&b.Keys, b.watched)
-	b.Changed += done - b.Done
 }
 
 // HeldBack counts those of Failed that have no record.
@@ -38,8 +39,9 @@ func (b *Batch) HeldBack() int64 {
 	return b.List.HeldBack
 }
 
-// holdsBack reports whether the last call held back items. l may be nil.
-func holdsBack(l *worklist.Stored) bool { return l != nil && l.HeldBackItems.Count > 0 }
+// hasFault reports whether the last call held back items or failed to list them, which matters even
+// if the scope has no record. l may be nil.
+func hasFault(l *worklist.Stored) bool { return l != nil && (l.HeldBackItems.Count > 0 || l.Failed()) }
 
 // isRunning reports whether the call that stored the list is alive on this machine.
 func isRunning(l *worklist.Stored) bool {
@@ -50,7 +52,7 @@ func isRunning(l *worklist.Stored) bool {
 // Lists holds the lists of all scopes of idemctl each, which decide the rank of a batch. The zero value has read none.
 type Lists struct {
 	byScope map[string]*worklist.Stored // nil for a scope without a readable list
-	holding []string                    // the prefixes of the scopes with items that were held back, sorted when done
+	faulty  []string                    // the prefixes of the scopes whose lists have a fault, sorted when done
 	after   string
 	done    bool
 }
@@ -72,17 +74,23 @@ func (l *Lists) Read(ctx context.Context, store idem.Store, limit time.Duration)
 		}
 		list := idem.Internal.ListOf(&rec)
 		l.byScope[rec.Key.ID], l.after = list, rec.Key.String()
-		if holdsBack(list) {
-			l.holding = append(l.holding, rec.Key.ID+"/")
+		if hasFault(list) {
+			l.faulty = append(l.faulty, rec.Key.ID+"/")
 		}
 		if time.Since(began) > limit {
 			return false, nil
 		}
 	}
-	slices.Sort(l.holding)
+	slices.Sort(l.faulty)
 	l.done = true
 	return true, nil
 }
 
-// unfinished is the number of items that are known not to be done.
-func (b *Batch) unfinished() int64 { return b.Total() - b.Done + b.List.Remaining() }
+// unfinished is the number of items that are known not to be done. A failed listing counts as one.
+func (b *Batch) unfinished() int64 {
+	n := b.Total() - b.Done + b.List.Remaining()
+	if b.List.Failed() {
+		n++
+	}
+	return n
+}

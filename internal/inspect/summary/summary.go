@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/internal/convention/worklist"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
@@ -90,6 +91,10 @@ type Scope struct {
 	Running     int64     `json:"running"`
 	Expired     int64     `json:"expired"`
 	UpdatedAt   time.Time `json:"updated_at,omitzero"`
+
+	// Unrecorded counts the items of package batch that have no separate record: duplicates, and
+	// those that were held back.
+	Unrecorded worklist.Keys `json:"unrecorded,omitzero"`
 }
 
 // New returns an empty summary with lists of up to limit entries. The history determines when an attempt is stuck.
@@ -142,7 +147,7 @@ func (s *Summary) Reached(next string) {
 	if s.Next, s.Done = next, next == "" || s.Overdue(); s.Done {
 		if next != "" { // the last scope may have more records
 			s.batch.Unwatch()
-			s.Lists.holding = nil
+			s.Lists.faulty = nil
 		}
 		s.beginScope("")
 		s.finish()

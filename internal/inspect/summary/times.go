@@ -15,7 +15,7 @@ func (s *Summary) Times() []*time.Time {
 		times = append(times, &scope.UpdatedAt)
 	}
 	for _, b := range slices.Concat(s.Batches.First, s.Attention.Unfinished.First, s.Attention.Progressing.First, s.Attention.Ended.First,
-		s.Attention.HeldBack.First, s.Attention.HeldBackEnded.First) {
+		s.Attention.HeldBack.First, s.Attention.HeldBackEnded.First, s.Attention.FailedLists.First) {
 		times = append(times, &b.UpdatedAt)
 	}
 	failures := &s.Attention.Failures

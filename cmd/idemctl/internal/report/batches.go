@@ -77,7 +77,12 @@ func scopeStats(ctx context.Context, a *app.App, of *subject) error {
 func (p *page) batch(b *summary.Batch, of *subject, now time.Time) {
 	counts, causes := batchTables(p.Printer, []*summary.Batch{b}, len(b.Errors), now)
 	p.table(counts)
+	p.sections(section{notes: counts.notes})
 	p.sections(causes)
+	if b.List != nil && b.List.Duplicates > 0 {
+		p.Line("")
+		p.paragraph("The counts include " + human.Plural(b.List.Duplicates, "duplicate") + " in the list.")
+	}
 	if b.Failed+b.Interrupted+b.AwaitingFlush == 0 {
 		return
 	}
@@ -135,6 +140,9 @@ func batchTables(pr app.Printer, batches []*summary.Batch, most int, now time.Ti
 		notStarted, size := listTexts(b.List)
 		counts.addRow(render.Text(b.Scope), render.CountCell(b.Done), render.CountCell(b.Failed), render.CountCell(b.Interrupted),
 			render.CountCell(b.Running), render.Text(notStarted), render.Text(size), pr.TimeCell(b.UpdatedAt, now))
+		if b.List.Failed() {
+			counts.addNote("The listing of %s failed: %s", render.Printable(b.Scope), render.Printable(b.ListError()))
+		}
 		addErrors(&causes, &b.Causes, most, "other errors in "+b.Scope)
 	}
 	return counts, causes

@@ -74,7 +74,7 @@ func inPeriod(scope, id, fix string) string {
 
 // diagnoseHeldBack reports the batches whose last call has failed items without running them.
 func diagnoseHeldBack(a *app.App, f *findings, s *statistics) {
-	const causes = "They have an invalid, doubtful or respelled value, or an unreadable input"
+	const causes = "They have an invalid, doubtful or respelled value, an unreadable input, or the id of another item"
 	describe := func(batches summary.Top[summary.Batch]) (seen string, commands []string) {
 		var named []string
 		for _, b := range batches.First {

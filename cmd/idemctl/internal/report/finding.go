@@ -61,6 +61,7 @@ func diagnose(a *app.App, s *statistics) []finding {
 	diagnoseAwaitingFlush(a, &f, s)
 	diagnosePermanent(a, &f, s)
 	diagnoseReruns(a, &f, s)
+	diagnoseFailedLists(a, &f, s)
 	diagnoseBatches(a, &f, s)
 	diagnoseFailingScopes(a, &f, s)
 	diagnoseExpiringData(a, &f, s)
