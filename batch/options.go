@@ -20,6 +20,7 @@ type settings struct {
 	limited     bool
 	giveUpAfter int
 	abort       context.Context
+	only        []Status // of Items
 	call        []idem.CallOption
 	labelOf     any // a func(T) string
 	onItem      any // a func(Item[T, R]) error, whose types only Run knows
@@ -109,6 +110,8 @@ func (b *batch[T, R]) configure(ctx context.Context, opts []Option) (err error) 
 		return fmt.Errorf("%w: OnItem has a %T, but this batch needs a %T", idem.ErrInvalidInput, b.onItem, b.report)
 	case b.labelOf != nil && !labelFits:
 		return fmt.Errorf("%w: Label has a %T, but this batch needs a %T", idem.ErrInvalidInput, b.labelOf, b.label)
+	case b.only != nil:
+		return fmt.Errorf("%w: Only applies only to Items", idem.ErrInvalidInput)
 	case b.Workers < 1:
 		return fmt.Errorf("%w: Workers must be at least 1, not %d", idem.ErrInvalidInput, b.Workers)
 	case b.limited && b.Limit < 0, b.Retries < 0, b.RetryDelay < 0, b.MaxFailures < 0, b.giveUpAfter < 0:

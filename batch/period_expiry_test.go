@@ -43,8 +43,7 @@ func TestUnfinishedPeriodExpires(t *testing.T) {
 				for _, stage := range []string{"interrupted", "after it has blocked a call"} {
 					var err error
 					if c.stored.Scope != "s" {
-						list := func(yield func(string) bool) { yield(c.key.ID) }
-						_, err = batch.Run(t.Context(), n.guard, c.key.Scope, list, itself, work, batch.With(c.opts...), batch.With(idem.WithRetention(day)))
+						_, err = batch.Run(t.Context(), n.guard, c.key.Scope, []string{c.key.ID}, itself, work, batch.With(c.opts...), batch.With(idem.WithRetention(day)))
 					} else {
 						_, err = idem.Do(t.Context(), n.guard, c.key, nil, func(ctx context.Context, _ *idem.Attempt) (int, error) { return work(ctx, "") }, c.opts...)
 					}

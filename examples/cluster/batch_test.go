@@ -70,6 +70,18 @@ func checkBatch(t *testing.T, store idem.Store) {
 	require.ErrorIs(t, err, errBusy)
 	require.Equal(t, "1,100 items: 1,099 completed, 1 failed", counts)
 	require.Equal(t, worklist.List{Items: new(int64(1200)), NotStarted: new(int64(100)), AtLimit: true}, idem.Internal.ReadList(t.Context(), store, "s").List)
+	read := map[batch.Status]int64{}
+	for it, err := range batch.Items[int64](t.Context(), g, "s") {
+		require.NoError(t, err)
+		if result, err := it.Result(); err == nil {
+			read[it.Status] += result
+		} else {
+			require.EqualError(t, err, "busy")
+			require.NoError(t, g.Forget(t.Context(), it.Key))
+			read[it.Status]++
+		}
+	}
+	require.Equal(t, map[batch.Status]int64{batch.Completed: 1099, batch.Failed: 1}, read)
 
 	counts, err = run(-1)
 	require.NoError(t, err)
