@@ -43,6 +43,23 @@ func TestGoBatchIsShownAsOneOfEach(t *testing.T) {
 	}
 }
 
+func TestEachCountsADuplicateOnce(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	code, _ := s.startProgram("sh", "-c", `printf '%s\n' a a a | idemctl each --scope s -- false`).end(t)
+	require.Equal(t, 1, code)
+	require.Regexp(t, `"failed": ?1,`, s.exits(0, "stats", "--scope", "s", "-o", "json"))
+}
+
+// listRows runs a batch whose list has some rows, and then fails unless err is nil.
+func (s *shop) listRows(scope string, rows int, listErr error) {
+	g, err := idem.OpenShared(filepath.Join(s.dir, "idem.db"))
+	require.NoError(s.t, err)
+	_, err = gobatch.Run(s.t.Context(), g, scope, failingList(rows, listErr), idem.IDFor, func(context.Context, string) (int, error) { return 0, nil })
+	require.ErrorIs(s.t, err, listErr)
+	require.NoError(s.t, g.Close())
+}
+
 func TestOlderThanSparesTheItemsOfAGoBatch(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

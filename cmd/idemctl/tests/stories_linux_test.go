@@ -169,6 +169,16 @@ var stories = []story{
 		stopLastNight(s)
 		require.Regexp(s.t, `dump@.*\s\d+\s+500\s`, s.exits(0, "stats", "--scope", "dump@*"))
 	}},
+	{name: "a listing fails", recent: true, findings: []string{"note failed-listing"}, shows: `failed in s \(.*no page 2\)`, happen: func(s *shop) {
+		s.listRows("s", 5, errors.New("no page 2"))
+	}},
+	{name: "last night's listing failed", findings: []string{"note failed-listing"}, shows: `no page 1`, hides: promise, happen: func(s *shop) {
+		s.listRows("dump@2001-01-01@UTC", 0, errors.New("no page 1"))
+	}},
+	{name: "the next day's listing has succeeded", happen: func(s *shop) {
+		s.listRows("dump@2001-01-01@UTC", 0, errors.New("no page 1"))
+		s.listRows("dump@2001-01-02@UTC", 5, nil)
+	}},
 	{name: "the next day's batch has succeeded", recent: true, happen: func(s *shop) {
 		stopLastNight(s)
 		s.dump(0, "2001-01-02@UTC", 2, "true")
