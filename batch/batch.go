@@ -150,21 +150,19 @@ func (b *batch[T, R]) windDown(ctx context.Context, s *schedule.Scheduler[entry[
 
 // stopCause returns why a batch has ended early, apart from its items' errors and that of OnItem.
 func (b *batch[T, R]) stopCause(ctx context.Context, listErr error) error {
-	signal := cmp.Or(context.Cause(ctx), context.Cause(b.abort))
-	cause := cmp.Or(context.Cause(b.starting), signal)
+	cause := cmp.Or(context.Cause(b.starting), context.Cause(ctx), context.Cause(b.abort))
 	switch {
 	case errors.Is(cause, schedule.ErrOutage):
 		cause = fmt.Errorf("stopped, because %w", cause)
-	case schedule.IsPlanned(cause), b.tally.ReachedAll && b.firstErr == nil, errors.Is(cause, errReport):
+	case schedule.IsPlanned(cause), errors.Is(cause, errReport), errors.Is(cause, listErr):
+		cause = nil
+	case b.tally.ReachedAll && b.firstErr == nil:
 		cause = nil
 	}
-	switch {
-	case listErr == nil || errors.Is(cause, listErr):
-		return cause
-	case signal != nil: // the list has probably failed because of that
-		return cmp.Or(cause, signal)
+	if listErr != nil {
+		return errors.Join(cause, fmt.Errorf("list the items: %w", listErr))
 	}
-	return errors.Join(cause, listErr)
+	return cause
 }
 
 // mark returns the error of Run, with the mark that says what it means for an enclosing call.

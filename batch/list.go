@@ -96,7 +96,7 @@ func (b *batch[T, R]) entries(items iter.Seq2[T, error]) iter.Seq2[entry[T], err
 		err := b.protect(func() error {
 			for item, err := range items {
 				if err != nil {
-					return fmt.Errorf("list the items: %w", err)
+					return err
 				}
 				position++
 				if wanted = yield(b.entry(item, position, &seen), nil); !wanted {

@@ -81,6 +81,16 @@ func TestErrorEndsTheList(t *testing.T) {
 	})
 }
 
+func TestErrorAfterAStopIsNoFailedListing(t *testing.T) {
+	j := newJob(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	_, err := batch.Run(ctx, j.guard, "s", func(yield func(string, error) bool) { cancel(); yield("", errBusy) }, itself, j.fn)
+	require.EqualError(t, err, `batch "s": context canceled`)
+	counts, err := j.guard.Counts(t.Context(), "s")
+	require.NoError(t, err)
+	require.Empty(t, counts.ListError)
+}
+
 func TestSequenceThatAnAbortEndsIsIncomplete(t *testing.T) {
 	for range 50 {
 		j := newJob(t)

@@ -35,12 +35,17 @@ func ReadAhead[T any](from Source[T], signals ...context.Context) *Queue[T] {
 	open, cancel := context.WithCancel(context.Background())
 	q := &Queue[T]{items: make(chan T, from.Ahead), finite: from.Size != nil, sized: make(chan struct{}), close: cancel}
 	q.size.Store(from.Size)
+	signalled := func() bool {
+		return slices.ContainsFunc(signals, func(ctx context.Context) bool { return ctx.Err() != nil })
+	}
 	go func() {
 		defer close(q.items)
 		var n int64
 		for it, err := range from.Items {
 			if err != nil {
-				q.err.Store(new(err))
+				if !signalled() { // otherwise that is the likely cause
+					q.err.Store(new(err))
+				}
 				q.size.Store(nil)
 				return
 			}
@@ -54,8 +59,7 @@ func ReadAhead[T any](from Source[T], signals ...context.Context) *Queue[T] {
 				return
 			}
 		}
-		signalled := slices.ContainsFunc(signals, func(ctx context.Context) bool { return ctx.Err() != nil })
-		if q.finite || !signalled { // Ctrl-C also ends a pipe's writer, or a sequence that watches for it
+		if q.finite || !signalled() { // Ctrl-C also ends a pipe's writer, or a sequence that watches for it
 			q.size.Store(&n)
 			close(q.sized)
 		}
