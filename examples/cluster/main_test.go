@@ -16,10 +16,14 @@ import (
 	_ "github.com/idembolt/idem/internal/testkit/steadyhttp"
 )
 
-// TestMain lets the test program be the services, and their job, too.
+// TestMain lets the test program be the services, their job and a backfill, too.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && (os.Args[1] == "serve" || os.Args[1] == "move") {
 		main()
+		return
+	}
+	if len(os.Args) > 1 && os.Args[1] == "backfill" {
+		backfillMain(os.Args[2:])
 		return
 	}
 	os.Exit(m.Run())
