@@ -59,6 +59,7 @@ func MaxFailures(n int) Option {
 func GiveUpAfter(n int) Option { return func(s *settings) { s.giveUpAfter = n } }
 
 // DryRun runs nothing and writes nothing. The items that would run have the status WouldRun.
+// With one worker, OnItem follows the list, so it can export the results of a finished batch.
 func DryRun() Option { return func(s *settings) { s.DryRun = true } }
 
 // Abort stops the batch when ctx ends, and also ends the contexts of the running items. An item that
