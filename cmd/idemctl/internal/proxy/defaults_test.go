@@ -103,11 +103,8 @@ func TestWritingAPolicyDefaultEqualsOmittingIt(t *testing.T) {
 	omitted := parseValid(t, "policies: {mine: {}}").Policies["mine"]
 	for name, value := range documentedDefaults(t, "Policy setting", policySettings()) {
 		t.Run(name, func(t *testing.T) {
-			want := omitted
-			if name == "lease" { // the same length, but one that a server's session timeout does not extend
-				want = idem.Policy{Retention: omitted.Retention, Lease: omitted.Lease, RetryWindow: omitted.RetryWindow}
-			}
-			require.Equal(t, want, parseValid(t, "policies: {mine: {"+name+": "+value+"}}").Policies["mine"])
+			// Only a preset's values give way to a webhook's retention or a server's session timeout.
+			require.EqualExportedValues(t, omitted, parseValid(t, "policies: {mine: {"+name+": "+value+"}}").Policies["mine"])
 		})
 	}
 }
