@@ -88,6 +88,7 @@ func (b *batch[T, R]) runItem(_ context.Context, claimed []*attempt[T, R]) (succ
 	a := claimed[0]
 	a.Detail.value, succeeded = idem.Internal.Run(a.Detail.claim, func(ctx context.Context, _ *idem.Attempt) (R, error) {
 		mark := b.files.mark()
+		idem.Internal.BeforeSteps(a.Detail.claim, func() error { return b.flush(mark) })
 		value, err := b.fn(ctx, a.Item.item)
 		errs := []error{b.giveUp(a, err)}
 		b.review(claimed, errs, mark)
@@ -102,9 +103,7 @@ func (b *batch[T, R]) review(claimed []*attempt[T, R], errs []error, mark dirty.
 	var lost error
 	if slices.Contains(errs, nil) {
 		b.pauses.succeeded()
-		if lost = b.files.flush(mark); lost != nil {
-			b.stop(lost)
-		}
+		lost = b.flush(mark)
 	}
 	for i, a := range claimed {
 		errs[i] = cmp.Or(errs[i], idem.Unknown(lost))
@@ -117,6 +116,15 @@ func (b *batch[T, R]) review(claimed []*attempt[T, R], errs []error, mark dirty.
 			b.stop(err)
 		}
 	}
+}
+
+// flush makes the files of a function or of its step durable, or else stops the batch.
+func (b *batch[T, R]) flush(mark dirty.Count) error {
+	lost := b.files.flush(mark)
+	if lost != nil {
+		b.stop(lost)
+	}
+	return lost
 }
 
 // giveUp applies GiveUpAfter to the error of an item.

@@ -12,8 +12,8 @@ import (
 	"github.com/idembolt/idem/internal/platform/flush"
 )
 
-// Sync flushes the file systems of dirs before each success is recorded, as idemctl each --sync
-// does, so that a power cut cannot leave an item completed and its files empty. Concurrent
+// Sync flushes the file systems of dirs before each success or step is recorded, as idemctl each
+// --sync does, so that a power cut cannot leave an item completed and its files empty. Concurrent
 // successes share a flush. If one fails, its items are interrupted and the batch stops. Sync
 // requires Linux and existing directories, and cannot be combined with NoSync.
 //

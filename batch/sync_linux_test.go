@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/idembolt/idem"
 	"github.com/idembolt/idem/internal/testkit/needs"
 	"github.com/idembolt/idem/internal/testkit/volume"
 )
@@ -112,6 +114,25 @@ func TestFlushCoversWhatLinuxDoesNotCharge(t *testing.T) {
 			require.Equal(t, "ab", d.read("out"))
 		})
 	}
+}
+
+func TestFilesOfAStepAreFlushedBeforeItsRecord(t *testing.T) {
+	if !needs.Process(t) {
+		return
+	}
+	d := enterOutputDisk(t)
+	g, err := idem.New(idem.NewMemoryStore(idem.MemoryConfig{}))
+	require.NoError(t, err)
+	_, err = Run(t.Context(), g, "s", []string{"a"}, idem.IDFor, func(ctx context.Context, _ string) (int, error) {
+		a, _ := idem.AttemptFrom(ctx)
+		_, err := idem.Step(ctx, a, "download", func(context.Context) (int, error) { d.add("out", "ab"); return 0, nil })
+		require.NoError(t, err)
+		d.CutPower(t)
+		return 0, syscall.EIO
+	})
+	require.ErrorIs(t, err, ErrIncomplete)
+	d.restart()
+	require.Equal(t, "ab", d.read("out"))
 }
 
 // After CutPower every flush fails, which shows whether there was one.
