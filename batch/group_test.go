@@ -208,3 +208,27 @@ func TestSizeOfAGroupIsBounded(t *testing.T) {
 		return !errors.Is(err, idem.ErrInvalidInput)
 	}))
 }
+
+func TestItemsSetAsideFormFullGroupsWhileTheListIsBlocked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBulk(t)
+		b.work = func(context.Context, string) error { return errBusy }
+		for range 2 {
+			b.expect("3 items: 3 failed", errBusy, "abc")
+		}
+		b.ran = nil
+		b.whole = func(_ context.Context, ids []string) (results, error) {
+			if len(b.ran) <= 3 {
+				return nil, batch.Pause(errBusy, time.Second)
+			}
+			return make(results, len(ids)), nil
+		}
+		_, err := batch.RunGroups(t.Context(), b.guard, "s", func(yield func(string) bool) {
+			_ = yield("a") && yield("b") && yield("c")
+			time.Sleep(time.Minute)
+			yield("d")
+		}, itself, 3, b.fn, batch.Limit(10))
+		require.NoError(t, err)
+		require.Equal(t, "abc abc abc abc d", strings.Join(b.ran, " "))
+	})
+}

@@ -86,7 +86,8 @@ func TestPausedItemGoesBehindTheUntriedOnes(t *testing.T) {
 		require.Equal(t, (1+2+4+1)*time.Second, time.Since(began), "a success resets the delay")
 
 		j.pauseFirst(3, "x", 0)
-		require.Equal(t, "xxxy", strings.Join(j.expect("1 item: 1 completed", nil, []string{"x", "y"}, batch.Limit(1)), ""))
+		ran := j.expect("2 items: 2 completed", nil, []string{"x", "y", "z"}, batch.Limit(2))
+		require.Equal(t, "xxxyx", strings.Join(ran, ""), "it keeps its place within the limit")
 	})
 }
 

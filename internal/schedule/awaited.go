@@ -1,9 +1,7 @@
 package schedule
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/idembolt/idem/internal/core/retry"
@@ -28,16 +26,7 @@ func (s *Scheduler[T, D]) awaitOthers(ctx context.Context) {
 		if round == quietRounds && s.Awaiting != nil {
 			s.Awaiting(len(s.elsewhere))
 		}
-		again := s.elsewhere
-		s.elsewhere = nil
-		slices.SortFunc(again, func(x, y task[T]) int { return cmp.Compare(x.item.Position(), y.item.Position()) })
-		s.dispatch(ctx, func(*pass[T, D], context.Context) (t task[T], ok bool) {
-			if ok = len(again) > 0; ok {
-				t, again = again[0], again[1:]
-			}
-			return t, ok
-		})
-		s.elsewhere = append(s.elsewhere, again...)
+		s.dispatchAgain(ctx, &s.elsewhere)
 	}
 	s.stopAwaiting()
 }

@@ -26,6 +26,7 @@ type pass[T Item, D any] struct {
 	slots   int          // that have a worker
 	busy    atomic.Int64 // groups that were sent, and still have an attempt to make
 	group   []task[T]    // not sent yet
+	blocked bool         // the list has been silent for blockedAfter, and nothing was running
 }
 
 // dispatch runs the pending items that next returns, Workers groups at a time. A group holds its
@@ -74,8 +75,8 @@ func (s *Scheduler[T, D]) dispatch(ctx context.Context, next func(*pass[T, D], c
 	}
 }
 
-// next returns the next item of the list, or else one that was set aside. Without one, the items
-// that are in progress elsewhere get their turn.
+// next returns the next item of the list, or a postponed one if the list has ended or is blocked.
+// Without either, the other items that were set aside get their turn.
 func (p *pass[T, D]) next(ctx context.Context) (task[T], bool) {
 	if p.InOrder() && !p.awaitPrevious(ctx) {
 		return task[T]{}, false
@@ -84,6 +85,11 @@ func (p *pass[T, D]) next(ctx context.Context) (task[T], bool) {
 		items, room := p.Queue.items, p.room()
 		if room != nil {
 			items = nil
+		}
+		if p.blocked = p.blocked && len(items) == 0; p.blocked && p.postponed > 0 {
+			break
+		}
+		if room != nil {
 			p.send(ctx)
 		}
 		var silent <-chan time.Time
@@ -92,7 +98,7 @@ func (p *pass[T, D]) next(ctx context.Context) (task[T], bool) {
 		}
 		select {
 		case it, ok := <-items:
-			if p.silent, p.listEnded = 0, !ok; ok {
+			if p.silent, p.blocked, p.listEnded = 0, false, !ok; ok {
 				return task[T]{item: it}, true
 			}
 		case <-room:
@@ -103,11 +109,12 @@ func (p *pass[T, D]) next(ctx context.Context) (task[T], bool) {
 				p.send(ctx)
 			}
 			if p.silent += silence; p.ListMayWait && p.silent >= blockedAfter && p.busy.Load() == 0 && p.hasSetAside() {
-				return p.nextSetAside()
+				p.blocked = true
+				return p.nextPostponed()
 			}
 		}
 	}
-	return p.nextSetAside()
+	return p.nextPostponed()
 }
 
 // room returns nil unless the reading has to pause. See Work.Room.

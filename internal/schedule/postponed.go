@@ -1,6 +1,9 @@
 package schedule
 
 import (
+	"cmp"
+	"context"
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem"
@@ -62,20 +65,31 @@ func (s *Scheduler[T, D]) hasSetAside() bool {
 	return s.postponed+len(s.behind)+len(s.elsewhere) > 0
 }
 
-// nextSetAside returns a postponed task, or else one that went behind the others.
-func (s *Scheduler[T, D]) nextSetAside() (t task[T], ok bool) {
-	if s.postponed > 0 {
-		s.postponed--
-		it, ok, err := s.Postponed.Next()
-		if err != nil {
-			s.Stop(err)
+// dispatchAgain gives each task of elsewhere or behind one more turn. No worker may be busy.
+func (s *Scheduler[T, D]) dispatchAgain(ctx context.Context, list *[]task[T]) {
+	again := *list
+	if len(again) == 0 {
+		return
+	}
+	*list = nil
+	slices.SortFunc(again, func(x, y task[T]) int { return cmp.Compare(x.item.Position(), y.item.Position()) })
+	s.dispatch(ctx, func(*pass[T, D], context.Context) (t task[T], ok bool) {
+		if ok = len(again) > 0; ok {
+			t, again = again[0], again[1:]
 		}
-		return task[T]{item: it, taken: true}, ok
+		return t, ok
+	})
+	*list = append(*list, again...)
+}
+
+func (s *Scheduler[T, D]) nextPostponed() (task[T], bool) {
+	if s.postponed == 0 {
+		return task[T]{}, false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if ok = len(s.behind) > 0; ok {
-		t, s.behind = s.behind[0], s.behind[1:]
+	s.postponed--
+	it, ok, err := s.Postponed.Next()
+	if err != nil {
+		s.Stop(err)
 	}
-	return t, ok
+	return task[T]{item: it, taken: true}, ok
 }

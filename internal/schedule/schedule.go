@@ -144,8 +144,10 @@ func IsPlanned(cause error) bool {
 func (s *Scheduler[T, D]) Run(ctx context.Context) {
 	s.taken = IDs{}
 	defer s.publishSize()()
-	for s.mayStart() && (!s.listEnded || len(s.behind) > 0) {
+	for s.Starting.Err() == nil && (len(s.behind) > 0 || !s.listEnded && !s.AtLimit()) {
 		s.dispatch(ctx, (*pass[T, D]).next)
+		s.limits.taken.Add(-int64(len(s.behind))) // they have kept their places, and now take them again
+		s.dispatchAgain(ctx, &s.behind)
 		s.awaitOthers(ctx)
 	}
 	s.stopAwaiting()

@@ -244,7 +244,6 @@ func (w *worker[T, D]) finishAttempt(ctx context.Context, a *Attempt[T, D]) {
 		w.leave(t)
 	case Paused:
 		t.awaited, t.tries = false, a.Number-1
-		w.limits.taken.Add(-1) // it takes a place again when it returns
 		w.setAside(&w.behind, t)
 	default:
 		w.finish(ctx, t, a.outcome)
