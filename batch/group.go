@@ -20,7 +20,8 @@ type Result[R any] struct {
 // fn returns one Result for each item, in their order, or else an error for the whole group. That
 // error applies to every item, so mark it with idem.Unknown if some may have taken effect, as
 // idemhttp.Send does. It is never permanent, and GiveUpAfter ignores it, because one bad item must
-// not fail the others. A wrong number of results interrupts the whole group.
+// not fail the others for good. If a server keeps rejecting whole groups for one item, run the batch
+// once with an n of 1. A wrong number of results interrupts the whole group.
 //
 // A group is smaller than n if the list ends or is silent for 100 ms, if another process takes some
 // of its items, or if it repeats some of an earlier group. In a file, it takes at most one sync for

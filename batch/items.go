@@ -27,6 +27,7 @@ type Stored[R any] struct {
 	// idem.ErrInProgress, idem.ErrFailed for a permanent failure, idem.ErrMismatch if the last call
 	// rejected the item's changed input, or idem.ErrCorrupt or idem.ErrFormat for an unreadable
 	// record. Of a failure that the next call retries, only the text remains.
+	// An item whose input has changed keeps its completed record, so do not forget every failed one.
 	Err error
 
 	record idem.Record
@@ -52,7 +53,7 @@ func Only(status Status, more ...Status) Option {
 //
 // Items yields each key that has a record, also if the last list no longer had it. An item that has
 // not started or whose id is invalid has none: idem.Guard.Counts counts those. To read the results
-// in the order of a list, call Run with DryRun and OnItem.
+// in the order of a list, call Run or RunGroups with DryRun and OnItem.
 //
 // Under With(idem.WithOncePer(...)), Items reads the period that Run would use now. For another
 // period, pass its whole scope, such as "dump@2026-12-28@UTC", without that option. Items ignores

@@ -59,7 +59,7 @@ func MaxFailures(n int) Option {
 func GiveUpAfter(n int) Option { return func(s *settings) { s.giveUpAfter = n } }
 
 // DryRun runs nothing and writes nothing. The items that would run have the status WouldRun.
-// With one worker, OnItem follows the list, so it can export the results of a finished batch.
+// OnItem then follows the list, so it can export the results of a finished batch.
 func DryRun() Option { return func(s *settings) { s.DryRun = true } }
 
 // Abort stops the batch when ctx ends, and also ends the contexts of the running items. An item that
@@ -85,6 +85,9 @@ func Label[T any](f func(T) string) Option { return func(s *settings) { s.labelO
 // OnItem calls f with the final outcome of every item, once that is durable. The calls do not overlap,
 // and the batch waits for them. After an error, no more items start, f is not called again, and Run
 // returns the error. T and R must be those of Run.
+//
+// Skipped means only that this id and input were done before. If f deletes finished files, put the
+// hash of a file's content into its id, or a new file with an old name is deleted unprocessed.
 //
 // A duplicate is reported after its original. With one worker, the reports follow the list, except
 // for items that another process holds, that Limit postpones or that were paused three times. At

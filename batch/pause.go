@@ -18,12 +18,14 @@ const (
 
 // Pause marks the error of a batch's function, as for a rate limit: nothing has happened, and the
 // item is not to blame. No item starts for d, and then this one runs again, after its finished
-// steps. No failure, retry or back-off is counted. Elsewhere, Pause means idem.Retryable.
+// steps. No failure, retry or back-off is counted. Elsewhere, or within another mark, Pause only
+// means idem.Retryable.
 //
 // If d is not positive, the delay begins at a second and doubles until the next success, up to five
 // minutes. After three pauses, an item goes behind the untried ones. If the pauses since the last
 // success would exceed 15 minutes, as for a daily quota, the batch stops, and its error says when
-// to return. A stop ends the wait.
+// to return. A stop ends the wait. If it leaves the item with finished steps, the reports show it as
+// failed until it runs again.
 //
 // err must not be nil. That could stand for a success or for a refusal, so it interrupts the item.
 func Pause(err error, d time.Duration) error {
