@@ -10,7 +10,8 @@ import (
 // Neither the guides nor the Examples show them, so they and their members are not in the contract.
 var ownNames = map[string][]string{
 	"": {
-		"Internal", "StoreCause", "UnmarshalRecordHead", "BoltStore.WatchBucket", "Tx.BelongsTo",
+		"Internal", "door", // its type
+		"StoreCause", "UnmarshalRecordHead", "BoltStore.WatchBucket", "Tx.BelongsTo",
 		"Attempt.Detach", "Attempt.KeepRoom", "Attempt.NextStep", "Attempt.RememberError", "Attempt.RecallError",
 	},
 	"/admin":  {"Internal"},
