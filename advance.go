@@ -304,7 +304,7 @@ func (b *beginning) withdraw(ctx context.Context, cause error) error {
 	a := b.Attempt
 	b.Attempt = nil
 	defer a.close()
-	a.stop()
+	_, _ = a.stop() // a lost lease leaves nothing to withdraw
 	err := a.guard.undo(ctx, &b.call, newUnusedClaim(&a.rec, cmp.Or(a.previous, &Record{}), true, cause))
 	a.endTrace(a.call.event(EventReleased, &a.rec, cause))
 	return err

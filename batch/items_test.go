@@ -137,7 +137,8 @@ func TestItemsReportErrors(t *testing.T) {
 	errs := errorsOf(g, "s")
 	require.Equal(t, []error{idem.ErrCorrupt, nil, nil}, errs[:3])
 	require.ErrorIs(t, errs[3], errBusy)
-	for range batch.Items[string](t.Context(), g, "s") {
+	for _, err := range batch.Items[string](t.Context(), g, "s") {
+		require.NoError(t, err)
 		break // a further yield would panic
 	}
 
