@@ -17,26 +17,38 @@ type commitSharer interface {
 
 func (s *BoltStore) putAll(ctx context.Context, records []Record, later int) error {
 	ops := make(opList, 0, len(records))
-	for i := range records {
-		if records[i].State == 0 {
-			if err := s.remove(ctx, &ops, records[i].Key, records[i].Version); err != nil {
-				return err
-			}
-			continue
-		}
-		condition := engine.Absent()
-		if version := records[i].Version; version != 0 {
-			condition = engine.At(version)
-		}
-		if _, err := s.put(ctx, &ops, &records[i], condition, false); err != nil {
-			return err
+	if err := s.collect(ctx, &ops, records); err != nil {
+		return err
+	}
+	sets := []engine.Set{{Ops: ops, Later: later}}
+	if err := s.db.ApplyAll(ctx, sets); err != nil {
+		return s.err(err)
+	}
+	setVersions(records, sets[0].Versions)
+	return nil
+}
+
+// collect appends the operations of putAll to ops.
+func (s *BoltStore) collect(ctx context.Context, ops *opList, records []Record) (err error) {
+	for i := 0; i < len(records) && err == nil; i++ {
+		rec := &records[i]
+		switch version := rec.Version; {
+		case rec.State == 0:
+			err = s.remove(ctx, ops, rec.Key, version)
+		case version == 0:
+			_, err = s.put(ctx, ops, rec, engine.Absent(), false)
+		default:
+			_, err = s.put(ctx, ops, rec, engine.At(version), false)
+			rec.Version = version // in case the write is repeated
 		}
 	}
-	versions, err := s.db.ApplyAll(ctx, ops, later)
+	return err
+}
+
+func setVersions(records []Record, versions []uint64) {
 	for i, version := range versions {
 		records[i].Version = version
 	}
-	return s.err(err)
 }
 
 // opList is an applier that only collects the operations.
@@ -46,16 +58,4 @@ type opList []engine.Op
 func (l *opList) Apply(_ context.Context, op engine.Op) (uint64, []byte, error) {
 	*l = append(*l, op)
 	return 0, nil, nil
-}
-
-func (t *TransientStore) putAll(ctx context.Context, records []Record, later int) error {
-	datedBy := t.last.Load()
-	return t.call(ctx, access{}, func(s *BoltStore) error {
-		for i := range records {
-			if err := t.prepare(s, datedBy, &records[i]); err != nil {
-				return err
-			}
-		}
-		return s.putAll(ctx, records, later)
-	})
 }

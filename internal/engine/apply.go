@@ -88,34 +88,52 @@ func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte,
 	return w.version, w.current, err
 }
 
-// ApplyAll makes in one commit each change that Apply would make, and returns their versions. That
-// of a change which Apply would reject is 0. The changes from index later on are made only if all
-// earlier ones are. Relaxed and Damaged do not apply. The other errors are those of Apply.
-func (db *DB) ApplyAll(ctx context.Context, ops []Op, later int) (versions []uint64, err error) {
+// Set is the changes of one caller. Those from index Later on are made only if all earlier ones are.
+type Set struct {
+	Ops   []Op
+	Later int
+	// Versions has the result of ApplyAll for each change, which is 0 unless it was made.
+	Versions []uint64
+}
+
+// ApplyAll makes in one commit each change that Apply would make. Relaxed and Damaged do not apply.
+// Its errors are those of Apply that concern the commit.
+func (db *DB) ApplyAll(ctx context.Context, sets []Set) error {
 	if err := db.enterWrite(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	defer db.w.Health.Leave()
-	versions, size := make([]uint64, len(ops)), 0
-	for i := range ops {
-		size += len(ops[i].Key) + len(ops[i].Value) + writeOverhead
+	size := 0
+	for i := range sets {
+		sets[i].Versions = make([]uint64, len(sets[i].Ops))
+		for _, op := range sets[i].Ops {
+			size += len(op.Key) + len(op.Value) + writeOverhead
+		}
 	}
-	err = db.write(ctx, &write{size: size, direct: db.bypassesJournal(size), planner: planFunc(func(b *batch.Batch) error {
-		clear(versions)
-		for i := range ops { // first, because nothing can be unstaged after a failed read
-			if _, err := b.Lookup(ops[i].Key); err != nil {
+	return db.write(ctx, &write{size: size, direct: db.bypassesJournal(size), planner: planFunc(func(b *batch.Batch) error {
+		for i := range sets {
+			if err := sets[i].plan(b); err != nil {
 				return err
 			}
 		}
-		for i := range ops {
-			if i == later && slices.Contains(versions[:later], 0) {
-				break
-			}
-			versions[i], _, _ = ops[i].plan(b) // Apply tells the caller why
-		}
 		return nil
 	})})
-	return versions, err
+}
+
+// plan stages the changes. Apply tells the caller why one was not made, so the only error is a fault,
+// which poisons the store.
+func (s *Set) plan(b *batch.Batch) error {
+	clear(s.Versions)
+	for i := range s.Ops {
+		if i == s.Later && slices.Contains(s.Versions[:i], 0) {
+			break
+		}
+		var err error
+		if s.Versions[i], _, err = s.Ops[i].plan(b); boltfile.IsFault(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // bypassesJournal reports whether values of that size go directly to the file.

@@ -18,6 +18,10 @@ type Queue[T any] struct {
 	// If it returns a channel it has not begun, and is called again when that is closed. It may
 	// keep the values, but not the group or an Op.
 	Write func(group []*Op[T]) (busy <-chan struct{})
+	// Serve, unless nil, replaces Write for a writer that must first wait for something. It calls gather
+	// once it can write, and the others may be taken back until then. If it returns without that call,
+	// only first has its outcome. Flush is not allowed.
+	Serve func(first T, gather func() []T)
 	// Joins reports whether an operation may be in a group that begins with first.
 	Joins func(first, op T) bool
 	// Size is what an operation counts towards MaxBytes.
@@ -183,8 +187,8 @@ func (q *Queue[T]) lead() {
 	if q.crowded {
 		runtime.Gosched() // callers of the last group are about to come back: their next operations join this one
 	}
-	group := q.gather()
-	if busy := q.Write(group); busy != nil {
+	group, busy := q.write()
+	if busy != nil {
 		q.mu.Lock()
 		q.queue = append(group, q.queue...)
 		q.flush = true // what Write has put off is still there
@@ -219,15 +223,38 @@ func (q *Queue[T]) lead() {
 	}
 }
 
+// write calls Write or Serve, and returns the operations that it has taken from the queue.
+func (q *Queue[T]) write() (group []*Op[T], busy <-chan struct{}) {
+	if q.Serve == nil {
+		group = q.gather(q.MaxOps)
+		return group, q.Write(group)
+	}
+	q.mu.Lock()
+	first := q.queue[0].Value // the leader's own
+	q.mu.Unlock()
+	q.Serve(first, func() []T {
+		group = q.gather(q.MaxOps)
+		values := make([]T, len(group))
+		for i, op := range group {
+			values[i] = op.Value
+		}
+		return values
+	})
+	if group == nil {
+		group = q.gather(1)
+	}
+	return group, nil
+}
+
 // gather takes what is queued and joins the first, without waiting for more.
-func (q *Queue[T]) gather() []*Op[T] {
+func (q *Queue[T]) gather(most int) []*Op[T] {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.flush = false
-	group := make([]*Op[T], 0, min(len(q.queue), q.MaxOps))
+	group := make([]*Op[T], 0, min(len(q.queue), most))
 	left, bytes := q.queue[:0], 0
 	for _, op := range q.queue {
-		full := len(group) == q.MaxOps || bytes >= q.MaxBytes
+		full := len(group) == most || bytes >= q.MaxBytes
 		if len(group) > 0 && (full || !q.Joins(group[0].Value, op.Value)) {
 			left = append(left, op)
 			continue
