@@ -67,6 +67,7 @@ type finishing struct {
 type beginning struct {
 	call
 	phase       phase
+	isNew       bool // see rules.Next
 	prev, claim Record
 	sent        time.Time
 	stepAnswer  // before phaseAnswered, it is the result of the latest read or write
@@ -99,10 +100,10 @@ func (r *round) finishAlone() {
 // look reads the record of each call.
 func (r *round) look(ctx context.Context, next []rules.Next[prepared]) {
 	for i := range r.calls {
-		r.calls[i].call = r.guard.nextCall(ctx, next[i])
+		r.calls[i].call, r.calls[i].isNew = r.guard.nextCall(ctx, next[i]), next[i].New
 	}
 	forEach(r.calls, r.guard.onServer, func(b *beginning) {
-		if b.Err = ctx.Err(); b.Err == nil {
+		if b.Err = ctx.Err(); b.Err == nil && !b.isNew {
 			b.prev, b.Err = r.guard.look(ctx, &b.call)
 		}
 	})

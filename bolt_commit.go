@@ -20,7 +20,7 @@ func (s *BoltStore) putAll(ctx context.Context, records []Record, later int) err
 	if err := s.collect(ctx, &ops, records); err != nil {
 		return err
 	}
-	sets := []engine.Set{{Ops: ops, Later: later}}
+	sets := []engine.Set{{Ops: ops, Later: later, More: hasClaim(records)}}
 	if err := s.db.ApplyAll(ctx, sets); err != nil {
 		return s.err(err)
 	}
@@ -43,6 +43,11 @@ func (s *BoltStore) collect(ctx context.Context, ops *opList, records []Record) 
 		}
 	}
 	return err
+}
+
+// hasClaim reports whether an outcome will follow one of the records.
+func hasClaim(records []Record) bool {
+	return records[len(records)-1].State == Processing // claims come last
 }
 
 func setVersions(records []Record, versions []uint64) {

@@ -159,7 +159,7 @@ func (s *BoltStore) writeTogether(group []*sharedWrite) {
 	for i, w := range group {
 		ops := make(opList, 0, len(w.records))
 		if w.collect(s, &ops) == nil {
-			sets[i] = engine.Set{Ops: ops, Later: w.later}
+			sets[i] = engine.Set{Ops: ops, Later: w.later, More: hasClaim(w.records)}
 		}
 	}
 	err := s.err(s.db.ApplyAll(context.WithoutCancel(group[0].ctx), sets))

@@ -104,6 +104,8 @@ func (b *batch[T, R]) lookUp(e entry[T]) (outcome[R], error) {
 	switch {
 	case o.Status == schedule.Skipped && !adopts:
 		b.ledger.Skipped(e.listed())
+	case action == idem.ActionRun && rec.Version == 0:
+		o.Cause = schedule.NotStarted
 	case o.Status == schedule.Pending, o.Status == schedule.Elsewhere:
 	case b.DryRun:
 		o.Detail.err = b.predictedError(o.Status, &rec)

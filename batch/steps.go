@@ -19,7 +19,7 @@ import (
 func (b *batch[T, R]) begin(ctx context.Context, successes, next []*attempt[T, R]) (recorded, begun []outcome[R]) {
 	calls := make([]private.Next, len(next))
 	for i, a := range next {
-		calls[i] = private.Next{Call: a.Item.call, Retry: a.Number > 1, Admit: b.admit}
+		calls[i] = private.Next{Call: a.Item.call, New: a.New, Retry: a.Number > 1, Admit: b.admit}
 		if a.Awaited {
 			calls[i].Admit = b.admitAwaited
 		}

@@ -92,6 +92,8 @@ func (db *DB) Apply(ctx context.Context, op Op) (version uint64, current []byte,
 type Set struct {
 	Ops   []Op
 	Later int
+	// More means that the caller will write again, so that a journal pays off sooner.
+	More bool
 	// Versions has the result of ApplyAll for each change, which is 0 unless it was made.
 	Versions []uint64
 }
@@ -103,14 +105,14 @@ func (db *DB) ApplyAll(ctx context.Context, sets []Set) error {
 		return err
 	}
 	defer db.w.Health.Leave()
-	size := 0
+	size, more := 0, false
 	for i := range sets {
-		sets[i].Versions = make([]uint64, len(sets[i].Ops))
+		sets[i].Versions, more = make([]uint64, len(sets[i].Ops)), more || sets[i].More
 		for _, op := range sets[i].Ops {
 			size += len(op.Key) + len(op.Value) + writeOverhead
 		}
 	}
-	return db.write(ctx, &write{size: size, direct: db.bypassesJournal(size), planner: planFunc(func(b *batch.Batch) error {
+	return db.write(ctx, &write{size: size, direct: db.bypassesJournal(size), more: more, planner: planFunc(func(b *batch.Batch) error {
 		for i := range sets {
 			if err := sets[i].plan(b); err != nil {
 				return err
@@ -129,7 +131,7 @@ func (s *Set) plan(b *batch.Batch) error {
 			break
 		}
 		var err error
-		if s.Versions[i], _, err = s.Ops[i].plan(b); boltfile.IsFault(err) {
+		if s.Versions[i], _, err = s.Ops[i].plan(b); boltfile.IsFault(err) || errors.Is(err, boltfile.ErrUnknown) {
 			return err
 		}
 	}

@@ -136,7 +136,7 @@ func (j *journal) redoFlush(f *flush) {
 		f.err = j.merger.Flush(&f.Flush)
 	}
 	if f.err == nil && j.leftover != "" {
-		f.err = j.retireJournal(j.leftover)
+		f.err = j.removeJournal(j.leftover)
 	}
 	f.pause.failed(began)
 	j.merger.Flushed(f.err)
@@ -163,7 +163,7 @@ func (j *journal) recover(found *writer.Found) error {
 func (j *journal) takeOver(path string, exists bool, generation uint64, last format.State) error {
 	f := j.freeze(generation, view.NewSegment())
 	close(f.done)
-	j.leftover = path
+	j.leftover, f.Last = path, j.release()
 	if j.redoFlush(f); !boltfile.NoSpace(f.err) || !exists {
 		return boltfile.AsFull(f.err)
 	}
@@ -196,6 +196,11 @@ func (j *journal) retireJournal(path string) error {
 	if err := j.finalCommit(); err != nil {
 		return err // and leave the log: the file says that it cannot do without
 	}
+	return j.removeJournal(path)
+}
+
+// removeJournal follows the commit that has released the journal.
+func (j *journal) removeJournal(path string) error {
 	if err := j.w.RemoveLog(path); err != nil {
 		return err
 	}
@@ -203,14 +208,20 @@ func (j *journal) retireJournal(path string) error {
 	return boltfile.UnlessNoSpace(j.w.File.CheckRoom()) // the flush may have used the reserve
 }
 
-// finalCommit says in the file that it needs no log any more, and takes along the time and counts that no other commit has.
+// finalCommit releases the journal in a commit of its own.
 func (j *journal) finalCommit() error {
+	return boltfile.AsFull(j.w.Update(writer.Bulk, j.release(), nil))
+}
+
+// release returns the change that says in the file that it needs no log any more, and takes along
+// the time and counts that no other commit has.
+func (j *journal) release() func(*format.Tx) error {
 	counts := sync.OnceValue(func() format.Counts { return j.w.TakeCounts(true) }) // a repair repeats the transaction
-	return boltfile.AsFull(j.w.Update(writer.Bulk, func(tx *format.Tx) error {
+	return func(tx *format.Tx) error {
 		tx.State.Time = j.w.TimeState(tx.Now)
 		tx.Meta.ReleaseLog()
 		return j.w.ApplyCounts(tx, counts())
-	}, nil))
+	}
 }
 
 func (j *journal) closeLog() error {

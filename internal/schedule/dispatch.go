@@ -70,6 +70,7 @@ func (s *Scheduler[T, D]) dispatch(ctx context.Context, next func(*pass[T, D], c
 			s.limits.taken.Add(1)
 			s.finish(ctx, t, o)
 		default:
+			t.isNew = o.Cause == NotStarted
 			p.start(ctx, t)
 		}
 	}

@@ -30,7 +30,8 @@ const (
 // Cause is why an item has its Status.
 type Cause int
 
-// The values of Cause. Those from Recorded on explain a failure without an attempt.
+// The values of Cause. Those from Recorded on explain a failure without an attempt, and NotStarted
+// may also explain a pending item.
 const (
 	Found      Cause = iota // its record has the status, or nothing else applies
 	Ran                     // an attempt has ended so

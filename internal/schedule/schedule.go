@@ -124,6 +124,7 @@ type task[T any] struct {
 	// started, unless nil, receives true when the work starts, or false when the item has finished without that.
 	started chan bool
 	awaited bool // the call has found the item in progress elsewhere
+	isNew   bool // LookUp has found no record
 	tries   int  // the attempts that have counted before it went behind the others
 }
 

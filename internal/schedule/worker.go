@@ -26,6 +26,8 @@ type Attempt[T Item, D any] struct {
 	WillRetry bool
 	// Awaited means that the call has found the item in progress elsewhere, and has not started it.
 	Awaited bool
+	// New means that LookUp has returned the cause NotStarted, and no attempt has been made since.
+	New bool
 	// Detail is that of the outcome which the attempt's last step has returned.
 	Detail D
 
@@ -164,6 +166,7 @@ func (w *worker[T, D]) begin(ctx context.Context, group []*Attempt[T, D]) (claim
 		if a.outcome.Status != Paused {
 			a.Number++
 		}
+		a.New = a.task.isNew && a.outcome.Status == Pending
 		a.WillRetry, a.Awaited = a.Number <= w.Retries, a.Awaited && a.Number == 1 // an item that has started keeps its retries
 	}
 	if w.Begin == nil {

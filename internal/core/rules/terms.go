@@ -37,6 +37,9 @@ type Next[Prepared any] struct {
 	Call Prepared
 	// Label, unless nil, returns the text for idem.WithLabel.
 	Label func() string
+	// New means that the caller has found no record, so the claim need not look again. It loses to
+	// any record that has been stored since.
+	New bool
 	// Retry and Admit are those of Call.
 	Retry bool
 	Admit func(context.Context) error
