@@ -11,7 +11,10 @@ import (
 	"github.com/idembolt/idem/internal/core/rules"
 )
 
-type stepAnswer = rules.Answer[*Attempt, Record]
+type stepAnswer = rules.Answer[*Attempt, *Record]
+
+// stepResult is a stepAnswer in the making.
+type stepResult = rules.Answer[*Attempt, Record]
 
 // Advance finishes the attempts whose functions have ended, and begins the next calls. Each result
 // is what the step would have returned alone, so a conflict on one key affects no other. The caller
@@ -23,7 +26,8 @@ type stepAnswer = rules.Answer[*Attempt, Record]
 //
 // After a panic, as in an observer, the outcomes are stored and the claims are withdrawn.
 func (door) Advance(ctx context.Context, g *Guard, ended []*Attempt, next []rules.Next[prepared]) (finished, begun []stepAnswer) {
-	r := &round{guard: g, endings: make([]finishing, len(ended)), calls: make([]beginning, len(next))}
+	r := newRound(g, len(ended), len(next))
+	defer r.recycle()
 	for i, a := range ended {
 		r.endings[i].attempt = a
 	}
@@ -53,6 +57,24 @@ type round struct {
 	guard   *Guard
 	endings []finishing
 	calls   []beginning
+	records []Record // see commitTogether
+}
+
+// rounds saves most of the memory that an item of a batch would allocate.
+var rounds = sync.Pool{New: func() any { return new(round) }}
+
+func newRound(g *Guard, endings, calls int) *round {
+	r := rounds.Get().(*round)
+	r.guard = g
+	r.endings, r.calls = slices.Grow(r.endings, endings)[:endings], slices.Grow(r.calls, calls)[:calls]
+	return r
+}
+
+func (r *round) recycle() {
+	clear(r.endings)
+	clear(r.calls)
+	*r = round{endings: r.endings[:0], calls: r.calls[:0], records: r.records}
+	rounds.Put(r)
 }
 
 // finishing is an attempt whose outcome a round stores.
@@ -60,7 +82,7 @@ type finishing struct {
 	attempt           *Attempt
 	written, reported bool
 	unrecorded        bool // its write has failed
-	stepAnswer             // its Err is that of the store until it is reported
+	stepResult             // its Err is that of the store until it is reported
 }
 
 // beginning is a call that a round begins.
@@ -70,7 +92,7 @@ type beginning struct {
 	isNew       bool // see rules.Next
 	prev, claim Record
 	sent        time.Time
-	stepAnswer  // before phaseAnswered, it is the result of the latest read or write
+	stepResult  // before phaseAnswered, it is the result of the latest read or write
 }
 
 // phase is how far a beginning has come.
@@ -137,7 +159,9 @@ func (r *round) decide(ctx context.Context) {
 // commitTogether tries to store the outcomes and the claims in one commit of a file. Whatever that
 // omits, as after a conflict, is left to its ordinary write.
 func (r *round) commitTogether(ctx context.Context) {
-	var records []Record
+	r.records = slices.Grow(r.records, len(r.endings)+len(r.calls))
+	records := r.records
+	defer func() { clear(records) }()
 	var outcomes []*finishing
 	for i := range r.endings {
 		if e := &r.endings[i]; !e.written && e.attempt.call.commit == nil {
@@ -264,12 +288,18 @@ func (r *round) resumeLosers(ctx context.Context) {
 func (r *round) handOver() (finished, begun []stepAnswer) {
 	answers := make([]stepAnswer, 0, len(r.endings)+len(r.calls))
 	for i := range r.endings {
-		answers = append(answers, r.endings[i].stepAnswer)
+		e := &r.endings[i]
+		e.attempt.end.rec = e.Record
+		answers = append(answers, stepAnswer{Record: &e.attempt.end.rec, Err: e.Err})
 	}
 	for i := range r.calls {
-		answers = append(answers, r.calls[i].stepAnswer)
+		b := &r.calls[i]
+		answer := stepAnswer{Attempt: b.Attempt, Err: b.Err}
+		if b.Attempt == nil {
+			answer.Record = new(b.Record)
+		}
+		answers, b.Attempt = append(answers, answer), nil
 	}
-	r.calls = nil
 	return answers[:len(r.endings)], answers[len(r.endings):]
 }
 
@@ -313,7 +343,7 @@ func (b *beginning) withdraw(ctx context.Context, cause error) error {
 
 // answer ends b with the results of begin.
 func (b *beginning) answer(ctx context.Context, g *Guard, a *Attempt, rec Record, err error) {
-	b.phase, b.stepAnswer = phaseAnswered, stepAnswer{Attempt: a}
+	b.phase, b.stepResult = phaseAnswered, stepResult{Attempt: a}
 	if a == nil {
 		res, err := answer[struct{}](ctx, g, &b.call, rec, err)
 		b.Record, b.Err = res.Record, err
@@ -323,7 +353,7 @@ func (b *beginning) answer(ctx context.Context, g *Guard, a *Attempt, rec Record
 // fail ends b with an error that is not about its record.
 func (b *beginning) fail(ctx context.Context, g *Guard, err error) {
 	b.phase = phaseAnswered
-	b.stepAnswer = stepAnswer{Err: g.claimError(ctx, &b.call, err)}
+	b.stepResult = stepResult{Err: g.claimError(ctx, &b.call, err)}
 }
 
 // refuse is fail for a call that has entered the gate.

@@ -3,6 +3,7 @@ package batch
 import (
 	"cmp"
 	"fmt"
+	"hash/maphash"
 	"iter"
 	"reflect"
 	"slices"
@@ -90,7 +91,7 @@ func (e *entry[T]) fingerprint() (idem.Fingerprint, error) {
 // entries yields the items with their ids, and keeps their records from expiring.
 func (b *batch[T, R]) entries(items iter.Seq2[T, error]) iter.Seq2[entry[T], error] {
 	return func(yield func(entry[T], error) bool) {
-		var seen inputs
+		seen := inputs{seed: maphash.MakeSeed()}
 		var position int64
 		wanted := true
 		err := b.protect(func() error {
@@ -125,15 +126,19 @@ func (b *batch[T, R]) entry(item T, position int64, seen *inputs) entry[T] {
 
 // inputs remembers the first input of each id. Without it, the outcome of a second one would depend on
 // whether the first has finished, and under idem.WithRerunOnChange both would run in every call.
-type inputs struct{ ids, pairs idset.Set }
+type inputs struct {
+	seed       maphash.Seed
+	ids, pairs idset.Words
+}
 
 var errSharedID = fmt.Errorf("%w: an earlier item of the list has the same id and another input", idem.ErrMismatch)
 
 // add reports whether the id has had the same fingerprint, and fails if it has had another.
 func (s *inputs) add(id string, fp idem.Fingerprint) (duplicate bool, _ error) {
-	switch pair := id + "\x00" + fp.String(); {
-	case !s.ids.Has(id):
-		s.ids.Add(id)
+	hash := maphash.String(s.seed, id)
+	switch pair := hash ^ idem.Internal.HashFingerprint(s.seed, fp); {
+	case !s.ids.Has(hash):
+		s.ids.Add(hash)
 		s.pairs.Add(pair)
 		return false, nil
 	case s.pairs.Has(pair):

@@ -165,7 +165,7 @@ func (b *batch[T, R]) admitAwaited(ctx context.Context) error {
 
 // ended is the outcome of an attempt that the guard has finished.
 func (b *batch[T, R]) ended(answer *private.Answer, ran *detail[R]) outcome[R] {
-	o, recorded := schedule.Ended[detail[R]](&answer.Record, answer.Err, b.terms.RerunsInterrupted)
+	o, recorded := schedule.Ended[detail[R]](answer.Record, answer.Err, b.terms.RerunsInterrupted)
 	if !recorded {
 		b.stop(answer.Err)
 	}

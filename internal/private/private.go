@@ -31,5 +31,5 @@ type (
 	// Next is a call to begin.
 	Next = rules.Next[Prepared]
 	// Answer is the result of a step.
-	Answer = rules.Answer[*idem.Attempt, idem.Record]
+	Answer = rules.Answer[*idem.Attempt, *idem.Record]
 )

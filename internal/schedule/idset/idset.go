@@ -9,7 +9,7 @@ import (
 // Words is a set of evenly distributed numbers in half the memory of a map. The highest bits select a sorted shard.
 type Words [][]uint64
 
-const shardBits = 14
+const shardBits = 12
 
 // From returns the members of a word's shard that are not less than it.
 func (s Words) From(word uint64) []uint64 {
@@ -19,6 +19,12 @@ func (s Words) From(word uint64) []uint64 {
 	shard := s[word>>(64-shardBits)]
 	i, _ := slices.BinarySearch(shard, word)
 	return shard[i:]
+}
+
+// Has reports whether the word was added.
+func (s Words) Has(word uint64) bool {
+	rest := s.From(word)
+	return len(rest) > 0 && rest[0] == word
 }
 
 // Add puts a word into the set.
@@ -45,8 +51,4 @@ func (s *Set) Add(id string) { s.hashes.Add(maphash.String(seed, id)) }
 func (s *Set) IsEmpty() bool { return s.hashes == nil }
 
 // Has reports whether the id was added.
-func (s *Set) Has(id string) bool {
-	hash := maphash.String(seed, id)
-	rest := s.hashes.From(hash)
-	return len(rest) > 0 && rest[0] == hash
-}
+func (s *Set) Has(id string) bool { return s.hashes.Has(maphash.String(seed, id)) }

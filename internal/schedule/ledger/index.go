@@ -35,7 +35,10 @@ type scopeIndex struct {
 
 	deletions uint64 // Settings.Forgotten, when the scan began
 
-	entries []doneEntry     // sorted; a map would take twice the memory
+	// shards hold the entries by their highest byte, each in order. A map would take twice the memory,
+	// and so would one slice while it grows.
+	shards  [256][]doneEntry
+	entries int
 	seeds   [2]maphash.Seed // random, so that no list can be made to collide
 
 	anyDue       bool
@@ -51,11 +54,11 @@ type doneEntry struct {
 }
 
 func (x *scopeIndex) entry(id string, fp idem.Fingerprint) doneEntry {
-	if !fp.IsZero() {
-		id += "\x00" + fp.String()
-	}
-	return doneEntry{high: maphash.String(x.seeds[0], id), low: uint32(maphash.String(x.seeds[1], id))}
+	input := idem.Internal.HashFingerprint(x.seeds[0], fp)
+	return doneEntry{high: maphash.String(x.seeds[0], id) ^ input, low: uint32(maphash.String(x.seeds[1], id))}
 }
+
+func (x *scopeIndex) shard(e doneEntry) *[]doneEntry { return &x.shards[e.high>>56] }
 
 func compareEntries(a, b doneEntry) int {
 	if a.high != b.high {
@@ -69,8 +72,7 @@ func compareEntries(a, b doneEntry) int {
 func newScopeIndex(s *Settings, now time.Time, rows bool) *scopeIndex {
 	x := &scopeIndex{
 		Settings: s, rows: rows, now: now.Truncate(time.Second),
-		entries: make([]doneEntry, 0, maxIndexed), // 16 MiB; growing it would need several times as much
-		seeds:   [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
+		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
 	}
 	if s.NewSpellings != nil && s.Renewal != RenewNever {
 		x.dueSpellings = s.NewSpellings()
@@ -111,7 +113,7 @@ func (x *scopeIndex) hasDue(id string) bool {
 func (x *scopeIndex) addDone(rec idem.Record) (byID bool) {
 	// The verdict must still hold when the index is last used.
 	replays := rec.Predict(x.now.Add(2*indexLife), false, 0) == idem.ActionReplay
-	if !replays || x.Extend != nil && x.Extend(&rec) || len(x.entries) == maxIndexed {
+	if !replays || x.Extend != nil && x.Extend(&rec) || x.entries == maxIndexed {
 		return false
 	}
 	if !x.rows || rec.Imported() && !x.ComparesImported {
@@ -121,13 +123,16 @@ func (x *scopeIndex) addDone(rec idem.Record) (byID bool) {
 	}
 	e := x.entry(rec.Key.ID, rec.Fingerprint)
 	e.seconds = uint32(min(max(0, rec.ExpiresAt.Sub(x.now))/time.Second, math.MaxUint32))
-	x.entries = append(x.entries, e)
+	shard := x.shard(e)
+	*shard, x.entries = append(*shard, e), x.entries+1
 	return rec.Fingerprint.IsZero()
 }
 
 // finish makes the index ready for use, after the last add.
 func (x *scopeIndex) finish() {
-	slices.SortFunc(x.entries, compareEntries)
+	for i := range x.shards {
+		slices.SortFunc(x.shards[i], compareEntries)
+	}
 	x.ended = time.Now()
 }
 
@@ -140,9 +145,11 @@ func (x *scopeIndex) close() {
 
 // expiry returns when a listed record expires, to the second.
 func (x *scopeIndex) expiry(id string, fp idem.Fingerprint) (time.Time, bool) {
-	i, ok := slices.BinarySearchFunc(x.entries, x.entry(id, fp), compareEntries)
+	e := x.entry(id, fp)
+	shard := *x.shard(e)
+	i, ok := slices.BinarySearchFunc(shard, e, compareEntries)
 	if !ok {
 		return time.Time{}, false
 	}
-	return x.now.Add(time.Duration(x.entries[i].seconds) * time.Second), true
+	return x.now.Add(time.Duration(shard[i].seconds) * time.Second), true
 }
