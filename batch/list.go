@@ -137,8 +137,7 @@ var errSharedID = fmt.Errorf("%w: an earlier item of the list has the same id an
 func (s *inputs) add(id string, fp idem.Fingerprint) (duplicate bool, _ error) {
 	hash := maphash.String(s.seed, id)
 	switch pair := hash ^ idem.Internal.HashFingerprint(s.seed, fp); {
-	case !s.ids.Has(hash):
-		s.ids.Add(hash)
+	case s.ids.Add(hash):
 		s.pairs.Add(pair)
 		return false, nil
 	case s.pairs.Has(pair):

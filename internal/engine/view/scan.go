@@ -43,7 +43,7 @@ func (r *Reader) Scan(prefix, after []byte, fn func(key, value, counts []byte) b
 					root.WillRead(value)
 					more = fn(key, value, counts.of(key))
 				}
-				r.file.Touched(root, len(value)/dilution(l, value))
+				r.file.Scanned(root, len(value)/dilution(l, value))
 				after = append(after[:0], key...)
 			}
 			return nil

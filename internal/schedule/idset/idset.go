@@ -27,15 +27,17 @@ func (s Words) Has(word uint64) bool {
 	return len(rest) > 0 && rest[0] == word
 }
 
-// Add puts a word into the set.
-func (s *Words) Add(word uint64) {
+// Add puts a word into the set, and reports whether it is new.
+func (s *Words) Add(word uint64) bool {
 	if *s == nil {
 		*s = make(Words, 1<<shardBits)
 	}
 	shard := &(*s)[word>>(64-shardBits)]
-	if i, found := slices.BinarySearch(*shard, word); !found {
+	i, found := slices.BinarySearch(*shard, word)
+	if !found {
 		*shard = slices.Insert(*shard, i, word)
 	}
+	return !found
 }
 
 // seed is random, so that no list can be made to collide.

@@ -83,7 +83,7 @@ func newScopeIndex(s *Settings, now time.Time, rows bool) *scopeIndex {
 // add takes a record that keeps its item from running.
 func (x *scopeIndex) add(rec *idem.Record) error {
 	x.records++
-	byID := x.addDone(*rec)
+	byID := x.addDone(rec)
 	if !x.mayBeDue(rec.OrdinaryExpiry()) {
 		return nil
 	}
@@ -110,22 +110,23 @@ func (x *scopeIndex) hasDue(id string) bool {
 }
 
 // addDone lists a record if it skips its item and there is room. It reports whether the id alone then finds the record.
-func (x *scopeIndex) addDone(rec idem.Record) (byID bool) {
+func (x *scopeIndex) addDone(rec *idem.Record) (byID bool) {
 	// The verdict must still hold when the index is last used.
 	replays := rec.Predict(x.now.Add(2*indexLife), false, 0) == idem.ActionReplay
-	if !replays || x.Extend != nil && x.Extend(&rec) || x.entries == maxIndexed {
+	if !replays || x.Extend != nil && x.Extend(new(*rec)) || x.entries == maxIndexed {
 		return false
 	}
+	fp := rec.Fingerprint
 	if !x.rows || rec.Imported() && !x.ComparesImported {
-		rec.Fingerprint = idem.Fingerprint{}
-	} else if rec.Fingerprint.IsZero() { // it has yet to get its row's
+		fp = idem.Fingerprint{}
+	} else if fp.IsZero() { // it has yet to get its row's
 		return false
 	}
-	e := x.entry(rec.Key.ID, rec.Fingerprint)
+	e := x.entry(rec.Key.ID, fp)
 	e.seconds = uint32(min(max(0, rec.ExpiresAt.Sub(x.now))/time.Second, math.MaxUint32))
 	shard := x.shard(e)
 	*shard, x.entries = append(*shard, e), x.entries+1
-	return rec.Fingerprint.IsZero()
+	return fp.IsZero()
 }
 
 // finish makes the index ready for use, after the last add.

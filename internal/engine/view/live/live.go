@@ -174,6 +174,9 @@ func (s *Store) Settle() error { return nil }
 // Touched implements view.File. A scan that passes an item has made progress.
 func (s *Store) Touched(pagewalk.Bucket, int) { s.stalled = time.Time{} }
 
+// Scanned implements view.File.
+func (s *Store) Scanned(root pagewalk.Bucket, bytes int) { s.Touched(root, bytes) }
+
 // ReadAt implements view.File.
 func (s *Store) ReadAt(b []byte, offset int64) (int, error) { return s.file.ReadAt(b, offset) }
 
