@@ -28,9 +28,13 @@ import (
 // batchEvent is what a batch has shown of an item: that it has "started", or is "done".
 type batchEvent struct{ what, id string }
 
-// runObservedBatch runs the items, of which every seventh fails and some are too large for the journal.
-func runObservedBatch(ctx context.Context, g *idem.Guard, items iter.Seq[int], workers int, observe func(batchEvent)) error {
-	_, err := batch.Run(ctx, g, "item", items, strconv.Itoa, func(_ context.Context, n int) (string, error) {
+// crew is how a batch runs. One with groups has no OnItem, so its successes share a commit
+// with the next claims.
+type crew struct{ workers, group int }
+
+// runObservedBatch runs the items, of which some fail and some are too large for the journal.
+func runObservedBatch(ctx context.Context, g *idem.Guard, items iter.Seq[int], shape crew, observe func(batchEvent)) error {
+	work := func(_ context.Context, n int) (string, error) {
 		observe(batchEvent{"started", strconv.Itoa(n)})
 		switch {
 		case n%7 == 6:
@@ -39,7 +43,18 @@ func runObservedBatch(ctx context.Context, g *idem.Guard, items iter.Seq[int], w
 			return faultValue(n, directBytes), nil
 		}
 		return faultValue(n, 1+n*37%1200), nil
-	}, batch.Workers(workers), batch.OnItem(func(it batch.Item[int, string]) error {
+	}
+	if shape.group > 1 {
+		_, err := batch.RunGroups(ctx, g, "item", items, strconv.Itoa, shape.group, func(ctx context.Context, group []int) ([]batch.Result[string], error) {
+			results := make([]batch.Result[string], len(group))
+			for i, n := range group {
+				results[i].Value, results[i].Err = work(ctx, n)
+			}
+			return results, nil
+		}, batch.Workers(shape.workers))
+		return err
+	}
+	_, err := batch.Run(ctx, g, "item", items, strconv.Itoa, work, batch.Workers(shape.workers), batch.OnItem(func(it batch.Item[int, string]) error {
 		if it.Status == batch.Completed {
 			observe(batchEvent{"done", it.Key.ID})
 		}
@@ -58,7 +73,7 @@ func numbers(from, to int) iter.Seq[int] {
 
 // requireBatchSurvived checks a store against the events that preceded its crash. It returns the
 // number of interrupted items.
-func requireBatchSurvived(t *testing.T, path string, workers int, events []batchEvent) (interrupted int) {
+func requireBatchSurvived(t *testing.T, path string, running int, events []batchEvent) (interrupted int) {
 	t.Helper()
 	s, err := idem.OpenBoltStore(t.Context(), path, crashConfig)
 	require.NoError(t, err)
@@ -70,7 +85,7 @@ func requireBatchSurvived(t *testing.T, path string, workers int, events []batch
 		}
 	}
 	require.NoError(t, s.Close())
-	require.LessOrEqual(t, interrupted, workers)
+	require.LessOrEqual(t, interrupted, running)
 	for _, e := range events {
 		require.Contains(t, states, e.id, "it started before its claim was durable")
 		if e.what == "done" {
@@ -85,17 +100,17 @@ func TestTortureBatchRunCrashStates(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	for name, open := range fileGuards {
-		for _, workers := range []int{1, 4} {
-			t.Run(fmt.Sprint(name, "/", workers), func(t *testing.T) {
+		for _, shape := range []crew{{1, 1}, {4, 1}, {4, 3}} {
+			t.Run(fmt.Sprint(name, "/", shape), func(t *testing.T) {
 				torture.Rounds(t, 1, func(t *testing.T, random *rand.Rand) {
-					batchCrashRound(t, random, name == "OpenShared", open, workers)
+					batchCrashRound(t, random, name == "OpenShared", open, shape)
 				})
 			})
 		}
 	}
 }
 
-func batchCrashRound(t *testing.T, random *rand.Rand, shared bool, open guardOpener, workers int) {
+func batchCrashRound(t *testing.T, random *rand.Rand, shared bool, open guardOpener, shape crew) {
 	path := filepath.Join(hook.MemoryDir(t), "idem.db")
 	require.NoError(t, openFault(t, path, idem.Internal.Visitor(idem.BoltConfig{})).Close())
 	log, config := recordDisk(t, path, idem.BoltConfig{Grace: -1, SegmentBytes: hook.MinSegmentBytes})
@@ -109,7 +124,7 @@ func batchCrashRound(t *testing.T, random *rand.Rand, shared bool, open guardOpe
 		events  []batchEvent
 		moments []int // of the disk log, for each event
 	)
-	err = runObservedBatch(t.Context(), g, numbers(0, 120), workers, func(e batchEvent) {
+	err = runObservedBatch(t.Context(), g, numbers(0, 120), shape, func(e batchEvent) {
 		mu.Lock()
 		defer mu.Unlock()
 		events, moments = append(events, e), append(moments, log.now())
@@ -124,7 +139,7 @@ func batchCrashRound(t *testing.T, random *rand.Rand, shared bool, open guardOpe
 			seen++
 		}
 		c.image(random).write(t, image)
-		most = max(most, requireBatchSurvived(t, image, workers, events[:seen]))
+		most = max(most, requireBatchSurvived(t, image, shape.workers*shape.group, events[:seen]))
 	})
 	require.Len(t, events, seen)
 	require.Positive(t, most)
@@ -137,7 +152,7 @@ func TestTortureBatchRunKills(t *testing.T) {
 		require.NoError(t, err)
 		g, err := fileGuards[os.Getenv("IDEM_FAULT_OPEN")](os.Getenv("IDEM_FAULT_PATH"))
 		require.NoError(t, err)
-		t.Fatal(runObservedBatch(t.Context(), g, numbers(0, 1<<30), workers, func(e batchEvent) { fmt.Println(e.what, e.id) }))
+		t.Fatal(runObservedBatch(t.Context(), g, numbers(0, 1<<30), crew{workers, 1}, func(e batchEvent) { fmt.Println(e.what, e.id) }))
 	}
 	needs.Time(t)
 	t.Parallel()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/idembolt/idem"
+	"github.com/idembolt/idem/batch"
 	"github.com/idembolt/idem/internal/engine"
 	"github.com/idembolt/idem/internal/engine/wal"
 	"github.com/idembolt/idem/internal/testkit/needs"
@@ -420,4 +422,34 @@ func TestFullDiskWithASharedJournal(t *testing.T) {
 			require.NoError(t, s.Close())
 		})
 	}
+}
+
+func TestFullDiskStopsASharedBatchCleanly(t *testing.T) {
+	needs.Time(t)
+	if !isFaultChild(t) {
+		t.Parallel()
+		runDiskFull(t)
+		return
+	}
+	onSmallDisk(t, "eight workers", 6, 2000, func(t *testing.T, d *smallDisk) {
+		var ran atomic.Int64
+		run := func() batch.Summary {
+			g, err := idem.OpenShared(d.path)
+			require.NoError(t, err)
+			summary, err := batch.Run(t.Context(), g, "item", numbersBelow(10_000), strconv.Itoa, func(ctx context.Context, n int) (string, error) {
+				ran.Add(1)
+				_, err := pace(ctx, n)
+				return faultValue(n, d.valueBytes), err
+			}, batch.Workers(8))
+			require.ErrorIs(t, err, idem.ErrFull)
+			require.NoError(t, g.Close())
+			require.Zero(t, summary.Interrupted)
+			return summary
+		}
+		first := run()
+		require.Greater(t, first.Completed, 500)
+		second := run()
+		require.GreaterOrEqual(t, second.Skipped, first.Completed-16, "a stop can leave the last ones unreached")
+		require.EqualValues(t, first.Completed+second.Completed, ran.Load())
+	})
 }
