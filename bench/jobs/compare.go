@@ -96,8 +96,13 @@ func output(ctx context.Context, dir string, args ...string) (string, error) {
 // build compiles a program with the flags in .goreleaser.yaml, and installs a copy as binary. It
 // omits the version stamp, which a baseline's tree cannot provide.
 func build(ctx context.Context, tree, source, binary string) error {
+	return buildWith(ctx, "CGO_ENABLED=0", tree, source, binary)
+}
+
+// buildWith is build with another setting of cgo.
+func buildWith(ctx context.Context, cgo, tree, source, binary string) error {
 	linked := binary + ".linked"
-	_, err := output(ctx, tree, "env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", linked, source)
+	_, err := output(ctx, tree, "env", cgo, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", linked, source)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 //go:build linux
 
-// Command jobs compares shared files and idemctl's jobs and maintenance with SQLite, rush and GNU parallel.
-// See bench/README.md for the method.
+// Command jobs compares batches, shared files and idemctl's jobs and maintenance with SQLite, rush
+// and GNU parallel. See bench/README.md for the method.
 package main
 
 import (
@@ -27,15 +27,20 @@ type bench struct {
 	baseline string
 	size     int // 0 selects each row's default sizes
 	rounds   int
+
+	baselineSet bool   // by a flag
+	header      string // of the last Markdown table
 }
 
 const allRows = "shared,each-new,each-sync,each-busy,each-done,each-large,batch-done,run-io,run-large,run-start," +
-	"crowd,crowd-each,crowd-shared,crowd-busy,crowd-wait,service,maintenance,served"
+	"crowd,crowd-each,crowd-shared,crowd-busy,crowd-wait,service,maintenance,served,tool"
 
-var rows = map[string]struct {
+type benchRow struct {
 	measure func(b *bench, ctx context.Context, size int) error
 	sizes   []int
-}{
+}
+
+var rows = map[string]benchRow{
 	"shared":       {(*bench).shared, []int{500, 3000}},
 	"each-new":     {(*bench).eachNew, []int{10_000}},
 	"each-sync":    {(*bench).eachSync, []int{1000}},
@@ -81,9 +86,10 @@ func run() (err error) {
 	flag.IntVar(&b.size, "n", 0, "override each row's `size`: keys per process or caller, items, runs, processes or records")
 	flag.IntVar(&b.rounds, "rounds", 3, "`number` of rounds; short measurements take three times as many")
 	flag.StringVar(&b.dir, "dir", "", "`directory` on the disk to measure")
-	flag.StringVar(&b.baseline, "baseline", "HEAD^", "`commit` that the service row is compared with")
+	flag.StringVar(&b.baseline, "baseline", "HEAD^", "`commit` that the service row is compared with, and the tool rows if it is given")
 	flag.StringVar(&b.idemctl, "idemctl", "", "absolute `path` of the binary to measure, instead of building the working tree")
 	flag.Parse()
+	flag.Visit(func(f *flag.Flag) { b.baselineSet = b.baselineSet || f.Name == "baseline" })
 	if b.size < 0 || b.rounds < 1 {
 		return errors.New("-n and -rounds must be positive")
 	}
@@ -104,7 +110,7 @@ func run() (err error) {
 	if b.dir, err = filepath.Abs(b.dir); err != nil {
 		return err
 	}
-	if b.idemctl == "" && slices.ContainsFunc(names, func(name string) bool { return name != "shared" && name != "service" }) {
+	if b.idemctl == "" && slices.ContainsFunc(names, needsIdemctl) {
 		b.idemctl = b.path("idemctl")
 		if err := build(ctx, b.root, "./cmd/idemctl", b.idemctl); err != nil {
 			return err
@@ -124,12 +130,16 @@ func run() (err error) {
 	return nil
 }
 
+func needsIdemctl(row string) bool {
+	return row != "shared" && row != "service" && !strings.HasPrefix(row, "tool")
+}
+
 // checkRows rejects the rows that are unknown, or that this build cannot measure fairly.
 func checkRows(names []string) error {
 	unfair := sqlitebuild.Check()
 	for _, name := range names {
 		if _, ok := rows[name]; !ok {
-			return fmt.Errorf("unknown row %q: choose from %s", name, allRows)
+			return fmt.Errorf("unknown row %q: choose from %s,%s", name, allRows, toolRows)
 		}
 		if unfair != nil && slices.Contains(driverRows, name) {
 			return fmt.Errorf("%s: %w", name, unfair)

@@ -9,15 +9,22 @@ import (
 	"strconv"
 )
 
+// baselineTree extracts the baseline commit, and returns its directory.
+func (b *bench) baselineTree(ctx context.Context) (string, error) {
+	if _, err := output(ctx, b.root, "git", "archive", "--prefix=tree/", "-o", b.path("tree.tar"), b.baseline); err != nil {
+		return "", err
+	}
+	_, err := output(ctx, b.dir, "tar", "-xf", "tree.tar")
+	return b.path("tree"), err
+}
+
 // service builds one program against the working tree and against the baseline commit.
 func (b *bench) service(ctx context.Context, keys int) error {
-	if _, err := output(ctx, b.root, "git", "archive", "--prefix=tree/", "-o", b.path("tree.tar"), b.baseline); err != nil {
+	baseline, err := b.baselineTree(ctx)
+	if err != nil {
 		return err
 	}
-	if _, err := output(ctx, b.dir, "tar", "-xf", "tree.tar"); err != nil {
-		return err
-	}
-	for name, tree := range map[string]string{"current": b.root, "baseline": b.path("tree")} {
+	for name, tree := range map[string]string{"current": b.root, "baseline": baseline} {
 		if err := build(ctx, tree, filepath.Join(b.root, "bench/jobs/testdata/service.go"), b.path(name)); err != nil {
 			return err
 		}
