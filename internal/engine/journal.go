@@ -218,7 +218,7 @@ func (j *journal) finalCommit() error {
 func (j *journal) release() func(*format.Tx) error {
 	counts := sync.OnceValue(func() format.Counts { return j.w.TakeCounts(true) }) // a repair repeats the transaction
 	return func(tx *format.Tx) error {
-		tx.State.Time = j.w.TimeState(tx.Now)
+		tx.State.Time = j.w.TimeAfter(tx.State.Time, tx.Now)
 		tx.Meta.ReleaseLog()
 		return j.w.ApplyCounts(tx, counts())
 	}

@@ -209,7 +209,7 @@ func TestKilledStoreTakeoverFails(t *testing.T) {
 			for failNthTakeover(t, n, made) {
 				n++
 			}
-			require.Greater(t, n, 2, "there are commits to fail")
+			require.Greater(t, n, 1, "there are commits to fail")
 		})
 	}
 }

@@ -37,10 +37,12 @@ func (w *Writer) UpdateClock(change func(*format.State)) error {
 
 // TimeState returns the time state for a commit. A visitor keeps the fields that only a service
 // sets.
-func (w *Writer) TimeState(now time.Time) clock.State {
+func (w *Writer) TimeState(now time.Time) clock.State { return w.TimeAfter(w.Stored().Time, now) }
+
+// TimeAfter is TimeState for a commit that follows last, such as the end of a journal.
+func (w *Writer) TimeAfter(last clock.State, now time.Time) clock.State {
 	s := w.Clock.State(now)
 	if w.Config.Visitor {
-		last := w.Stored().Time
 		s.ServedUntil, s.Downtimes = last.ServedUntil, last.Downtimes
 	}
 	return s
