@@ -197,24 +197,39 @@ func (s *shop) requireLeftToOperator(args []string) {
 	require.Len(s.t, s.keysIn("s", "interrupted"), 9)
 }
 
+const anotherBoot = "00000000-0000-0000-0000-000000000000"
+
+// moveToBoot changes the boot in which the successes of a killedBatch await their flush.
+func (s *shop) moveToBoot(boot string) (was string) {
+	store, err := idem.OpenTransient(s.t.Context(), filepath.Join(s.dir, "idem.db"), idem.BoltConfig{})
+	require.NoError(s.t, err)
+	for i := range 8 {
+		rec, err := store.Get(s.t.Context(), idem.Key{Scope: "s", ID: strconv.Itoa(i + 1)})
+		require.NoError(s.t, err)
+		res, _ := result.OfCommand(&rec)
+		was, res.AwaitsFlush.Boot = res.AwaitsFlush.Boot, boot
+		rec.Value, err = json.Marshal(res)
+		require.NoError(s.t, err)
+		_, err = store.Swap(s.t.Context(), rec.Version, rec)
+		require.NoError(s.t, err)
+	}
+	require.NoError(s.t, store.Close())
+	return was
+}
+
 func TestAnotherBootCompletesNothingThatAwaitedTheFlush(t *testing.T) {
 	t.Parallel()
 	s := newDiskShop(t)
 	_, args := s.killedBatch()
-	store, err := idem.OpenTransient(t.Context(), filepath.Join(s.dir, "idem.db"), idem.BoltConfig{})
-	require.NoError(t, err)
-	for i := range 8 {
-		rec, err := store.Get(t.Context(), idem.Key{Scope: "s", ID: strconv.Itoa(i + 1)})
-		require.NoError(t, err)
-		res, _ := result.OfCommand(&rec)
-		res.AwaitsFlush.Boot = "00000000-0000-0000-0000-000000000000"
-		rec.Value, err = json.Marshal(res)
-		require.NoError(t, err)
-		_, err = store.Swap(t.Context(), rec.Version, rec)
-		require.NoError(t, err)
-	}
-	require.NoError(t, store.Close())
+	boot := s.moveToBoot(anotherBoot)
 	s.requireLeftToOperator(args)
+
+	// A call that can make the flush still completes them all, even if it lists only one.
+	s.moveToBoot(boot)
+	_, args = s.eachOf(1, writingItem)
+	s.exits(0, args...)
+	require.Equal(t, []string{"s/9"}, s.keysIn("s", "interrupted"))
+	require.Len(t, s.lines("log"), 10)
 }
 
 func TestOnlyTheSameMountCompletesWhatAwaitedTheFlush(t *testing.T) {

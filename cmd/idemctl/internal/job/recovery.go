@@ -37,17 +37,13 @@ func HasGone(process string) bool {
 	return err != nil || id.Liveness() != proc.Alive
 }
 
-func (r *Recovery) isAbandoned(rec *idem.Record) bool {
-	return rec.State == idem.Processing && !idem.Running(r.Store, *rec) && HasGone(proc.OfOwner(rec.Owner))
-}
-
 // orphaned returns the result in rec if that is the claim of an orphan.
 func (r *Recovery) orphaned(rec *idem.Record) (res result.Command, ok bool) {
 	if rec.State != idem.Processing {
 		return res, false
 	}
 	res, ok = result.OfCommand(rec)
-	return res, ok && res.AwaitsFlush != nil && r.isAbandoned(rec)
+	return res, ok && res.AwaitsFlush != nil && !idem.Running(r.Store, *rec) && HasGone(proc.OfOwner(rec.Owner))
 }
 
 // Get is that of the store, but first recovers the scope if the key's success awaits that.
@@ -57,7 +53,7 @@ func (r *Recovery) Get(ctx context.Context, key idem.Key) (idem.Record, error) {
 		return rec, err
 	}
 	if r.outcomes[key].version != rec.Version {
-		if err := r.Run(ctx); err != nil {
+		if err := r.run(ctx, !announcesFlush(&rec)); err != nil {
 			return idem.Record{}, err
 		}
 	}
@@ -81,9 +77,18 @@ func (r *Recovery) Replaces(ctx context.Context, rec *idem.Record) bool {
 	return errors.Is(err, idem.ErrNotFound) || err == nil && current.Version != rec.Version
 }
 
-// Run recovers all orphans of the scope, with one flush for each file system.
-func (r *Recovery) Run(ctx context.Context) error {
-	byMount, err := r.findOrphans(ctx)
+// announcesFlush reports whether a claim shows without its value that it may hold a success. That
+// of an orphan does, until a call that cannot make its flush leaves it to an operator.
+func announcesFlush(claim *idem.Record) bool { return claim.OnInterrupted == idem.RecoveryReconcile }
+
+// Run recovers the orphans of the scope, with one flush for each file system. Those that Blockers
+// has left to an operator wait until Get meets one of them.
+func (r *Recovery) Run(ctx context.Context) error { return r.run(ctx, false) }
+
+// run is Run. With everyClaim, it also finds the orphans that were left to an operator, for which
+// it has to read each interrupted item.
+func (r *Recovery) run(ctx context.Context, everyClaim bool) error {
+	byMount, err := r.findOrphans(ctx, everyClaim)
 	if err != nil {
 		return fmt.Errorf("find the successes of a killed call: %w", err)
 	}
@@ -110,13 +115,14 @@ func (r *Recovery) Run(ctx context.Context) error {
 	return nil
 }
 
-func (r *Recovery) findOrphans(ctx context.Context) (map[result.Mount][]idem.Record, error) {
+func (r *Recovery) findOrphans(ctx context.Context, everyClaim bool) (map[result.Mount][]idem.Record, error) {
 	var keys []idem.Key
 	for rec, err := range r.Store.Scan(ctx, idem.Query{Prefix: r.Scope + "/", OmitValues: true}) {
 		if err != nil && !errors.Is(err, idem.ErrCorrupt) {
 			return nil, err
 		}
-		if err == nil && r.isAbandoned(&rec) {
+		// The lease is judged after the read, because a service would take another request for it now.
+		if err == nil && rec.State == idem.Processing && (everyClaim || announcesFlush(&rec)) && HasGone(proc.OfOwner(rec.Owner)) {
 			keys = append(keys, rec.Key)
 		}
 	}
