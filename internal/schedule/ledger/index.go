@@ -33,7 +33,8 @@ type scopeIndex struct {
 	ended   time.Time
 	records int64
 
-	deletions uint64 // Settings.Forgotten, when the scan began
+	scratch   idem.Record // saves the allocation of a copy for each record
+	deletions uint64      // Settings.Forgotten, when the scan began
 
 	// shards hold the entries by their highest byte, each in order. A map would take twice the memory,
 	// and so would one slice while it grows.
@@ -113,7 +114,7 @@ func (x *scopeIndex) hasDue(id string) bool {
 func (x *scopeIndex) addDone(rec *idem.Record) (byID bool) {
 	// The verdict must still hold when the index is last used.
 	replays := rec.Predict(x.now.Add(2*indexLife), false, 0) == idem.ActionReplay
-	if !replays || x.Extend != nil && x.Extend(new(*rec)) || x.entries == maxIndexed {
+	if !replays || x.wouldExtend(rec) || x.entries == maxIndexed {
 		return false
 	}
 	fp := rec.Fingerprint
@@ -127,6 +128,15 @@ func (x *scopeIndex) addDone(rec *idem.Record) (byID bool) {
 	shard := x.shard(e)
 	*shard, x.entries = append(*shard, e), x.entries+1
 	return fp.IsZero()
+}
+
+// wouldExtend reports whether the call has to write a longer retention to rec.
+func (x *scopeIndex) wouldExtend(rec *idem.Record) bool {
+	if x.Extend == nil {
+		return false
+	}
+	x.scratch = *rec
+	return x.Extend(&x.scratch)
 }
 
 // finish makes the index ready for use, after the last add.
