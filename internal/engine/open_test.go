@@ -16,8 +16,8 @@ import (
 	"github.com/idembolt/idem/internal/engine/wal"
 )
 
-// TestNoSpaceAfterTakeover has an opening find no space when all of the log is in the file, but the file does not say so yet.
-func TestNoSpaceAfterTakeover(t *testing.T) {
+// TestNoSpaceForTakeover has an opening find no space for the commit that flushes and releases the log.
+func TestNoSpaceForTakeover(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "idem.db")
 	db, err := Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Hooks: inLog.hooks()})
@@ -26,12 +26,8 @@ func TestNoSpaceAfterTakeover(t *testing.T) {
 	db.w.Health.Poison(storage.ErrClosed) // as if it was killed
 	_ = db.Close()
 
-	commits := 0
-	db, err = Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Hooks: Hooks{Commit: func(next func() error) error {
-		if commits++; commits > 1 {
-			return boltfile.ErrNoSpace
-		}
-		return next()
+	db, err = Open(t.Context(), path, Config{SegmentBytes: 1 << 16, Hooks: Hooks{Commit: func(func() error) error {
+		return boltfile.ErrNoSpace
 	}}})
 	require.NoError(t, err)
 	require.NoError(t, get(t, db, "k00000"))
