@@ -18,8 +18,10 @@ import (
 // readAhead is how many items wait for the workers. It is small, because an item can be large.
 const readAhead = 64
 
-// List is the items of a batch: a slice, an iter.Seq[T] or an iter.Seq2[T, error]. An error ends the
-// list: the items before it run, the batch returns it, and the reports show that the listing failed.
+// List is the items of a batch: a slice or an iter.Seq[T].
+//
+// A sequence that can fail is an iter.Seq2[T, error]. An error ends the list: the items before it
+// run, the batch returns it, and the reports show that the listing failed.
 //
 // A batch reads a sequence in a separate goroutine, ahead of the workers, so the sequence must not
 // reuse the memory of an item. An item that has not started leaves no record, and a later call must
