@@ -73,10 +73,14 @@ func (b *Batch) Commit(withCounts bool) (committed bool, err error) {
 	if len(b.order)+len(b.User.List) == 0 && !b.skips {
 		return false, nil
 	}
+	kind := writer.Ordinary
+	if len(b.User.List) > 0 { // the journal never takes a change of a bucket
+		kind = writer.Frequent
+	}
 	var counts format.Counts
 	var l *view.View // which only a commit can change, but for the segments
 	w.Observe(b.keys(), b.User.buckets(), func() {
-		err = w.Update(writer.Ordinary, func(tx *format.Tx) error {
+		err = w.Update(kind, func(tx *format.Tx) error {
 			l = w.Current()
 			if err := b.apply(tx, b.changes(l)); err != nil {
 				return err

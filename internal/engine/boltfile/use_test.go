@@ -38,17 +38,17 @@ func TestUsed(t *testing.T) {
 	require.InDelta(t, before, f.Used(), 64<<10)
 }
 
-// TestLongFreelist: small commits of a service do not write a long list of free pages each time. Others leave it in the file, which can
+// TestLongFreelist: frequent commits of a service do not write a long list of free pages each time. Others leave it in the file, which can
 // be opened quickly then.
 func TestLongFreelist(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
-		long, bulk, visitor bool
-		stored              bool
+		long, ordinary, visitor bool
+		stored                  bool
 	}{
 		"short":      {stored: true},
 		"long":       {long: true},
-		"bulk":       {long: true, bulk: true, stored: true},
+		"ordinary":   {long: true, ordinary: true, stored: true},
 		"of visitor": {long: true, visitor: true, stored: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,7 +61,11 @@ func TestLongFreelist(t *testing.T) {
 				require.NoError(t, f.Update(false, removeLarge, ignore))
 				write(t, f, "until the pages are free")
 			}
-			require.NoError(t, f.Update(tt.bulk, put("v"), ignore))
+			if tt.ordinary {
+				write(t, f, "v")
+			} else {
+				require.NoError(t, f.UpdateFrequent(put("v"), ignore))
+			}
 			raw, err := os.Open(path)
 			require.NoError(t, err)
 			defer raw.Close()

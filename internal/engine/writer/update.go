@@ -20,6 +20,7 @@ type Kind int
 const (
 	Ordinary Kind = iota
 	Bulk          // see boltfile.File.Update
+	Frequent      // see boltfile.File.UpdateFrequent
 )
 
 // Update is UpdateOnce, repeated after a repair if it meets corruption.
@@ -56,7 +57,7 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 	w.CountMoves.Begin()
 	endMove := sync.OnceFunc(w.CountMoves.End)
 	defer endMove()
-	err := w.File.Update(kind == Bulk, func(raw *bolt.Tx) error {
+	err := w.update(kind, func(raw *bolt.Tx) error {
 		if next = *w.Stored(); next.Version < w.resumed {
 			w.writeFence()
 			next.Version = w.resumed
@@ -99,6 +100,13 @@ func (w *Writer) UpdateOnce(kind Kind, fn func(*format.Tx) error, done func()) e
 		w.RewriteNext(format.RewriteCensus) // even if other corruption prevents a repair
 	}
 	return err
+}
+
+func (w *Writer) update(kind Kind, fn func(*bolt.Tx) error, done func()) error {
+	if kind == Frequent {
+		return w.File.UpdateFrequent(fn, done)
+	}
+	return w.File.Update(kind == Bulk, fn, done)
 }
 
 // RewriteNext has the next commit write parts of the file anew, as for format.Rewrite.
