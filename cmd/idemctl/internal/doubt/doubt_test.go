@@ -45,13 +45,13 @@ func TestOrdinaryValuesHaveNoDoubt(t *testing.T) {
 
 func TestValuesThatChangeCode(t *testing.T) {
 	for _, value := range []string{"a_b@c%d+e=f:g./h-1", "Jose\u0301", "张伟", "٣"} {
-		require.Empty(t, OfCode(1, value, "psql", false), value)
+		require.Empty(t, OfCode(1, value, "psql", false, false), value)
 	}
 	for _, value := range []string{"", "a b", "$1", "O'Neil", "~", "a*", "#", "a\n", `a\b`, "\xff", "a\u00a0", "€"} {
-		require.Equal(t, []Kind{Code}, kindsOf(OfCode(1, value, "ssh", true)), value)
+		require.Equal(t, []Kind{Code}, kindsOf(OfCode(1, value, "ssh", true, false)), value)
 	}
-	require.Empty(t, OfCode(1, "1,200", "ssh", true))
-	require.Equal(t, []Kind{Code}, kindsOf(OfCode(1, "1,200", "psql", false)))
+	require.Empty(t, OfCode(1, "1,200", "ssh", true, false))
+	require.Equal(t, []Kind{Code}, kindsOf(OfCode(1, "1,200", "psql", false, false)))
 }
 
 func TestWordsForATotal(t *testing.T) {

@@ -29,7 +29,7 @@ func CodeDoubts(line int, value string, index int, pastes []placeholder.Paste, a
 		if p.Index != index || asIs.Has(doubt.Code) {
 			continue
 		}
-		if doubts := doubt.OfCode(line, placeholder.Modify(value, p.Modifier), p.Program, p.Shell); doubts != nil {
+		if doubts := doubt.OfCode(line, placeholder.Modify(value, p.Modifier), p.Program, p.Shell, p.Quoted); doubts != nil {
 			return doubts
 		}
 	}

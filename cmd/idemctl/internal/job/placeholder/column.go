@@ -75,7 +75,7 @@ func (p *Parser) Key(text string) (Template, error) {
 // LoneName returns the first argument of a command that would be a column if the list were a table, or "".
 func LoneName(args []string) string {
 	p := Parser{}
-	roles, _ := rolesOf(args)
+	roles := rolesOf(args)
 	for i, arg := range args {
 		if w, _ := p.word(arg, roles[i]); len(w) == 3 && w[1].text == arg && w[1].kind == oneValue {
 			if c := p.Columns[w[1].index]; c.Use == Required && !supported().MatchString(arg) {

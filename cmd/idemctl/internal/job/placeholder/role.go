@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // role is what a program does with an argument.
@@ -27,23 +28,39 @@ func among(name, names string) bool { return slices.Contains(strings.Fields(name
 
 func programName(arg string) string { return strings.TrimSuffix(filepath.Base(arg), ".exe") }
 
-// rolesOf returns the role of each argument, and the program that determines them. Unknown programs have plain arguments.
-func rolesOf(args []string) (roles []role, program string) {
-	roles = make([]role, len(args))
+// rolesOf returns the role in which the braces of each argument are read. Unknown programs have
+// plain arguments. Another result would change the meaning of stored jobs, so what is learned about
+// programs belongs in codeRoles.
+func rolesOf(args []string) []role {
+	roles := make([]role, len(args))
 	for i, arg := range args {
-		program = programName(arg)
-		if assignRoles(strings.TrimRight(program, "0123456789."), args[i+1:], roles[i+1:]) || !among(programName(args[0]), wrappers) {
+		if assignRoles(programName(arg), args[i+1:], roles[i+1:], false) || !among(programName(args[0]), wrappers) {
 			break
 		}
 	}
 	if i := shellScript(args); i >= 0 {
 		roles[i] = script
 	}
-	return roles, program
+	return roles
 }
 
-// assignRoles sets the roles of a program's arguments, and reports whether any is special.
-func assignRoles(program string, args []string, roles []role) bool {
+// valueOptions has the letters of the options that take the rest of their argument as a value,
+// which is no code.
+var valueOptions = map[string]string{
+	"mariadb": "DhPpSu", "mysql": "DhPpSu", "perl": "CDFIiMmx", "php": "cdf", "psql": "dFfhLoPpRTUv",
+	"python": "mWX", "ruby": "CFIirx", "runuser": "Ggsuw", "script": "BEIOTmo", "su": "Ggsw",
+}
+
+// assignRoles sets the roles of a program's arguments, and reports whether any is special. forCode
+// is true for codeRoles.
+func assignRoles(program string, args []string, roles []role, forCode bool) bool {
+	program = strings.TrimRight(program, "0123456789.")
+	isSwitch := func(r rune) bool { return '0' <= r && r <= '9' || 'a' <= r && r <= 'z' }
+	if forCode {
+		isSwitch = func(r rune) bool {
+			return (unicode.IsDigit(r) || unicode.IsLetter(r)) && !strings.ContainsRune(valueOptions[program], r)
+		}
+	}
 	from := func(first int, r role) {
 		for i := first; i < len(roles); i++ {
 			roles[i] = r
@@ -54,7 +71,7 @@ func assignRoles(program string, args []string, roles []role) bool {
 			if r == source && roles[i] == plain && !strings.HasPrefix(arg, "-") { // a script file, with options of its own
 				return
 			}
-			if at := i + optionValue(arg, letters, long); roles[i] == plain && at >= i && at < len(args) {
+			if at := i + optionValue(arg, letters, long, isSwitch); roles[i] == plain && at >= i && at < len(args) {
 				roles[at] = r
 			}
 		}
@@ -85,6 +102,8 @@ func assignRoles(program string, args []string, roles []role) bool {
 		option(pasted, "c", "-Command")
 	case among(program, "mariadb mysql"):
 		option(pasted, "e", "--execute")
+	case program == "rsync" && forCode && onlyCopies(program, args):
+		option(pasted, "", "--rsync-path")
 	case program == "python":
 		option(source, "c", "")
 	case program == "php":
@@ -100,11 +119,12 @@ func assignRoles(program string, args []string, roles []role) bool {
 }
 
 // optionValue returns where the value of an option is: 0 in arg itself, 1 in the next argument, or -1 if arg is another option.
-func optionValue(arg, letters, long string) int {
+// Only switches may precede its letter.
+func optionValue(arg, letters, long string, isSwitch func(rune) bool) int {
 	name, _, joined := strings.Cut(arg, "=")
 	if long == "" || !strings.EqualFold(name, long) {
 		at := strings.IndexAny(arg, letters)
-		if at < 1 || arg[0] != '-' || strings.Trim(arg[1:at], "0123456789abcdefghijklmnopqrstuvwxyz") != "" {
+		if at < 1 || arg[0] != '-' || strings.TrimFunc(arg[1:at], isSwitch) != "" {
 			return -1
 		}
 		joined = at < len(arg)-1
