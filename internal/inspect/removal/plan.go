@@ -48,13 +48,23 @@ type Plan struct {
 	IncludeRunning bool
 	// Uses is nil unless the conditions have an age.
 	Uses *Uses
+	// AssumeUnused lifts the reason Used from the keys whose last use is merely unknown.
+	AssumeUnused bool
 
 	Deletion kinds.Deletion
 	Batches  Batches
 }
 
 // Spares returns why the removal leaves a chosen record alone, as far as the record itself shows.
-func (p *Plan) Spares(f *shown.Found) Reason {
+func (p *Plan) Spares(f *shown.Found) Reason { return p.spares(f, p.AssumeUnused) }
+
+// UseUnknown reports whether the removal spares a record only because its last use is unknown, so
+// that AssumeUnused would delete it.
+func (p *Plan) UseUnknown(f *shown.Found) bool {
+	return p.Spares(f) == Used && p.spares(f, true) == None
+}
+
+func (p *Plan) spares(f *shown.Found, assumeUnused bool) Reason {
 	role, state := kind.Of(f.BuiltinKind()).Role, shown.State(f.State)
 	unfinished := (state == shown.Interrupted || state == shown.Retryable) && (f.Unresolved() || len(f.Steps) > 0)
 	switch {
@@ -66,7 +76,7 @@ func (p *Plan) Spares(f *shown.Found) Reason {
 		return Chunk
 	case p.Choice == Matching && role != kind.Key && !slices.Contains(p.Kinds, f.Kind):
 		return Data
-	case state != shown.Processing && p.Uses.include(&f.Record):
+	case state != shown.Processing && p.Uses.include(&f.Record, assumeUnused):
 		return Used
 	case p.Choice == Matching && unfinished && !slices.Contains(p.States, f.State):
 		return Unfinished

@@ -56,7 +56,9 @@ func (u *Uses) Read(ctx context.Context, s idem.Store) error {
 	return nil
 }
 
-func (u *Uses) include(rec *idem.Record) bool {
+// include reports whether a key counts as used. With assumeUnused, it does not if the only reason
+// is that the store may have missed a replay.
+func (u *Uses) include(rec *idem.Record, assumeUnused bool) bool {
 	if u == nil || !kind.IsKey(rec.BuiltinKind()) || kind.Unlisted(rec.BuiltinKind()) {
 		return false
 	}
@@ -71,8 +73,17 @@ func (u *Uses) include(rec *idem.Record) bool {
 	case name != "":
 		return end.After(u.byClock)
 	}
-	waits := !shown.RetryAt(rec, u.now).IsZero()
-	return waits || u.mayHaveRejected(rec) || rec.State.Finished() && u.mayHaveMissed(rec)
+	if waits := !shown.RetryAt(rec, u.now).IsZero(); waits || u.mayHaveRejected(rec) {
+		return true
+	}
+	return rec.State.Finished() && u.mayHaveMissed(rec) && (!assumeUnused || u.renewed(rec))
+}
+
+// renewed reports whether a key has the expiry that a use after the cutoff gives it under the
+// default retention of jobs and tools. That expiry can be the only record of the use.
+func (u *Uses) renewed(rec *idem.Record) bool {
+	at := rec.ExpiresAt.Add(-expiry.Lifetime(expiry.JobRetention, true))
+	return at.After(u.cutoff) && !at.After(u.now)
 }
 
 // mayHaveRejected reports whether the key may have rejected a call for its input after the cutoff.
