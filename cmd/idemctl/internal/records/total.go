@@ -30,7 +30,7 @@ func (r *Reader) Total(ctx context.Context) (n int64) {
 	if !HasFile(&r.Info) || !r.IsSmall() && (r.Info.Records > countedEntries || r.Info.RecordBytes > countedBytes) {
 		return 0
 	}
-	nothing := selector.InStates("none")
+	nothing := selector.OfKind("idem.none") // a service would reject an unknown state
 	for q := (idem.Query{OmitValues: true}); ; {
 		var part selector.Part
 		err := r.With(ctx, func(s app.Store) (err error) {
