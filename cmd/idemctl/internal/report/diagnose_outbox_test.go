@@ -42,7 +42,7 @@ func TestDiagnoseOutboxes(t *testing.T) {
 func TestFullDiskNamesALargeBacklog(t *testing.T) {
 	t.Parallel()
 	for command, b := range map[string]backlog{
-		"idemctl purge --expired":                 {admin.OutboxStats{Bucket: "outbox", Waiting: 3}, 1 << 10},
+		"idemctl ls --sort size --limit 10":       {admin.OutboxStats{Bucket: "outbox", Waiting: 3}, 1 << 10},
 		"idemctl outbox ls":                       {admin.OutboxStats{Bucket: "outbox", Waiting: 900}, 1 << 19},
 		"idemctl outbox ls --parked --bucket out": {admin.OutboxStats{Bucket: "out", Parked: 900}, 1 << 19},
 	} {
