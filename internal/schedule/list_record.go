@@ -132,7 +132,7 @@ func (l *ListRecord) NoteMarkedDone(n int64, accepted []string) {
 // storeSize replaces the list in the scope's record, and updates its mark if the call keeps items.
 func (l *ListRecord) storeSize(list worklist.Stored) error {
 	return l.update(func(stored *worklist.Stored) {
-		list.Listed = stored.Listed
+		list.Listed, list.Folder = stored.Listed, stored.Folder
 		if list.Process != "" { // the call has yet to find out
 			list.HeldBackItems, list.ChangedItems = stored.HeldBackItems, stored.ChangedItems
 			list.Repeats = stored.Repeats
@@ -193,10 +193,20 @@ func (l *ListRecord) MarkListed() error {
 	})
 }
 
-// update changes the value of the scope's record, and writes it if it differs. It creates no record.
+// UpdateFolder changes the stored folder. Items depend on that, so it waits as long as a claim.
+func (l *ListRecord) UpdateFolder(ctx context.Context, change func(*worklist.Folder)) error {
+	return l.write(ctx, func(list *worklist.Stored) { change(&list.Folder) })
+}
+
+// update is write within sizeTime.
 func (l *ListRecord) update(change func(*worklist.Stored)) error {
 	ctx, cancel := context.WithTimeout(context.Background(), sizeTime)
 	defer cancel()
+	return l.write(ctx, change)
+}
+
+// write changes the value of the scope's record, and stores it if it differs. It creates no record.
+func (l *ListRecord) write(ctx context.Context, change func(*worklist.Stored)) error {
 	rec, err := l.Store.Get(ctx, idem.Key{Scope: kind.EachCommand, ID: l.Ledger.Scope})
 	for (err == nil || errors.Is(err, idem.ErrConflict)) && rec.Version != 0 {
 		var list worklist.Stored

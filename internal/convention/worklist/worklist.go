@@ -59,6 +59,18 @@ type Stored struct {
 	Outcomes
 	// Listed outlasts the list: it describes all calls that have kept items of the scope.
 	Listed expiry.Listing `json:"listed,omitzero"`
+	// Folder outlasts the list too.
+	Folder Folder `json:"folder,omitzero"`
+}
+
+// Folder is the working directory of a batch of idemctl each in the default store.
+type Folder struct {
+	Path     string `json:"path"`     // as in $PWD
+	Resolved string `json:"resolved"` // without symbolic links
+	// Since is when the batch moved here. Earlier attempts belong here, whatever their label.
+	Since time.Time `json:"since,omitzero"`
+	// Shared reports that items may have run in other folders since then.
+	Shared bool `json:"shared,omitempty"`
 }
 
 // Outcomes is what a call has found out about its items that their records do not show.

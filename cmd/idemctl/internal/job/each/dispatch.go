@@ -134,7 +134,7 @@ func (d *dispatcher) count(t task, o itemOutcome) {
 // countRemaining puts what remains of the list into the summary. signalled ends with a signal.
 func (d *dispatcher) countRemaining(signalled context.Context) {
 	probe := newFinder(signalled, d.invocation)
-	probe.flags.dryRun = true
+	probe.flags.dryRun, probe.folders = true, d.finder.folders
 	d.scheduler.CountRemaining(signalled, schedule.Probe[task]{
 		Indexed: func(t task) (time.Time, bool) { return probe.indexed(t.item) },
 		Skips: func(ctx context.Context, t task, rec *idem.Record) (bool, error) {
