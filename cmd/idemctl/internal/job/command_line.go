@@ -2,6 +2,7 @@ package job
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +16,11 @@ import (
 // CheckCommandLine rejects a call of run or each that would do work which its user does not expect.
 // argv is the job's command.
 func CheckCommandLine(a *app.App, cmd *cobra.Command, argv []string) error {
-	for _, arg := range argv {
+	for i, arg := range argv {
+		// A nested call checks its own arguments. each goes on, because run would ignore --dry-run.
+		if cmd.Name() == "run" && startsIdemctl(argv, i) {
+			break
+		}
 		if flag := misplacedFlag(cmd, arg); flag != "" {
 			return app.Fail(app.ExitUsage,
 				flag+" before the command and its --, or "+flag+"=false there if the argument is the command's own",
@@ -24,6 +29,15 @@ func CheckCommandLine(a *app.App, cmd *cobra.Command, argv []string) error {
 		}
 	}
 	return CheckStoreVariables(a)
+}
+
+// startsIdemctl reports whether argv[i] begins a call of idemctl, also after a wrapper like sudo.
+func startsIdemctl(argv []string, i int) bool {
+	name := strings.TrimSuffix(filepath.Base(argv[i]), ".exe")
+	if name != "idemctl" && name != "idemctl-cluster" {
+		return false
+	}
+	return i == 0 || slices.Contains(argv[i:], "each") || slices.Contains(argv[i:], "run")
 }
 
 // misplacedFlag returns the flag that arg would turn on if that makes cmd run nothing, and the user
