@@ -28,7 +28,7 @@ func takenOver(t *testing.T) string {
 
 func TestEachAdvisesOnUnrecordedItems(t *testing.T) {
 	t.Parallel()
-	const complete, retryAll, others = "resolve s/a --completed", "--prefix s/ --retry", "the other interrupted items"
+	const complete, inspect, others = "resolve s/a --completed", "get s/a", "the other interrupted items"
 	gone := errors.New("the server is gone")
 	succeeded, failed := &idem.NotRecordedError{Store: gone}, &idem.NotRecordedError{Store: gone, Func: &job.CommandError{Code: 1}}
 	for name, tt := range map[string]struct {
@@ -36,10 +36,10 @@ func TestEachAdvisesOnUnrecordedItems(t *testing.T) {
 		quiet      bool
 		want, omit []string
 	}{
-		"succeeded":  {map[string]error{"a": succeeded}, false, []string{complete}, []string{retryAll, others}},
-		"quiet":      {map[string]error{"a": succeeded}, true, []string{complete}, []string{retryAll}},
-		"failed":     {map[string]error{"a": failed}, false, []string{retryAll}, []string{complete}},
-		"both":       {map[string]error{"a": succeeded, "b": failed}, false, []string{complete, others}, []string{retryAll, "resolve s/b"}},
+		"succeeded":  {map[string]error{"a": succeeded}, false, []string{complete}, []string{inspect, others}},
+		"quiet":      {map[string]error{"a": succeeded}, true, []string{complete}, []string{inspect}},
+		"failed":     {map[string]error{"a": failed}, false, []string{inspect}, []string{complete}},
+		"both":       {map[string]error{"a": succeeded, "b": failed}, false, []string{complete, others}, []string{inspect, "resolve s/b"}},
 		"taken over": {map[string]error{"a": &idem.NotRecordedError{Store: idem.ErrLeaseLost}}, false, nil, []string{complete}},
 	} {
 		t.Run(name, func(t *testing.T) {
