@@ -214,8 +214,11 @@ func TestRecipeMigrationsStopAtEditedStep(t *testing.T) {
 	j.list("a", "b", "c")
 	j.succeed("echo : edited >>release/migrations/a.sh; ! sh job.sh release")
 	require.Equal(t, "a\nc\n", j.machine.file(t, "log"))
-	j.succeed("sed 's/--input/--on-change accept &/' job.sh | sh -s release && sh job.sh release")
+	accept := "(cd release/migrations && echo a.sh" + fromGuide(t, "recipes.md", "(cd v1/migrations && echo 001.sh", "\n```")
+	j.succeed("echo : edited >>release/migrations/c.sh; " + accept)
+	j.succeed("! sh job.sh release") // the other edit still stops the job
 	require.Equal(t, "a\nc\nb\n", j.machine.file(t, "log"), "a late step runs out of order")
+	j.succeed(strings.Replace(accept, "a.sh", "c.sh", 1) + " && sh job.sh release")
 }
 
 func TestRecipeLastSuccessOfWeeklyJob(t *testing.T) {
