@@ -122,7 +122,9 @@ func (r *round) finishAlone() {
 // look reads the record of each call.
 func (r *round) look(ctx context.Context, next []rules.Next[prepared]) {
 	for i := range r.calls {
-		r.calls[i].call, r.calls[i].isNew = r.guard.nextCall(ctx, next[i]), next[i].New
+		b := &r.calls[i]
+		b.call = r.guard.nextCall(ctx, next[i])
+		b.isNew = next[i].New && b.policy.OnInterrupted.Kind() != RecoveryReconcile // or a loser would reconcile under the others' claims
 	}
 	forEach(r.calls, r.guard.onServer, func(b *beginning) {
 		if b.Err = ctx.Err(); b.Err == nil && !b.isNew {

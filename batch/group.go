@@ -24,8 +24,8 @@ type Result[R any] struct {
 // once with an n of 1. A wrong number of results interrupts the whole group.
 //
 // A group is smaller than n if the list ends or is silent for 100 ms, if another process takes some
-// of its items, or if it repeats some of an earlier group. In a file, it takes at most one sync for
-// its claims and one for its outcomes. A kill interrupts at most one group for each worker.
+// of its items, or if it repeats some of an earlier group. In a file, it takes at most one commit
+// for its claims and one for its outcomes. A kill interrupts at most one group for each worker.
 //
 // The context of fn ends if any of its items loses its lease. idem.AttemptFrom finds no attempt in
 // it, so there are no steps. GroupKeys returns the keys of the items.

@@ -105,21 +105,24 @@ func (db *DB) ApplyAll(ctx context.Context, sets []Set) error {
 		return err
 	}
 	defer db.w.Health.Leave()
-	size, more := 0, false
+	w := &write{}
 	for i := range sets {
-		sets[i].Versions, more = make([]uint64, len(sets[i].Ops)), more || sets[i].More
+		sets[i].Versions, w.more = make([]uint64, len(sets[i].Ops)), w.more || sets[i].More
 		for _, op := range sets[i].Ops {
-			size += len(op.Key) + len(op.Value) + writeOverhead
+			w.size += len(op.Key) + len(op.Value) + writeOverhead
+			w.direct = w.direct || db.bypassesJournal(len(op.Value))
 		}
 	}
-	return db.write(ctx, &write{size: size, direct: db.bypassesJournal(size), more: more, planner: planFunc(func(b *batch.Batch) error {
+	w.direct = w.direct || int64(w.size) >= db.pipeline.batchBytes()
+	w.planner = planFunc(func(b *batch.Batch) error {
 		for i := range sets {
 			if err := sets[i].plan(b); err != nil {
 				return err
 			}
 		}
 		return nil
-	})})
+	})
+	return db.write(ctx, w)
 }
 
 // plan stages the changes. Apply tells the caller why one was not made, so the only error is a fault,

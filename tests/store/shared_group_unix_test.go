@@ -31,7 +31,7 @@ type slowSharer struct {
 
 func openSlowSharer(t *testing.T, c idem.BoltConfig) *slowSharer {
 	s := &slowSharer{}
-	c = hook.WithJournal(c)
+	hook.Of(&c).LogAfter = -1
 	hook.Of(&c).Tap = func(_ *bolt.DB, c *wal.Config) {
 		c.Sync = func(*os.File) (err error) {
 			time.Sleep(time.Second)
@@ -88,6 +88,21 @@ func TestWaitingWritesShareOneSyncAndNoFault(t *testing.T) {
 		}
 		require.Equal(t, 2, s.syncs)
 		requireIDs(t, s, "a", "b", "first")
+	})
+}
+
+func TestGroupOfMiddlingRecordsUsesTheJournal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openSlowSharer(t, idem.BoltConfig{})
+		var writes []func() error
+		for i := range 10 {
+			writes = append(writes, func() error {
+				_, err := s.Create(t.Context(), completed(strconv.Itoa(i), faultValue(i, 10_000)))
+				return err
+			})
+		}
+		require.NoError(t, errors.Join(s.together(t, writes...)...))
+		require.Equal(t, 2, s.syncs)
 	})
 }
 
