@@ -74,7 +74,7 @@ func (b *Batch) Commit(withCounts bool) (committed bool, err error) {
 		return false, nil
 	}
 	kind := writer.Ordinary
-	if len(b.User.List) > 0 { // the journal never takes a change of a bucket
+	if b.Frequent || len(b.User.List) > 0 { // the journal never takes a change of a bucket
 		kind = writer.Frequent
 	}
 	var counts format.Counts
