@@ -6,14 +6,13 @@ import (
 )
 
 const (
-	// dataTools pass no operand to a shell or an interpreter. Any other program might, as a second
-	// ssh does, and the quotes would be gone by then.
-	dataTools = fileTools + " 7z b2sum basename bunzip2 cd chgrp cksum cmp convert curl cut cwebp date df" +
-		" diff dirname du echo exiftool false ffmpeg ffprobe file grep install lp lpr ls magick mogrify" +
-		" ocrmypdf pandoc pdftotext pigz printf readlink realpath sha512sum sleep sort stat sync tar test" +
-		" tr true truncate unlink unxz unzip wget zcat zip"
+	// dataTools pass no argument to a shell or an interpreter, and have no option that names a program.
+	// Any other might, as tar -I or a second ssh does, and the quotes would be gone by then.
+	dataTools = fileTools + " b2sum basename bunzip2 cd chgrp cksum cmp cut cwebp date df dirname du echo false" +
+		" file grep ls pdftotext pigz printf readlink realpath sha512sum sleep stat sync test tr true truncate" +
+		" unlink unxz unzip zcat"
 	// dataStatements begin the SQL statements in which a string is data.
-	dataStatements = "begin call commit copy delete insert load replace select update values with"
+	dataStatements = "begin commit copy delete insert load replace select update values with"
 
 	// valueMark stands for a placeholder in code. No argument can contain it.
 	valueMark = "\x00"
@@ -25,9 +24,12 @@ var (
 	// codeOption matches an option to which its code is joined.
 	codeOption  = pattern(`^(?:--\w+=|-\w*?[ce])`)
 	duplication = pattern(`>&\d\b`)
-	commandName = pattern(`^[\w./~-]+$`)
+	// systemCommand matches a name that cannot be the user's own script in some folder.
+	systemCommand = pattern(`^(?:(?:/usr)?/s?bin/)?\w+$`)
 	// dynamicSQL matches what makes one of the dataStatements run a string.
-	dynamicSQL = pattern(`(?i)\b(?:program\b|dblink|eval\b|exec|query(?:\s*\(|_to_))`)
+	dynamicSQL = pattern(`(?i)\b(?:program\b|exec)`)
+	// sqlToken matches a placeholder or a parenthesis, and captures the word before an opening one.
+	sqlToken = pattern(`([\pL\d_]*)\s*\(|[)\x00]`)
 )
 
 // quotesHold reports whether single quotes around a placeholder make its value data in a command's
@@ -78,11 +80,14 @@ func onlyDataTools(code string) bool {
 		for words := strings.Fields(command); len(words) > 0; {
 			program := programName(words[0])
 			own, wraps := ownArguments(program, words[1:])
-			if !commandName().MatchString(words[0]) || !wraps && !among(program, dataTools) {
+			if !systemCommand().MatchString(words[0]) || !wraps && !among(program, dataTools) {
 				return false
 			}
 			if !wraps {
 				break
+			}
+			if strings.Contains(strings.Join(words[1:1+own], ""), valueMark) { // as for env -S
+				return false
 			}
 			words = words[1+own:]
 		}
@@ -96,5 +101,23 @@ func onlyDataStatements(code string) bool {
 			return false
 		}
 	}
-	return !dynamicSQL().MatchString(code)
+	return !dynamicSQL().MatchString(code) && !passesToFunction(code)
+}
+
+// passesToFunction reports whether a placeholder is an argument of a function, which might run it.
+func passesToFunction(code string) bool {
+	var calls []bool // for each open parenthesis
+	for _, token := range sqlToken().FindAllStringSubmatch(code, -1) {
+		switch name := strings.ToLower(token[1]); token[0] {
+		case valueMark:
+			if slices.Contains(calls, true) {
+				return true
+			}
+		case ")":
+			calls = calls[:max(0, len(calls)-1)]
+		default:
+			calls = append(calls, name != "" && !among(name, "and as from in or values where"))
+		}
+	}
+	return false
 }

@@ -56,7 +56,7 @@ var valueOptions = map[string]string{
 func assignRoles(program string, args []string, roles []role, forCode bool) bool {
 	program = strings.TrimRight(program, "0123456789.")
 	isSwitch := func(r rune) bool { return '0' <= r && r <= '9' || 'a' <= r && r <= 'z' }
-	if forCode {
+	if forCode && !among(program, "powershell pwsh") { // whose options are words with capitals
 		isSwitch = func(r rune) bool {
 			return (unicode.IsDigit(r) || unicode.IsLetter(r)) && !strings.ContainsRune(valueOptions[program], r)
 		}

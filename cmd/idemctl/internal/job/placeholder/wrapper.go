@@ -18,6 +18,8 @@ var (
 	setting = pattern(`^(?:\w+=|\d[\d.,-]*[smhd]?$)`)
 	// transport matches the option with which rsync or scp is given ssh.
 	transport = pattern(`^(?:-[a-zA-Z]*e|--rsh|-S)$`)
+	// oldProtocol matches scp's -O, also among other options.
+	oldProtocol = pattern(`^-\w*O`)
 )
 
 // ownArguments returns how many arguments belong to a wrapper, and whether the next one is certain
@@ -74,5 +76,5 @@ func isWrapper(arg string) bool { return among(programName(arg), wrappers+" sshp
 // onlyCopies reports whether a program is rsync or scp in a mode that gives no path to a shell.
 func onlyCopies(program string, args []string) bool {
 	return program == "rsync" && !slices.Contains(args, "--old-args") ||
-		program == "scp" && !slices.Contains(args, "-O")
+		program == "scp" && !slices.ContainsFunc(args, oldProtocol().MatchString)
 }
