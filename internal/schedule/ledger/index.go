@@ -114,7 +114,7 @@ func (x *scopeIndex) hasDue(id string) bool {
 func (x *scopeIndex) addDone(rec *idem.Record) (byID bool) {
 	// The verdict must still hold when the index is last used.
 	replays := rec.Predict(x.now.Add(2*indexLife), false, 0) == idem.ActionReplay
-	if !replays || x.wouldExtend(rec) || x.entries == maxIndexed {
+	if !replays || x.ReadsLabelled && rec.Label != "" || x.wouldExtend(rec) || x.entries == maxIndexed {
 		return false
 	}
 	fp := rec.Fingerprint

@@ -39,6 +39,8 @@ type Settings struct {
 	Kind string
 	// Unindexed means that only an item's record can show that it is done.
 	Unindexed bool
+	// ReadsLabelled means that only its record can show that an item with a label is done.
+	ReadsLabelled bool
 	// ComparesImported means that an item's input is also compared with an imported record.
 	ComparesImported bool
 	// Amend is idem.Internal.Amend or AmendRecordOnly.

@@ -21,8 +21,8 @@ import (
 // folders keeps a completed relative path from standing for a file in another folder. The record of
 // the batch has the scope's folder, and an item that runs elsewhere has its folder as its label.
 //
-// It is nil if the scope has only been in this folder, and in a chosen store, because deployments
-// and CI change their folder. It is safe for concurrent use.
+// It is nil in a chosen store, because deployments and CI change their folder. It is safe for
+// concurrent use.
 type folders struct {
 	here, home worklist.Folder
 	away       bool         // here is not home
@@ -50,10 +50,10 @@ func (v *invocation) enterFolder(ctx context.Context, moved bool) (*folders, err
 		if err := f.update(ctx, v, func(home *worklist.Folder) { *home = here }); err != nil {
 			return nil, fmt.Errorf("store the new folder of the job: %w", err)
 		}
-		v.report.note(fmt.Sprintf("the completed items of scope %s %s as the files in %s", v.flags.Scope, v.flags.tense("now count", "would count"), here.Path))
+		v.report.warn(fmt.Sprintf("the completed items of scope %s %s as the files in %s", v.flags.Scope, v.flags.tense("now count", "would count"), here.Path))
 	}
-	f.away = f.home.Path != "" && !f.isHere(f.home)
-	if !f.away && !f.home.Shared && f.home.Since.IsZero() { // no item has a label
+	f.away = !f.isHere(f.home)
+	if f.home.Path == "" { // it was not stored
 		return nil, nil
 	}
 	f.share = sync.OnceValue(func() error {
@@ -96,7 +96,7 @@ func (f *folders) isHere(other worklist.Folder) bool {
 
 // label returns the label for the records that this call writes, or "".
 func (f *folders) label() (string, error) {
-	if f == nil {
+	if f == nil || !f.away && !f.home.Shared && f.home.Since.IsZero() { // the scope has only been here
 		return "", nil
 	}
 	return f.here.Path, f.share()
@@ -153,16 +153,17 @@ func (f *finder) heldByFolder(it item, rec *idem.Record) (_ itemOutcome, held bo
 	}) {
 		return itemOutcome{}, false
 	}
-	o := itemOutcome{Status: schedule.Failed, Cause: schedule.Changed, Expires: f.expiry(*rec)}
+	o := itemOutcome{Status: schedule.Failed, Expires: f.expiry(*rec)}
 	o.Detail.ranIn = there.Path
 	return o, true
 }
 
-// comparesFile reports whether the file is an --input whose content decides about the item. A
-// record from before that flag would adopt the content of the other file unseen.
+// comparesFile reports whether the file is, or holds, an --input whose content decides about the
+// item. A record from before that flag would adopt the content of the other file unseen.
 func (f *finder) comparesFile(it item, rec *idem.Record, name string) bool {
 	return slices.ContainsFunc(f.list.inputs(it), func(path string) bool {
-		return filepath.Clean(path) == filepath.Clean(name) &&
+		below, err := filepath.Rel(name, path)
+		return err == nil && filepath.IsLocal(below) &&
 			(rec.Imported() || slices.Contains(rec.Fingerprint.Names(), job.InputName(path)))
 	})
 }
@@ -180,11 +181,11 @@ func (r *eachReport) reportOtherFolders() {
 	if held.items == 0 {
 		return
 	}
-	advice := "to resume the earlier job, call each in " + held.first
+	advice := "otherwise call each in " + held.first
 	if _, err := os.Stat(held.first); errors.Is(err, fs.ErrNotExist) {
 		advice = fmt.Sprintf("only if %s has moved here, pass --accept-command once, which skips them", held.first)
 	}
 	r.warn(fmt.Sprintf("%s did not run, because scope %s has completed the same relative path in another folder: "+
-		"list only the held-back items under another --scope, in which every listed item runs; %s",
+		"if these are other files, list only them under another --scope, in which every listed item runs; %s",
 		human.Plural(held.items, "item"), r.sum.Scope, advice))
 }
