@@ -11,8 +11,8 @@ import (
 	"github.com/idembolt/idem/internal/inspect/shown"
 )
 
-// keySearch is the condition of the main search field. It selects the keys that contain a text,
-// and those that the text selects as an id.
+// keySearch is the condition of the main search field. It selects the records whose key or label
+// contains a text, and those that the text selects as an id.
 type keySearch struct {
 	text string
 	asID *selector.Matcher
@@ -22,7 +22,7 @@ func newKeySearch(text string) keySearch {
 	return keySearch{text, (&selector.Selector{ID: text}).At(time.Time{}, 0)}
 }
 
-// pattern returns a glob with which the store can do the search. It is "" if there is no search,
+// pattern returns a glob with which the store can search keys. It is "" if there is no search,
 // and if the text can select a key that lacks it: as an id_hash, or as the source of a hashed id.
 func (k keySearch) pattern() string {
 	mayBeHash := len(strings.TrimPrefix(k.text, "id_hash=")) == len(naming.HashID(""))
@@ -33,7 +33,7 @@ func (k keySearch) pattern() string {
 }
 
 func (k keySearch) selects(ctx context.Context, s idem.Store, found *shown.Found) (bool, error) {
-	if strings.Contains(found.Key.String(), k.text) {
+	if strings.Contains(found.Key.String(), k.text) || strings.Contains(found.Label, k.text) {
 		return true, nil
 	}
 	return k.asID.Selects(ctx, s, &found.Record, found.State)

@@ -35,6 +35,7 @@ func TestLabelIsShownUnlessValuesAreHidden(t *testing.T) {
 		} {
 			check(path, s.page(t, path))
 		}
+		require.Equal(t, hidden, len(listed(t, s.page(t, "records?search=holiday"))) == 0)
 		post := func(form url.Values) string {
 			status, page := s.send(t, http.MethodPost, "settle", form)
 			require.Less(t, status, http.StatusBadRequest, page)
