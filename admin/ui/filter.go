@@ -160,19 +160,31 @@ func (f *filter) changed(pairs ...string) url.Values {
 	return form
 }
 
-// InState returns the address of the list with another state, or with all for "".
-func (f filter) InState(state string) string { return f.With("state", state, paramShown, "") }
-
-// ShownAs returns the address of the records for which shownState returns the state.
+// ShownAs returns the address of the records that the overview counts under a state, or of all for
+// "". Among the items of a batch, the failed ones are those that the batch counts.
 func (f filter) ShownAs(state string) string {
-	switch shown.State(state) {
-	case shown.Retryable:
-		return f.With("state", state, paramShown, state)
-	case shown.Failed:
+	switch is, items := shown.State(state), f.Get(paramItems) != ""; {
+	case is == shown.Failed && items:
+		return f.With("state", strings.Join(shown.Names(shown.Sources(is)...), ","), paramShown, state)
+	case is == shown.Failed:
 		return f.With("state", state+","+admin.StateRetryable, paramShown, state)
+	case is == shown.Retryable && !items:
+		return f.With("state", state, paramShown, state)
 	default:
-		return f.InState(state)
+		return f.With("state", state, paramShown, "")
 	}
+}
+
+// OmitsFailures reports whether the filter has the state "failed" as idemctl ls understands it,
+// without the failures that the next call retries.
+func (f filter) OmitsFailures() bool {
+	return slices.Contains(f.States, string(shown.Failed)) && !slices.Contains(f.States, admin.StateRetryable)
+}
+
+// Narrowed reports whether the filter has a condition that neither a field nor a tab shows.
+func (f filter) Narrowed() bool {
+	figure := f.Get(paramShown)
+	return f.Among(paramItems, paramCause) != nil || figure != "" && !slices.Contains(f.Tabs(), figure)
 }
 
 // Set reports whether the selector has a condition, or there is a search.

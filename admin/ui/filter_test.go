@@ -21,10 +21,9 @@ func TestFailedNamesRetryableFailures(t *testing.T) {
 	s.item(t, "b1", "retryable", "exit 1", nil)
 	page := s.page(t, "records?state=failed&match=*/a?")
 	require.Equal(t, []string{"order/a1"}, listed(t, page))
-	require.Contains(t, page, "1 other failure is retryable")
-	link := matches(`href="([^"]*)">List the retryable`, page)
-	require.Equal(t, []string{"order/a2"}, listed(t, s.page(t, link[0])))
-	require.NotContains(t, s.page(t, "records?state=failed,retryable"), "other failure")
+	link := matches(`href="([^"]*)">List all failures`, page)
+	require.Equal(t, []string{"order/a1", "order/a2"}, listed(t, s.page(t, link[0])))
+	require.NotContains(t, s.page(t, "records?state=failed,retryable"), "List all failures")
 }
 
 func TestCountsListExactlyTheirRecords(t *testing.T) {
@@ -133,7 +132,6 @@ func TestHideValuesHidesStandardError(t *testing.T) {
 		} {
 			page := s.page(t, path)
 			require.Empty(t, listed(t, page), path)
-			require.NotContains(t, page, "other failure", path)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/idembolt/idem"
-	"github.com/idembolt/idem/admin"
 	"github.com/idembolt/idem/internal/human"
 	"github.com/idembolt/idem/internal/inspect/selector"
 	"github.com/idembolt/idem/internal/inspect/shown"
@@ -25,15 +24,6 @@ type list struct {
 	Next    string         // address of the next page, or ""
 	Partly  bool           // the time was over before the page was full
 	Kinds   map[string]int // has an entry for each kind that was read
-
-	Retryable retryableFailures
-}
-
-// retryableFailures are the failures that the state "failed" omits, because the next call retries them.
-type retryableFailures struct {
-	Count  int64
-	Partly bool // Count is a lower bound
-	Link   string
 }
 
 // MissingKinds returns the filter's kinds that none of the records read has.
@@ -60,24 +50,7 @@ func (h *Handler) records(r *http.Request) (answer, error) {
 		return answer{}, err
 	}
 	l, err := h.list(r.Context(), f)
-	if err == nil && f.After == "" && slices.Contains(f.States, idem.Failed.String()) && !slices.Contains(f.States, admin.StateRetryable) {
-		l.Retryable, err = h.retryableFailures(r.Context(), &f)
-	}
 	return answer{page: "records", title: "Records", body: l}, err
-}
-
-func (h *Handler) retryableFailures(ctx context.Context, failed *filter) (retryableFailures, error) {
-	f, err := h.filterOf(failed.changed("state", admin.StateRetryable, paramShown, idem.Failed.String()))
-	if err != nil {
-		return retryableFailures{}, err
-	}
-	failures := retryableFailures{Link: f.With()}
-	next, err := h.walk(ctx, h.selection(ctx, &f, (*selector.Selector).At), searchTime, func(*shown.Found) bool {
-		failures.Count++
-		return true
-	})
-	failures.Partly = next != ""
-	return failures, err
 }
 
 func (h *Handler) list(ctx context.Context, f filter) (list, error) {
