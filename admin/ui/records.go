@@ -24,6 +24,8 @@ type list struct {
 	Next    string         // address of the next page, or ""
 	Partly  bool           // the time was over before the page was full
 	Kinds   map[string]int // has an entry for each kind that was read
+
+	Submitted bool // the request comes from the form of the filters, not from a link
 }
 
 // MissingKinds returns the filter's kinds that none of the records read has.
@@ -50,6 +52,7 @@ func (h *Handler) records(r *http.Request) (answer, error) {
 		return answer{}, err
 	}
 	l, err := h.list(r.Context(), f)
+	l.Submitted = r.URL.Query().Has("id") && r.URL.Query().Has("kind") // a link omits empty fields
 	return answer{page: "records", title: "Records", body: l}, err
 }
 
