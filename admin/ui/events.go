@@ -52,11 +52,10 @@ func (h *Handler) stream(w http.ResponseWriter, r *http.Request) {
 
 const streamType = "application/x-ndjson"
 
-// pulseTime is how often relay asks whether a service still answers. See silenceTime in page.js.
-const pulseTime = 5 * time.Second
+var errSilent = errors.New("the service does not answer")
 
 // relay passes on the events of another process. The stream of a service that hangs stays open,
-// so relay sends an empty line only after the service has answered a request.
+// so relay checks that the service answers before it sends an empty line.
 func (h *Handler) relay(w http.ResponseWriter, r *http.Request, service *admin.Client) {
 	var (
 		pulse   sync.WaitGroup
@@ -81,7 +80,10 @@ func (h *Handler) relay(w http.ResponseWriter, r *http.Request, service *admin.C
 	send(emptyLine)
 	pulse.Go(func() {
 		for retry.Sleep(ctx, pulseTime) {
-			if _, err := service.Info(ctx); !errors.Is(err, admin.ErrUnreachable) && ctx.Err() == nil {
+			if stalls(ctx, service) {
+				send(func() error { return endStream(w, errSilent) })
+				cancel()
+			} else if ctx.Err() == nil {
 				send(emptyLine)
 			}
 		}

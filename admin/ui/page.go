@@ -76,6 +76,10 @@ func (h *Handler) write(w http.ResponseWriter, r *http.Request, a answer, err er
 	if s, ok := h.guard.Store().(invoker); ok {
 		f.Restart, f.invocation, f.Locked = s.Restart(), s.Invocation(), s.Unwritable(r.Context())
 	}
+	if hasStalled(r.Context()) { // whatever was read may be incomplete
+		a = stalledPage(r)
+		f.Title, f.Page, f.Body = a.title, a.page, a.body
+	}
 	f.Offers, f.Revisit = a.offers, h.revisit(r)
 	var page bytes.Buffer
 	if err := h.pages[a.page].Execute(&page, f); err != nil {
@@ -115,8 +119,12 @@ func (h *Handler) info(ctx context.Context) (idem.BoltInfo, error) {
 	if !ok {
 		return idem.BoltInfo{}, errNoFile
 	}
-	h.asking.Lock()
-	defer h.asking.Unlock()
+	select {
+	case h.asking <- struct{}{}:
+		defer func() { <-h.asking }()
+	case <-ctx.Done():
+		return idem.BoltInfo{}, ctx.Err()
+	}
 	if time.Since(h.asked) < infoTime {
 		return h.about, nil
 	}

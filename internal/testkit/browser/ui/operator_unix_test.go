@@ -28,7 +28,7 @@ func TestOperator(t *testing.T) {
 		"commands": workshop.printedCommandsWork,
 		"refresh":  workshop.runningBatchRefreshes,
 		"locked":   workshop.serviceWithoutASocket,
-		"hang":     workshop.hangingServiceIsNotLive,
+		"hang":     workshop.pagesReportAHangingService,
 		"sign-in":  workshop.signInExpires,
 		"file":     workshop.resolveAndRemove,
 		"socket":   workshop.throughASocket,

@@ -4,10 +4,7 @@ package ui
 
 import (
 	"errors"
-	"net/http"
-	"net/http/httptest"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -51,28 +48,6 @@ func (w workshop) serviceWithoutASocket(t *testing.T) {
 	require.Empty(t, b.text(t, ".locked"))
 	_, err = service.call(t, "7", nil)
 	require.NoError(t, err)
-}
-
-func (w workshop) hangingServiceIsNotLive(t *testing.T) {
-	api := admin.New(w.serve(t).guard, admin.Config{})
-	var answering sync.RWMutex
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answering.RLock()
-		handler := api
-		answering.RUnlock()
-		handler.ServeHTTP(w, r)
-	}))
-	t.Cleanup(func() { require.NoError(t, api.Close()); server.Close() })
-	w.addr = server.URL
-	b := w.signIn(t)
-	b.open(t, "events")
-	b.waitForStatus(t, "Live")
-	func() {
-		answering.Lock()
-		defer answering.Unlock()
-		b.waitForStatus(t, "Not connected: the service does not answer")
-	}()
-	b.waitForStatus(t, "Live")
 }
 
 func (w workshop) signInExpires(t *testing.T) {
