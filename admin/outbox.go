@@ -37,6 +37,8 @@ type OutboxStats struct {
 	Parked          uint64     `json:"parked"`
 	Published       uint64     `json:"published"`
 	FailedAttempts  uint64     `json:"failed_attempts"`
+	// NoRelay reports that events wait and no relay runs. Error is then that of an earlier relay.
+	NoRelay bool `json:"no_relay,omitempty"`
 }
 
 // OutboxEvent is an event of an outbox in JSON. What is absent is null. Times are UTC with microseconds.

@@ -24,6 +24,11 @@ type outboxKeeper interface {
 	OpenOutbox(bucket string) (outbox.Inspector, error)
 }
 
+// relayed is an outbox that knows whether it has a relay.
+type relayed interface {
+	HasRelay(ctx context.Context) (bool, error)
+}
+
 // fileOutboxes are those of a file.
 type fileOutboxes struct{ store *idem.BoltStore }
 
@@ -84,7 +89,12 @@ func (k keptOutboxes) OutboxStats(ctx context.Context, buckets ...string) ([]Out
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, newOutboxStats(bucketOf(bucket), s))
+		in := newOutboxStats(bucketOf(bucket), s)
+		if r, ok := o.(relayed); ok && s.Depth > 0 {
+			has, err := r.HasRelay(ctx)
+			in.NoRelay = !has && err == nil // the counts stand without it
+		}
+		all = append(all, in)
 	}
 	return all, nil
 }

@@ -211,6 +211,17 @@ func (o *Outbox) Stats(ctx context.Context) (s outbox.Stats, err error) {
 	return s, nil
 }
 
+// HasRelay reports whether a relay of the outbox is connected to the database.
+func (o *Outbox) HasRelay(ctx context.Context) (has bool, err error) {
+	err = o.store.ask(ctx, func(ctx context.Context, conn *pgxpool.Conn) error {
+		return conn.QueryRow(ctx, o.sql.hasRelay).Scan(&has)
+	})
+	if err != nil {
+		return false, fmt.Errorf("relays of the outbox: %w", err)
+	}
+	return has, nil
+}
+
 // Retry puts a parked event back, at the end of the outbox and without failed attempts. It returns outbox.ErrNotParked if there
 // is none of this id.
 func (o *Outbox) Retry(ctx context.Context, id string) error {

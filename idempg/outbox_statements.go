@@ -3,7 +3,7 @@ package idempg
 // outboxStatements are the texts of what an outbox and its relay run, for one schema.
 type outboxStatements struct {
 	add, list, listParked, stats, used, lockParked, retry, drop  string
-	lockWaiting, dropWaiting                                     string
+	lockWaiting, dropWaiting, hasRelay                           string
 	register, sweep, leave, listen, kinds                        string
 	heads, take, load, suspect, remove, keep, fail, free, expire string
 }
@@ -49,6 +49,9 @@ SELECT id, aggregatetype, aggregateid, type, payload, headers::jsonb, traceid, c
 FROM (
 	SELECT count(*) AS depth, min(created) AS oldest, min(number) FILTER (WHERE last_error <> '') AS failing FROM idem.outbox WHERE` + waiting + `
 ) AS backlog`,
+		// A relay holds the lock of its id for as long as it is connected.
+		hasRelay: `SELECT EXISTS (SELECT FROM idem.outbox_relays JOIN pg_locks ON (classid::bigint << 32 | objid::bigint) = id
+	WHERE id <> 0 AND locktype = 'advisory' AND objsubid = 1 AND granted)`,
 		used: `SELECT EXISTS (SELECT FROM idem.outbox) OR EXISTS (SELECT FROM idem.outbox_relays)`,
 
 		lockParked: `SELECT pg_advisory_xact_lock(key) FROM (
@@ -152,7 +155,7 @@ WHERE o.number = f.number AND` + waiting,
 ))`,
 	}
 	for _, text := range []*string{
-		&s.add, &s.list, &s.listParked, &s.stats, &s.used, &s.lockParked, &s.retry, &s.drop, &s.register, &s.sweep, &s.leave, &s.listen,
+		&s.hasRelay, &s.add, &s.list, &s.listParked, &s.stats, &s.used, &s.lockParked, &s.retry, &s.drop, &s.register, &s.sweep, &s.leave, &s.listen,
 		&s.kinds, &s.lockWaiting, &s.dropWaiting, &s.heads, &s.take, &s.load, &s.suspect, &s.remove, &s.keep, &s.fail, &s.free, &s.expire,
 	} {
 		*text = inSchema(schema, *text)

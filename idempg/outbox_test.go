@@ -94,6 +94,23 @@ func drained(t testing.TB, o *idempg.Outbox) {
 }
 
 // TestOutbox: an event arrives as it was appended, if its transaction has committed.
+func TestHasRelay(t *testing.T) {
+	t.Parallel()
+	o := freshOutbox(t)
+	has := func() bool {
+		has, err := o.HasRelay(t.Context())
+		require.NoError(t, err)
+		return has
+	}
+	require.False(t, has())
+	stop := startRelay(t, o, new(broker).publish)
+	appendEvents(t, o, event("a", 1))
+	drained(t, o)
+	require.True(t, has())
+	stop()
+	require.False(t, has())
+}
+
 func TestOutbox(t *testing.T) {
 	o := freshOutbox(t)
 	var got broker

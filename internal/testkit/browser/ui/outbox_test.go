@@ -41,12 +41,16 @@ func TestRetriedEventShowsItsState(t *testing.T) {
 		stats, err := o.Stats(t.Context())
 		return err == nil && stats.LastError != ""
 	}, time.Minute, time.Millisecond)
-	stop()
-	require.NoError(t, <-ended)
 	b.open(t, result)
 	text := eval[string](t, b, `document.querySelector("main").textContent`)
 	require.Regexp(t, `publishing fails, which began .+:\s+401 from https://hooks.test`, text)
 	require.NotContains(t, text, "SECRET")
+	stop()
+	require.NoError(t, <-ended)
+	b.open(t, result)
+	text = eval[string](t, b, `document.querySelector("main").textContent`)
+	require.Contains(t, text, "no relay is running")
+	require.NotContains(t, text, "publishing fails")
 
 	b.relay(t, o, func(e outbox.Event) error {
 		if e.ID == "e-1" {
