@@ -83,6 +83,7 @@ func (s *Scheduler[T, D]) RememberSize(warnEmpty func() bool) error {
 	list := worklist.Stored{
 		Items: sum.ListItems, AtLeast: sum.notStartedSoFar, AtLimit: errors.Is(context.Cause(s.Starting), ErrLimit), Outcomes: sum.outcomes,
 	}
+	list.CountRecorded()
 	if err := s.Queue.Err(); err != nil {
 		list.Error = cmp.Or(idem.Internal.StoredError(err), "an error without a message")
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"hash/maphash"
 	"slices"
 	"strconv"
 )
@@ -12,17 +13,26 @@ const (
 	// MostSampled is the number of items in a Sample up to which a batch's counts are exact.
 	MostSampled = 1024
 	hashBytes   = 4
+	// mostCounted is the size of a Sample up to which it can count distinct items, in 8 MiB.
+	mostCounted = 1 << 20
 )
+
+var countingSeed = maphash.MakeSeed()
 
 // Sample identifies some items of a list in bounded space. It is a stored format, described in
 // docs/format.md.
 type Sample struct {
 	Count  int64      `json:"count"`
 	Lowest itemHashes `json:"sample"` // the lowest hashes of their ids, ascending
+
+	added []uint64 // wide hashes of the first mostCounted ids that were passed to Add
 }
 
 // Add includes the item with the given id. It reports false for a duplicate within the sample.
 func (s *Sample) Add(id string) bool {
+	if len(s.added) < mostCounted {
+		s.added = append(s.added, maphash.String(countingSeed, id))
+	}
 	hash := hashOfItem(id)
 	_, found := slices.BinarySearch(s.Lowest, hash)
 	if !found {
@@ -63,6 +73,11 @@ func (s *Sample) Has(id string) bool {
 	}
 	_, found := slices.BinarySearch(s.Lowest, hashOfItem(id))
 	return found
+}
+
+// covers reports whether the sample would have an item of its set with this hash.
+func (s *Sample) covers(hash uint32) bool {
+	return len(s.Lowest) < MostSampled || hash <= s.Lowest[len(s.Lowest)-1]
 }
 
 // scale returns for how many items n of the sampled ones stand.

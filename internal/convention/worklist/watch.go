@@ -9,6 +9,10 @@ import (
 type Watch struct {
 	open, done, heldBack, changed sighting
 	repeats                       [3]repeatSighting
+
+	recorded int64 // Outcomes.Recorded, or 0 if some of those records may have expired
+	met      int64 // all records
+	unlisted bool  // the samples prove that one of them is not of this list
 }
 
 // repeatSighting counts the duplicates of a sample by the outcome of their records.
@@ -55,6 +59,9 @@ func (s *Stored) Watch(now time.Time) *Watch {
 	if now.Before(s.DoneUntil) {
 		w.done = newSighting(s.Done)
 	}
+	if w.done.Count == s.Done.Count {
+		w.recorded = s.Recorded
+	}
 	return w
 }
 
@@ -65,10 +72,28 @@ func (w *Watch) Meet(id string, completed bool) (changed bool) {
 		return false
 	}
 	hash := hashOfItem(id)
-	w.open.meet(hash)
-	w.done.meet(hash)
+	open, done := w.open.meet(hash), w.done.meet(hash)
+	w.unlisted = w.unlisted || !open && !done && w.open.covers(hash) && w.done.covers(hash)
+	w.met++
 	w.heldBack.meet(hash)
 	return completed && w.changed.meet(hash)
+}
+
+// removed returns how many items of the list have lost their records, and whether that is an
+// estimate. The number of records shows every removal, unless other records make up for some.
+func (w *Watch) removed(s *Stored) (n int64, estimated bool) {
+	open, openEstimated := w.open.missing(s.Open)
+	done, doneEstimated := w.done.missing(s.Done)
+	n, estimated = open+done, openEstimated || doneEstimated
+	if w.recorded == 0 || w.recorded != s.Recorded {
+		return n, estimated
+	}
+	lacking := w.recorded - w.met
+	proven := int64(len(w.open.Lowest) - len(w.open.met) + len(w.done.Lowest) - len(w.done.met))
+	if !w.unlisted && lacking >= proven {
+		return lacking, false
+	}
+	return max(n, lacking), estimated || lacking > n
 }
 
 // MeetRepeats counts each duplicate of an item like its record, which has added one to the keys.
@@ -125,9 +150,7 @@ func (s *Stored) Current(keys *Keys, w *Watch) *List {
 	list.HeldBack = s.HeldBackItems.Count
 	var removed int64
 	if w != nil {
-		open, openEstimated := w.open.missing(s.Open)
-		done, doneEstimated := w.done.missing(s.Done)
-		removed, list.Estimated = open+done, openEstimated || doneEstimated
+		removed, list.Estimated = w.removed(s)
 		list.HeldBack, _ = w.heldBack.missing(s.HeldBackItems)
 		changed := min(keys.Done, w.ChangedOutsideSample())
 		keys.Done, keys.Failed = keys.Done-changed, keys.Failed+changed

@@ -40,3 +40,33 @@ func TestDuplicatesCountLikeTheirRecords(t *testing.T) {
 		require.Equal(t, c.want, keys)
 	}
 }
+
+func TestRemovalsOutsideTheSample(t *testing.T) {
+	const items = 20 * worklist.MostSampled
+	now := time.Now()
+	for name, c := range map[string]struct {
+		duplicates, removed, unlisted int
+		later                         time.Duration
+		want, delta                   int
+	}{
+		"one":               {removed: 1, want: 1},
+		"many":              {removed: 5000, want: 5000},
+		"duplicates":        {duplicates: 500},
+		"expired":           {removed: 5000, later: 2 * time.Hour},
+		"of an older list":  {unlisted: 5000},
+		"behind older ones": {removed: 5000, unlisted: 5000, want: 5000, delta: 1000},
+	} {
+		list := worklist.Stored{Items: new(int64(items)), NotStarted: new(int64)}
+		for i := range items + c.duplicates {
+			list.AddDone(strconv.Itoa(i%items), now.Add(time.Hour))
+		}
+		list.CountRecorded()
+		w := list.Watch(now.Add(c.later))
+		for i := c.removed; i < items+c.unlisted; i++ {
+			w.Meet(strconv.Itoa(i), true)
+		}
+		current := list.Current(new(worklist.Keys), w)
+		require.InDelta(t, c.want, *current.NotStarted, float64(c.delta), name)
+		require.Equal(t, c.delta > 0, current.Estimated, name)
+	}
+}

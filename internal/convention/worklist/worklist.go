@@ -3,6 +3,7 @@
 package worklist
 
 import (
+	"slices"
 	"time"
 
 	"github.com/idembolt/idem/internal/convention/expiry"
@@ -80,6 +81,9 @@ type Outcomes struct {
 	Done Sample `json:"done,omitzero"`
 	// DoneUntil is when an item of Done can first be missing in a healthy job.
 	DoneUntil time.Time `json:"done_until,omitzero"`
+	// Recorded counts the distinct items of Open and Done, whose counts may include duplicates. It
+	// lets a reader notice a removal outside the samples. It is 0 if they are complete, or too large.
+	Recorded int64 `json:"recorded,omitempty"`
 
 	HeldBackItems Sample `json:"held_back_items,omitzero"` // failed without getting a record
 	ChangedItems  Sample `json:"changed_items,omitzero"`   // failed because their input does not match their record
@@ -99,6 +103,15 @@ type Repeats struct {
 func (o *Outcomes) AddDone(id string, expires time.Time) {
 	if o.Done.Add(id); o.DoneUntil.IsZero() || expires.Before(o.DoneUntil) {
 		o.DoneUntil = expires.Truncate(time.Second).UTC() // like the times of an index, so that equal calls store equal values
+	}
+}
+
+// CountRecorded sets Recorded, after the last item was added.
+func (o *Outcomes) CountRecorded() {
+	if max(o.Open.Count, o.Done.Count) > MostSampled && max(len(o.Open.added), len(o.Done.added)) < mostCounted {
+		all := slices.Concat(o.Open.added, o.Done.added)
+		slices.Sort(all)
+		o.Recorded = int64(len(slices.Compact(all)))
 	}
 }
 
