@@ -2,6 +2,7 @@ package ui
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -25,7 +26,8 @@ type list struct {
 	Partly  bool           // the time was over before the page was full
 	Kinds   map[string]int // has an entry for each kind that was read
 
-	Submitted bool // the request comes from the form of the filters, not from a link
+	Submitted bool   // the request comes from the form of the filters, not from a link
+	Problem   string // why the filter is invalid, or ""
 }
 
 // MissingKinds returns the filter's kinds that none of the records read has.
@@ -48,6 +50,10 @@ func (l list) CanResolve() bool {
 
 func (h *Handler) records(r *http.Request) (answer, error) {
 	f, err := h.filterOf(r.URL.Query())
+	if invalid := (*problem)(nil); errors.As(err, &invalid) && invalid.status == http.StatusBadRequest {
+		l := list{Filter: filter{form: r.URL.Query()}, Problem: invalid.text, Submitted: true}
+		return answer{page: "records", title: invalid.title, status: invalid.status, body: l}, nil
+	}
 	if err != nil {
 		return answer{}, err
 	}
