@@ -3,6 +3,7 @@ package ui
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/idembolt/idem"
@@ -67,6 +68,15 @@ func (b *bulk) Selection() [][2]string {
 	return append(fields, [2]string{"all", "yes"}, [2]string{"after", b.Filter.After})
 }
 
+// address returns the link that makes the same selection.
+func (b *bulk) address() string {
+	query := url.Values{}
+	for _, field := range b.Selection() {
+		query.Set(field[0], field[1])
+	}
+	return "bulk?" + query.Encode()
+}
+
 // Fields returns the whole request.
 func (b *bulk) Fields() [][2]string {
 	return append(b.Selection(), [][2]string{{"verdict", b.Verdict}, {"message", b.Message}, {"reason", b.Reason}}...)
@@ -94,7 +104,7 @@ func (h *Handler) bulk(r *http.Request) (answer, error) {
 	}
 	p := &preview{bulk: b}
 	if !b.Remove {
-		form := answer{page: "bulk", title: "Resolve keys", body: b}
+		form := answer{page: "bulk", title: "Resolve keys", body: b, again: b.address()}
 		if !r.Form.Has("reason") {
 			return form, nil
 		}

@@ -24,6 +24,7 @@ type answer struct {
 	status int    // 200 if it is 0
 	goTo   string // another page, after a change
 	offers []offer
+	again  string // address of the empty form, if the page is one
 }
 
 // frame is what every template is given.
@@ -80,7 +81,7 @@ func (h *Handler) write(w http.ResponseWriter, r *http.Request, a answer, err er
 		a = stalledPage(r)
 		f.Title, f.Page, f.Body = a.title, a.page, a.body
 	}
-	f.Offers, f.Revisit = a.offers, h.revisit(r)
+	f.Offers, f.Revisit = a.offers, h.revisit(r, a)
 	var page bytes.Buffer
 	if err := h.pages[a.page].Execute(&page, f); err != nil {
 		h.log.Error("idem ui", "page", a.page, "error", err)
@@ -94,10 +95,12 @@ func (h *Handler) write(w http.ResponseWriter, r *http.Request, a answer, err er
 
 // revisit returns the address that stands for the answer to a form in the browser's history, or ""
 // for another page. No answer is cached, so the browser could only offer to send the form again.
-func (h *Handler) revisit(r *http.Request) string {
+func (h *Handler) revisit(r *http.Request, a answer) string {
 	switch form := r.PostForm; {
 	case r.Method != http.MethodPost:
 		return ""
+	case a.again != "":
+		return a.again
 	case form.Has("key"):
 		return recordLink(form.Get("key"))
 	case form.Has("bucket"):
