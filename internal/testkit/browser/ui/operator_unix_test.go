@@ -30,6 +30,7 @@ func TestOperator(t *testing.T) {
 		"locked":   workshop.serviceWithoutASocket,
 		"hang":     workshop.pagesReportAHangingService,
 		"sign-in":  workshop.signInExpires,
+		"older":    workshop.causeOfAnOlderService,
 		"file":     workshop.resolveAndRemove,
 		"socket":   workshop.throughASocket,
 		"address":  workshop.throughAnAddress,
