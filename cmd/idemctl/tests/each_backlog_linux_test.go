@@ -132,7 +132,9 @@ func TestNextCallCompletesWhatAwaitedTheFlush(t *testing.T) {
 	_, dry := s.eachOf(10, writingItem, "--dry-run")
 	_, _, errOut := s.run(dry...)
 	require.Contains(t, errOut, "1 would run, 8 skipped, 1 interrupted")
-	s.paste(errOut, "resolve", "TEXT=checked", "--yes")
+	s.paste(errOut, "ls")
+	s.paste(errOut, "get")
+	s.exits(0, "resolve", "--scope", "s", "--state", "interrupted", "--retry", "--reason", "checked", "--yes")
 
 	next := s.stalled(0, args)
 	require.Empty(t, s.keysIn("s", "completed"), "the flush comes first")

@@ -71,7 +71,9 @@ func TestEachAfterKill(t *testing.T) {
 	require.Contains(t, errOut, "6 items: 4 completed, 2 interrupted")
 	require.ElementsMatch(t, list, s.lines("log"))
 
-	s.paste(errOut, "resolve", "TEXT=checked", "--yes")
+	s.paste(errOut, "ls")
+	s.paste(errOut, "get")
+	s.exits(0, "resolve", "--scope", "s", "--state", "interrupted", "--retry", "--reason", "checked", "--yes")
 	code, _, errOut = s.run(args...)
 	require.Zero(t, code, errOut)
 	require.ElementsMatch(t, append(list, "1", "2"), s.lines("log"))
