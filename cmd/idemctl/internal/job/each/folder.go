@@ -158,12 +158,11 @@ func (f *finder) heldByFolder(it item, rec *idem.Record) (_ itemOutcome, held bo
 	return o, true
 }
 
-// comparesFile reports whether the file is, or holds, an --input whose content decides about the
-// item. A record from before that flag would adopt the content of the other file unseen.
+// comparesFile reports whether the file is an --input whose content decides about the item. A
+// record from before that flag would adopt the content of the other file unseen.
 func (f *finder) comparesFile(it item, rec *idem.Record, name string) bool {
 	return slices.ContainsFunc(f.list.inputs(it), func(path string) bool {
-		below, err := filepath.Rel(name, path)
-		return err == nil && filepath.IsLocal(below) &&
+		return filepath.Clean(path) == filepath.Clean(name) &&
 			(rec.Imported() || slices.Contains(rec.Fingerprint.Names(), job.InputName(path)))
 	})
 }

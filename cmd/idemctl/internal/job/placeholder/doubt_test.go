@@ -81,6 +81,8 @@ var commandLines = map[string][]string{
 		`ssh  nas  /opt/app/bin/sync '{}'`,
 		`psql  -c  SELECT * FROM crosstab (('{}'))`,
 		`psql  -c  CALL run_sql('{}')`,
+		`psql  -c  WITH s AS (SELECT '{}' AS q) SELECT query_to_xml(q, true, true, q) FROM s`,
+		`psql  -c  SELECT f/**/('{}')`,
 		`sudo  scp  -rO  -S  ssh  a  nas:/d/{}`,
 		`ssh  nas  gzip {}`,
 		`ssh  nas  gzip "{}"`,

@@ -26,8 +26,9 @@ var (
 	duplication = pattern(`>&\d\b`)
 	// systemCommand matches a name that cannot be the user's own script in some folder.
 	systemCommand = pattern(`^(?:(?:/usr)?/s?bin/)?\w+$`)
-	// dynamicSQL matches what makes one of the dataStatements run a string.
-	dynamicSQL = pattern(`(?i)\b(?:program\b|exec)`)
+	// dynamicSQL matches what makes one of the dataStatements run a string, which need not be its
+	// argument, and a comment, which could hide a call.
+	dynamicSQL = pattern(`(?i)\b(?:program\b|crosstab|dblink|eval\b|exec|query(?:\s*\(|_to_)|ts_stat)|/\*|--`)
 	// sqlToken matches a placeholder or a parenthesis, and captures the word before an opening one.
 	sqlToken = pattern(`([\pL\d_]*)\s*\(|[)\x00]`)
 )
