@@ -65,7 +65,9 @@ func (h *Handler) list(r *http.Request) (any, error) {
 		offset = shown.OffsetOfStore(ctx, h.guard.Store())
 	}
 	q := idem.Query{After: form.Get("after"), Expired: isSet(form, "expired"), OmitValues: !isSet(form, "values")}
-	part, err := selector.Search(ctx, judge, q, s.At(judge.Now(), offset), limit)
+	matcher := s.At(judge.Now(), offset)
+	matcher.Named = form.Get("named")
+	part, err := selector.Search(ctx, judge, q, matcher, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +100,7 @@ func selectorOf(query string) (s selector.Selector, ignored []string, err error)
 	for _, name := range slices.Sorted(maps.Keys(form)) {
 		isCondition := slices.ContainsFunc(s.All(), func(c selector.Condition) bool { return c.Name == name })
 		switch {
-		case slices.Contains([]string{"after", "limit", "expired", "values", "stored", "listed", "packed"}, name):
+		case slices.Contains([]string{"after", "limit", "expired", "values", "stored", "listed", "named", "packed"}, name):
 		case isCondition && strings.Join(form[name], "") != "":
 		case isCondition && !slices.Contains([]string{"prefix", "id", "kind", "state"}, name):
 			return s, nil, fmt.Errorf("%s is empty: give it a value, or omit it", name)

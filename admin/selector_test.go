@@ -25,6 +25,17 @@ func TestListReportsIgnoredParameters(t *testing.T) {
 	}
 }
 
+func TestListSelectsByKeyOrLabel(t *testing.T) {
+	t.Parallel()
+	a := newAPI(t, admin.Config{})
+	for text, want := range map[string]int{"order/": 3, "no+such+name": 0} {
+		status, answer := a.call(t, http.MethodGet, "/v1/records?named="+text, "")
+		require.Equal(t, http.StatusOK, status, text)
+		require.Empty(t, answer["ignored"], text)
+		require.Len(t, keysOf(t, answer), want, text)
+	}
+}
+
 // TestListRejectsEmptyConditions excepts those that the response reports as ignored.
 func TestListRejectsEmptyConditions(t *testing.T) {
 	t.Parallel()
