@@ -102,7 +102,7 @@ func TestLsCountsTheStoreOfAService(t *testing.T) {
 	s := newShop(t)
 	s.oldReadings(3)
 	g := s.serve()
-	defer g.Close()
+	defer func() { require.NoError(t, g.Close()) }()
 	_, _, footer := s.run("ls", "--id", "1")
 	require.Contains(t, footer, "1 of 3 records in idem.db")
 }
