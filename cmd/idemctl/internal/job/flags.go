@@ -74,7 +74,7 @@ func (f *Flags) RegisterShared(cmd *cobra.Command, v FlagVariant) {
 	f.outcomes.register(cmd)
 	flags.StringArrayVar(&f.Inputs, "input", nil, "a `FILE` or directory whose content must be the same in later calls; may be repeated")
 	f.registerSync(cmd)
-	app.AddChoice(cmd, "on-change", &f.OnChange, failChange, "`WHAT` to do "+v.Changed+": fail, rerun or accept", failChange, RerunChange, AcceptChange)
+	app.AddChoice(cmd, "on-change", &f.OnChange, failChange, "`WHAT` to do "+v.Changed, failChange, RerunChange, AcceptChange)
 	flags.Var(app.NewDurationFlag(&f.Retention, expiry.JobRetention), "retention", v.RetentionUsage)
 	flags.Lookup("retention").DefValue = "" // the usage has the whole rule
 	flags.Var(app.NewSizeFlag(&f.maxOutput, defaultMaxOutput), "max-output", "maximum output to store per command, up to 1GiB")
