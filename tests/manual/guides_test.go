@@ -3,10 +3,14 @@
 package manual_test
 
 import (
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -36,7 +40,10 @@ func TestGoGuides(t *testing.T) {
 	t.Run("tool", func(t *testing.T) {
 		require.NoError(t, execute(t, read(t, clone, "docs/tool.md"), clone, env))
 		require.NoFileExists(t, filepath.Join(home, "invite/invite.db"))
-		require.Equal(t, "ann\nbob\ncy\ndee\neve\n", read(t, home, "invite/mail/sent.txt"))
+		require.Equal(t,
+			strings.Fields("ann bob cy dee eve fay gus hal ida joe kim@old.example kim@new.example lee max"),
+			strings.Fields(read(t, home, "invite/mail/sent.txt")))
+		requireSecondInterruptStops(t, filepath.Join(home, "invite"), env)
 	})
 	t.Run("service", func(t *testing.T) {
 		needs.Programs(t, "curl")
@@ -48,6 +55,27 @@ func TestGoGuides(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, events, 2)
 	})
+}
+
+// requireSecondInterruptStops interrupts the guide's tool while an item hangs. A signal that comes
+// before the tool has reacted to the first one is lost, so it is repeated, as a user would. It is
+// SIGTERM, because a test that runs in the background passes SIGINT on as ignored.
+func requireSecondInterruptStops(t *testing.T, dir string, env []string) {
+	t.Helper()
+	tool := exec.CommandContext(t.Context(), "./invite", "zoe")
+	tool.Dir, tool.Env = dir, append(env, "HANG=zoe")
+	require.NoError(t, tool.Start())
+	require.Eventually(t, func() bool {
+		sent, err := os.ReadFile(filepath.Join(dir, "mail/sent.txt"))
+		return err == nil && strings.Contains(string(sent), "zoe")
+	}, time.Minute, 10*time.Millisecond)
+
+	ended := make(chan error, 1)
+	go func() { ended <- tool.Wait() }()
+	require.Eventually(t, func() bool {
+		return errors.Is(tool.Process.Signal(syscall.SIGTERM), os.ErrProcessDone)
+	}, time.Minute, 100*time.Millisecond)
+	require.EqualError(t, <-ended, "signal: terminated")
 }
 
 // orderedItems returns the item of every order in the shop's file.
