@@ -122,11 +122,11 @@
 //
 // The lease is how long a running attempt is trusted without a sign of life;
 // it is renewed while the function runs. The retention is how long a finished
-// record is replayed, by default for 24 hours, or for 400 days after the last call
-// under [OpenShared] or [WithRerunOnChange]. They are separate settings of a
-// [Policy]; see [WithPolicy] and [WithRetention]. With [WithSlidingRetention], the
-// retention counts from the last call that named the key instead of from the end
-// of its attempt, which suits a list that is processed repeatedly.
+// record is replayed, by default for 24 hours, or for much longer in a tool: see
+// [OpenShared]. They are separate settings of a [Policy]; see [WithPolicy] and
+// [WithRetention]. With [WithSlidingRetention], the retention counts from the last
+// call that named the key instead of from the end of its attempt, which suits a
+// list that is processed repeatedly.
 //
 // # Monitoring
 //

@@ -132,7 +132,7 @@ func (g *Guard) reportRound(removed int, err error) {
 // records may stay in the journal beside the file until the next program writes, and the latest counts of calls are lost.
 // See TransientStore.
 //
-// Do and Func remember a key for 400 to 500 days after the last call that named it, unless the
+// Do and Func remember a key for at least 400 days after the last call that named it, unless the
 // guard or the call chooses a retention, which a preset does not: see Policy.Retention. Pass
 // WithRetention if work must run again after some time, or if the disk is small. Transactions, and
 // calls that set another kind with WithKind, as the adapters do, keep their own defaults.

@@ -43,7 +43,7 @@ var ErrIncomplete = errors.New("not all items are done")
 // the same id and another input. That takes about 16 bytes of memory for each id.
 //
 // Unless the guard or With chooses a retention, which a preset does not, an item is remembered
-// until 400 days after the last call that listed it.
+// for as long as calls list it, and then as [idem.OpenShared] describes.
 //
 // A panic in the list, id, fn, Label or OnItem stops the batch, and continues in the caller of Run
 // when the other running items have finished. It leaves the item of fn interrupted.

@@ -208,7 +208,7 @@ func TestConsumedBodyThatIsNeverComparedRuns(t *testing.T) {
 	require.Equal(t, idemhttp.StatusExecuted, serveAfter(drain, h, "/", urlencoded, strings.NewReader("a=1")).said())
 }
 
-// Releases up to 08be07ad ran such a request, and stored the part "consumed body".
+// An older store can have a record of such a request, with the part "consumed body".
 func TestRecordOfAConsumedBodyReplays(t *testing.T) {
 	t.Parallel()
 	guard := newGuard(t)
@@ -235,7 +235,7 @@ func TestRecordOfAConsumedBodyReplays(t *testing.T) {
 
 func TestRetryWithAConsumedBodyReplays(t *testing.T) {
 	t.Parallel()
-	emptied := func(r *http.Request) { r.ContentLength = 0 } // all that ad5e184 saw of a consumed body
+	emptied := func(r *http.Request) { r.ContentLength = 0 } // all that an older record shows of a consumed body
 	multipartType, multipartBody := invoiceForm(t, "5", "a")
 	for name, reads := range map[string][2]func(*http.Request){
 		"stored as empty": {emptied, drain}, "stored whole": {leaveUnread, drain},
@@ -313,7 +313,7 @@ func TestParsedFormReplaysARecordWithoutItsFields(t *testing.T) {
 		h := protect(t, newGuard(t), http.NotFound)
 		server := start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			parseForm(r)
-			if !upgraded.Swap(true) { // all that ad5e184 saw of the request
+			if !upgraded.Swap(true) { // all that an older record shows of the request
 				r.ContentLength, r.PostForm, r.MultipartForm = 0, nil, nil
 			}
 			h.ServeHTTP(w, r)

@@ -126,8 +126,8 @@ func TestBodyWithoutLengthIsLimited(t *testing.T) {
 	require.Zero(t, w.set[1])
 }
 
-// Releases up to 4c9a41a0 recorded every request with a ContentLength of 0 as they recorded a nil body. A retry
-// that has content must not get that response, because the handler never saw the content.
+// An older record can show any request with a ContentLength of 0 as a nil body. A retry that has
+// content must not get that response, because the handler never saw the content.
 func TestEmptyBodiesShareAFingerprint(t *testing.T) {
 	t.Parallel()
 	for _, contentType := range []string{"", "application/json", "application/xml", "application/x-www-form-urlencoded", "multipart/form-data; boundary=B"} {

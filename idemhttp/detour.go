@@ -20,7 +20,8 @@ import (
 // A record in that scope answers any later request with the same method, path and overrides, even if the route has
 // changed so that the request is direct or verified: the service sent both to the same handler.
 
-// overridesPart holds protocol.Proxied.Overrides in the record of a detour. The records of 2157fa0 lack this part.
+// overridesPart holds protocol.Proxied.Overrides in the record of a detour. Older records lack this
+// part.
 const overridesPart = "overrides"
 
 // errDetour releases the key in the route's own scope.

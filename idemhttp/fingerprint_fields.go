@@ -72,8 +72,9 @@ func (m *middleware) lacksFields(ctx context.Context, r *http.Request, body *spo
 	return err == nil && lacks, nil // a body that cannot be parsed is compared whole already
 }
 
-// partsFor is comparedParts under the rule that wrote rec. In 08be07ad and earlier releases, a list
-// hid all that it did not name, in the body and the query. It returns nil after an error.
+// partsFor is comparedParts under the rule that wrote rec. In records from before the format
+// "compared queries", a list hides all that it does not name, in the body and the query. It returns
+// nil after an error.
 func (x *exchange) partsFor(ctx context.Context, r *http.Request, rec idem.Record) (parts idem.Parts) {
 	var err error
 	if hasPart(rec, allFieldsPart) || hasPart(rec, fields.AbsentPart) {

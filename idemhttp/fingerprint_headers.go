@@ -11,7 +11,7 @@ import (
 )
 
 // headersPart holds the compared headers. Every request has it, even without such headers, because
-// a record that lacks it is from 056a2512 or earlier and matches any.
+// an older record that lacks it matches any.
 const headersPart = "headers"
 
 // operationHeaders define what a request does. Others are not compared by default, because clients

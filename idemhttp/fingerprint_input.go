@@ -13,17 +13,16 @@ import (
 
 // These parts have no data. They record how a fingerprint was made.
 const (
-	// emptyFormPart marks a form that was parsed and had no fields. Releases up to ad5e184
-	// stored every parsed form as an empty body; their records lack this part.
+	// emptyFormPart marks a form that was parsed and had no fields. Older records lack this part,
+	// and show every parsed form as an empty body.
 	emptyFormPart = "empty form"
-	// consumedPart replaces a body that other code consumed. Only releases up to 08be07ad stored it.
+	// consumedPart replaces a body that other code consumed. Only older records have it.
 	consumedPart = "consumed body"
-	// allFieldsPart marks a route with "compare-fields: all". The records of 92833ef lack this part: see allAsField.
-	// It also marks a route whose list leaves the query compared: see partsFor. Release 08be07ad
-	// disregards this part, so it still replays such a route's requests that have no query.
+	// allFieldsPart marks a route with "compare-fields: all". Older records lack this part: see
+	// allAsField. It also marks a route whose list leaves the query compared: see partsFor.
 	allFieldsPart = "all fields"
-	// spelledPart marks a route whose compared fields include a path such as a[0].b. Release 92833ef read that only as
-	// the name of a field; its records lack this part: see asWritten.
+	// spelledPart marks a route whose compared fields include a path such as a[0].b. In a record
+	// without this part, that is only the name of a field: see asWritten.
 	spelledPart = "field paths"
 )
 
@@ -140,8 +139,8 @@ func (x *exchange) wholeParts(ctx context.Context, rec idem.Record) idem.Parts {
 	return parts
 }
 
-// allAsField splits the request as 92833ef did under "compare-fields: all", which it read as the name of a field.
-// It returns nil for a later record.
+// allAsField splits the request for a record without allFieldsPart, in which "compare-fields: all"
+// is the name of a field. It returns nil for a later record.
 func (x *exchange) allAsField(ctx context.Context, rec idem.Record) idem.Parts {
 	if hasPart(rec, allFieldsPart) {
 		return nil
@@ -155,7 +154,8 @@ func (x *exchange) allAsField(ctx context.Context, rec idem.Record) idem.Parts {
 	return parts
 }
 
-// asWritten splits the request as 92833ef did, which knew only dotted paths. It returns nil for a later record.
+// asWritten splits the request for a record without spelledPart, which knows only dotted paths. It
+// returns nil for a later record.
 func (x *exchange) asWritten(ctx context.Context, rec idem.Record) idem.Parts {
 	if hasPart(rec, spelledPart) {
 		return nil

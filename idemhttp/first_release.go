@@ -13,14 +13,15 @@ import (
 	"github.com/idembolt/idem/internal/input/runes"
 )
 
-// This file reads the records of eda1c37. Its rules are a stored format: do not correct them.
+// This file reads HTTP records without a policy. Their rules are a stored format: do not correct
+// them.
 
-// fromFirstRelease reports whether eda1c37 claimed the record. The fingerprint version does not show
+// fromFirstRelease reports whether the record has no policy. The fingerprint version does not show
 // that, but every later claim stores OnInterrupted together with its fingerprint.
 func fromFirstRelease(rec *idem.Record) bool { return rec.Kind == kind && rec.OnInterrupted == 0 }
 
-// firstParts splits the request as eda1c37 did, or returns nil if a later release claimed rec. That release
-// ignored host and credentials, and parsed only JSON bodies that fit in memory.
+// firstParts splits the request for a record without a policy, or returns nil for another. That
+// format ignores host and credentials, and parses only JSON bodies that fit in memory.
 func (x *exchange) firstParts(rec idem.Record) idem.Parts {
 	if !fromFirstRelease(&rec) {
 		return nil
@@ -70,8 +71,8 @@ func firstPartName(prefix, name string) string {
 	return prefix + "sha256:" + hex.EncodeToString(sum[:16])
 }
 
-// completeFirst adds what eda1c37 implied rather than stored: it replayed every body with its length,
-// and in its content coding even to a client that sent no Accept-Encoding.
+// completeFirst adds what a record without a policy only implies: every body is replayed with its
+// length, and in its content coding even to a client that sent no Accept-Encoding.
 func (r *Response) completeFirst() {
 	r.AsIs = true
 	if bodyAllowed(r.Status) {

@@ -142,7 +142,7 @@ func (k *keyReader) text(from source) (string, error) {
 		if value := k.r.PathValue(from.name); value != "" {
 			return strings.Clone(value), nil
 		}
-		value, _ := k.inBody(from) // a field whose name starts with "path:", as in 92833ef
+		value, _ := k.inBody(from) // a field whose name starts with "path:", as in older keys
 		return value.Text, nil
 	case wholeHost:
 		return strings.Clone(hostName(k.r.Host)), nil

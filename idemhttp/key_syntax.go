@@ -29,7 +29,8 @@ const (
 // keySpec is the parsed argument of KeyFields.
 type keySpec struct {
 	parts []keyPart
-	// literal is how 92833ef read the names, with "|" and "?" as ordinary characters. It is nil if that makes no difference.
+	// literal reads the names as older keys do, with "|" and "?" as ordinary characters. It is nil
+	// if that makes no difference.
 	literal []keyPart
 	format  protocol.BodyFormat // "" means any
 }

@@ -108,7 +108,7 @@ func TestComparedFieldSpellings(t *testing.T) {
 	}
 }
 
-// In 92833ef, a[0].sum selected what any other absent name selects.
+// In a record without the part "field paths", a[0].sum selects what any other absent name selects.
 func TestRecordsFromBeforeSpellingsReplay(t *testing.T) {
 	t.Parallel()
 	const event = `{"id":1,"a":[{"sum":1}],"try":1}`

@@ -12,8 +12,8 @@ import (
 	"github.com/idembolt/idem/internal/convention/naming"
 )
 
-// markedFormerly reports whether ad5e184 has marked a broker message under its position. It returns inbox.ErrBusy while that mark is
-// uncommitted.
+// markedFormerly reports whether a broker message is marked under its position alone, without the
+// suffix. It returns inbox.ErrBusy while that mark is uncommitted.
 func (in *Inbox) markedFormerly(ctx context.Context, tx pgx.Tx, messageID string) (bool, error) {
 	message, ok := naming.HandledMessage(naming.WithMessage(ctx, messageID), messageID)
 	if !ok {

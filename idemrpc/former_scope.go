@@ -8,8 +8,9 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// storedKey returns the key that holds the call's record. Release ad5e184 had no Caller for a certificate without a subject,
-// and a retry must find what that release stored. A key that has no record in the former scope gets the current one.
+// storedKey returns the key that holds the call's record. In older records, the scope has no Caller
+// for a certificate without a subject, and a retry must find them. A key that has no record in the
+// former scope gets the current one.
 func (s *Server) storedKey(ctx context.Context, call *Call, key idem.Key) (idem.Key, error) {
 	if !strings.HasPrefix(call.Caller, "san:") {
 		return key, nil

@@ -77,7 +77,7 @@ func unresolvedRenews(c caller) {
 			func(rec *idem.Record) {
 				rec.UpdatedAt, rec.ExpiresAt = rec.UpdatedAt.Add(-8*day), rec.ExpiresAt.Add(-8*day)
 			},
-			func(rec *idem.Record) { rec.ExpiresAt, rec.Floor = rec.UpdatedAt.Add(3*day), idem.Floor{} }, // as 08be07ad wrote it
+			func(rec *idem.Record) { rec.ExpiresAt, rec.Floor = rec.UpdatedAt.Add(3*day), idem.Floor{} }, // an older record, without a floor
 		} {
 			c.runs("a", "", idem.Unknown(errRefused), retention)
 			c.rewrite(age)

@@ -10,7 +10,7 @@ import (
 	"github.com/idembolt/idem/internal/testkit/needs"
 )
 
-// healthyRequests has the requests that release 8a943eb2 sends for the first and the second call of a
+// healthyRequests has the requests that a healthy store gets for the first and the second call of a
 // pattern. Without a unique column, the last request of the first call is its write.
 var healthyRequests = map[string]struct{ first, second int }{
 	"Insert":                    {3, 1},

@@ -12,8 +12,8 @@ import (
 
 // Route describes a route of the proxy.
 type Route struct {
-	// CompareAll means that the route has "compare-fields: all". Release 92833ef read that as the name of a field, so
-	// idemhttp must also match the records that it stored under this reading.
+	// CompareAll means that the route has "compare-fields: all". In older records, that is the name
+	// of a field, so idemhttp must also match them under this reading.
 	CompareAll bool
 	// TakesEvents means that others than their sender can know the route's keys, so that detours are kept apart.
 	TakesEvents bool

@@ -58,8 +58,8 @@ type Refusal struct {
 // CredentialsPart is the part of a fingerprint that identifies the caller.
 const CredentialsPart = "credentials"
 
-// CertificatePart names the client certificate of a caller without credentials. The records of
-// 056a2512 and earlier lack this part, so it is compared only with a record that has it.
+// CertificatePart names the client certificate of a caller without credentials. Older records lack
+// this part, so it is compared only with a record that has it.
 const CertificatePart = "certificate"
 
 // storeRetryAfter is when to try again while the store cannot be used: nobody knows when it will be back.

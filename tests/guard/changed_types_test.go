@@ -77,7 +77,8 @@ func (c drawnCall) lacksFields() bool {
 	return c.limited && !c.byKey() && len(drawnCall{only: c.only, limited: true}.compared(c.input)) == 0
 }
 
-// replayedBefore is the rule of 3b4a6536: the call's fingerprint, or that of its whole input, equals the record's.
+// replayedBefore is the narrower rule for a replay: the call's fingerprint, or that of its whole
+// input, equals the record's.
 func replayedBefore(first, second drawnCall) bool {
 	if first.byKey() {
 		return second.byKey()

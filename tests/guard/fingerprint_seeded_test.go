@@ -98,7 +98,7 @@ func (s inputSource) input() any {
 	return json.RawMessage(s.object(s.IntN(20), 2))
 }
 
-// The digests were recorded with the implementation of release 2157fa0. A fingerprint is a stored format: never update them.
+// A fingerprint is a stored format, so never update the digests.
 func TestFingerprintsOfSeededInputs(t *testing.T) {
 	t.Parallel()
 	var callers sync.WaitGroup

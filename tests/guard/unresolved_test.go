@@ -111,7 +111,8 @@ func TestOnlyKeysThatCallsReturnToGetTheFloor(t *testing.T) {
 	}
 }
 
-// eda1c37 stored no recovery, so its results look like the data of a package with the same kind.
+// The records of file format 1 have no recovery, so their results look like the data of a package
+// with the same kind.
 func TestFirstReleasesResultUnderABuiltinKindReplays(t *testing.T) {
 	t.Parallel()
 	g := memoryGuard(t)

@@ -17,7 +17,8 @@ import (
 	"github.com/idembolt/idem/tests/internal/hook"
 )
 
-// format2Runs is a store that release ad5e184 closed after 300 calls of Create, with 700-byte values and 128 KiB segments.
+// format2Runs is a store of file format 2 that was closed after 300 calls of Create, with 700-byte
+// values and 128 KiB segments.
 const format2Runs = "testdata/runs-v2.db"
 
 // TestTortureMigration cuts the power while the stores of formats 1 and 2 are converted.

@@ -12,8 +12,8 @@ import (
 	"github.com/idembolt/idem/internal/testkit/stored"
 )
 
-// The detours of 2157fa0 do not record overrides. They answer a request that is still a detour, but not a direct one, whose id
-// a forgery with an override would occupy.
+// Older detours do not record overrides. They answer a request that is still a detour, but not a
+// direct one, whose id a forgery with an override would occupy.
 func TestReleasedDetourAfterAChange(t *testing.T) {
 	t.Parallel()
 	program := buildIdemctl(t)

@@ -79,7 +79,7 @@ var deliveryChanges = map[string]func(first, second *delivery){
 	"spelling": func(_, d *delivery) { d.host = "A.Example.:8443" },
 	"+slash":   func(_, d *delivery) { d.path += "/" },
 	"-slash":   func(d, _ *delivery) { d.path += "/" },                        // without a signature, recorded as a detour
-	"slashes":  func(a, b *delivery) { a.path += "/"; b.path += "/" },         // 2157fa0 recorded detours without overrides
+	"slashes":  func(a, b *delivery) { a.path += "/"; b.path += "/" },         // older detours have no overrides
 	"path":     func(_, d *delivery) { d.path = path.Dir(d.path) + "/other" }, // another wildcard value, or no route
 	"query":    func(_, d *delivery) { d.query = "tenant=b" },
 	"header":   func(_, d *delivery) { d.tenant = "b" },

@@ -11,7 +11,7 @@ import (
 	"github.com/idembolt/idem"
 )
 
-// Releases up to 08be07ad counted requests whose body was consumed.
+// An older store can have counts of requests whose body was consumed.
 func TestStoredCountsOfConsumedBodiesAreAnOrdinaryScope(t *testing.T) {
 	t.Parallel()
 	const scope = "idem.consumed-body"

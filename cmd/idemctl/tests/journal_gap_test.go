@@ -75,8 +75,8 @@ func makeGapCharges(t *testing.T, guard *idem.Guard, want error) (ran int) {
 	return ran
 }
 
-// writeWithJournalGap writes the store of a killed service whose journal skips a generation. That generation held missing charges:
-// none if it is the empty one that releases up to 3b4a6536 could leave.
+// writeWithJournalGap writes the store of a killed service whose journal skips a generation. That
+// generation held missing charges: none if it is the empty one that an older journal can skip.
 func writeWithJournalGap(t *testing.T, path string, missing int) {
 	served := filepath.Join(t.TempDir(), "idem.db")
 	guard, err := idem.Open(served)

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// This file derives the id of a broker message that has none, and finds the id under which release ad5e184 marked that message.
-// Both derivations are formats.
+// This file derives the id of a broker message that has none, and the id without a suffix under
+// which an older store has marked that message. Both derivations are formats.
 
 const (
 	separator  = "@idem."
@@ -50,7 +50,8 @@ func ParseMessageID(id string) (Message, bool) {
 	return Message{id[len(name):], time.UnixMilli(millis)}, err == nil && len(sum) == 8
 }
 
-// Former returns what a key that contains the message's id was in ad5e184. It returns other keys unchanged.
+// Former returns a key that contains the message's id, without the suffix of that id. It returns
+// other keys unchanged.
 func (m Message) Former(key string) string { return strings.ReplaceAll(key, m.suffix, "") }
 
 // Owns reports whether a record that was created under a former key belongs to this message. A record older than the message belongs to

@@ -9,8 +9,8 @@ import (
 )
 
 // The rules in this file list the shapes whose encoding this package knows, and return an error for
-// every other. shape.go then finds what a known shape leaves out. TestAcceptedTypesAreWhole proves both
-// against encoding/json.
+// every other. shape.go then finds what a known shape leaves out. Both must agree with
+// encoding/json.
 
 // nameTheField is the advice for an embedded field whose method stands in for that of its struct.
 const nameTheField = "give that field a name in Go, because a JSON tag leaves it embedded"

@@ -26,7 +26,7 @@ type Adapter struct {
 	// Answers: the adapter itself tells the broker what becomes of a message. So none is delivered again that was handled, or while
 	// it is being handled, and deaths are counted.
 	Answers bool
-	// FirstPosition is the id that ad5e184 derived for the first message of PublishBare.
+	// FirstPosition is the id without a suffix of the first message of PublishBare.
 	FirstPosition string
 	// Largest is a payload size that PublishBare can write but a dead letter cannot hold.
 	Largest int

@@ -143,7 +143,7 @@ func testRecreated(t *testing.T, a Adapter) {
 	}
 }
 
-// testOldMarks: a message that ad5e184 marked under its position is a duplicate.
+// testOldMarks: a message that is marked under its position alone is a duplicate.
 func testOldMarks(t *testing.T, a Adapter) {
 	address, _ := a.start(t)
 	broker, _ := a.connect(t, address)

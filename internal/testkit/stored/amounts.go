@@ -165,8 +165,8 @@ func retried[T any](in T, choice ...idem.CallOption) func(*Run) {
 	}
 }
 
-// amountResults covers values that 9d813712 stored wrongly because they were passed by value, and
-// those that it stored correctly behind a pointer or in a slice.
+// amountResults covers values that an older store has wrong because they were passed by value, and
+// those that it has right behind a pointer or in a slice.
 func amountResults() Cases {
 	ten := *big.NewInt(10)
 	return Join(
@@ -182,8 +182,8 @@ func amountResults() Cases {
 	)
 }
 
-// hiddenResults covers the results, steps and rows in which 08be07ad stored the output of a skipped
-// method, and those that it stored without their hidden values.
+// hiddenResults covers the results, steps and rows that hold the output of a skipped method, and
+// those that lack their hidden values.
 func hiddenResults() Cases {
 	ten, text := *big.NewInt(10), amountResult("text", weight{"kg", 10})
 	text["row-text"] = retired(text["row-text"]) // a table now rejects a row that it cannot read back

@@ -13,8 +13,8 @@ import (
 
 func leapDay() time.Time { return time.Date(2020, 2, 29, 12, 0, 0, 0, time.UTC) }
 
-// hiddenShapes returns a case for each way in which JSON can hide a value of an input. 08be07ad
-// hashed most of these values into the fingerprint: see "Hidden values" in docs/format.md.
+// hiddenShapes returns a case for each way in which JSON can hide a value of an input. Most of
+// these values are hashed into the fingerprint: see "Hidden values" in docs/format.md.
 func hiddenShapes() Cases {
 	cases := hiddenChoices()
 	for group, shapes := range map[string]map[string]any{

@@ -112,8 +112,8 @@ func TestWritingAPolicyDefaultEqualsOmittingIt(t *testing.T) {
 func TestCompareAllFields(t *testing.T) {
 	t.Parallel()
 	type request struct{ query, body string }
-	// This is how 92833ef read compare-fields=all. A field that is both listed and ignored keeps the
-	// request from being compared whole.
+	// Records without the part "all fields" read compare-fields=all like this. A field that is both
+	// listed and ignored keeps the request from being compared whole.
 	const asField = "compare-fields=all,a,amount,query:absent ignore-fields=a,amount"
 	tests := []struct {
 		name, before, after string

@@ -27,8 +27,9 @@ func (s *scopeCommand) commandDigestNote(t template) string {
 
 func (t template) sameLines(other template) bool { return t.meaning() == other.meaning() }
 
-// releasedReadings returns how the releases without -I read the arguments: 2157fa0 as each does without the flag, and 92833ef, which
-// had only one list, as with -I {}. They may have been given a final {}, or {} where the placeholder of -I is now.
+// releasedReadings returns the readings under which a command without -I can be stored: that of
+// each without the flag, and that of a single list with -I {}. The command may have been given a
+// final {}, or {} where the placeholder of -I is now.
 func (t template) releasedReadings() (readings []template) {
 	spellings := [][]string{t.given, append(slices.Clip(t.given), placeholder.Default)}
 	if t.replace != "" {
