@@ -280,8 +280,8 @@ func (r *round) withdrawOutdated(ctx context.Context) {
 // resumeLosers continues each call that has lost a race by itself.
 func (r *round) resumeLosers(ctx context.Context) {
 	for b := range r.in(phaseLost) {
-		winner, err := r.guard.lookAgain(ctx, &b.call, b.Record, nil)
-		a, rec, err := r.guard.beginFrom(ctx, &b.call, winner, err)
+		rec, err := r.guard.lookAgain(ctx, &b.call, b.Record, nil)
+		a, err := r.guard.beginFrom(ctx, &b.call, &rec, err)
 		b.answer(ctx, r.guard, a, rec, err)
 	}
 }

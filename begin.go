@@ -6,30 +6,36 @@ import (
 )
 
 // begin is the first step of every valid call. It looks at the key's record, and claims the key if
-// that is free. It returns either an attempt, which the caller must close, or the call's answer: a
-// record and an error, which is nil for a stored result.
-func (g *Guard) begin(ctx context.Context, c *call) (*Attempt, Record, error) {
+// that is free. It returns an attempt, which the caller must close. Otherwise the call's answer is
+// rec and the error, which is nil for a stored result.
+//
+// rec is a parameter because every function that returns a Record adds copies of it to the stack,
+// which each waiting duplicate holds.
+func (g *Guard) begin(ctx context.Context, c *call, rec *Record) (a *Attempt, err error) {
+	*rec = Record{}
 	if err := ctx.Err(); err != nil {
-		return nil, Record{}, err
+		return nil, err
 	}
-	rec, err := g.look(ctx, c)
+	*rec, err = g.look(ctx, c)
 	return g.beginFrom(ctx, c, rec, err)
 }
 
 // beginFrom continues begin with the result of a look. After a lost race, it judges the record of
 // the faster caller.
-func (g *Guard) beginFrom(ctx context.Context, c *call, rec Record, err error) (*Attempt, Record, error) {
+func (g *Guard) beginFrom(ctx context.Context, c *call, rec *Record, err error) (*Attempt, error) {
 	for err == nil {
-		if free, answer := g.isFree(ctx, c, &rec); !free {
-			return nil, rec, answer
+		if free, answer := g.isFree(ctx, c, rec); !free {
+			return nil, answer
 		}
-		a, winner, claimErr := g.claim(ctx, c, &rec)
+		a, winner, claimErr := g.claim(ctx, c, rec)
 		if a != nil {
-			return a, Record{}, nil
+			*rec = Record{}
+			return a, nil
 		}
-		rec, err = g.lookAgain(ctx, c, winner, claimErr)
+		*rec, err = g.lookAgain(ctx, c, winner, claimErr)
 	}
-	return nil, Record{}, g.claimError(ctx, c, err)
+	*rec = Record{}
+	return nil, g.claimError(ctx, c, err)
 }
 
 // isFree is decide, followed by the check of the call's types.

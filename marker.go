@@ -38,7 +38,8 @@ func (door) DoMarked[T any](ctx context.Context, g *Guard, key Key, input any, d
 	if err := m.input.setInput(m.secret, input); err != nil {
 		return Result[T]{}, err
 	}
-	a, rec, err := g.begin(ctx, &c)
+	var rec Record
+	a, err := g.begin(ctx, &c, &rec)
 	if a == nil {
 		return answer[T](ctx, g, &c, rec, err)
 	}

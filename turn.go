@@ -23,18 +23,18 @@ type turn struct {
 
 // beginInTurn is begin for a call that may have a calendar period. It leaves the key that the call
 // has adopted in c.
-func (g *Guard) beginInTurn(ctx context.Context, c *call) (*Attempt, Record, error) {
+func (g *Guard) beginInTurn(ctx context.Context, c *call, rec *Record) (*Attempt, error) {
 	if c.rules.Turn == nil || !c.rules.Turn.Calendar() {
-		return g.begin(ctx, c)
+		return g.begin(ctx, c, rec)
 	}
 	periodic := *c // c would otherwise escape to the heap in every call
-	a, rec, err := turn{c.rules.Turn, g, &periodic}.begin(ctx)
+	a, err := turn{c.rules.Turn, g, &periodic}.begin(ctx, rec)
 	c.callTerms = periodic.callTerms
-	return a, rec, err
+	return a, err
 }
 
 // begin repeats Guard.begin until no other period of the job is running.
-func (t turn) begin(ctx context.Context) (*Attempt, Record, error) {
+func (t turn) begin(ctx context.Context, rec *Record) (*Attempt, error) {
 	g, c := t.guard, t.call
 	if next := c.rules.Admit; !t.Marks {
 		c.rules.Admit = func(ctx context.Context) error {
@@ -47,17 +47,19 @@ func (t turn) begin(ctx context.Context) (*Attempt, Record, error) {
 	c.began = time.Now()
 	for {
 		if err := t.adoptKey(ctx); err != nil {
-			return nil, Record{}, g.claimError(ctx, c, err)
+			*rec = Record{}
+			return nil, g.claimError(ctx, c, err)
 		}
-		a, rec, err := g.begin(ctx, c)
+		a, err := g.begin(ctx, c, rec)
 		other, busy := errors.AsType[*InProgressError](err)
 		switch {
 		case errors.Is(err, errOtherZone):
 		case !busy || other.Record.Key == c.key:
-			return a, rec, err
+			return a, err
 		default:
 			if err := t.await(ctx, other); err != nil {
-				return nil, other.Record, err
+				*rec = other.Record
+				return nil, err
 			}
 		}
 	}
