@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.27.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270109132350-95fa1c1c81ce
+	github.com/idembolt/idem v0.0.0-20270110070626-2dc063fbae36
 	github.com/idembolt/idem/idempg v0.0.0-20270109132351-123a146060e4
 	github.com/idembolt/idem/idemredis v0.0.0-20270109132351-a8d981a9a179
 	github.com/jackc/pgx/v5 v5.14.1
