@@ -8,7 +8,7 @@ require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270110070716-7017ba7a487e
 	github.com/idembolt/idem/idempg v0.0.0-20270110070627-8119b6dd349d
-	github.com/idembolt/idem/idemredis v0.0.0-20270110070626-e2fefe9bdc36
+	github.com/idembolt/idem/idemredis v0.0.0-20270110070716-554ad50e6c91
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/mattn/go-sqlite3 v1.14.58
 	github.com/redis/go-redis/v9 v9.24.1
