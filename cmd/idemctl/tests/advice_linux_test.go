@@ -113,7 +113,7 @@ func TestRecipesKeepTheirRecordsWithoutAList(t *testing.T) {
 	needs.Page(t)
 	t.Parallel()
 	recipes := printedRecipes(t)
-	recipes["folder"] = printedFrom(t, "jobs.md", "test -d logs", "```")
+	recipes["folder"] = printedFrom(t, "jobs.md", "ls logs/", "```")
 	const lists = "inbox logs release customers.csv"
 	outages := map[string]struct {
 		begin, end string
