@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemotel
 go 1.27.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270110070716-7017ba7a487e
+	github.com/idembolt/idem v0.0.0-20270110072045-b1ba15284bfc
 	github.com/prometheus/client_golang v1.25.0
 	github.com/stretchr/testify v1.12.1
 	go.opentelemetry.io/otel v1.48.0

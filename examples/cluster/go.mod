@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/cluster
 go 1.27.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270110070716-7017ba7a487e
+	github.com/idembolt/idem v0.0.0-20270110072045-b1ba15284bfc
 	github.com/idembolt/idem/idempg v0.0.0-20270110070716-dea491881ac6
 	github.com/idembolt/idem/idemredis v0.0.0-20270110070716-554ad50e6c91
 	github.com/jackc/pgx/v5 v5.14.1
