@@ -104,6 +104,9 @@ func TestAsynchronousStandbyLosesAClaim(t *testing.T) {
 	n.detach(t)
 	b.release(t, 0)
 	eventually(t, "the last item", func() bool { return len(b.ran()) == 9 })
+	eventually(t, "the outcome of item 0, which can await a flush", func() bool {
+		return strings.Contains(run(t, 0, n.url, "ls", "--state", "completed", "-o", "name"), "s/0")
+	})
 	signalServer(t, n.servers[0], syscall.SIGKILL)
 	n.promote(t)
 	for item := 1; item <= 8; item++ {
