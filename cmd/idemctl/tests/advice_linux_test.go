@@ -107,13 +107,13 @@ func TestPrintedMergeNeedsPreparedJobs(t *testing.T) {
 }
 
 // TestRecipesKeepTheirRecordsWithoutAList has an outage that outlasts the default retention.
-// The scripts that list a folder do not call each meanwhile, so their outage lasts a year.
+// The inbox's script does not call each meanwhile, so its outage lasts a year.
 func TestRecipesKeepTheirRecordsWithoutAList(t *testing.T) {
 	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
 	recipes := printedRecipes(t)
-	recipes["folder"] = printedFrom(t, "jobs.md", "ls logs/", "```")
+	recipes["folder"] = printedFrom(t, "jobs.md", "rm -f logs.txt", "```")
 	const lists = "inbox logs release customers.csv"
 	outages := map[string]struct {
 		begin, end string
@@ -135,7 +135,7 @@ func TestRecipesKeepTheirRecordsWithoutAList(t *testing.T) {
 				j.succeed("mkdir logs && touch logs/a.log && sh job.sh release")
 				j.succeed(outage.begin)
 				days := 500
-				if name == "inbox" || name == "folder" {
+				if name == "inbox" {
 					days = 365
 				}
 				for j.day < days {

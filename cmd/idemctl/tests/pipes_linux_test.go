@@ -109,7 +109,7 @@ func TestPrintedListsSurviveFailures(t *testing.T) {
 	needs.Markdown(t)
 	needs.Page(t)
 	t.Parallel()
-	folder := printedFrom(t, "jobs.md", "ls logs/", "```")
+	folder := printedFrom(t, "jobs.md", "rm -f logs.txt", "```")
 	for name, c := range map[string]struct{ script, program, partial string }{
 		"inbox":  {printedScript(t, "inbox.sh"), "find", "$PWD/inbox/c"},
 		"folder": {folder, "find", "$PWD/logs/c.log"},
