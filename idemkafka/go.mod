@@ -3,7 +3,7 @@ module github.com/idembolt/idem/idemkafka
 go 1.27.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270110072045-b1ba15284bfc
+	github.com/idembolt/idem v0.0.0-20270110100526-44c2b96f0b13
 	github.com/stretchr/testify v1.12.1
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/hashicorp/go-retryablehttp v0.7.8
-	github.com/idembolt/idem v0.0.0-20270110072045-b1ba15284bfc
+	github.com/idembolt/idem v0.0.0-20270110100526-44c2b96f0b13
 	github.com/stretchr/testify v1.12.1
 )
 

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/examples/stripe
 go 1.27.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270110072045-b1ba15284bfc
+	github.com/idembolt/idem v0.0.0-20270110100526-44c2b96f0b13
 	github.com/stretchr/testify v1.12.1
 	github.com/stripe/stripe-go/v85 v85.2.0
 )

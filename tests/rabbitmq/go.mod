@@ -5,7 +5,7 @@ go 1.27.0
 require (
 	github.com/ThreeDotsLabs/watermill v1.5.3
 	github.com/ThreeDotsLabs/watermill-amqp/v3 v3.0.2
-	github.com/idembolt/idem v0.0.0-20270110072045-b1ba15284bfc
+	github.com/idembolt/idem v0.0.0-20270110100526-44c2b96f0b13
 	github.com/idembolt/idem/idemwatermill v0.0.0
 	github.com/rabbitmq/amqp091-go v1.17.0
 	github.com/stretchr/testify v1.12.1

@@ -3,7 +3,7 @@ module github.com/idembolt/idem/cmd/idemctl/idemctl-cluster
 go 1.27.0
 
 require (
-	github.com/idembolt/idem v0.0.0-20270110072045-b1ba15284bfc
+	github.com/idembolt/idem v0.0.0-20270110100526-44c2b96f0b13
 	github.com/idembolt/idem/idempg v0.0.0-20270110072046-0ac66c59b34f
 	github.com/idembolt/idem/idemredis v0.0.0-20270110072045-f0817d07f8ec
 	github.com/jackc/pgx/v5 v5.14.1

@@ -5,7 +5,7 @@ go 1.27.0
 require (
 	github.com/chromedp/cdproto v0.162.11
 	github.com/chromedp/chromedp v0.25.3
-	github.com/idembolt/idem v0.0.0-20270110072045-b1ba15284bfc
+	github.com/idembolt/idem v0.0.0-20270110100526-44c2b96f0b13
 	github.com/stretchr/testify v1.12.1
 )
 
