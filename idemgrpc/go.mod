@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270110100526-44c2b96f0b13
-	github.com/idembolt/idem/idemrpc v0.0.0-20270110072045-70c872495238
+	github.com/idembolt/idem/idemrpc v0.0.0-20270110100526-ce586872001b
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261221170044-6871568f69e5
 	google.golang.org/grpc v1.86.0
