@@ -7,7 +7,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/idembolt/idem v0.0.0-20270110100526-44c2b96f0b13
-	github.com/idembolt/idem/idempg v0.0.0-20270110072046-0ac66c59b34f
+	github.com/idembolt/idem/idempg v0.0.0-20270110100526-8e8c6f733077
 	github.com/idembolt/idem/idemredis v0.0.0-20270110100526-9edf38eb527e
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/mattn/go-sqlite3 v1.14.58

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/idembolt/idem v0.0.0-20270110100526-44c2b96f0b13
-	github.com/idembolt/idem/idempg v0.0.0-20270110072046-0ac66c59b34f
+	github.com/idembolt/idem/idempg v0.0.0-20270110100526-8e8c6f733077
 	github.com/idembolt/idem/idemredis v0.0.0-20270110100526-9edf38eb527e
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/redis/rueidis v1.0.80
